@@ -222,7 +222,7 @@ let package = Package(
       "syncpayCommandTests",
       ["syncpay", "CommandKit", "PlainText", "Ledger", "ClockSync", arguments]),
     tests("BenchTests", ["syncpay-bench", "CommandKit", "JSONText", "Bytes", arguments, nioCore]),
-    tests("EndToEndTests", []),
+    tests("EndToEndTests", ["CommandKit"]),
     tests("SourceTests", []),
   ]
 )

@@ -17,7 +17,7 @@ import Trust
 let quiet = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
 
 /// A free port of this host.
-func freePort() throws -> Int { try LoopbackPorts.free(1)[0] }
+func freePort() throws -> Int { try LoopbackPorts.reserve(1)[0] }
 
 /// Waits until `condition` holds, at most 20 seconds.
 func eventually(_ what: String, _ condition: () -> Bool) async throws {

@@ -1,25 +1,47 @@
 import Glibc
+import Synchronization
 
 /// Ports for servers that a program starts on the loopback interface of this host.
 package enum LoopbackPorts {
   /// Below Linux's range for outgoing connections (32768 to 60999), so that no connection takes a
   /// port before its server binds it.
   private static let range = 11_000..<32_000
+  /// Number of ports that stay reserved: the newest ones. Each takes a file descriptor.
+  private static let reservedCountMax = 256
+  /// The sockets that reserve them, the oldest first.
+  private static let reservations = Mutex<[Int32]>([])
 
-  /// TCP ports that nobody listens on, all different.
-  package static func free(_ count: Int) throws(CommandFailure) -> [Int] {
-    var held: [Int32] = []
-    defer { held.forEach { close($0) } }
+  /// Reserves TCP ports that nobody uses. No other call returns them, in any process, even while
+  /// their servers are stopped. A server must set `SO_REUSEADDR`.
+  ///
+  /// A socket stays bound to each port, without listening. It gets `SO_REUSEADDR` only after it is
+  /// bound, so it admits a server but not another reservation (socket(7)).
+  package static func reserve(_ count: Int) throws(CommandFailure) -> [Int] {
     var ports: [Int] = []
     for _ in 0..<1000 where ports.count < count {
-      let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | O_CLOEXEC, 0)
-      guard descriptor >= 0 else { throw CommandFailure(.refused, "No socket can be opened.") }
-      held.append(descriptor)
       let port = Int.random(in: range)
-      if bind(descriptor, to: port) { ports.append(port) }
+      if try reserve(port: port) { ports.append(port) }
     }
     guard ports.count == count else { throw CommandFailure(.refused, "No port is free.") }
     return ports
+  }
+
+  /// Returns false if the port is in use or reserved.
+  static func reserve(port: Int) throws(CommandFailure) -> Bool {
+    let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | O_CLOEXEC, 0)
+    guard descriptor >= 0 else { throw CommandFailure(.refused, "No socket can be opened.") }
+    guard bind(descriptor, to: port) else {
+      close(descriptor)
+      return false
+    }
+    var isOn: Int32 = 1
+    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))
+    let expired = reservations.withLock { sockets in
+      sockets.append(descriptor)
+      return sockets.count > reservedCountMax ? sockets.removeFirst() : nil
+    }
+    if let expired { close(expired) }
+    return true
   }
 
   private static func bind(_ descriptor: Int32, to port: Int) -> Bool {

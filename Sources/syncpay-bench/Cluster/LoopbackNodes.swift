@@ -73,7 +73,7 @@ final class LoopbackNodes: Sendable {
       throw CommandFailure(
         .refused, "\(daemon) is not there; build it, or name another with --daemon.")
     }
-    let ports = try LoopbackPorts.free(2 * plan.count)
+    let ports = try LoopbackPorts.reserve(2 * plan.count)
     let directory = try ScratchDirectory()
     self.directory = directory
     let http = Array(ports.prefix(plan.count))

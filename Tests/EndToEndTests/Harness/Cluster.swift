@@ -420,25 +420,3 @@ enum SharedCluster {
     }
   }
 }
-
-/// Free ports outside the range for outgoing connections, so that a stopped node finds its port
-/// free when it restarts.
-func freePorts(_ count: Int) throws -> [Int] {
-  var ports: [Int] = []
-  var sockets: [Int32] = []
-  defer { for descriptor in sockets { close(descriptor) } }
-  for _ in 0..<1000 where ports.count < count {
-    let port = Int.random(in: 11_000..<32_000)
-    let descriptor = streamSocket()
-    sockets.append(descriptor)
-    var address = socketAddress(Endpoint(host: "127.0.0.1", port: port))
-    let result = withUnsafePointer(to: &address) {
-      $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-        bind(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-      }
-    }
-    if result == 0 { ports.append(port) }
-  }
-  guard ports.count == count else { throw HarnessProblem("no free ports") }
-  return ports
-}
