@@ -23,6 +23,25 @@ static inline uint32_t syncpay_equal_words(const void *words, uint32_t word) {
 #endif
 }
 
+// Which of sixteen bytes are from `first` to `last`: one bit for each, the lowest for the first.
+static inline uint32_t syncpay_bytes_in_range(const void *bytes, uint8_t first, uint8_t last) {
+  typedef uint8_t Bytes __attribute__((vector_size(16)));
+  Bytes all;
+  __builtin_memcpy(&all, bytes, 16);
+  Bytes inside = (Bytes)((Bytes)(all - first) <= (uint8_t)(last - first));
+#if defined(__SSE2__)
+  typedef char Characters __attribute__((vector_size(16)));
+  return (uint32_t)__builtin_ia32_pmovmskb128((Characters)inside);
+#else
+  uint64_t halves[2];
+  __builtin_memcpy(halves, &inside, 16);
+  // The product has the lowest bit of each byte in its top byte.
+  for (int half = 0; half < 2; half++)
+    halves[half] = (halves[half] & 0x0101010101010101) * 0x0102040810204080 >> 56;
+  return (uint32_t)(halves[0] | halves[1] << 8);
+#endif
+}
+
 // Reads a word that another thread may be changing.
 static inline uint64_t syncpay_load_word(const uint64_t *word) {
   return __atomic_load_n(word, __ATOMIC_RELAXED);

@@ -26,17 +26,18 @@ typedef void compress_one(uint32_t state[8], const uint8_t *blocks, size_t count
 typedef void compress_lanes(
     uint32_t states[][8], const uint8_t *blocks, size_t stride, size_t count);
 
-/// The same, and meanwhile adds up to `count` blocks to the state of another message.
-typedef void compress_lanes_and_one(
-    uint32_t states[][8], const uint8_t *blocks, size_t stride, size_t count, uint32_t other[8],
-    const uint8_t *other_blocks, size_t other_count);
+/// Hashes `2 * pair_count` padded messages, two at a time. Message `i` has `count` blocks at
+/// `blocks + i * stride`; its digest is written to `digests[i]`. Meanwhile adds up to `other_count`
+/// blocks to the state of another message, and returns how many.
+typedef size_t compress_pairs(
+    uint8_t *const *digests, size_t pair_count, const uint8_t *blocks, size_t stride, size_t count,
+    uint32_t other[8], const uint8_t *other_blocks, size_t other_count);
 
 compress_one syncpay_sha256_portable;
 
 #if defined(__x86_64__)
 compress_one syncpay_sha256_x86_one;
-compress_lanes syncpay_sha256_x86_two;
-compress_lanes_and_one syncpay_sha256_x86_two_and_one;
+compress_pairs syncpay_sha256_x86_pairs;
 compress_lanes syncpay_sha256_avx2_eight;
 compress_lanes syncpay_sha256_avx512_sixteen;
 #elif defined(__aarch64__)

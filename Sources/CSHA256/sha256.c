@@ -60,21 +60,22 @@ void syncpay_sha256_portable(uint32_t state[8], const uint8_t *blocks, size_t co
 
 // MARK: - Kinds
 
-/// An implementation: for one message, for `lane_count` messages at once, and for these beside one
-/// other message (null if it has none).
+/// An implementation: for one message, and for `lane_count` messages by `lanes` or by `pairs` (null
+/// if it has none).
 struct implementation {
   compress_one *one;
   compress_lanes *lanes;
   size_t lane_count;
-  compress_lanes_and_one *lanes_and_one;
+  compress_pairs *pairs;
 };
 
 static struct implementation implementation(int kind) {
   switch (kind) {
 #if defined(__x86_64__)
   case SYNCPAY_SHA256_X86:
+    // Many are staged first: reading a block right after it was written in pieces stalls.
     return (struct implementation){
-        syncpay_sha256_x86_one, syncpay_sha256_x86_two, 2, syncpay_sha256_x86_two_and_one};
+        syncpay_sha256_x86_one, NULL, LANES_MAX, syncpay_sha256_x86_pairs};
   case SYNCPAY_SHA256_AVX2:
     return (struct implementation){syncpay_sha256_portable, syncpay_sha256_avx2_eight, 8};
   case SYNCPAY_SHA256_AVX512:
@@ -194,24 +195,48 @@ static void run(
     const struct implementation *with, struct stage *stage, size_t block_count,
     struct listed *listed) {
   uint32_t states[LANES_MAX][8];
-  // A few messages in many lanes cost more than one after the other.
-  if (with->lanes_and_one && stage->used == with->lane_count && listed->block_count > 0) {
-    size_t added = listed->block_count < block_count ? listed->block_count : block_count;
-    with->lanes_and_one(
-        states, stage->blocks, STRIDE, block_count, listed->message->state, listed->blocks, added);
+  size_t done = 0;
+  if (with->pairs) {
+    done = stage->used / 2 * 2;
+    size_t added = with->pairs(
+        stage->digests, done / 2, stage->blocks, STRIDE, block_count, listed->message->state,
+        listed->blocks, listed->block_count);
     listed->message->byte_count += added * BLOCK;
     listed->blocks += added * BLOCK;
     listed->block_count -= added;
   } else if (with->lanes && 4 * stage->used >= with->lane_count) {
+    // Fewer messages in many lanes would cost more than one after the other.
     with->lanes(states, stage->blocks, STRIDE, block_count);
-  } else {
-    for (size_t i = 0; i < stage->used; i++) {
-      memcpy(states[i], syncpay_sha256_initial, 32);
-      with->one(states[i], stage->blocks + i * STRIDE, block_count);
-    }
+    for (; done < stage->used; done++) put_digest(stage->digests[done], states[done]);
   }
-  for (size_t i = 0; i < stage->used; i++) put_digest(stage->digests[i], states[i]);
+  for (; done < stage->used; done++) {
+    memcpy(states[0], syncpay_sha256_initial, 32);
+    with->one(states[0], stage->blocks + done * STRIDE, block_count);
+    put_digest(stage->digests[done], states[0]);
+  }
   stage->used = 0;
+}
+
+/// Writes `prefix`, a message and their padding, `block_count` blocks. Copies of fixed sizes need
+/// no calls.
+static void stage_message(
+    uint8_t *blocks, size_t block_count, uint8_t prefix, const uint8_t *message, size_t length) {
+  uint8_t *end = blocks + block_count * BLOCK;
+  // Padding has at most 72 bytes.
+  if (block_count > 1) memset(end - BLOCK - 8, 0, 8);
+  memset(end - BLOCK, 0, BLOCK);
+  blocks[0] = prefix;
+  if (length >= 32) {
+    for (size_t i = 0; i < STRIDE - 32; i += 32) {
+      if (i + 32 >= length) break;
+      memcpy(blocks + 1 + i, message + i, 32);
+    }
+    memcpy(blocks + 1 + length - 32, message + length - 32, 32);
+  } else {
+    memcpy(blocks + 1, message, length);
+  }
+  blocks[1 + length] = 0x80;
+  put32(end - 4, (uint32_t)(1 + length) << 3);
 }
 
 static void hash_alone(
@@ -245,12 +270,10 @@ void syncpay_sha256_many(
     }
     struct stage *stage = &stages[block_count - 1];
     uint8_t *blocks = stage->blocks + stage->used * STRIDE;
-    blocks[0] = prefix;
-    memcpy(blocks + 1, message, length);
-    pad(blocks, length + 1, length + 1);
+    stage_message(blocks, block_count, prefix, message, length);
     stage->digests[stage->used++] = digest;
     if (stage->used < with.lane_count) continue;
-    if (with.lanes_and_one) {
+    if (with.pairs) {
       // All digests before that of the first message that still waits are complete.
       const uint8_t *complete = digest;
       for (size_t j = 0; j < STAGED_BLOCKS_MAX; j++)
@@ -274,9 +297,10 @@ void syncpay_sha256_pairs(
     int kind, uint8_t prefix, const void *bytes, size_t count, void *digests) {
   struct implementation with = implementation(kind);
   struct stage stage;
-  struct listed none = {NULL, NULL, 0};
+  struct syncpay_sha256 unused = syncpay_sha256_begin();
+  struct listed none = {&unused, bytes, 0};
   stage.used = 0;
-  for (size_t lane = 0; lane < with.lane_count; lane++) {
+  for (size_t lane = 0; lane < with.lane_count && lane < count; lane++) {
     uint8_t *blocks = stage.blocks + lane * STRIDE;
     blocks[0] = prefix;
     pad(blocks, 65, 65);

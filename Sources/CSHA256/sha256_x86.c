@@ -75,29 +75,36 @@ SHA void syncpay_sha256_x86_one(uint32_t state[8], const uint8_t *blocks, size_t
   store(state, s);
 }
 
-SHA void syncpay_sha256_x86_two(
-    uint32_t states[][8], const uint8_t *blocks, size_t stride, size_t count) {
-  uint32_t none[8] = {0};
-  syncpay_sha256_x86_two_and_one(states, blocks, stride, count, none, blocks, 0);
+SHA_INLINE void put_digest(uint8_t *digest, struct x86_state state) {
+  const __m128i reverse = _mm_set_epi64x(0x0001020304050607, 0x08090a0b0c0d0e0f);
+  __m128i *halves = (__m128i *)digest;
+  _mm_storeu_si128(halves, _mm_shuffle_epi8(_mm_unpackhi_epi64(state.cdgh, state.abef), reverse));
+  _mm_storeu_si128(
+      halves + 1, _mm_shuffle_epi8(_mm_unpacklo_epi64(state.cdgh, state.abef), reverse));
 }
 
-SHA void syncpay_sha256_x86_two_and_one(
-    uint32_t states[][8], const uint8_t *blocks, size_t stride, size_t count, uint32_t other[8],
-    const uint8_t *other_blocks, size_t other_count) {
-  struct x86_state s[3] = {
-      load(syncpay_sha256_initial), load(syncpay_sha256_initial), load(other)};
-  for (size_t i = 0; i < count; i++) {
-    const uint8_t *all[3] = {
-        blocks + BLOCK * i, blocks + stride + BLOCK * i, other_blocks + BLOCK * i};
-    if (i < other_count) {
-      add_block(s, all, 3);
-    } else {
-      add_block(s, all, 2);
+SHA size_t syncpay_sha256_x86_pairs(
+    uint8_t *const *digests, size_t pair_count, const uint8_t *blocks, size_t stride, size_t count,
+    uint32_t other[8], const uint8_t *other_blocks, size_t other_count) {
+  const struct x86_state initial = load(syncpay_sha256_initial);
+  struct x86_state s[3] = {initial, initial, other_count > 0 ? load(other) : initial};
+  size_t added = 0;
+  for (; pair_count > 0; pair_count--, blocks += 2 * stride, digests += 2) {
+    s[0] = s[1] = initial;
+    for (size_t i = 0; i < count; i++) {
+      const uint8_t *all[3] = {blocks + BLOCK * i, blocks + stride + BLOCK * i, NULL};
+      if (added < other_count) {
+        all[2] = other_blocks + BLOCK * added++;
+        add_block(s, all, 3);
+      } else {
+        add_block(s, all, 2);
+      }
     }
+    put_digest(digests[0], s[0]);
+    put_digest(digests[1], s[1]);
   }
-  if (other_count > 0) store(other, s[2]);
-  store(states[0], s[0]);
-  store(states[1], s[1]);
+  if (added > 0) store(other, s[2]);
+  return added;
 }
 
 // MARK: - One message in each lane

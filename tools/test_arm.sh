@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# Builds the project's C code for aarch64, runs it under qemu-user, and compares its hashes with
+# those of Python's hashlib. Checks correctness only: times under an emulator mean nothing.
+set -euo pipefail
+
+# shellcheck source=tools/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+
+if ! command -v qemu-aarch64 aarch64-linux-gnu-gcc python3 | wc -l | grep -qx 3; then
+  install_packages qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross python3 || {
+    say "test_arm: skipped, because qemu-user or the libraries for aarch64 cannot be installed."
+    exit 0
+  }
+fi
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+clang --target=aarch64-linux-gnu -fuse-ld=lld -O2 -static -I Sources/CSHA256/include \
+  -I Sources/CCacheLine tools/test_arm.c Sources/CSHA256/*.c -o "$scratch/test"
+qemu-aarch64 -cpu max "$scratch/test" >"$scratch/hashes"
+python3 - "$scratch/hashes" <<'PYTHON'
+import hashlib, sys
+lines = [line.split() for line in open(sys.argv[1])]
+for digest, message in lines:
+    if hashlib.sha256(bytes.fromhex(message)).hexdigest() != digest:
+        sys.exit(f"wrong hash of {message}")
+print(f"aarch64: all {len(lines)} hashes are right.")
+PYTHON
