@@ -203,7 +203,8 @@ private final class Past: TransactionHistory {
           : try draft("new-\(share)-\(number)", "1.00", "a", "b")
       }
       let submission = SubmittedRecords(list)
-      #expect(files.mayHaveMany(of: submission) == (share >= 50), "seed \(seed)")
+      // One in a hundred is about the limit, so either answer is right.
+      if share > 1 { #expect(files.mayHaveMany(of: submission), "seed \(seed)") }
       let found = try files.search(for: submission)
       let expected = try list.enumerated().compactMap { place, draft in
         let known = try ledger.precheck(draft)
@@ -215,6 +216,44 @@ private final class Past: TransactionHistory {
       let places = Set(found.map(\.place))
       let left = list.indices.filter { !places.contains($0) }.map { list[$0] }
       #expect(rest == SubmittedRecords(left), "seed \(seed)")
+    }
+  }
+
+  /// A list is searched for in advance if it has more old ids than the filter suspects by mistake.
+  @Test func `ids that ascend with time are known to be new without a filter`() throws {
+    let (past, ids) = (Past(), IDFilesInMemory())
+    var ledger = LedgerState(seed: 9)
+    var forgetting = LedgerState(seed: 9)
+    forgetting.keep(onlyNewest: 50)
+    let isKept = ledger.keep(newest: 50, past: past, ids: ids)
+    let drafts = try (0..<3000).map {
+      try draft(TransactionID(high: UInt64($0 / 3), low: UInt64($0)).text, "1.00", "a", "b")
+    }
+    for first in stride(from: 0, to: 2000, by: 20) {
+      let bytes = records(Array(drafts[first..<first + 20]))
+      past.state.withLock { $0.add(ledger.lastSequence.next, bytes, count: 20) }
+      let outcomes = try ledger.applied(bytes, 20)
+      #expect(try forgetting.applied(bytes, 20) == outcomes)
+      past.state.withLock { $0.searchable = ledger.lastSequence }
+    }
+    let old = ledger.oldTransactions
+    let files = try #require(old)
+    let texts = try (0..<1000).map { try draft("new-\($0)", "1.00", "a", "b") }
+    #expect(!files.mayHaveMany(of: SubmittedRecords(texts)))
+    #expect(!files.mayHaveMany(of: SubmittedRecords(Array(drafts[2000...] + drafts[..<3]))))
+    #expect(files.mayHaveMany(of: SubmittedRecords(Array(drafts[2000...] + drafts[..<20]))))
+    var loaded = try LedgerState(pieces: ledger.image().pieces())
+    let isLoaded = loaded.keep(newest: 50, past: past, ids: ids, filterByteCountMax: 0)
+    #expect(isKept && isLoaded && forgetting.heldTransactionCount == 50)
+    if case .search = loaded.recallLookup(drafts[2000].id) { Issue.record("a new id is searched") }
+    for (number, draft) in drafts[..<2000].enumerated() {
+      #expect(try loaded.lookup(draft.id) == .applied(EventSequence(UInt64(number) + 1)))
+      do throws(LedgerError) {
+        let outcomes = try forgetting.applied(records([draft]), 1)
+        #expect(number >= 1950 && outcomes[0].code == .duplicate)
+      } catch {
+        #expect(number < 1950 && error == .mustReadFiles)
+      }
     }
   }
 

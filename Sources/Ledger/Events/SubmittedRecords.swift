@@ -120,29 +120,29 @@ extension SubmittedRecords {
   /// The IDs and fingerprints of the records, in order.
   package var identities: [Identity] {
     identity.map { [$0] }
-      ?? payments { payment, bytes in
-        Identity(id: payment.id(in: bytes), fingerprint: payment.fingerprint(in: bytes))
+      ?? payments { payload, flags, bytes throws(DecodeError) in
+        let payment = try TransferView(payload: payload, flags: flags, .unset, in: bytes)
+        return Identity(id: payment.id(in: bytes), fingerprint: payment.fingerprint(in: bytes))
       }
   }
 
-  /// The positions of the IDs in hash tables with this seed.
-  func positions(seed: UInt64) -> [UInt64] {
-    payments { TransactionKey($0, in: $1).position(seed: seed) }
-  }
+  /// The keys of the IDs, in order.
+  var keys: [TransactionKey] { payments(TransactionKey.init(payload:flags:in:)) }
 
-  /// What `read` returns for each payment, in order.
-  private func payments<R>(_ read: (TransferView, borrowing RawSpan) -> R) -> [R] {
+  /// What `read` returns for the payload and the flags of each payment, in order.
+  private func payments<R>(
+    _ read: (ByteReader, UInt8, borrowing RawSpan) throws(DecodeError) -> R
+  ) -> [R] {
     var found: [R] = []
     found.reserveCapacity(count)
     let span = bytes.span.bytes
     forEachRecord { record in
       let flags = span.unsafeLoad(fromByteOffset: record.lowerBound + 4, as: UInt8.self)
       let payload = record.lowerBound + Self.headByteCount..<record.upperBound
-      guard
-        let payment = try? TransferView(
-          payload: ByteReader(payload), flags: flags, .unset, in: span)
-      else { preconditionFailure("only checked payments are submitted") }
-      found.append(read(payment, span))
+      guard let payment = try? read(ByteReader(payload), flags, span) else {
+        preconditionFailure("only checked payments are submitted")
+      }
+      found.append(payment)
     }
     return found
   }

@@ -1,4 +1,5 @@
 package import Bytes
+import CCacheLine
 
 /// A payment record in its usual form, read with few branches: every node reads each payment twice,
 /// to check and to apply it.
@@ -15,11 +16,10 @@ struct UsualPayment {
   let senderWords, receiverWords: TextWords
 
   /// Range of the names with their lengths.
-  @inline(__always) var texts: Range<Int> { sender.lowerBound - 1..<receiver.upperBound }
+  @inline(__always) var texts: Range<Int> {
+    Range(uncheckedBounds: (sender.lowerBound &- 1, receiver.upperBound))
+  }
 
-  /// No usual payment is longer, even where a damaged one has its greatest lengths. The last
-  /// records of a batch are therefore not read here, which would need a check of every offset.
-  private static let byteCountMax = 128
   /// Offset of the clock's epoch, after flags, clock and node.
   private static let epochOffset = 3
 
@@ -27,50 +27,46 @@ struct UsualPayment {
   @inline(__always)
   init?(_ body: Range<Int>, in bytes: borrowing RawSpan) {
     let start = body.lowerBound
-    guard start + Self.byteCountMax <= bytes.byteCount else { return nil }
+    guard let window = RecordWindow(at: start, in: bytes) else { return nil }
     // Flags, clock and node, one byte each; neither a text id, a reference nor an era.
-    let opening = UInt32(
-      littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: start, as: UInt32.self))
+    let opening = UInt32(truncatingIfNeeded: window.word(at: 0))
     let exponent = opening >> UInt32(TransferView.exponentShift) & 7
     guard opening & 0x0080_f0c3 == 0, opening & 0x0c00 != 0x0c00,
       exponent <= UInt32(Currency.exponentMax),
-      let epochByteCount = Self.epochByteCount(at: start + Self.epochOffset, in: bytes)
+      let epochByteCount = Self.epochByteCount(in: window)
     else { return nil }
     // The raw time, eight bytes, precedes them.
-    let integersStart = start + Self.epochOffset + epochByteCount + 8
-    guard let integers = IntegerEnds(at: integersStart, in: bytes) else { return nil }
-    let amountStart = integersStart + integers.fourth + 1
+    let integersStart = Self.epochOffset &+ epochByteCount &+ 8
+    guard let integers = IntegerEnds(at: integersStart, in: window) else { return nil }
+    let amountStart = integersStart &+ integers.fourth &+ 1
     amount = Int64(
       bitPattern: ByteReader.joined(
-        TextWords.word(at: amountStart, in: bytes)
-          & (~0 >> UInt64(truncatingIfNeeded: 64 - 8 * integers.amountByteCount))))
-    let code = amountStart + integers.amountByteCount
-    let letters = UInt32(
-      littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: code, as: UInt32.self))
+        window.word(at: amountStart) & (~0 &>> (64 &- 8 &* integers.amountByteCount))))
+    let code = amountStart &+ integers.amountByteCount
+    let letters = UInt32(truncatingIfNeeded: window.word(at: code))
     guard amount > 0, let currency = Currency(letters: letters, exponent: exponent) else {
       return nil
     }
     self.currency = currency
-    idHigh = TextWords.word(at: code + 3, in: bytes).byteSwapped
-    idLow = TextWords.word(at: code + 11, in: bytes).byteSwapped
-    guard let sender = Self.text(at: code + 19, lowest: 0x20, in: bytes),
-      let receiver = Self.text(at: sender.range.upperBound, lowest: 0x20, in: bytes)
+    idHigh = window.word(at: code &+ 3).byteSwapped
+    idLow = window.word(at: code &+ 11).byteSwapped
+    guard let sender = Self.text(at: code &+ 19, lowest: 0x20, in: window),
+      let receiver = Self.text(at: sender.upperBound, lowest: 0x20, in: window)
     else { return nil }
-    (self.sender, senderWords) = sender
-    (self.receiver, receiverWords) = receiver
-    var end = receiver.range.upperBound
+    var end = receiver.upperBound
     if opening & UInt32(TransferView.flagPrincipal) != 0 {
-      guard let principal = Self.text(at: end, lowest: 0x21, in: bytes) else { return nil }
-      end = principal.range.upperBound
+      guard let principal = Self.text(at: end, lowest: 0x21, in: window) else { return nil }
+      end = principal.upperBound
     }
-    guard end == body.upperBound else { return nil }
+    guard start &+ end == body.upperBound else { return nil }
+    (self.sender, senderWords) = (sender.moved(by: start), TextWords(sender, window.word))
+    (self.receiver, receiverWords) = (receiver.moved(by: start), TextWords(receiver, window.word))
   }
 
   /// Length of a LEB128 integer of at most four bytes in its shortest form; nil if it is another.
   @inline(__always)
-  private static func epochByteCount(at offset: Int, in bytes: borrowing RawSpan) -> Int? {
-    let word = UInt32(
-      littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt32.self))
+  private static func epochByteCount(in window: RecordWindow) -> Int? {
+    let word = UInt32(truncatingIfNeeded: window.word(at: epochOffset))
     // The first byte without a top bit is the last one.
     let stops = ~word & 0x8080_8080
     let top = UInt32(truncatingIfNeeded: stops.trailingZeroBitCount)
@@ -80,14 +76,52 @@ struct UsualPayment {
 
   /// A text of 1 to 16 ASCII characters from `lowest` to 0x7E, after its length.
   @inline(__always)
-  private static func text(
-    at offset: Int, lowest: UInt8, in bytes: borrowing RawSpan
-  ) -> (range: Range<Int>, words: TextWords)? {
-    let count = Int(bytes.unsafeLoad(fromByteOffset: offset, as: UInt8.self))
-    guard count >= 1, count <= TextWords.byteCountMax else { return nil }
-    let range = offset + 1..<offset + 1 + count
-    let words = TextWords(range, in: bytes)
-    return words.areASCII(from: lowest, count: count) ? (range, words) : nil
+  private static func text(at offset: Int, lowest: UInt8, in window: RecordWindow) -> Range<Int>? {
+    let count = Int(window.word(at: offset) & 0xff)
+    let start = offset &+ 1
+    let validCount = (~window.bits(at: start, from: lowest, to: 0x7e)).trailingZeroBitCount
+    guard count >= 1, count <= validCount else { return nil }
+    return Range(uncheckedBounds: (start, start &+ count))
+  }
+}
+
+/// The first bytes of a record's body, and what follows it. Their bounds are checked once instead
+/// of at each read, which saves a third of the instructions. Valid as long as the records are.
+private struct RecordWindow {
+  /// No read of a usual payment ends later, even where a damaged one has its greatest lengths: 15
+  /// bytes before the integers, 16 of these, 19 of currency and id, and three texts of 17. The last
+  /// records of a batch have no window.
+  private static let byteCount = 15 + 16 + 19 + 3 * 17
+
+  private let start: UnsafeRawPointer
+
+  @inline(__always)
+  init?(at offset: Int, in bytes: borrowing RawSpan) {
+    guard offset >= 0, bytes.byteCount &- offset >= Self.byteCount,
+      let base = bytes.withUnsafeBytes({ $0.baseAddress })
+    else { return nil }
+    start = base + offset
+  }
+
+  /// Eight bytes as a little-endian word.
+  @inline(__always)
+  func word(at offset: Int) -> UInt64 {
+    assert(offset >= 0 && offset + 8 <= Self.byteCount)
+    return UInt64(littleEndian: start.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+  }
+
+  /// Which of 16 bytes are from `first` to `last`: one bit for each, the lowest for the first.
+  @inline(__always)
+  func bits(at offset: Int, from first: UInt8, to last: UInt8) -> UInt32 {
+    assert(offset >= 0 && offset + 16 <= Self.byteCount)
+    return syncpay_bytes_in_range(start + offset, first, last)
+  }
+}
+
+extension Range<Int> {
+  @inline(__always)
+  fileprivate func moved(by distance: Int) -> Range<Int> {
+    Range(uncheckedBounds: (lowerBound &+ distance, upperBound &+ distance))
   }
 }
 
@@ -101,12 +135,10 @@ private struct IntegerEnds {
   /// Nil if they have more than 16 bytes together, if one may exceed its limit, or if one is not in
   /// its shortest form.
   @inline(__always)
-  init?(at offset: Int, in bytes: borrowing RawSpan) {
-    let low = TextWords.word(at: offset, in: bytes)
-    let high = TextWords.word(at: offset + 8, in: bytes)
+  init?(at offset: Int, in window: RecordWindow) {
     // Bit n is set if the integer continues after byte n.
-    let continued = Self.topBits(low) | Self.topBits(high) << 8
-    let zeros = Self.topBits(~Self.nonzero(low)) | Self.topBits(~Self.nonzero(high)) << 8
+    let continued = window.bits(at: offset, from: 0x80, to: 0xff)
+    let zeros = window.bits(at: offset, from: 0, to: 0)
     var ends = ~continued & 0xffff
     ends &= ends &- 1
     ends &= ends &- 1
@@ -120,18 +152,6 @@ private struct IntegerEnds {
     guard ends != 0, third <= 10, fourth &- third <= 4, amountByteCount <= 8,
       zeros & continued << 1 & (ends ^ (ends &- 1)) == 0
     else { return nil }
-  }
-
-  /// The top bits of all bytes of a word, that of the first byte lowest.
-  @inline(__always)
-  private static func topBits(_ word: UInt64) -> UInt64 {
-    ((word >> 7 & 0x0101_0101_0101_0101) &* 0x0102_0408_1020_4080) >> 56
-  }
-
-  /// A word with the top bit of each byte set if that byte is not zero.
-  @inline(__always)
-  private static func nonzero(_ word: UInt64) -> UInt64 {
-    ((word & 0x7f7f_7f7f_7f7f_7f7f) &+ 0x7f7f_7f7f_7f7f_7f7f) | word
   }
 }
 

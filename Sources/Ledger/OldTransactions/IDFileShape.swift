@@ -24,10 +24,14 @@ struct IDFileShape: Hashable, Sendable {
   /// Number of ids.
   let count: UInt64
   let bucketCount: UInt64
-  /// Bits that an event's distance from the first one takes.
+  /// Bits that an event's distance from the first one takes: at most 55.
   let eventBitCount: UInt64
   /// Length of an entry. It has the event, the outcome, and the low bits of the prefix.
   let entryByteCount: Int
+  /// Number of these bits.
+  let lowBitCount: UInt64
+  /// Most entries of a page.
+  let pageEntryCountMax: Int
 
   /// The layout for `count` ids.
   init(seed: UInt64, events: ClosedRange<EventSequence>, count: UInt64) {
@@ -44,6 +48,8 @@ struct IDFileShape: Hashable, Sendable {
     self.eventBitCount = eventBitCount
     self.entryByteCount = max(entryByteCount(usual), Self.entryByteCountUsual)
     bucketCount = Self.bucketCount(for: count, entryByteCount: self.entryByteCount)
+    lowBitCount = Self.lowBitCount(bucketCount)
+    pageEntryCountMax = Self.pageCountOffset / self.entryByteCount
   }
 
   /// Number of buckets that fill nine tenths of a page on average, so that hardly any page
@@ -59,11 +65,6 @@ struct IDFileShape: Hashable, Sendable {
   private static func lowBitCount(_ bucketCount: UInt64) -> UInt64 {
     min(prefixBitCount, prefixBitCount + 2 - UInt64(63 - bucketCount.leadingZeroBitCount))
   }
-
-  var lowBitCount: UInt64 { Self.lowBitCount(bucketCount) }
-
-  /// Most entries of a page.
-  var pageEntryCountMax: Int { Self.pageCountOffset / entryByteCount }
 
   /// The prefix of a position.
   @inline(__always)
@@ -126,22 +127,23 @@ extension IDFileShape {
   func word(_ entry: IDEntry) -> UInt128 {
     let outcome = entry.packed & (1 << Self.outcomeBitCount - 1)
     let distance = entry.packed >> Self.outcomeBitCount - events.lowerBound.rawValue
-    let top = (entry.prefix & (1 << lowBitCount - 1)) << Self.outcomeBitCount | outcome
-    return UInt128(top) << UInt128(eventBitCount) | UInt128(distance)
+    let top = (entry.prefix & (1 &<< lowBitCount &- 1)) << Self.outcomeBitCount | outcome
+    return UInt128(top) &<< UInt128(eventBitCount & 63) | UInt128(distance)
   }
 
   /// The low bits of the prefix in an entry's bits.
   @inline(__always)
   func low(_ word: UInt128) -> UInt64 {
-    UInt64(truncatingIfNeeded: word >> UInt128(eventBitCount + Self.outcomeBitCount))
+    UInt64(truncatingIfNeeded: word &>> UInt128((eventBitCount &+ Self.outcomeBitCount) & 63))
   }
 
   /// The entry with these bits, of an id with this prefix.
   @inline(__always)
   func entry(_ word: UInt128, prefix: UInt64) -> IDEntry {
     let outcome =
-      UInt64(truncatingIfNeeded: word >> UInt128(eventBitCount)) & (1 << Self.outcomeBitCount - 1)
-    let distance = UInt64(truncatingIfNeeded: word) & (1 << eventBitCount - 1)
+      UInt64(truncatingIfNeeded: word &>> UInt128(eventBitCount & 63))
+      & (1 << Self.outcomeBitCount - 1)
+    let distance = UInt64(truncatingIfNeeded: word) & (1 &<< eventBitCount &- 1)
     return IDEntry(
       prefix: prefix,
       packed: (events.lowerBound.rawValue + distance) << Self.outcomeBitCount | outcome)

@@ -52,8 +52,10 @@ struct IDFileWriter: ~Copyable {
       starts[bucket] += 1
     }
     for index in 0..<sorted.count { try add(sorted[index]) }
+    filter?.insert(sorted)
   }
 
+  @inline(__always)
   private mutating func add(_ entry: IDEntry) throws(IDFileProblem) {
     let bucket = shape.bucket(entry.prefix)
     while page < bucket || used == shape.pageEntryCountMax { try finishPage() }
@@ -63,7 +65,6 @@ struct IDFileWriter: ~Copyable {
       of: shape.word(entry), toByteOffset: used * shape.entryByteCount, as: UInt128.self)
     used += 1
     written += 1
-    filter?.insert(entry.prefix)
   }
 
   /// Where the current page begins in memory.
@@ -181,6 +182,7 @@ private struct IDScanners: ~Copyable {
   }
 
   /// Reads all pages that may contain prefixes below `limit`.
+  @inline(__always)
   mutating func read(below limit: UInt64, _ body: (IDEntry) -> Void) throws(IDFileProblem) {
     for box in scanners {
       while box.scanner.mayHave(below: limit) { try box.scanner.read(body) }

@@ -77,12 +77,21 @@ final class IDFilter: @unchecked Sendable {
 
   /// Adds an id. `prefix`: see ``IDFileShape/prefix(_:)``.
   @inline(__always)
-  func insert(_ prefix: UInt64) {
+  private func insert(_ prefix: UInt64) {
     let (block, hash) = Self.place(prefix, blockCount)
     let start = words + block * 8
     for probe in 0..<Self.probeCount {
       let bit = hash >> (55 - 9 * probe) & 511
       syncpay_set_bits(start + Int(bit >> 6), 1 << (bit & 63))
+    }
+  }
+
+  /// Adds many ids. In a large filter each has a block of its own, which is requested in advance.
+  func insert(_ entries: borrowing FlatStorage<IDEntry>) {
+    for index in 0..<entries.count {
+      let ahead = entries[min(index + LedgerState.lookahead, entries.count - 1)]
+      syncpay_prefetch(words + Self.place(ahead.prefix, blockCount).block * 8)
+      insert(entries[index].prefix)
     }
   }
 
@@ -97,9 +106,14 @@ final class IDFilter: @unchecked Sendable {
     guard count > 0, let filter = IDFilter(for: roomyCount, byteCountMax: byteCountMax) else {
       return nil
     }
+    var entries = FlatStorage<IDEntry>()
     for file in files {
       var scanner = IDScanner(file)
-      while !scanner.isAtEnd { try scanner.read { filter.insert($0.prefix) } }
+      while !scanner.isAtEnd {
+        entries.removeAll()
+        try scanner.read { entries.append($0) }
+        filter.insert(entries)
+      }
     }
     return filter
   }

@@ -95,6 +95,7 @@ struct IDScanner: ~Copyable {
   }
 
   /// Reads the next page.
+  @inline(__always)
   mutating func read(_ body: (IDEntry) -> Void) throws(IDFileProblem) {
     let shape = file.shape
     let page = try pages.page(next)

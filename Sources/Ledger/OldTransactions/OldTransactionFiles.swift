@@ -5,6 +5,8 @@ import Bytes
 package struct OldTransactionFiles: Sendable {
   /// The last event that is searched for. Later ones are in the ledger's memory.
   let through: EventSequence
+  /// The ids up to that event.
+  let ids: EvictedIDs
   /// The files with the ids, the oldest first.
   let files: [IDFile]
   /// The ids in the files; nil if there is too little memory for it.
@@ -68,8 +70,11 @@ package struct KnownPayment: Sendable {
 }
 
 extension OldTransactionFiles {
-  /// Below this share of the payments, suspicions count as false ones: one in 16.
-  private static var suspectDivisor: Int { 16 }
+  /// Below one suspicion in so many payments, they count as false ones. An overfull filter has more
+  /// of these.
+  private func suspectDivisor(_ filter: IDFilter) -> Int {
+    filter.hasRoom(for: files.reduce(0) { $0 + $1.shape.count }, byteCountMax: .max) ? 128 : 16
+  }
 
   /// Whether so many of these payments may be old that they should be searched for before they are
   /// submitted. The ledger searches for the others when it applies them. Reads only memory.
@@ -77,7 +82,7 @@ extension OldTransactionFiles {
     // Without a filter all are suspected.
     guard let filter else { return false }
     let view = IDFilterView(filter)
-    let positions = records.positions(seed: seed)
+    let positions = records.keys.filter(ids.mayContain).map { $0.position(seed: seed) }
     var suspectCount = 0
     for index in positions.indices {
       if index.isMultiple(of: LedgerState.lookahead) {
@@ -85,7 +90,7 @@ extension OldTransactionFiles {
       }
       if view.contains(positions[index]) { suspectCount += 1 }
     }
-    return suspectCount > positions.count / Self.suspectDivisor
+    return suspectCount > records.count / suspectDivisor(filter)
   }
 
   /// Searches for the payments that may be old, and returns those that the log has, in the order of
@@ -99,7 +104,7 @@ extension OldTransactionFiles {
     for (place, identity) in records.identities.enumerated() {
       let key = TransactionKey(identity.id)
       let position = key.position(seed: seed)
-      guard view.contains(position) else { continue }
+      guard ids.mayContain(key), view.contains(position) else { continue }
       let known = Precheck(
         try entry(of: identity.id, key, at: position, near: &file),
         fingerprint: identity.fingerprint)

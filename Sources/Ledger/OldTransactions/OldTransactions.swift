@@ -4,7 +4,7 @@ import Synchronization
 /// The transactions that a ledger no longer holds in memory. Files have their ids, and the log has
 /// their details.
 ///
-/// The files are written and merged beside the ledger, so that it never waits. A transaction is
+/// The files are written and merged beside the ledger, so that it need not wait. A transaction is
 /// removed from memory only when a durable file has its id.
 struct OldTransactions: ~Copyable, Sendable {
   /// The files, the oldest first. Their ranges of events have no gaps.
@@ -14,6 +14,8 @@ struct OldTransactions: ~Copyable, Sendable {
   private var filterView = IDFilterView(nil)
   /// The last event whose transaction was removed from memory.
   var evictedThrough = EventSequence.zero
+  /// The ids of the transactions up to that event.
+  var evictedIDs = EvictedIDs()
   private var storage: (any IDFileStorage)?
   /// Most bytes of the filter.
   private var filterByteCountMax = 0
@@ -92,6 +94,7 @@ struct OldTransactions: ~Copyable, Sendable {
   func image() -> OldTransactions {
     var image = OldTransactions()
     image.evictedThrough = evictedThrough
+    image.evictedIDs = evictedIDs
     image.storage = storage
     return image
   }
@@ -105,6 +108,9 @@ struct OldTransactions: ~Copyable, Sendable {
   /// Whether a file is being written.
   var isWriting: Bool { writing != nil }
 
+  /// Waits until the file that is being written is complete. Call ``continueWriting()`` next.
+  func awaitWriting() { writing?.end.wait() }
+
   // MARK: - Searching
 
   private mutating func set(_ filter: IDFilter?) {
@@ -112,21 +118,25 @@ struct OldTransactions: ~Copyable, Sendable {
     filterView = IDFilterView(filter)
   }
 
-  /// Requests the memory of the filter for a position.
+  /// Requests the memory of the filter that ``mayContain(_:at:)`` will read.
   @inline(__always)
-  func prefetch(_ position: UInt64) { filterView.prefetch(position) }
+  func prefetch(_ key: TransactionKey, at position: UInt64) {
+    if evictedIDs.mayContain(key) { filterView.prefetch(position) }
+  }
 
-  /// Whether a file may have an id with this position.
+  /// Whether a transaction with this key may have been removed from memory.
   @inline(__always)
-  func mayContain(_ position: UInt64) -> Bool { filterView.contains(position) }
+  func mayContain(_ key: TransactionKey, at position: UInt64) -> Bool {
+    evictedIDs.mayContain(key) && filterView.contains(position)
+  }
 
   /// The files as they are now. `onlyOldest`: a deliberate fault for the simulator.
   func now(
     in history: any TransactionHistory, seed: UInt64, onlyOldest: Bool
   ) -> OldTransactionFiles {
     OldTransactionFiles(
-      through: evictedThrough, files: onlyOldest ? Array(files.prefix(1)) : files, filter: filter,
-      seed: seed, history: history, storage: storage)
+      through: evictedThrough, ids: evictedIDs, files: onlyOldest ? Array(files.prefix(1)) : files,
+      filter: filter, seed: seed, history: history, storage: storage)
   }
 
   // MARK: - Writing
@@ -249,6 +259,8 @@ private struct WrittenIDs: Sendable {
 /// Writes files beside the ledger.
 private final class IDFileTask<Output: Sendable>: Sendable {
   private let result = Mutex<Result<Output, IDFileProblem>?>(nil)
+  /// Signalled once, when there is a result.
+  let end = ThreadSemaphore()
 
   /// Starts the task, which writes the file for `events`.
   init(
@@ -259,6 +271,7 @@ private final class IDFileTask<Output: Sendable>: Sendable {
       let result = Result { () throws(IDFileProblem) in try work() }
       if case .failure = result { storage.remove(events) }
       self.result.withLock { $0 = result }
+      end.signal()
     }
   }
 

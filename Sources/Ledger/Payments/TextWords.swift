@@ -17,18 +17,26 @@ struct TextWords: BitwiseCopyable, Equatable {
   /// The words of the text at `range`.
   @inline(__always)
   init(_ range: Range<Int>, in bytes: borrowing RawSpan) {
-    let end = range.upperBound
-    guard end >= 8 else {
+    guard range.upperBound >= 8 else {
       self.init(nearStart: range, in: bytes)
       return
     }
-    // A short text is at the end of a word, so the bytes before it are shifted out.
-    let isShort = range.count < 8
-    let shift = isShort ? UInt64(truncatingIfNeeded: 64 - 8 * range.count) : 0
-    let start = isShort ? end - 8 : range.lowerBound
-    self.init(
-      first: Self.word(at: start, in: bytes) >> shift,
-      last: Self.word(at: end - 8, in: bytes) >> shift)
+    self.init(range) { Self.word(at: $0, in: bytes) }
+  }
+
+  /// The same from a function that reads the word at an offset. Precondition: `range` does not end
+  /// before offset 8.
+  @inline(__always)
+  init(_ range: Range<Int>, _ word: (Int) -> UInt64) {
+    let count = range.upperBound &- range.lowerBound
+    let last = word(range.upperBound &- 8)
+    if count >= 8 {
+      self.init(first: word(range.lowerBound), last: last)
+    } else {
+      // A short text is at the end of a word, so the bytes before it are shifted out.
+      let text = (last >> 8) &>> (56 &- 8 &* count)
+      self.init(first: text, last: text)
+    }
   }
 
   @inline(__always)

@@ -73,6 +73,7 @@ extension LedgerState {
     self.init(seed: head.seed)
     self.exponents = exponents
     old.evictedThrough = head.evictedThrough
+    old.evictedIDs = head.evictedIDs
     counts = head.counts
     lastSequence = head.lastSequence
     digest = head.digest
@@ -106,7 +107,7 @@ extension AccountTable {
   /// Builds the hash table of all accounts. Throws if two accounts have the same name and currency.
   fileprivate mutating func endLoading() throws(DecodeError) {
     var placeCount = 128
-    while accounts.count * 4 >= placeCount * 3 { placeCount *= 2 }
+    while isCrowded(placeCount) { placeCount *= 2 }
     positions = FlatStorage(repeating: 0, count: placeCount)
     mask = UInt32(placeCount - 1)
     let names = UnsafeRawBufferPointer(names.elements).bytes
@@ -182,15 +183,16 @@ extension AppliedBitmap {
       guard count < head.counts.events else {
         throw .invalidField("ledger.applied", offset: reader.offset)
       }
-      let value = try reader.integer(UInt64.self, in: piece)
-      let bitCount = min(64, head.counts.events - count)
-      guard bitCount == 64 || value >> bitCount == 0 else {
-        throw .invalidField("ledger.applied", offset: reader.offset - 8)
+      let start = reader.offset
+      let eventCount = min(Self.chunkEventCount, head.counts.events - count)
+      let exceptionCount = Int(try reader.integer(UInt32.self, in: piece))
+      let words = try (0..<min(exceptionCount, Self.listedCountMax)).map { _ throws(DecodeError) in
+        try reader.integer(UInt16.self, in: piece)
       }
-      let word = Int(count / 64)
-      if word / Self.chunkWordCount == chunks.count { addChunk() }
-      chunks[word / Self.chunkWordCount][word % Self.chunkWordCount] = value
-      count += bitCount
+      guard let chunk = Chunk(count: exceptionCount, words: words, eventCount: Int(eventCount))
+      else { throw .invalidField("ledger.applied", offset: start) }
+      chunks.append(chunk)
+      count += eventCount
     }
   }
 }

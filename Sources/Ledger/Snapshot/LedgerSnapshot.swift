@@ -4,7 +4,7 @@ import Bytes
 /// be checked and read separately.
 package enum LedgerSnapshot {
   /// The format version in the first piece.
-  static let version: UInt8 = 8
+  static let version: UInt8 = 9
   /// Most bytes of one piece.
   package static let pieceByteCountMax = 1 << 20
   /// Size of a piece's header: kind, zeros, and number of items.
@@ -40,8 +40,9 @@ struct LedgerSnapshotHead {
   var transactionCount: UInt64
   /// All transactions up to this event were evicted: only the log has their details.
   var evictedThrough: EventSequence
+  var evictedIDs: EvictedIDs
 
-  static let byteCount = 8 + 8 + 8 + 32 + 5 * 8 + 3 * 8 + Currency.codeCount
+  static let byteCount = 8 + 8 + 8 + 32 + 5 * 8 + 4 * 8 + Currency.codeCount
 }
 
 extension LedgerSnapshotHead {
@@ -53,6 +54,7 @@ extension LedgerSnapshotHead {
     accountCount = UInt64(ledger.accounts.count)
     transactionCount = UInt64(ledger.transactions.count)
     evictedThrough = ledger.old.evictedThrough
+    evictedIDs = ledger.old.evictedIDs
   }
 
   func encode(exponents: borrowing FlatStorage<UInt8>) -> [UInt8] {
@@ -66,7 +68,7 @@ extension LedgerSnapshotHead {
     digest.withBytes { writer.append(contentsOf: $0) }
     for count in [
       counts.events, counts.applied, counts.duplicates, counts.rejected, counts.noted,
-      accountCount, transactionCount, evictedThrough.rawValue,
+      accountCount, transactionCount, evictedThrough.rawValue, evictedIDs.highMax,
     ] {
       writer.integer(count)
     }
@@ -97,6 +99,7 @@ extension LedgerSnapshotHead {
     accountCount = try reader.integer(UInt64.self, in: piece)
     transactionCount = try reader.integer(UInt64.self, in: piece)
     evictedThrough = EventSequence(try reader.integer(UInt64.self, in: piece))
+    evictedIDs = EvictedIDs(highMax: try reader.integer(UInt64.self, in: piece))
     try check(byteCount: byteCount)
     for code in 0..<Currency.codeCount {
       let mark = try reader.integer(UInt8.self, in: piece)

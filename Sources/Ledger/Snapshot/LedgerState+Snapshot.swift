@@ -131,20 +131,20 @@ extension AccountTable {
 }
 
 extension AppliedBitmap {
-  /// Number of words that contain at least one event's bit.
-  var wordCount: Int { Int((count + 63) / 64) }
-
-  /// Writes the words; event 1 is the lowest bit of the first.
+  /// Writes the chunks.
   borrowing func write<E: Error>(
     to pieces: inout PieceBuffer, _ emit: (borrowing RawSpan) throws(E) -> Void
   ) throws(E) {
     pieces.start(.applied)
-    for word in 0..<wordCount {
-      try pieces.reserve(8, emit)
-      let value = chunks[word / Self.chunkWordCount][word % Self.chunkWordCount]
-      pieces.append(8) { target in
-        target.storeBytes(of: value.littleEndian, as: UInt64.self)
-        return 8
+    for chunk in chunks {
+      let byteCount = 4 + 2 * chunk.words.count
+      try pieces.reserve(byteCount, emit)
+      pieces.append(byteCount) { target in
+        target.storeBytes(of: UInt32(chunk.count).littleEndian, as: UInt32.self)
+        for (place, word) in chunk.words.enumerated() {
+          target.storeBytes(of: word.littleEndian, toByteOffset: 4 + 2 * place, as: UInt16.self)
+        }
+        return byteCount
       }
     }
     try pieces.finish(emit)

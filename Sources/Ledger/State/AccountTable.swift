@@ -49,6 +49,13 @@ struct AccountTable: ~Copyable {
 
   var count: Int { accounts.count }
 
+  /// Whether the table is too large to stay in the processor's second-level cache.
+  var isLarge: Bool { accounts.count > 2048 }
+
+  /// Whether so many slots are too few. Each occupied one on the way to an account is a
+  /// mispredicted branch.
+  func isCrowded(_ slotCount: Int) -> Bool { accounts.count * (isLarge ? 2 : 4) >= slotCount }
+
   /// A name in a batch's records, prepared for ``findOrOpen(_:in:_:)``.
   func name(
     _ range: Range<Int>, in records: borrowing RawSpan, _ currency: Currency
@@ -132,7 +139,7 @@ struct AccountTable: ~Copyable {
     guard accounts.count < Self.countMax else { return nil }
     append(name.range, in: records, currency, balance: 0)
     positions[slot] = UInt64(name.hash) << 32 | UInt64(accounts.count)
-    if accounts.count * 4 >= positions.count * 3 { doublePlaces() }
+    if isCrowded(positions.count) { doublePlaces() }
     return accounts.count - 1
   }
 

@@ -3,9 +3,8 @@ import Bytes
 extension LedgerState {
   /// The ledger as it is now, to be written on another thread while this one goes on.
   ///
-  /// Accounts and outcomes are copied, 64 bytes and the name of an account, and one bit for an
-  /// event. The transactions are shared. An image finds no transaction by its id, and no account by
-  /// its name.
+  /// Accounts are copied, 64 bytes and the name of each. Transactions and outcomes are shared. An
+  /// image finds no transaction by its id, and no account by its name.
   package func image() -> LedgerState { LedgerState(imageOf: self) }
 
   /// Transactions that may be removed from memory per applied event, so that no batch has to wait.
@@ -35,6 +34,22 @@ extension LedgerState {
       expectedCount: expectedCount)
   }
 
+  /// From now on, keeps the newest `heldCount` transactions and forgets older ones. This is enough
+  /// while all ids ascend with time (`EvictedIDs`), and takes little time and memory.
+  ///
+  /// A batch with an id that may be a forgotten one is refused with ``LedgerError/mustReadFiles``.
+  /// The caller must then rebuild a ledger that keeps all ids. Do not look up ids in this one.
+  /// Precondition: it is empty.
+  package mutating func keep(onlyNewest heldCount: Int) {
+    precondition(heldCount > 0 && lastSequence == .zero && past == nil)
+    self.heldCount = heldCount
+    forgets = true
+  }
+
+  /// From now on, writes files of `count` ids, and waits for one when the next one is due. So the
+  /// memory is bounded also with a slow disk. For reports: a node must not wait.
+  package mutating func awaitFiles(of count: Int) { reportFileCount = count }
+
   /// Bytes of a payment of the usual size in a log file, which is compressed.
   package static let eventByteCount: UInt64 = 40
 
@@ -50,7 +65,10 @@ extension LedgerState {
   /// Makes room for the transactions of about `eventCount` events, so that the ledger need not grow
   /// while it applies them. Does nothing if it has applied some already.
   package mutating func reserve(_ eventCount: UInt64) {
-    let countMax = past == nil ? Self.reservedCountMax : min(heldCount, Self.reservedCountMax)
+    // With room for twice as many, the slots of forgotten ones are freed less often.
+    let usedCount =
+      forgets ? 2 * heldCount : past == nil ? .max : heldCount + 2 * (reportFileCount ?? 0)
+    let countMax = min(usedCount, Self.reservedCountMax)
     transactions.reserve(Int(min(eventCount, UInt64(countMax))))
   }
 
@@ -70,31 +88,40 @@ extension LedgerState {
   /// Moves the oldest transactions to files, in small steps in proportion to `eventCount` applied
   /// events.
   mutating func age(_ eventCount: Int) {
-    guard let past, transactions.count > heldCount else { return }
+    guard transactions.count > heldCount else { return }
+    if forgets { return evict(transactions.count - heldCount, through: lastSequence) }
+    guard let past else { return }
+    if let reportFileCount, transactions.count - heldCount > 2 * reportFileCount {
+      old.awaitWriting()
+    }
     if !old.continueWriting() { eventsToRest = minimumForFile }
     eventsToRest = max(0, eventsToRest - eventCount)
     let covered = old.coveredThrough
-    var rest = min(transactions.count - heldCount, eventCount * Self.evictedPerEvent)
-    while rest > 0 {
-      let oldest = transactions.held.entry(at: 0).sequence
-      guard oldest <= covered else { break }
-      old.evictedThrough = oldest
-      transactions.removeOldest()
-      rest -= 1
-    }
+    evict(min(transactions.count - heldCount, eventCount * Self.evictedPerEvent), through: covered)
     guard !old.isWriting, eventsToRest == 0,
       transactions.count - heldCount >= minimumForFile
     else { return }
     let first = transactions.held.count(through: covered)
     let last = min(
       transactions.held.count(through: past.searchableThrough), transactions.count - heldCount,
-      first + Self.fileTransactionCountMax)
+      first + (reportFileCount ?? Self.fileTransactionCountMax))
     guard last - first >= minimumForFile else { return }
     old.write(transactions.held, first..<last, seed: transactions.seed)
   }
 
+  /// Removes up to `countMax` of the oldest transactions from memory, none after event `last`.
+  private mutating func evict(_ countMax: Int, through last: EventSequence) {
+    for _ in 0..<countMax {
+      let oldest = transactions.held.entry(at: 0)
+      guard oldest.sequence <= last else { return }
+      old.evictedThrough = oldest.sequence
+      old.evictedIDs.insert(oldest.key)
+      transactions.removeOldest()
+    }
+  }
+
   /// Fewest transactions in a new file of ids.
-  private var minimumForFile: Int { max(16, heldCount / 4) }
+  private var minimumForFile: Int { reportFileCount ?? max(16, heldCount / 4) }
 
   /// Searches the files for all ids of the batch that may be old, before the ledger changes. If it
   /// must not read files (`readsFiles`), throws ``LedgerError/mustReadFiles`` instead.
@@ -103,19 +130,24 @@ extension LedgerState {
   ) throws(LedgerError) {
     pastAnswers.removeAll(keepingCapacity: true)
     guard old.evictedThrough > .zero, !canary.contains(.forgetsOldIDs) else { return }
+    let evicted = old.evictedIDs
+    guard group.elements.contains(where: { $0.isTransfer && evicted.mayContain($0.key) }) else {
+      return
+    }
     var files: OldTransactionFiles?
     var place: Int?
     for index in 0..<group.count {
       if index.isMultiple(of: Self.lookahead) {
         // Several at a time, for the same reason as in `prefetchPlaces`.
         for next in index..<min(index + Self.lookahead, group.count) {
-          old.prefetch(group[next].position)
+          old.prefetch(group[next].key, at: group[next].position)
         }
       }
-      guard group[index].isTransfer, old.mayContain(group[index].position) else { continue }
+      guard group[index].isTransfer, old.mayContain(group[index].key, at: group[index].position)
+      else { continue }
       let event = group[index]
       guard transactions.locate(event.key, at: event.position).entry.isEmpty else { continue }
-      guard readsFiles else { throw .mustReadFiles }
+      guard readsFiles, !forgets else { throw .mustReadFiles }
       let id =
         event.id.range.isEmpty
         ? TransactionID(high: event.key.high, low: event.key.low)

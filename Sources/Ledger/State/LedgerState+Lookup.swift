@@ -3,10 +3,11 @@ package import Bytes
 extension LedgerState {
   /// The id's entry, if the ledger's memory has the answer; an empty one if the id is unknown.
   private func recall(_ id: TransactionID) -> FromMemory<TransactionEntry> {
+    precondition(!forgets, "this ledger does not know all ids")
     let key = TransactionKey(id)
     let position = transactions.position(key)
     let entry = transactions.locate(key, at: position).entry
-    guard entry.isEmpty, old.mayContain(position), let files = oldTransactions else {
+    guard entry.isEmpty, old.mayContain(key, at: position), let files = oldTransactions else {
       return .known(entry)
     }
     return .search(OldTransactionSearch(id: id, key: key, position: position, files: files))

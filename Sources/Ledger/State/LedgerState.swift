@@ -24,6 +24,10 @@ package struct LedgerState: ~Copyable, Sendable {
   var past: (any TransactionHistory)?
   /// Approximate number of transactions to keep in memory.
   var heldCount = LedgerState.heldCountDefault
+  /// Whether older ones are forgotten: see ``keep(onlyNewest:)``.
+  var forgets = false
+  /// In a report: number of transactions in a new file of ids. Nil in a node.
+  var reportFileCount: Int?
   /// Events until a file of old ids is written again after a failure.
   var eventsToRest = 0
   var accounts: AccountTable
@@ -73,7 +77,7 @@ package struct LedgerState: ~Copyable, Sendable {
     transactions = TransactionTable(sharing: other.transactions)
     old = other.old.image()
     accounts = other.accounts.copy()
-    bitmap = other.bitmap.copy()
+    bitmap = other.bitmap
     exponents = other.exponents.copy()
     cluster = other.cluster
     counts = other.counts
@@ -235,6 +239,7 @@ package struct LedgerState: ~Copyable, Sendable {
     let last = min(first + count, group.count)
     guard first < last else { return }
     for index in first..<last { transactions.prefetch(group[index].position) }
+    guard accounts.isLarge else { return }
     for index in first..<last {
       accounts.prefetchPlace(group[index].sender.hash)
       accounts.prefetchPlace(group[index].receiver.hash)
@@ -244,7 +249,7 @@ package struct LedgerState: ~Copyable, Sendable {
   /// Requests the accounts of `count` events from `first` on, after ``prefetchPlaces(_:_:)``.
   private mutating func prefetchAccounts(_ first: Int, _ count: Int) {
     let last = min(first + count, group.count)
-    guard first < last else { return }
+    guard first < last, accounts.isLarge else { return }
     for index in first..<last {
       accounts.prefetchAccount(group[index].sender.hash)
       accounts.prefetchAccount(group[index].receiver.hash)

@@ -87,7 +87,8 @@ public enum LedgerError: Error, Hashable, Sendable {
   /// been repaired. Zero if no single segment is the cause.
   case pastUnreadable(segment: LogIndex)
   /// An id of the batch may be old, and the calling thread must not wait for files. Nothing was
-  /// changed: the batch can be applied on another thread.
+  /// changed: the batch can be applied on another thread. Or the ledger has no such files: see
+  /// `LedgerState.keep(onlyNewest:)`.
   case mustReadFiles
   /// A file of old transaction ids is damaged. The next start of the node writes it again. Nothing
   /// was changed.

@@ -14,13 +14,18 @@ struct SearchKeyCollector {
   private(set) var mark: UInt32 = 0
   /// Number of this collection.
   private(set) var collection: UInt32 = 0
+  /// Numbers of keys in the last collection. The next one has about as many, and need not grow.
+  private var lastCounts = (ids: 0, names: 0)
 
   mutating func start(from first: EventSequence, under hash: SipHash, expectedCount: Int) {
     isCollecting = true
     collection += 1
     keys = LookupKeys(hash)
-    keys.ids.reserveCapacity(expectedCount)
-    keys.idEvents.reserveCapacity(expectedCount)
+    let idCount = expectedCount > 0 ? expectedCount : lastCounts.ids * 9 / 8
+    keys.ids.reserveCapacity(idCount)
+    keys.idEvents.reserveCapacity(idCount)
+    keys.names.reserveCapacity(lastCounts.names * 9 / 8)
+    keys.nameEvents.reserveCapacity(lastCounts.names * 9 / 8)
     self.first = first.rawValue
     stretch = Self.stretch(first)
     mark += 1
@@ -30,6 +35,7 @@ struct SearchKeyCollector {
     guard isCollecting else { return nil }
     isCollecting = false
     let collected = keys
+    lastCounts = (keys.ids.count, keys.names.count)
     keys = LookupKeys(SipHash(keyOf: .zero))
     return collected
   }

@@ -148,8 +148,9 @@ extension FlatStorage where Element == UInt8 {
     withElements { Array($0[range]) }
   }
 
-  /// Whether the bytes from `start` equal `range` of `bytes`.
-  @inline(__always)
+  /// Whether the bytes from `start` equal `range` of `bytes`. Not inlined: the preparations for its
+  /// loops would cost time where it is not called too.
+  @inline(never)
   func equals(_ start: Int, _ range: Range<Int>, of bytes: borrowing RawSpan) -> Bool {
     precondition(start >= 0 && start + range.count <= count)
     let raw = UnsafeRawPointer(base + start)

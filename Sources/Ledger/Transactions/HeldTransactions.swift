@@ -6,8 +6,9 @@ import Bytes
 /// (``share()``), while the ledger appends further ones.
 struct HeldTransactions: ~Copyable {
   /// Entries of a full chunk: one large page.
-  private static let chunkEntryCount = LargePages.byteCount / MemoryLayout<TransactionEntry>.stride
-  private static let chunkShift = UInt32(chunkEntryCount.trailingZeroBitCount)
+  private static var chunkEntryCount: Int { 1 << Int(chunkShift) }
+  /// A literal: a value from another module would be loaded for each entry.
+  private static let chunkShift: UInt32 = 16
   private static let firstChunkEntryCount = 64
 
   /// Memory of successive entries. Only the first chunk of a ledger may be smaller than a page.
@@ -18,6 +19,7 @@ struct HeldTransactions: ~Copyable {
     let capacity: Int
 
     init(capacity: Int) {
+      precondition(chunkEntryCount * MemoryLayout<TransactionEntry>.stride == LargePages.byteCount)
       self.capacity = capacity
       entries =
         capacity == HeldTransactions.chunkEntryCount
@@ -141,11 +143,16 @@ struct HeldTransactions: ~Copyable {
   }
 
   /// Removes the oldest entry.
+  @inline(__always)
   mutating func removeOldest() {
     precondition(count > 0)
     first += 1
     count -= 1
-    guard first.isMultiple(of: UInt64(Self.chunkEntryCount)) else { return }
+    if first.isMultiple(of: UInt64(Self.chunkEntryCount)) { removeOldestChunk() }
+  }
+
+  @inline(never)
+  private mutating func removeOldestChunk() {
     var chunk = chunks.removeFirst()
     // An image may still read it.
     if isKnownUniquelyReferenced(&chunk), chunk.capacity == Self.chunkEntryCount { spare = chunk }

@@ -17,6 +17,22 @@ struct TransactionKey: Equatable, BitwiseCopyable {
     }
   }
 
+  /// Reads only the id from what follows a checked payment's stamp (``Payment``).
+  @inline(__always)
+  init(payload: ByteReader, flags: UInt8, in bytes: borrowing RawSpan) throws(DecodeError) {
+    var reader = payload
+    _ = try reader.varint(in: bytes)
+    _ = try reader.skip(Currency.codeByteCount)
+    if flags & TransferView.flagTextID == 0 {
+      self.init(
+        high: try reader.integer(UInt64.self, in: bytes).byteSwapped,
+        low: try reader.integer(UInt64.self, in: bytes).byteSwapped, isText: false)
+    } else {
+      let length = Int(try reader.integer(UInt8.self, in: bytes))
+      self.init(text: bytes.extracting(try reader.skip(length)))
+    }
+  }
+
   init(_ id: TransactionID) {
     switch id.form {
     case .compact(let high, let low): self.init(high: high, low: low, isText: false)
@@ -236,10 +252,10 @@ struct TransactionTable: ~Copyable {
     UInt32(truncatingIfNeeded: position >> 32) | 1
   }
 
-  /// The directory index of `position`: its top `depth` bits. A shift by 64 gives zero.
+  /// The directory index of `position`: its top `depth` bits.
   @inline(__always)
   private func directoryIndex(_ position: UInt64) -> Int {
-    Int(truncatingIfNeeded: position >> UInt64(64 - depth))
+    Int(truncatingIfNeeded: (position >> 1) &>> (63 &- depth))
   }
 
   /// Requests the line where the search for a position begins.
@@ -263,6 +279,21 @@ struct TransactionTable: ~Copyable {
   @inline(__always)
   func locate(_ key: TransactionKey, at position: UInt64) -> Location {
     let index = Int(directory[directoryIndex(position)])
+    let segment = segments[index]
+    let check = Self.check(position)
+    let line = segment.firstLine(check)
+    let free = syncpay_equal_words(segment.line(line), 0)
+    guard free != 0, syncpay_equal_words(segment.line(line), check) == 0 else {
+      return search(key, at: position, in: index)
+    }
+    return Location(
+      entry: .empty, position: position, segment: index,
+      slot: Slot(line: line, lane: UInt32(free.trailingZeroBitCount)))
+  }
+
+  /// Searches a key that may be known, or whose first line is full.
+  @inline(__always)
+  private func search(_ key: TransactionKey, at position: UInt64, in index: Int) -> Location {
     let segment = segments[index]
     let check = Self.check(position)
     var line = segment.firstLine(check)
@@ -310,6 +341,7 @@ struct TransactionTable: ~Copyable {
   }
 
   /// Removes the oldest transaction.
+  @inline(__always)
   mutating func removeOldest() { held.removeOldest() }
 
   /// Frees the slots of transactions that are no longer held. If most still are, the segment
@@ -319,7 +351,7 @@ struct TransactionTable: ~Copyable {
     let old = segments[index]
     var heldCount = 0
     forEachHeld(in: old) { _, _ in heldCount += 1 }
-    if heldCount * 8 < old.slotCount * 5 {
+    if heldCount * 2 < old.slotCount {
       var renewed = makeSegment(old.slotCount, depth: old.depth)
       forEachHeld(in: old) { renewed.add($0, $1) }
       segments[index] = renewed
@@ -371,11 +403,17 @@ struct TransactionTable: ~Copyable {
   private func forEachHeld(in segment: Segment, _ body: (UInt32, UInt32) -> Void) {
     for line in 0...segment.lineMask {
       let start = segment.line(line)
-      let usedCount = (syncpay_equal_words(start, 0) | 0x100).trailingZeroBitCount
       let checks = start.assumingMemoryBound(to: UInt32.self)
-      for lane in 0..<usedCount {
-        let number = checks[Self.lineSlotCount + lane]
-        if held.contains(number) { body(checks[lane], number) }
+      // A branch for each slot would often be mispredicted.
+      var lanes = 0
+      for lane in 0..<Self.lineSlotCount {
+        lanes |= (held.contains(checks[Self.lineSlotCount + lane]) ? 1 : 0) &<< lane
+      }
+      lanes &= ~Int(syncpay_equal_words(start, 0))
+      while lanes != 0 {
+        let lane = lanes.trailingZeroBitCount
+        body(checks[lane], checks[Self.lineSlotCount + lane])
+        lanes &= lanes - 1
       }
     }
   }
