@@ -28,6 +28,13 @@ package struct SegmentTree: Hashable, Sendable {
     self.init(before: start, after: end, tiles: Array(hashes[(first + second)...]))
   }
 
+  /// The hash of the tile at a position of the whole tree; nil if it does not end in the segment.
+  package func tile(_ position: UInt64) -> Digest256? {
+    let first = before.size / MerkleTile.leafCount
+    guard position >= first, position - first < UInt64(tiles.count) else { return nil }
+    return tiles[Int(position - first)]
+  }
+
   /// All hashes in the order of the segment file: before, after, tiles.
   package var hashes: [Digest256] { before.hashes + after.hashes + tiles }
 

@@ -1,40 +1,59 @@
 package import Bytes
 
-/// The hashes of all perfect subtrees with 256 leaves or more. To make a proof, only the leaves of
-/// two tiles are needed in addition. Memory: a quarter of a byte per leaf.
+/// The hashes of perfect subtrees with 256 leaves or more: of all with at least 65,536 leaves, and
+/// of the newest smaller ones. Memory: one byte for 1,024 leaves, and up to 128 bytes for each tile
+/// that is held.
 package struct MerkleForest: Sendable {
-  /// By height above the tiles: `levels[0][n]` is the hash of leaves `256 n ..< 256 (n + 1)`.
-  private var levels: [[Digest256]] = []
+  /// Subtrees of one height.
+  private struct Level {
+    /// Position of the first one in `hashes`.
+    var first: UInt64 = 0
+    var hashes: [Digest256] = []
 
-  /// The forest of a tree without a complete tile.
-  package init() {}
+    var count: UInt64 { first + UInt64(hashes.count) }
+  }
+
+  /// Number of the lowest levels, whose old hashes are dropped.
+  private static let partialLevelCount = 8
+
+  /// By height above the tiles: subtree `n` of level 0 has the leaves `256 n ..< 256 (n + 1)`.
+  private var levels: [Level] = []
+  private let heldTileCount: Int
+
+  /// The forest of a tree without a complete tile. It will hold all subtrees over the newest
+  /// `heldTileCount` tiles.
+  package init(heldTileCount: Int = 1 << 15) { self.heldTileCount = heldTileCount }
 
   /// Number of complete tiles.
-  package var tileCount: UInt64 { UInt64(levels.first?.count ?? 0) }
+  package var tileCount: UInt64 { levels.first?.count ?? 0 }
 
   /// Adds the hash of the next tile.
   package mutating func append(_ tile: Digest256) {
     var hash = tile
     var level = 0
     while true {
-      if level == levels.count { levels.append([]) }
-      levels[level].append(hash)
-      let count = levels[level].count
-      guard count.isMultiple(of: 2) else { return }
-      hash = MerkleHash.node(levels[level][count - 2], hash)
+      if level == levels.count { levels.append(Level()) }
+      let left = levels[level].hashes.last
+      levels[level].hashes.append(hash)
+      let heldCount = max(1, heldTileCount >> level)
+      if level < Self.partialLevelCount, levels[level].hashes.count == 2 * heldCount {
+        levels[level].hashes.removeFirst(heldCount)
+        levels[level].first += UInt64(heldCount)
+      }
+      guard levels[level].count.isMultiple(of: 2), let left else { return }
+      hash = MerkleHash.node(left, hash)
       level += 1
     }
   }
 
   /// The hash of the perfect subtree of `1 << height` leaves that begins at `start`; nil if it is
-  /// incomplete or smaller than a tile.
+  /// incomplete, smaller than a tile, or no longer held.
   func subtree(start: UInt64, height: Int) -> Digest256? {
-    let level = height - MerkleTile.height
+    guard levels.indices.contains(height - MerkleTile.height) else { return nil }
+    let level = levels[height - MerkleTile.height]
     let position = start >> UInt64(height)
-    guard level >= 0, level < levels.count, position < UInt64(levels[level].count) else {
-      return nil
-    }
-    return levels[level][Int(position)]
+    guard position >= level.first, position < level.count else { return nil }
+    return level.hashes[Int(position - level.first)]
   }
 }
 
@@ -44,12 +63,16 @@ package struct MerkleForest: Sendable {
 package struct MerkleProver<Failure: Error> {
   private let forest: MerkleForest
   private let leaves: (Range<UInt64>) throws(Failure) -> [Digest256]
+  private let tile: (UInt64) -> Digest256?
 
-  /// A prover that takes complete tiles from `forest` and all other leaf hashes from `leaves`.
+  /// A prover that takes subtrees from `forest`. It asks `tile` for the tiles that are not there,
+  /// by their positions; if that returns nil, and for incomplete tiles, it uses `leaves`.
   package init(
-    _ forest: MerkleForest, leaves: @escaping (Range<UInt64>) throws(Failure) -> [Digest256]
+    _ forest: MerkleForest, leaves: @escaping (Range<UInt64>) throws(Failure) -> [Digest256],
+    tile: @escaping (UInt64) -> Digest256? = { _ in nil }
   ) {
     self.forest = forest
+    self.tile = tile
     self.leaves = leaves
   }
 
@@ -118,6 +141,9 @@ package struct MerkleProver<Failure: Error> {
     if count == 1 << UInt64(height),
       let whole = forest.subtree(start: range.lowerBound, height: height)
     {
+      return whole
+    }
+    if count == MerkleTile.leafCount, let whole = tile(range.lowerBound / count) {
       return whole
     }
     if count <= MerkleTile.leafCount {

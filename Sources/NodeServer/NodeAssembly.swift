@@ -78,8 +78,8 @@ struct NodeAssembly: Sendable {
     let journal = JournalService(settings, loop: loop, pool: pools.evidence, logger: logger)
     let environment = ServerEnvironment(
       corrected: corrected, transport: transport, storage: storage,
-      stages: pools.stages(loop), reader: reader, readers: pools.readers, catchUp: catchUp,
-      scrub: scrub, disk: disk, evidence: evidence,
+      stages: pools.stages(loop), reader: reader, readers: pools.readers, scans: pools.scans,
+      catchUp: catchUp, scrub: scrub, disk: disk, evidence: evidence,
       timeServers: timeServers, journal: journal, logger: logger, names: names, counters: counters,
       haltProcess: { Halt.now($0, logger: logger) })
     let core = DriverLoop(
@@ -413,8 +413,10 @@ private struct NodePools: Sendable {
   let ledger = started(1)
   /// Searches for old payments.
   let searches = started(1)
-  /// Reads the log for clients. Also resolves names and checks free disk space.
+  /// Reads single payments for clients. Also resolves names and checks free disk space.
   let readers = started(2)
+  /// Reads the log for lists of payments and for backups.
+  let scans = started(2)
   /// Reads the log for followers that are behind.
   let catchUp = started(1)
   /// Scrubs and archives segments, and writes snapshots.
@@ -435,7 +437,7 @@ private struct NodePools: Sendable {
   /// Shuts all pools down after their submitted work.
   func stop() async {
     for pool in [
-      evidence, background, batches, ledger, searches, indexer, storage, readers, catchUp,
+      evidence, background, batches, ledger, searches, indexer, storage, readers, scans, catchUp,
     ] {
       try? await pool.shutdownGracefully()
     }

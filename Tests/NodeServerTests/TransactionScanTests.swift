@@ -35,7 +35,43 @@ import Testing
     }
   }
 
-  private static func batches(count: Int, paymentsEach: Int) throws -> [Batch] {
+  @Test func `a search over many segments stops at its limit, and its cursor continues it`() throws
+  {
+    let directory = NSTemporaryDirectory() + "syncpay-scan-\(UUID().uuidString)"
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    var store = try SegmentStore.open(
+      PosixFileSystem(), directory: directory, clusterID: ClusterID(name: "test"),
+      recovery: RecoveryOptions(keys: .payments), visiting: { _ in })
+    try store.append(try Self.batches(count: 1101, paymentsEach: 1, isEachASegment: true))
+    for range in store.unsealedSegments {
+      try store.seal(segment: range.id.firstIndex, ledgerBefore: .zero, ledgerAfter: .zero)
+    }
+    let reader = LogReader(PosixFileSystem(), directory: directory, positions: store.positions)
+    func pages(_ account: String, newestFirst: Bool) throws -> [[UInt64]] {
+      var query = TransactionQuery()
+      (query.account, query.newestFirst, query.limit) = (Array(account.utf8), newestFirst, 1000)
+      var pages: [[UInt64]] = []
+      repeat {
+        var scan = TransactionScan(query: query, nodes: nil, last: EventSequence(1100))
+        while scan.nextWindow() != nil {
+          let step = try scan.step(from: reader)
+          scan = step.scan
+          if let window = step.window { scan.take(step.found, of: window) }
+        }
+        pages.append(scan.records.map(\.sequence.rawValue))
+        query.cursor = scan.nextCursor
+      } while query.cursor != nil
+      return pages
+    }
+    #expect(try pages("nobody", newestFirst: false) == [[], []])
+    #expect(try pages("nobody", newestFirst: true) == [[], []])
+    #expect(try pages("bob", newestFirst: false).joined().elementsEqual(1...1100))
+    #expect(try pages("bob", newestFirst: true).joined().reversed().elementsEqual(1...1100))
+  }
+
+  private static func batches(count: Int, paymentsEach: Int, isEachASegment: Bool = false) throws
+    -> [Batch]
+  {
     var builder = BatchBuilder()
     var batches: [Batch] = []
     for number in 1...count {
@@ -59,7 +95,8 @@ import Testing
       batches.append(
         try builder.build(
           BatchFields(
-            startsSegment: number == 1, index: LogIndex(UInt64(number)), term: Term(1),
+            startsSegment: number == 1 || isEachASegment, index: LogIndex(UInt64(number)),
+            term: Term(1),
             firstSequence: EventSequence((last?.lastSequence.rawValue ?? 0) + 1),
             count: paymentsEach, commit: LogIndex(UInt64(number - 1)), stamp: stamp,
             correctedMin: time, correctedMax: time, hybridMax: stamp.hybrid,

@@ -1,4 +1,5 @@
 import Bytes
+import HostFiles
 import Logging
 import NIOCore
 import NIOPosix
@@ -9,8 +10,9 @@ import SegmentLog
 
 /// Reads batches from the disk for followers that need older batches than memory holds.
 ///
-/// It uses its own thread. Requests of each peer are processed one at a time and in order, so the
-/// sent batches have no gaps.
+/// It uses its own thread, below the priority of payments: if these wait for the follower, the
+/// processors are free. Requests of each peer are processed one at a time and in order, so the sent
+/// batches have no gaps.
 ///
 /// `@unchecked Sendable`: `queues` is used on `loop` only; every job returns there.
 final class CatchUpReader<FileSystem: LogFileSystem>: @unchecked Sendable {
@@ -86,7 +88,8 @@ final class CatchUpReader<FileSystem: LogFileSystem>: @unchecked Sendable {
 
   /// On the pool.
   private func read(_ request: BatchesRequest, _ ends: LogEnds) -> BatchesAnswer {
-    reader.answer(request, ends: ends) { error in
+    HostThread.giveWay()
+    return reader.answer(request, ends: ends) { error in
       logger.error(
         "cannot read the log for a damaged peer", metadata: ["error": "\(error.sentence)"])
       met(error)
@@ -95,6 +98,7 @@ final class CatchUpReader<FileSystem: LogFileSystem>: @unchecked Sendable {
 
   /// On the pool.
   private func read(_ request: AppendRequest, for peer: NodeID) {
+    HostThread.giveWay()
     var pieces = CatchUpBatches(request, reader: reader)
     do {
       while let piece = try pieces.next() { send(piece.request, piece.batches, to: peer) }

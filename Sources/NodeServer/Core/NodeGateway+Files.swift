@@ -44,7 +44,7 @@ extension NodeGateway: LogResource {
   ) async throws(ReadProblem) -> T {
     let result: Result<T, LogError>
     do {
-      result = try await environment.readers.runIfActive {
+      result = try await environment.scans.runBelowPayments {
         [reader = environment.reader] () -> Result<T, LogError> in
         do throws(LogError) { return .success(try body(reader)) } catch { return .failure(error) }
       }

@@ -155,7 +155,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
       let found: [PaymentRecord]
       let window: TransactionScan.Window
       do {
-        let step = try await environment.readers.runIfActive { [environment, scan] in
+        let step = try await environment.scans.runBelowPayments { [environment, scan] in
           try scan.step(from: environment.reader)
         }
         scan = step.scan

@@ -47,20 +47,14 @@ final class NodeStages: @unchecked Sendable {
 
   /// Looks up an old transaction.
   func lookup(_ search: OldTransactionSearch) async throws -> TransactionLookup {
-    try await searches.runIfActive {
-      HostThread.giveWay()
-      return try search.lookup()
-    }
+    try await searches.runBelowPayments { try search.lookup() }
   }
 
   /// Searches for the payments of a submission that may be old.
   func search(
     for records: SubmittedRecords, in files: OldTransactionFiles
   ) async throws -> [KnownPayment] {
-    try await searches.runIfActive {
-      HostThread.giveWay()
-      return try files.search(for: records)
-    }
+    try await searches.runBelowPayments { try files.search(for: records) }
   }
 
   func build(_ work: BatchWork) {

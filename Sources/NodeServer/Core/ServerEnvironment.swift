@@ -28,6 +28,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   let stages: NodeStages
   let reader: LogReader<PosixFileSystem>
   let readers: NIOThreadPool
+  let scans: NIOThreadPool
   let scrub: ScrubService
   let disk: DiskWatch
   let evidence: ReceiptService
@@ -70,7 +71,8 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
     corrected: CorrectedClock, transport: PeerTransport,
     storage: StorageQueue<PosixFileSystem>, stages: NodeStages,
     reader: LogReader<PosixFileSystem>,
-    readers: NIOThreadPool, catchUp: CatchUpReader<PosixFileSystem>, scrub: ScrubService,
+    readers: NIOThreadPool, scans: NIOThreadPool, catchUp: CatchUpReader<PosixFileSystem>,
+    scrub: ScrubService,
     disk: DiskWatch, evidence: ReceiptService,
     timeServers: NTPClient, journal: JournalService?, logger: Logger,
     names: MemberNames, counters: NodeCounters,
@@ -83,6 +85,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
     self.stages = stages
     self.reader = reader
     self.readers = readers
+    self.scans = scans
     self.catchUp = catchUp
     self.scrub = scrub
     self.disk = disk

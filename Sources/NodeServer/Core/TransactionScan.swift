@@ -14,6 +14,8 @@ struct TransactionScan {
   static let windowEvents: UInt64 = 4096
   /// Maximum number of events that one request reads.
   static let scannedEventsMax: UInt64 = 200_000
+  /// A search in the index of a segment counts as so many events.
+  static let indexSearchEvents: UInt64 = 200
 
   /// A range of events, including both ends.
   struct Window: Sendable {
@@ -31,7 +33,6 @@ struct TransactionScan {
 
   let filter: Filter
   private(set) var records: [PaymentRecord] = []
-  private(set) var nextCursor: EventSequence?
   private let limit: Int
   private let newestFirst: Bool
   private let last: UInt64
@@ -56,30 +57,31 @@ struct TransactionScan {
   private var isAtEnd: Bool { next == 0 || next > last }
 
   /// Moves to the next event that may concern the requested account, using the indexes of the
-  /// sealed segments. Skipped events are not read.
+  /// sealed segments. Skipped events are not read. Stops early at ``scannedEventsMax``.
   mutating func skip<FileSystem: LogFileSystem>(with reader: LogReader<FileSystem>) throws {
-    guard let account = filter.account, !isAtEnd else { return }
-    let segments = reader.segments
-    for segment in newestFirst ? segments.reversed() : segments {
-      guard newestFirst ? segment.first.rawValue <= next : segment.last.rawValue >= next else {
-        continue
-      }
-      guard let stretches = try reader.stretches(of: .account(account), in: segment.id) else {
-        // An unsealed segment has no index, so it is read.
-        next = newestFirst ? min(next, segment.last.rawValue) : max(next, segment.first.rawValue)
-        return
-      }
+    guard let account = filter.account else { return }
+    while !isAtEnd, scanned < Self.scannedEventsMax {
+      // An unsealed segment has no index, so it is read.
+      guard let segment = reader.events(ofSegmentWith: EventSequence(next)),
+        segment.first.rawValue <= next,
+        let stretches = try reader.stretches(of: .account(account), in: segment.id)
+      else { break }
+      scanned += Self.indexSearchEvents
       if newestFirst, let found = stretches.last(where: { $0.lowerBound.rawValue <= next }) {
         next = min(next, found.upperBound.rawValue)
-        return
+        break
       }
       if !newestFirst, let found = stretches.first(where: { $0.upperBound.rawValue >= next }) {
         next = max(next, found.lowerBound.rawValue)
-        return
+        break
       }
+      next = newestFirst ? segment.first.rawValue - 1 : segment.last.rawValue + 1
     }
-    next = newestFirst ? 0 : last + 1
-    nextCursor = nil
+  }
+
+  /// The event after which the next page begins, in the order of the scan; nil at the end.
+  var nextCursor: EventSequence? {
+    isAtEnd ? nil : EventSequence(newestFirst ? next + 1 : next - 1)
   }
 
   /// The next window to read; nil when the page is complete.
@@ -113,15 +115,12 @@ struct TransactionScan {
   mutating func take(_ found: [PaymentRecord], of window: Window) {
     scanned += window.last.rawValue - window.first.rawValue + 1
     next = newestFirst ? window.first.rawValue - 1 : window.last.rawValue + 1
-    var lookedAt = newestFirst ? window.first : window.last
     let ordered = newestFirst ? found.reversed() : found
     let room = limit - records.count
     records.append(contentsOf: ordered.prefix(room))
-    if ordered.count > room, let lastTaken = records.last {
-      lookedAt = lastTaken.sequence
-      next = newestFirst ? lookedAt.rawValue - 1 : lookedAt.rawValue + 1
+    if ordered.count > room, let taken = records.last?.sequence.rawValue {
+      next = newestFirst ? taken - 1 : taken + 1
     }
-    nextCursor = isAtEnd ? nil : lookedAt
   }
 
   /// Reads the payments in a window that match a filter, in the order of the log.

@@ -73,9 +73,8 @@ package struct SegmentMover<FS: LogFileSystem>: Sendable {
     }
     try files { () throws(FileError) in
       let link = place + Self.linkSuffix
-      if try fileSystem.list(log).contains(id.fileName + Self.linkSuffix) {
-        try fileSystem.remove(link)
-      }
+      // An interrupted move may have left it. If it stays, the next step fails.
+      try? fileSystem.remove(link)
       try fileSystem.link(link, to: target)
       try fileSystem.rename(link, to: place)
       try fileSystem.syncDirectory(log)

@@ -24,3 +24,21 @@ package struct SegmentEvidence: Hashable, Sendable {
       && tree.after.size == summary.lastSequence.rawValue
   }
 }
+
+/// A segment's evidence without its tiles, which grow with its events and follow from them. A
+/// writer keeps it for each sealed segment.
+struct EvidenceEnds: Hashable, Sendable {
+  let ledgerBefore, ledgerAfter: Digest256
+  let treeBefore, treeAfter: MerkleFrontier
+
+  init(_ evidence: SegmentEvidence) {
+    (ledgerBefore, ledgerAfter) = (evidence.ledgerBefore, evidence.ledgerAfter)
+    (treeBefore, treeAfter) = (evidence.tree.before, evidence.tree.after)
+  }
+
+  /// The whole evidence; nil if `tree` has other ends.
+  func completed(by tree: SegmentTree) -> SegmentEvidence? {
+    let evidence = SegmentEvidence(ledgerBefore: ledgerBefore, ledgerAfter: ledgerAfter, tree: tree)
+    return EvidenceEnds(evidence) == self ? evidence : nil
+  }
+}

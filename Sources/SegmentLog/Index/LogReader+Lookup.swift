@@ -24,6 +24,11 @@ extension LogReader {
   /// The present segments, in order.
   package var segments: [SegmentEvents] { positions.ranges }
 
+  /// The first segment that does not end before an event; nil if the log ends before it.
+  package func events(ofSegmentWith sequence: EventSequence) -> SegmentEvents? {
+    positions.events(ofSegmentWith: sequence)
+  }
+
   /// The last event before the first unsealed segment.
   package var sealedThrough: EventSequence { positions.sealedThrough }
 

@@ -1,5 +1,5 @@
 package import Bytes
-import Evidence
+package import Evidence
 import Synchronization
 
 /// A record and the proof that it is an event of a log.
@@ -17,17 +17,20 @@ package struct EventProof: Hashable, Sendable {
 /// calls block their threads until it is done.
 package final class EventProver<FS: LogFileSystem>: Sendable {
   private struct Grown {
-    var forest = MerkleForest()
+    var forest: MerkleForest
     /// The tree's frontier after the tiles in `forest`, including leaves of the next, incomplete
     /// tile.
     var edge = MerkleFrontier.empty
   }
 
   private let reader: LogReader<FS>
-  private let grown = Mutex(Grown())
+  private let grown: Mutex<Grown>
 
-  /// Creates a prover for the log that `reader` reads.
-  package init(_ reader: LogReader<FS>) { self.reader = reader }
+  /// Creates a prover for the log that `reader` reads. Precondition: `forest` is empty.
+  package init(_ reader: LogReader<FS>, forest: MerkleForest = MerkleForest()) {
+    self.reader = reader
+    grown = Mutex(Grown(forest: forest))
+  }
 
   /// Returns the event with a sequence, and the proof that it is in the tree of the first `size`
   /// events.
@@ -67,10 +70,19 @@ package final class EventProver<FS: LogFileSystem>: Sendable {
         return .failure(error)
       }
     }
+    // The tiles of one proof are neighbours, so most are in the footer that was read last.
+    var last: (segment: SegmentID, tree: SegmentTree?)?
     return MerkleProver(try result.get()) { range throws(LogError) in
       var leaves: [Digest256] = []
       try reader.forEachEvent(in: range) { leaf in leaves.append(MerkleHash.leaf(leaf)) }
       return leaves
+    } tile: { position in
+      let end = EventSequence((position + 1) * MerkleTile.leafCount)
+      guard case .place(let place) = reader.positions.lookup(end) else { return nil }
+      if last?.segment != place.segment {
+        last = (place.segment, try? reader.sealedTree(at: place))
+      }
+      return last?.tree?.tile(position)
     }
   }
 
@@ -96,7 +108,7 @@ package final class EventProver<FS: LogFileSystem>: Sendable {
       }
       let from = grown.edge.size
       // Stop at the segment's end: the next segment's footer may provide the remaining tiles.
-      let segmentEnd = reader.positions.lastSequence(ofSegmentWith: EventSequence(from + 1))
+      let segmentEnd = reader.events(ofSegmentWith: EventSequence(from + 1))?.last
       guard let segmentEnd else { throw .ended(before: EventSequence(from + 1)) }
       let to = min(end, segmentEnd.rawValue)
       try reader.forEachEvent(in: from..<to) { leaf in
@@ -140,8 +152,13 @@ extension LogReader {
     guard let place = positions.segment(beginningWith: EventSequence(edge.size + 1)) else {
       return nil
     }
-    let file = try file(of: place)
-    let tree = try files { () throws(FileError) in try FooterInFile(file)?.footer.evidence.tree }
+    let tree = try sealedTree(at: place)
     return tree?.before == edge ? tree : nil
+  }
+
+  /// Reads a segment's part of the tree from its footer. Nil if it has no valid one.
+  fileprivate func sealedTree(at place: LogPositions.Place) throws(LogError) -> SegmentTree? {
+    let file = try file(of: place)
+    return try files { () throws(FileError) in try FooterInFile(file)?.footer.evidence.tree }
   }
 }

@@ -140,7 +140,7 @@ struct Recovery<FS: LogFileSystem> {
     }
     store(
       StoredSegment(
-        summary: summary, seal: seal,
+        summary: summary, seal: seal.map(EvidenceEnds.init),
         sealedByteCount: seal == nil ? nil : UInt64(fileByteCount)))
   }
 

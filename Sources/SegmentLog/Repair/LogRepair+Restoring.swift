@@ -1,4 +1,5 @@
 import Bytes
+import Evidence
 
 extension LogRepair {
   /// Writes the next missing batches, in order. They must be committed, or all of a damaged stretch
@@ -209,21 +210,25 @@ extension LogRepair {
       if footer.totals.lastHash == summary.lastHash { throw .contradicted(summary.lastIndex) }
     }
     guard let sealed else { return [] }
-    let index = try index(of: summary, sealed.keys)
-    return SegmentFooter(summary, sealed.evidence, index).encoded(index)
+    let (index, tree) = try indexAndTree(of: summary, sealed)
+    guard let evidence = sealed.evidence.completed(by: tree) else {
+      throw .contradicted(summary.lastIndex)
+    }
+    return SegmentFooter(summary, evidence, index).encoded(index)
   }
 
-  /// Computes the index of a rewritten segment from its records.
-  private func index(
-    of summary: SegmentSummary, _ keys: RecordKeys
-  ) throws(LogError) -> SegmentIndex {
+  /// Computes the index and the Merkle tree of a rewritten segment from its records.
+  private func indexAndTree(
+    of summary: SegmentSummary, _ sealed: SealedSegment
+  ) throws(LogError) -> (SegmentIndex, SegmentTree) {
     let (fileSystem, path) = (fileSystem, unfinishedPath(summary.id))
     let bytes = try files { () throws(FileError) in
       try SurvivingBytes(fileSystem.open(path, .read)).bytes
     }
     defer { withExtendedLifetime(bytes) {} }
     var walker = SegmentWalker(after: SegmentSummary(header: summary.header, lastTerm: .zero))
-    var found = SegmentKeys(summary.header, keys)
+    var found = SegmentKeys(summary.header, sealed.keys)
+    var tree = EventTree(sealed.evidence.treeBefore)
     while walker.summary.lastIndex < summary.lastIndex {
       let start = walker.offset
       do throws(SegmentFault) {
@@ -239,8 +244,9 @@ extension LogRepair {
           segment: summary.id, offset: UInt64(error.offset), index: error.index,
           reason: error.reason, proof: .wholeFrame)
       }
+      tree.append(walker.leaves)
     }
-    return found.index(through: summary.lastSequence)
+    return (found.index(through: summary.lastSequence), tree.segment)
   }
 
   /// Renames the complete segments to their final names. Call it after what follows has confirmed

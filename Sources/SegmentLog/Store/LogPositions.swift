@@ -44,10 +44,18 @@ package final class LogPositions: Sendable {
     /// Length of the sealed file with its footer; nil if the segment is not sealed, or until a
     /// reader has learned it.
     var sealedByteCount: UInt64?
+
+    var events: SegmentEvents {
+      SegmentEvents(
+        id: id, first: positions.first?.firstSequence ?? lastSequence.next, last: lastSequence,
+        isSealed: isSealed)
+    }
   }
 
   private struct State: Sendable {
     var segments: [Segment] = []
+    /// Invariant: at least so many of the first segments are sealed.
+    var sealedCount = 0
     /// Increases with every cut and every replaced file.
     var generation: UInt64 = 0
     var serialNext: UInt64 = 0
@@ -109,21 +117,15 @@ package final class LogPositions: Sendable {
   }
 
   /// The segments in order, with their ranges of events.
-  package var ranges: [SegmentEvents] {
-    state.withLock { state in
-      state.segments.map {
-        SegmentEvents(
-          id: $0.id, first: $0.positions.first?.firstSequence ?? $0.lastSequence.next,
-          last: $0.lastSequence, isSealed: $0.isSealed)
-      }
-    }
-  }
+  package var ranges: [SegmentEvents] { state.withLock { $0.segments.map(\.events) } }
 
   /// The last event before the first unsealed segment; zero if the first segment is unsealed.
   var sealedThrough: EventSequence {
     state.withLock { state in
-      let unsealed = state.segments.firstIndex { !$0.isSealed } ?? state.segments.count
-      return unsealed == 0 ? .zero : state.segments[unsealed - 1].lastSequence
+      while state.sealedCount < state.segments.count, state.segments[state.sealedCount].isSealed {
+        state.sealedCount += 1
+      }
+      return state.sealedCount == 0 ? .zero : state.segments[state.sealedCount - 1].lastSequence
     }
   }
 
@@ -150,12 +152,11 @@ package final class LogPositions: Sendable {
     find(before: { $0.firstSequence <= sequence }, isPast: { $0.lastSequence < sequence })
   }
 
-  /// Returns the last event of the segment that contains `sequence`. Nil if the log does not
-  /// contain it.
-  func lastSequence(ofSegmentWith sequence: EventSequence) -> EventSequence? {
+  /// Returns the first segment that does not end before `sequence`. Nil if the log ends before it.
+  func events(ofSegmentWith sequence: EventSequence) -> SegmentEvents? {
     state.withLock { state in
       let place = partition(state.segments.count) { state.segments[$0].lastSequence < sequence }
-      return place < state.segments.count ? state.segments[place].lastSequence : nil
+      return place < state.segments.count ? state.segments[place].events : nil
     }
   }
 
@@ -279,6 +280,7 @@ package final class LogPositions: Sendable {
     state.withLock { state in
       state.generation += 1
       state.segments.removeAll { $0.id.firstIndex >= index }
+      state.sealedCount = min(state.sealedCount, state.segments.count)
       guard let summary, let last = state.segments.indices.last,
         state.segments[last].id == summary.id
       else { return }

@@ -9,7 +9,7 @@ package struct SealedSegment: Sendable {
   package let byteCount: UInt64
   let before: ChainEnd?
   let last: ChainEnd
-  let evidence: SegmentEvidence
+  let evidence: EvidenceEnds
   let positions: LogPositions
   let clusterID: ClusterID
   /// How to find lookup keys in the segment's records.
@@ -36,7 +36,7 @@ extension StoredSegment {
     else { return nil }
     return StoredSegment(
       summary: SegmentSummary(header: header, footer: found.footer, byteCount: found.offset),
-      seal: found.footer.evidence, sealedByteCount: found.fileByteCount)
+      seal: EvidenceEnds(found.footer.evidence), sealedByteCount: found.fileByteCount)
   }
 }
 

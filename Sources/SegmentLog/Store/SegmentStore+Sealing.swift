@@ -29,7 +29,7 @@ extension SegmentStore {
   ) throws(LogError) -> UnwrittenFooter<FS>? {
     let place = try placeToSeal(firstIndex)
     if let seal = segments[place].seal {
-      guard seal == evidence else { throw .sealMismatch(segments[place].id) }
+      guard seal == EvidenceEnds(evidence) else { throw .sealMismatch(segments[place].id) }
       return nil
     }
     guard evidence.isOf(segments[place].summary) else { throw .notSealable(segments[place].id) }
@@ -49,8 +49,8 @@ extension SegmentStore {
   /// Notes that a footer is durable.
   package mutating func sealed(_ footer: UnwrittenFooter<FS>) {
     let id = footer.summary.id
-    guard let place = segments.firstIndex(where: { $0.id == id }) else { return }
-    segments[place].seal = footer.evidence
+    guard let place = segments.lastIndex(where: { $0.id == id }) else { return }
+    segments[place].seal = EvidenceEnds(footer.evidence)
     segments[place].summary.sparseIndex = []
     positions.sealed(id)
   }
@@ -70,7 +70,7 @@ extension SegmentStore {
   private func placeToSeal(_ firstIndex: LogIndex) throws(LogError) -> Int {
     try requireUsable()
     let id = SegmentID(firstIndex)
-    guard let place = segments.firstIndex(where: { $0.id == id }), place < segments.count - 1
+    guard let place = segments.lastIndex(where: { $0.id == id }), place < segments.count - 1
     else { throw .notSealable(id) }
     return place
   }
@@ -86,12 +86,13 @@ extension SegmentStore {
     return keys.index(through: segment.summary.lastSequence)
   }
 
-  /// Returns a segment's part of the Merkle tree: from its seal, or computed from its records.
+  /// Computes a segment's part of the Merkle tree from its records.
   private func tree(at place: Int) throws(LogError) -> SegmentTree {
-    if let seal = segments[place].seal { return seal.tree }
     let segment = segments[place]
     var tree = EventTree()
-    if place > 0 {
+    if let before = segment.seal?.treeBefore ?? segments[..<place].last?.seal?.treeAfter {
+      tree = EventTree(before)
+    } else if place > 0 {
       tree = EventTree(try self.tree(at: place - 1).after)
     } else if segment.summary.header.firstSequence != EventSequence(1) {
       throw .notSealable(segment.id)

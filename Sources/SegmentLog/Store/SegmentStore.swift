@@ -24,7 +24,7 @@ package struct SegmentRange: Hashable, Sendable {
 struct StoredSegment: Sendable {
   var summary: SegmentSummary
   /// The footer's evidence; nil until the footer is durable.
-  var seal: SegmentEvidence?
+  var seal: EvidenceEnds?
   /// Length of the sealed file with its footer when the log was opened.
   var sealedByteCount: UInt64?
 
