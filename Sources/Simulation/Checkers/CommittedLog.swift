@@ -1,4 +1,6 @@
 package import Bytes
+import HybridTime
+import Ledger
 package import SegmentLog
 
 /// Log matching: two logs that hold an entry with the same index and term hold the same entry and,
@@ -30,11 +32,12 @@ package struct LogMatching {
   }
 }
 
-/// The committed history, in the order in which the nodes reported it. It checks three properties:
+/// The committed history, in the order in which the nodes reported it. It checks four properties:
 ///
 /// - A committed batch stays: no node ever commits another batch at that index.
 /// - Leader completeness: the leader of a later term holds all committed batches (Raft figure 3).
 /// - The commit index never decreases while a process runs (checked by the world).
+/// - Closed time: no event is as old as the hybrid time that an earlier batch has closed.
 package struct CommittedLog {
   /// One committed batch.
   package struct Entry: Sendable {
@@ -46,6 +49,8 @@ package struct CommittedLog {
 
   /// All committed batches, from index 1.
   package private(set) var entries: [Entry] = []
+  /// The greatest hybrid time that they have closed.
+  private var closed = HybridTimestamp.zero
 
   /// Starts with no committed batch.
   package init() {}
@@ -83,11 +88,28 @@ package struct CommittedLog {
               + "\(batch.term.rawValue), not \(agreed.term.rawValue)")
         }
       } else {
+        try checkClosedTime(batch)
         entries.append(Entry(batch: batch, term: term))
       }
       index = index.next
     }
     return entries[known...]
+  }
+
+  private mutating func checkClosedTime(_ batch: Batch) throws(Violation) {
+    defer { closed = max(closed, batch.header.closed) }
+    guard closed > .zero else { return }
+    let records = batch.records
+    var cursor = RecordCursor(records.span.bytes)
+    while let record = try? cursor.next(in: records.span.bytes) {
+      guard let stamp = try? record.stamp(in: records.span.bytes), stamp.hybrid <= closed else {
+        continue
+      }
+      throw Violation(
+        "closed time",
+        "batch \(batch.index.rawValue) has an event of kind \(record.kindNumber) from node "
+          + "\(stamp.node.rawValue) that is not later than the closed time")
+    }
   }
 
   /// Checks leader completeness for a node that becomes leader in `term` with `log`.
