@@ -1,20 +1,41 @@
-/// A set of positions in a list. It counts its members before a position in logarithmic time.
+/// A set of positions in a list. It counts its members before a position: in constant time near the
+/// first position that is not a member, and in logarithmic time elsewhere.
 ///
-/// One bit for each position, and a tree of the counts of 512 positions each (Fenwick 1994). While
-/// positions are inserted in ascending order, neither is needed.
+/// One bit for each position, in blocks of 512 with their counts (Vigna, "Broadword implementation
+/// of rank/select queries", 2008), and a tree of the counts of the blocks (Fenwick 1994).
 public struct PositionSet: Sendable {
+  private struct Block: Sendable {
+    static var positionCount: Int { 512 }
+
+    private var bits = InlineArray<8, UInt64>(repeating: 0)
+    /// Seven numbers of nine bits: the members in the first word, in the first two, and so on.
+    private var sums: UInt64 = 0
+    private(set) var count = 0
+
+    mutating func insert(_ offset: Int) {
+      bits[offset / 64] |= 1 &<< offset
+      sums &+= 0x0040_2010_0804_0201 &<< (offset / 64 * 9)
+      count += 1
+    }
+
+    func count(before offset: Int) -> Int {
+      let word = offset / 64
+      let earlier = word == 0 ? 0 : Int(sums &>> (9 * (word - 1)) & 511)
+      return earlier + (bits[word] & (1 &<< offset &- 1)).nonzeroBitCount
+    }
+  }
+
+  /// Number of blocks after the full ones that are counted without the tree.
+  private static var nearCount: Int { 4 }
+
   /// Number of members.
   public private(set) var count = 0
-  /// All positions before this one are members.
-  private var full = 0
-  /// Number of members before `full` that have a bit.
-  private var markedBeforeFull = 0
-  /// Number of members that have a bit.
-  private var marked = 0
-  /// The position after the greatest member.
-  private var end = 0
   private let capacity: Int
-  private var bits: [UInt64] = []
+  /// Empty while there is no member.
+  private var blocks: [Block] = []
+  /// Number of the first blocks whose positions are all members.
+  private var fullCount = 0
+  /// Invariant: has all members of the blocks after the near ones.
   private var tree: [Int] = []
 
   /// An empty set for positions from 0 to below `capacity`.
@@ -23,51 +44,39 @@ public struct PositionSet: Sendable {
   /// Adds a position that is not a member. Precondition: it is from 0 to below the capacity.
   public mutating func insert(_ position: Int) {
     precondition(position >= 0 && position < capacity, "a position beyond the capacity")
-    if position == full && count == full {
-      full += 1
-    } else {
-      mark(position)
+    if count == 0 {
+      // The last one is never full.
+      blocks = [Block](repeating: Block(), count: capacity / Block.positionCount + 1)
+      tree = [Int](repeating: 0, count: blocks.count + 1)
     }
+    let block = position / Block.positionCount
+    blocks[block].insert(position % Block.positionCount)
     count += 1
-    end = max(end, position + 1)
-    if end == count && full < count {
-      full = count
-      markedBeforeFull = marked
-    }
-  }
-
-  private mutating func mark(_ position: Int) {
-    if bits.isEmpty {
-      let blockCount = (capacity + 511) / 512
-      bits = [UInt64](repeating: 0, count: blockCount * 8)
-      tree = [Int](repeating: 0, count: blockCount + 1)
-    }
-    bits[position / 64] |= 1 << UInt64(position % 64)
-    marked += 1
-    var node = position / 512 + 1
+    var node = block < fullCount + Self.nearCount ? tree.count : block + 1
     while node < tree.count {
       tree[node] += 1
       node += node & -node
     }
+    while blocks[fullCount].count == Block.positionCount { fullCount += 1 }
   }
 
   /// Number of members before `position`.
   public func count(before position: Int) -> Int {
-    if position <= full { return position }
-    if position >= end { return count }
-    return full + markedCount(before: position) - markedBeforeFull
+    guard count > 0, position < capacity else { return count }
+    var sum = fullCount * Block.positionCount
+    guard position > sum else { return position }
+    let (block, far) = (position / Block.positionCount, fullCount + Self.nearCount)
+    for near in fullCount..<min(block, far) { sum += blocks[near].count }
+    if block > far { sum += treeCount(before: block) - treeCount(before: far) }
+    return sum + blocks[block].count(before: position % Block.positionCount)
   }
 
-  private func markedCount(before position: Int) -> Int {
-    var sum = 0
-    var node = position / 512
+  private func treeCount(before block: Int) -> Int {
+    var (sum, node) = (0, block)
     while node > 0 {
       sum += tree[node]
       node -= node & -node
     }
-    let word = position / 64
-    for earlier in (position / 512 * 8)..<word { sum += bits[earlier].nonzeroBitCount }
-    let rest = UInt64(position % 64)
-    return sum + (bits[word] & ((1 << rest) - 1)).nonzeroBitCount
+    return sum
   }
 }

@@ -42,6 +42,10 @@ struct ArchiveCommand: ParsableCommand {
   }
 
   func run() throws {
+    let token = Interruption.onEnd { [archive] in
+      ArchiveReport.abandon(archive, in: PosixFileSystem())
+    }
+    defer { Interruption.forget(token) }
     let report = try syncpay_audit.run { () throws(AuditError) in
       try ArchiveReport(
         directory, into: archive, level: level, in: PosixFileSystem(), meter: Terminal.meter())

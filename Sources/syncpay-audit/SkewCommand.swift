@@ -82,6 +82,9 @@ struct SkewCommand: ParsableCommand {
   @Option(help: "The nodes' setting time.drift_allowance_ppm.")
   var driftAllowancePpm: Int64 = 15
 
+  @Option(help: "Megabytes for the journals, and for --effects. The rest is left out.")
+  var memory = SkewOptions().heldByteCountMax / 1_000_000
+
   @Option(help: "Write the report as an HTML page to this file.")
   var html: String?
 
@@ -91,6 +94,9 @@ struct SkewCommand: ParsableCommand {
   func validate() throws {
     guard (1...10_000).contains(buckets) else {
       throw ValidationError("--buckets must be between 1 and 10000.")
+    }
+    guard (1...10_000_000).contains(memory) else {
+      throw ValidationError("--memory must be between 1 and 10000000.")
     }
     guard affected >= 0 else { throw ValidationError("--affected must not be negative.") }
     guard tolerance == nil || profile == nil else {
@@ -120,12 +126,14 @@ struct SkewCommand: ParsableCommand {
     options.limits.frequencyErrorMax = frequencyErrorPpmMax * 1000
     options.limits.drift = driftAllowancePpm * 1000
     options.seed = seed
+    options.heldByteCountMax = memory * 1_000_000
     let log = try shared.open()
     defer { printNotes(log) }
     let report = try syncpay_audit.run { () throws(AuditError) in try log.skew(options) }
     if let html {
       do {
-        try Data(report.page.utf8).write(to: URL(fileURLWithPath: html))
+        let page = Data(report.page.utf8)
+        try Interruption.deferred { try page.write(to: URL(fileURLWithPath: html)) }
       } catch {
         Terminal.complain("\(html) cannot be written: \(error.localizedDescription)")
         throw ExitCode(AuditStatus.unreadable)
@@ -137,6 +145,9 @@ struct SkewCommand: ParsableCommand {
     switch failOn {
     case .violation? where report.verdict.isViolation:
       throw ExitCode(AuditStatus.boundContradicted)
+    case .violation? where !report.unreadJournals.isEmpty:
+      // A violation may be in the part that was not read.
+      throw ExitCode(AuditStatus.unreadable)
     case .violation?, nil: break
     }
   }

@@ -50,12 +50,13 @@ struct LogArguments: ParsableArguments {
 
   /// Opens the nodes' logs.
   ///
-  /// `showsProgress` must be false if the report is written while the log is read.
+  /// `showsProgress` must be false if the report is written while the log is read. Progress is then
+  /// shown only if the report goes to a file.
   func open(showsProgress: Bool = true) throws -> AgreedLog<PosixFileSystem> {
     let log = try run { () throws(AuditError) in
       try AgreedLog(directories, in: PosixFileSystem(), isInUse: DirectoryLock.isHeld)
     }
-    if showsProgress { log.meter = Terminal.meter() }
+    if showsProgress || Terminal.isOutputAFile { log.meter = Terminal.meter() }
     return log
   }
 }

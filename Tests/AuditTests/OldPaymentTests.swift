@@ -49,4 +49,58 @@ import Testing
     #expect(whole.counts.duplicates > 100)
     #expect(small.oldTransactionCount > 0)
   }
+
+  /// The ids are random, so the first batch after one was forgotten needs all.
+  @Test(arguments: [1, 40, 333, 880, 5000])
+  func `a report that must begin again with all ids has the same results`(
+    recentIDCount: Int
+  ) throws {
+    var cluster = TestCluster(nodeCount: 1, clocks: TestCluster.plainClocks)
+    try cluster.build(batchCount: 200, eventsPerBatch: 5, segmentBatchCount: 20)
+    try cluster.writeAll()
+    let log = try openLog(cluster.all)
+    log.recentIDCount = recentIDCount
+    var visited: [LogIndex] = []
+    var duplicateCount = 0
+    let ledger = try log.replay(through: log.lastIndex) { header, _, outcomes in
+      visited.append(header.index)
+      duplicateCount += outcomes.count { $0.code == .duplicate }
+      return .proceed
+    }
+    let digest = ledger.state.digest
+    #expect(visited == cluster.batches.map(\.index) && digest == cluster.digests.last)
+    #expect(duplicateCount == 1000 - Set(cluster.payments.map(\.id)).count)
+    let verified = LogVerification(
+      directory: "\(cluster.data(1))/log", isLedger: true, in: PosixFileSystem(),
+      workers: { HostThread.concurrently($0, $1) }, meter: ProgressMeter(),
+      recentIDCount: recentIDCount)
+    #expect(verified.fault == nil && verified.ledgerDigest == digest)
+  }
+
+  @Test func `old payments are found in archived segments, by a ledger that waits for its files`()
+    throws
+  {
+    var cluster = TestCluster(nodeCount: 1, clocks: TestCluster.plainClocks)
+    try cluster.build(batchCount: 400, eventsPerBatch: 5, segmentBatchCount: 20)
+    try cluster.writeAll()
+    let (files, directory) = (PosixFileSystem(), "\(cluster.data(1))/log")
+    let store = try SegmentStore.open(
+      files, directory: directory, clusterID: ClusterID(name: "test"), visiting: { _ in })
+    let moved = try SegmentMover(files, log: directory, archive: "\(cluster.data(1))/archive")
+      .move(before: .max, expiry: nil)
+    #expect(moved.count == 18, "all but the last two")
+    let past = SealedTransactions(
+      LogReader(files, directory: directory, positions: store.positions))
+    var ledger = LedgerState(for: 2000, of: past, in: files, holding: 50)
+    ledger.awaitFiles(of: 100)
+    var outcomes: [Outcome] = []
+    for batch in cluster.batches {
+      let (header, records) = (batch.header, batch.records)
+      try ledger.apply(
+        firstSequence: header.firstSequence, count: UInt64(header.count),
+        records: records.span.bytes, batchHash: header.hash, outcomes: &outcomes)
+      #expect(ledger.heldTransactionCount <= 50 + 2 * 100)
+    }
+    #expect(ledger.digest == cluster.digests.last)
+  }
 }

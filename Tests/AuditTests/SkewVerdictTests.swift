@@ -68,6 +68,19 @@ private let right = [
     #expect(verdict.lines[0].contains("Not checked: what follows batch"), "\(verdict.lines[0])")
   }
 
+  @Test func `what does not fit into memory is named in the verdict`() throws {
+    var options = SkewOptions()
+    options.effectsOf = .raw
+    let cluster = try cluster(right)
+    #expect(try !openLog(cluster.all).skew(options).verdict.lines[0].contains("memory"))
+    options.heldByteCountMax = 300
+    let report = try openLog(cluster.all).skew(options)
+    let last = try #require(report.effects?.stoppedAfter)
+    let line = report.verdict.lines[0]
+    #expect(line.contains("after event \(last.rawValue), for lack of memory"), "\(line)")
+    #expect(report.verdict.unreadJournals.count { $0.contains("for lack of memory") } == 3)
+  }
+
   /// Neighbours are pairs too: both columns of the table use one rule.
   @Test func `payments of one node count as ordered by time if their bounds allow it`() throws {
     let report = try report(cluster([right[0]], journals: false))

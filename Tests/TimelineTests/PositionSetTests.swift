@@ -5,7 +5,7 @@ import Timeline
 @Test(arguments: 0..<40 as Range<UInt64>)
 func `a set of positions counts its members as a list does`(seed: UInt64) {
   var random = SeededGenerator(seed: seed)
-  let capacity = Int.random(in: 1...3000, using: &random)
+  let capacity = Int.random(in: 1...(seed < 32 ? 3000 : 7000), using: &random)
   let reach = [0, 3, 700, 3000][Int(seed % 4)]
   // From ascending order to complete disorder.
   let order = (0..<capacity).map { ($0 + Int.random(in: 0...reach, using: &random), $0) }

@@ -49,6 +49,12 @@ package struct ArchiveReport: Sendable {
     }
   }
 
+  /// Removes the unfinished segment of a run that is being interrupted.
+  package static func abandon(_ target: String, in files: some LogFileSystem) {
+    guard (try? requireNoLog(target, in: files)) != nil else { return }
+    try? files.removeUnfinished(target)
+  }
+
   /// Refuses a node's own data directory as the target, because the node creates, repairs and locks
   /// the files there.
   private static func requireNoLog<Files: LogFileSystem>(
@@ -73,6 +79,8 @@ package struct ArchiveReport: Sendable {
     } catch {
       throw .source(error)
     }
+    let byteCounts = ids.map { (try? files.open("\(source)/\($0.fileName)", .read).size()) ?? 0 }
+    meter.begin(total: byteCounts.reduce(0, +))
     var firstLive: SegmentID?
     for (place, id) in ids.enumerated() {
       let successor = place + 1 < ids.count ? ids[place + 1] : nil

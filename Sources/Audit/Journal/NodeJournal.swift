@@ -106,14 +106,8 @@ struct Process: Sendable {
   }
 }
 
-/// What one node's journal says about clocks and about the log. Needs about 150 bytes per mark of
-/// the log's progress and about 400 bytes per answer of a time server, up to ``entryCountMax``
-/// entries.
+/// What one node's journal says about clocks and about the log.
 struct NodeJournal: Sendable {
-  /// Maximum number of entries kept from one journal. Later entries are ignored, and a note says
-  /// so.
-  static let entryCountMax = 1 << 23
-
   /// The node that writes the journal.
   let node: NodeID
   /// When each batch arrived in the node's log. Only marks whose batch is in the agreed log count.
@@ -160,10 +154,12 @@ struct NodeJournal: Sendable {
   /// Position of the latest run of the process.
   private var process: Int { processes.count - 1 }
 
-  /// Number of entries kept: see ``entryCountMax``.
-  fileprivate var entryCount: Int {
-    anchors.count + samples.count + arrived.runs.count + durable.runs.count + committed.runs.count
-      + applied.runs.count
+  /// The memory of its entries, bytes.
+  var byteCount: Int {
+    let runCount = arrived.runs.count + durable.runs.count + committed.runs.count
+    return (runCount + applied.runs.count) * MemoryLayout<MarkedBatches>.stride
+      + anchors.count * MemoryLayout<ClockAnchor>.stride
+      + samples.count * MemoryLayout<JournalSample>.stride
   }
 
   private mutating func take(_ monotonic: Int64, _ moment: ClockMoment) {
@@ -238,12 +234,13 @@ extension AgreedLog {
   }
 
   /// Reads the journals beside the logs, the longest one of each node. Problems are added to the
-  /// notes.
-  func readJournals() -> [NodeJournal] {
+  /// notes. They share `byteCountMax` bytes of memory; their later entries are not read.
+  func readJournals(byteCountMax: Int = .max) -> [NodeJournal] {
     var found: [NodeID: NodeJournal] = [:]
-    for reader in journalReaders() {
+    let readers = journalReaders()
+    for reader in readers {
       let directory = reader.directory
-      let journal = read(reader)
+      let journal = read(reader, byteCountMax: byteCountMax / readers.count)
       for note in reader.notes { self.note(note) }
       if let damage = reader.damage { noteUnread(damage) }
       guard let journal else { continue }
@@ -258,9 +255,9 @@ extension AgreedLog {
     return found.values.sorted { $0.node < $1.node }
   }
 
-  private func read(_ reader: JournalReader<Files>) -> NodeJournal? {
+  private func read(_ reader: JournalReader<Files>, byteCountMax: Int) -> NodeJournal? {
     var journal: NodeJournal?
-    while journal?.entryCount ?? 0 < NodeJournal.entryCountMax,
+    while journal?.byteCount ?? 0 <= byteCountMax,
       reader.nextBatch({ header, records throws(AuditError) in
         var cursor = RecordCursor(records)
         try decoding(header.index) { () throws(DecodeError) in
@@ -281,10 +278,8 @@ extension AgreedLog {
       })
     {}
     if !reader.isAtEnd {
-      note(
-        "\(reader.directory): everything after the first \(NodeJournal.entryCountMax) marks is "
-          + "ignored."
-      )
+      let end = journal?.anchors.last.map { " after \(TimeText.exact($0.moment.corrected))" } ?? ""
+      noteUnread("\(reader.directory)\(end), for lack of memory (--memory)")
     }
     return journal
   }

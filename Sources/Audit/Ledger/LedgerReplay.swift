@@ -5,7 +5,7 @@ package import SegmentLog
 
 /// A ledger rebuilt from segments, with the position of its last batch.
 package struct ReplayedLedger: ~Copyable {
-  /// The ledger.
+  /// The ledger. It may have forgotten old transaction ids: do not look them up.
   package var state: LedgerState
   /// Index of the last batch applied; zero if there is none.
   package var index = LogIndex.zero
@@ -17,39 +17,58 @@ package struct ReplayedLedger: ~Copyable {
   package var recordsByteCount: UInt64 = 0
 
   init(_ state: consuming LedgerState) { self.state = state }
+
+  /// Applies the next batch, and replaces `outcomes` by those of its events.
+  fileprivate mutating func apply(
+    _ header: BatchHeader, _ records: borrowing RawSpan, _ outcomes: inout [Outcome]
+  ) throws(AuditError) {
+    outcomes.removeAll(keepingCapacity: true)
+    do throws(LedgerError) {
+      try state.apply(
+        firstSequence: header.firstSequence, count: UInt64(header.count), records: records,
+        batchHash: header.hash, outcomes: &outcomes)
+    } catch {
+      throw .ledger(index: header.index, error)
+    }
+    (index, term, hash) = (header.index, header.term, header.hash)
+    recordsByteCount += UInt64(header.recordsByteCount)
+  }
 }
 
 extension AgreedLog {
   /// Applies the batches up to `limit` to an empty ledger, as a node does in recovery.
   ///
   /// `visit` receives each batch with the outcomes of its events. `isPartial`: it may stop early.
+  /// `besides`: bytes of memory that it holds.
   package func replay(
-    through limit: LogIndex, isPartial: Bool = false,
+    through limit: LogIndex, isPartial: Bool = false, besides byteCount: Int = 0,
     _ visit: (BatchHeader, borrowing RawSpan, [Outcome]) throws(AuditError) -> VisitAction = {
       _, _, _ in .proceed
     }
   ) throws(AuditError) -> ReplayedLedger {
     try requireBeginning()
-    var ledger = ReplayedLedger(
-      LedgerState(
-        for: base.lastSequence.rawValue,
-        of: SealedTransactions(base, copies: logs.filter { $0.source != base.source }), in: files,
-        isPartial: isPartial))
+    let eventCount = base.lastSequence.rawValue
+    var ledger = ReplayedLedger(LedgerState(for: eventCount, recentIDCount: recentIDCount))
     var outcomes: [Outcome] = []
-    try forEachBatch(through: limit) { header, records throws(AuditError) in
-      outcomes.removeAll(keepingCapacity: true)
-      do throws(LedgerError) {
-        try ledger.state.apply(
-          firstSequence: header.firstSequence, count: UInt64(header.count), records: records,
-          batchHash: header.hash, outcomes: &outcomes)
+    var visited = LogIndex.zero
+    let repairedBefore = repairedCount
+    while true {
+      do throws(AuditError) {
+        try forEachBatch(through: limit) { header, records throws(AuditError) in
+          try ledger.apply(header, records, &outcomes)
+          guard header.index > visited else { return .proceed }
+          visited = header.index
+          return try visit(header, records, outcomes)
+        }
+        break
       } catch {
-        throw .ledger(index: header.index, error)
+        guard case .ledger(_, .mustReadFiles) = error else { throw error }
       }
-      ledger.index = header.index
-      ledger.term = header.term
-      ledger.hash = header.hash
-      ledger.recordsByteCount += UInt64(header.recordsByteCount)
-      return try visit(header, records, outcomes)
+      // Once more from the beginning, with all ids.
+      repairedCount = repairedBefore
+      let past = SealedTransactions(base, copies: logs.filter { $0.source != base.source })
+      ledger = ReplayedLedger(
+        LedgerState(for: eventCount, of: past, in: files, isPartial: isPartial, besides: byteCount))
     }
     return ledger
   }

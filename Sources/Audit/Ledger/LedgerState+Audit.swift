@@ -5,38 +5,49 @@ import SegmentLog
 import Synchronization
 
 extension LedgerState {
-  /// Most events of a log whose payments all stay in memory: about 480 MB. This takes a fifth less
+  /// Memory for a log whose payments all stay there, bytes: about nine million. This takes less
   /// time than files.
-  private static var wholeCountMax: UInt64 { 10 << 20 }
-  /// Memory for recognizing the payments of a longer log again, bytes.
-  private static var auditedByteCountMax: Int { 144 << 20 }
+  private static var wholeByteCountMax: Int { 420_000_000 }
   /// A payment in memory takes about as many bytes.
-  private static var heldByteCount: Int { 48 }
-  /// Fewest payments to keep in memory, so that the files are large.
-  private static var heldCountMin: Int { 1 << 19 }
-  /// Payments that a report keeps in memory if it needs only a part of the log.
-  private static var heldCountOfPart: Int { 1 << 17 }
+  private static var heldByteCount: Int { 46 }
+  /// Payments of a longer log in one file of ids. The newest ones stay in memory: up to twice as
+  /// many, and ``heldCountMin``.
+  private static var fileIDCount: Int { 1 << 20 }
+  /// The same if a report needs only a part of the log.
+  private static var fileIDCountOfPart: Int { 1 << 17 }
+  private static var heldCountMin: Int { 1 << 17 }
   /// The filter of the ids that are in files takes at most as many bytes: enough for 110 million.
   private static var filterByteCountMax: Int { 192 << 20 }
+
+  /// Number of the newest ids with which a report begins.
+  static var recentIDCountDefault: Int { 1 << 18 }
+
+  /// Creates the empty ledger with which a report on about `eventCount` events begins. It keeps
+  /// only the newest ids (<doc:0003-reports-begin-with-the-newest-ids-only>).
+  init(for eventCount: UInt64, recentIDCount: Int) {
+    self.init()
+    keep(onlyNewest: recentIDCount)
+    reserve(eventCount)
+  }
 
   /// Creates an empty ledger for the payments of a log with about `eventCount` events.
   ///
   /// Of a long log, it keeps the newest `heldCount` in memory, or as many as fit into a limited
   /// one. The ids of older ones go to temporary files, and `past` reads the payments themselves
   /// again. If there are no such files, all stay in memory. `isPartial`: the report may need only a
-  /// part of the log, so memory is not reserved for all of it.
+  /// part of the log, so memory is not reserved for all of it. `besides`: bytes that the report
+  /// holds meanwhile.
   init(
     for eventCount: UInt64, of past: SealedTransactions, in files: some LogFileSystem,
-    holding heldCount: Int? = nil, isPartial: Bool = false
+    holding heldCount: Int? = nil, isPartial: Bool = false, besides byteCount: Int = 0
   ) {
     self.init()
-    let isLong = heldCount != nil || isPartial || eventCount > Self.wholeCountMax
+    let roomCount = max(0, Self.wholeByteCountMax - byteCount) / Self.heldByteCount
+    let isLong = heldCount != nil || isPartial || eventCount > roomCount
     if isLong, (try? files.temporaryFile()) != nil {
-      // 16 bits for each id.
-      let filterByteCount = min(2 * Int(min(eventCount, 1 << 32)), Self.filterByteCountMax)
-      let room = (Self.auditedByteCountMax - filterByteCount) / Self.heldByteCount
+      if heldCount == nil { awaitFiles(of: isPartial ? Self.fileIDCountOfPart : Self.fileIDCount) }
       let isKept = keep(
-        newest: heldCount ?? (isPartial ? Self.heldCountOfPart : max(Self.heldCountMin, room)),
+        newest: heldCount ?? Self.heldCountMin,
         past: past, ids: TemporaryIDFiles(files), filterByteCountMax: Self.filterByteCountMax,
         expectedCount: isPartial ? 0 : eventCount)
       precondition(isKept, "an empty ledger needs no files")

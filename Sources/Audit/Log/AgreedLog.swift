@@ -32,17 +32,20 @@ package final class AgreedLog<Files: LogFileSystem> {
   /// Logs whose end is not a valid batch, and checkpoints without a trusted signature. One
   /// sentence each.
   private(set) var leftOut: [String] = []
-  /// Damaged journals, with the position from which they were not read. One sentence each.
+  /// Damaged or too long journals, with the position from which they were not read. One sentence
+  /// each.
   private(set) var unreadJournals: [String] = []
   /// Membership changes by which a node made itself the only voter, in the log's order.
   package private(set) var forcedChanges: [ForcedChange] = []
   /// For each directory the first batch whose records were found damaged while reading.
   private(set) var damagedInRecords: [String: DamagedLog] = [:]
   /// Number of batches read from another log because they are damaged in the base.
-  package private(set) var repairedCount: UInt64 = 0
+  package internal(set) var repairedCount: UInt64 = 0
 
   /// Counts the bytes of every batch read.
   package var meter = ProgressMeter()
+  /// Number of the newest transaction ids with which a replay begins.
+  var recentIDCount = LedgerState.recentIDCountDefault
   let files: Files
   private var opener = BatchOpener()
   private var records: [UInt8] = []
@@ -240,7 +243,10 @@ package final class AgreedLog<Files: LogFileSystem> {
   /// Reads one batch into ``records``, from the base or, if it is damaged there, from another log.
   private func load(_ index: LogIndex) throws(AuditError) -> BatchHeader {
     guard let expected = base.place(index) else {
-      throw .beyondEnd(asked: index, last: base.lastIndex)
+      guard index >= base.firstIndex, index <= base.lastIndex else {
+        throw .beyondEnd(asked: index, last: base.lastIndex)
+      }
+      throw .unreadable(index: index, places: ["\(base.source.log) changed while it was read"])
     }
     if let header = open(expected, of: base) { return header }
     var places = [base.describe(expected)]
@@ -249,11 +255,10 @@ package final class AgreedLog<Files: LogFileSystem> {
       if let header = open(place, of: survey) {
         repairedCount += 1
         noteDamage(expected, at: index, readFrom: survey.source.label)
-        if repairedCount == 1 {
-          notes.append(
-            "\(places[0]) is damaged at index \(index.rawValue); read from "
-              + "\(survey.source.label) instead.")
-        }
+        let note =
+          "\(places[0]) is damaged at index \(index.rawValue); read from "
+          + "\(survey.source.label) instead."
+        if repairedCount == 1, !notes.contains(note) { notes.append(note) }
         return header
       }
       places.append(survey.describe(place))

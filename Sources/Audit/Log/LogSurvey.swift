@@ -1,51 +1,46 @@
 import Bytes
 import SegmentLog
 
-/// The position of a batch in a node's files, with its hash and term.
-struct BatchPlace: Sendable {
-  let hash: Digest256
-  let term: Term
-  /// Index into ``LogSurvey/segments``.
-  let segment: Int
-  /// Byte offset of the batch header in the file.
-  let offset: Int
-}
-
 /// Consecutive whole batches of one log.
 struct LogStretch: Sendable {
   /// Index of the first batch.
   let firstIndex: LogIndex
   /// The previous hash in the first batch's header.
   let previousHash: Digest256
-  /// One position for each batch, contiguous from ``firstIndex``. Invariant: not empty.
-  private(set) var places: [BatchPlace]
+  /// One position for each batch, contiguous from ``firstIndex``.
+  private(set) var places: BatchPlaces
   /// Largest commit index in a header. The cluster's log was committed up to there.
   private(set) var commit: LogIndex
 
   var lastIndex: LogIndex { LogIndex(firstIndex.rawValue + UInt64(places.count) - 1) }
 
-  init(_ header: BatchHeader, _ place: BatchPlace) {
+  /// A stretch that begins with the batch of this header.
+  init(_ header: BatchHeader, _ places: BatchPlaces = BatchPlaces()) {
     firstIndex = header.index
     previousHash = header.previousHash
     commit = header.commit
-    places = [place]
+    self.places = places
   }
 
-  /// Appends the next batch. Returns false if it does not follow the last one.
-  mutating func append(_ header: BatchHeader, _ place: BatchPlace) -> Bool {
-    guard header.index == lastIndex.next, header.previousHash == places.last?.hash else {
-      return false
-    }
+  /// Whether a batch follows the last one.
+  func isContinued(by header: BatchHeader) -> Bool {
+    header.index == lastIndex.next && header.previousHash == places.last?.hash
+  }
+
+  /// Appends the next batch.
+  mutating func append(_ header: BatchHeader, _ place: BatchPlace, in segment: ScannedSegment) {
     commit = max(commit, header.commit)
-    places.append(place)
-    return true
+    places.append(place, byteCount: header.batchByteCount, in: segment)
   }
 
   /// The position of the batch at `index`, and the hash of the batch before it.
   func place(_ index: LogIndex) -> (place: BatchPlace, previousHash: Digest256)? {
     guard index >= firstIndex, index <= lastIndex else { return nil }
     let position = Int(index.rawValue - firstIndex.rawValue)
-    return (places[position], position == 0 ? previousHash : places[position - 1].hash)
+    guard let place = places[position],
+      let previous = position == 0 ? previousHash : places[position - 1]?.hash
+    else { return nil }
+    return (place, previous)
   }
 }
 
@@ -60,7 +55,7 @@ struct LogSurvey: Sendable {
   /// Sequence number of the first event.
   private(set) var firstSequence = EventSequence(1)
   /// One position for each batch, contiguous from ``firstIndex``.
-  private(set) var places: [BatchPlace] = []
+  private(set) var places = BatchPlaces()
   /// Sequence number of the last event.
   private(set) var lastSequence = EventSequence.zero
   /// Indices of the batches with membership changes, ascending.
@@ -81,6 +76,7 @@ struct LogSurvey: Sendable {
   private(set) var later: [LogStretch] = []
   /// Directories of the segments that belong to other logs, by their position in ``segments``.
   private var directories: [Int: String] = [:]
+  private var part = ReadPart()
   /// Files of another cluster than the first file's.
   private(set) var foreignFiles: [(path: String, cluster: ClusterID)] = []
 
@@ -196,9 +192,7 @@ struct LogSurvey: Sendable {
     guard sequence >= firstSequence, sequence <= lastSequence else { return nil }
     // The last batch that begins at or before the event. Batches without events come before the one
     // that begins with the same event.
-    let count = partition(places.count) { place in
-      header(of: places[place]).map { $0.firstSequence <= sequence } ?? false
-    }
+    let count = places.count(through: sequence)
     return count > 0 ? LogIndex(firstIndex.rawValue + UInt64(count) - 1) : nil
   }
 
@@ -230,7 +224,6 @@ struct LogSurvey: Sendable {
       }
       return offset
     }
-    var part = ReadPart()
     while offset < bytes.byteCount {
       part.extend(to: offset, of: segment)
       let header: BatchHeader
@@ -254,10 +247,7 @@ struct LogSurvey: Sendable {
           isCut: true)
         return offset
       }
-      take(
-        header,
-        BatchPlace(
-          hash: header.hash, term: header.term, segment: segments.count - 1, offset: offset))
+      take(header, BatchPlace(header, segment: segments.count - 1, offset: offset))
       offset += header.batchByteCount
     }
     return offset
@@ -271,10 +261,9 @@ struct LogSurvey: Sendable {
         offset = found + 1
         continue
       }
-      let place = BatchPlace(
-        hash: header.hash, term: header.term, segment: segments.count - 1, offset: found)
-      let isNext = later.indices.last.map { later[$0].append(header, place) } ?? false
-      if !isNext { later.append(LogStretch(header, place)) }
+      if !(later.last?.isContinued(by: header) ?? false) { later.append(LogStretch(header)) }
+      let place = BatchPlace(header, segment: segments.count - 1, offset: found)
+      later[later.count - 1].append(header, place, in: segments[place.segment])
       offset = found + header.batchByteCount
     }
   }
@@ -313,7 +302,7 @@ struct LogSurvey: Sendable {
       firstIndex = header.index
       firstSequence = header.firstSequence
     }
-    places.append(place)
+    places.append(place, byteCount: header.batchByteCount, in: segments[place.segment])
     lastSequence = header.lastSequence
     if header.changesMembers { memberChanges.append(header.index) }
     commit = max(commit, header.commit)
@@ -335,10 +324,8 @@ struct LogSurvey: Sendable {
 extension LogSurvey {
   /// The whole batches of this log, before and after its fault.
   private var stretches: [LogStretch] {
-    guard let first = places.first, let header = header(of: first) else { return later }
-    var whole = LogStretch(header, first)
-    for place in places.dropFirst() { whole.extend(place) }
-    return [whole] + later
+    guard let first = places[0], let header = header(of: first) else { return later }
+    return [LogStretch(header, places)] + later
   }
 
   private func header(of place: BatchPlace) -> BatchHeader? {
@@ -354,7 +341,7 @@ extension LogSurvey {
     }
     let donors = ([self] + others).map { (survey: $0, stretches: $0.stretches) }
     var whole = self
-    (whole.places, whole.memberChanges) = ([], [])
+    (whole.places, whole.memberChanges) = (BatchPlaces(), [])
     (whole.lastSequence, whole.commit) = (.zero, .zero)
     for stretch in donors[0].stretches where whole.isEmpty || stretch.lastIndex > whole.lastIndex {
       guard let missing = Self.bridge(from: whole, to: stretch, donors) else {
@@ -396,12 +383,19 @@ extension LogSurvey {
   }
 
   private mutating func append(_ stretch: LogStretch, of log: LogSurvey) {
-    for place in stretch.places { append(place, of: log) }
+    for number in 0..<stretch.places.count {
+      guard let place = stretch.places[number] else { return }
+      append(place, of: log)
+    }
   }
 
   /// Appends the next batch, from this log or from another.
   private mutating func append(_ place: BatchPlace, of log: LogSurvey) {
-    guard let header = log.header(of: place) else { return }
+    // Otherwise a file has changed since its survey.
+    guard let header = log.header(of: place), header.hash == place.hash,
+      isEmpty || header.index == lastIndex.next
+    else { return }
+    part.extend(to: place.offset, of: log.segments[place.segment])
     var segment = place.segment
     if log.source != source {
       let borrowed = log.segments[place.segment]
@@ -413,13 +407,6 @@ extension LogSurvey {
         directories[segment] = log.source.log
       }
     }
-    take(
-      header,
-      BatchPlace(hash: place.hash, term: place.term, segment: segment, offset: place.offset))
+    take(header, BatchPlace(header, segment: segment, offset: place.offset))
   }
-}
-
-extension LogStretch {
-  /// Appends the next batch of a log whose chain is already checked.
-  fileprivate mutating func extend(_ place: BatchPlace) { places.append(place) }
 }

@@ -13,8 +13,6 @@ final class OpenedBatches {
   private let log: LogSurvey
   private let last: LogIndex
   private var index: LogIndex
-  /// The place of the segment that was read last.
-  private var segment: Int?
   private var part = ReadPart()
   private var opener = BatchOpener()
 
@@ -28,11 +26,6 @@ final class OpenedBatches {
   func next() -> (element: OpenedBatch, byteCount: Int)? {
     guard index <= last else { return nil }
     let place = log.place(index)
-    if let segment, segment != place?.segment {
-      log.segments[segment].bytes.putAside()
-      part = ReadPart()
-    }
-    segment = place?.segment
     if let place { part.extend(to: place.offset, of: log.segments[place.segment]) }
     var records: [UInt8] = []
     let header = place.flatMap { log.open($0, with: &opener, into: &records) }

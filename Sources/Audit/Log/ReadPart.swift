@@ -1,16 +1,18 @@
 import SegmentLog
 
-/// The part of a segment that is in memory while the segment is read from its beginning to its end.
+/// The part of a log that is in memory while the log is read.
 struct ReadPart {
   private static let byteCountMax = 1 << 20
 
+  private var segment: ScannedSegment?
   /// Where it begins in the file.
   private var start = 0
 
-  /// Puts the segment aside if the part has become too long. `offset`: where the next read begins.
-  mutating func extend(to offset: Int, of segment: ScannedSegment) {
-    guard offset - start >= Self.byteCountMax else { return }
-    segment.bytes.putAside()
-    start = offset
+  /// Puts the part aside if the next read is far from its beginning. `offset`: where that read
+  /// begins.
+  mutating func extend(to offset: Int, of next: ScannedSegment) {
+    guard segment !== next || abs(offset - start) >= Self.byteCountMax else { return }
+    segment?.bytes.putAside()
+    (segment, start) = (next, offset)
   }
 }

@@ -71,7 +71,7 @@ struct BoundNarrowing: Sendable {
   }
 
   /// Limits of true time − corrected time, nanoseconds.
-  private struct Limits: BitwiseCopyable, Sendable {
+  private struct Limits: BitwiseCopyable, Equatable, Sendable {
     var low = Int64.min
     var high = Int64.max
   }
@@ -149,7 +149,8 @@ struct BoundNarrowing: Sendable {
     var reach = Reach(rateMax: rateMax)
     var taken = 0
     var samples = stamps.reader()
-    while let sample = try samples.next(), let later = try fromLater.next() {
+    while let sample = try samples.next() {
+      let later = try fromLater.next() ?? Limits()
       while taken < known.count, known[taken].precedes(sample) {
         reach.take(known[taken])
         taken += 1
@@ -167,7 +168,8 @@ struct BoundNarrowing: Sendable {
     }
   }
 
-  /// For each stamp the limits that later moments give, the last stamp first.
+  /// For each stamp the limits that later moments give, the last stamp first. Omits the last
+  /// stamps as far as they have none: all, if the node had no time server.
   private func limitsFromLater(
     _ stamps: SpilledArray<SkewSample>, _ known: [KnownMoment]
   ) throws(AuditError) -> SpilledArray<Limits> {
@@ -180,7 +182,8 @@ struct BoundNarrowing: Sendable {
         left -= 1
         reach.take(known[left])
       }
-      try result.append(reach.limits(at: sample.corrected, sample.epoch))
+      let limits = reach.limits(at: sample.corrected, sample.epoch)
+      if limits != Limits() || result.count > 0 { try result.append(limits) }
       reach.take(Self.own(sample), at: sample.corrected, sample.epoch)
     }
     return result

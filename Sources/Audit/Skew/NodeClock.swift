@@ -217,7 +217,7 @@ private struct ClockSpreads: Sendable {
 /// The slope of the least-squares line through offset over corrected time, from one reading
 /// (Welford 1962). Uses only stamps with a correction.
 private struct SlopeEstimate: Sendable {
-  private var first: SkewSample?
+  private var first: (corrected: Int64, offset: Int64) = (0, 0)
   private var count = 0.0
   private var times = (least: 0.0, greatest: 0.0, mean: 0.0)
   private var meanOffset = 0.0
@@ -226,8 +226,7 @@ private struct SlopeEstimate: Sendable {
 
   mutating func take(_ sample: SkewSample) {
     guard sample.isDisciplined else { return }
-    let first = first ?? sample
-    self.first = first
+    if count == 0 { first = (sample.corrected, sample.offset) }
     let time = Double(sample.corrected &- first.corrected) * 1e-9
     let offset = Double(sample.offset &- first.offset)
     count += 1

@@ -35,6 +35,8 @@ package struct OrderEffects: Sendable {
   package private(set) var affected: [AffectedByOrder] = []
   /// Number of accounts with another final balance.
   package fileprivate(set) var finalBalanceCount = 0
+  /// The last event that was compared if later ones did not fit into memory; otherwise nil.
+  package fileprivate(set) var stoppedAfter: EventSequence?
 
   /// The outcome of a payment, and the balances right after it.
   fileprivate struct Effect {
@@ -57,6 +59,9 @@ private struct RecordedPayments {
   var hybrids: [UInt32] = []
   /// Eras of hybrid time if the order is by hybrid time, otherwise 0.
   var eras: [UInt32] = []
+
+  /// The memory that a comparison needs, bytes: for each event also its effects in both orders.
+  var byteCount: Int { bytes.count + ranges.count * 200 }
 
   /// Applies the events in an order. Returns the effect of each payment by its position in the log,
   /// and the final balances.
@@ -106,13 +111,18 @@ private struct RecordedPayments {
 
 extension AgreedLog {
   /// Applies the log's payments in the order of another time, and compares the results with the
-  /// log's order. Memory: the log's records and about 150 bytes per payment.
+  /// log's order. Takes as many of the first batches as fit into `byteCountMax` bytes of memory.
   package func effects(
-    of order: TimelineOrder, through limit: LogIndex, listed: Int
+    of order: TimelineOrder, through limit: LogIndex, listed: Int, byteCountMax: Int
   ) throws(AuditError) -> OrderEffects {
     guard base.firstSequence == EventSequence(1) else { throw .incomplete(first: base.firstIndex) }
     var recorded = RecordedPayments()
+    var effects = OrderEffects(order: order)
     try forEachBatch(through: limit) { header, records throws(AuditError) in
+      guard recorded.byteCount <= byteCountMax || header.count == 0 else {
+        effects.stoppedAfter = EventSequence(UInt64(recorded.ranges.count))
+        return .stop
+      }
       try decoding(header.index) { () throws(DecodeError) in
         var cursor = RecordCursor(records)
         var start = 0
@@ -134,7 +144,6 @@ extension AgreedLog {
     let other = recorded.orderByTime
     let logged = try recorded.effects(inOrder: Array(recorded.ranges.indices))
     let reordered = try recorded.effects(inOrder: other)
-    var effects = OrderEffects(order: order)
     effects.movedCount = other.enumerated().count { $0.offset != $0.element }
     effects.finalBalanceCount = differences(logged.balances, reordered.balances)
     var found: [Int] = []

@@ -192,7 +192,7 @@ extension OrderEffects: JSONObject {
     [
       "order": order.rawValue, "moved": movedCount, "acceptance_differs": acceptanceCount,
       "balance_differs": balanceCount, "final_balances_differ": finalBalanceCount,
-      "affected": affected,
+      "stopped_after": stoppedAfter, "affected": affected,
     ]
   }
 }

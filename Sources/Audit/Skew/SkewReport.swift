@@ -96,10 +96,12 @@ extension AgreedLog {
     try requireEnd()
     let limit = options.includesUncommitted ? lastIndex : committed
     let starts = try partStarts(through: limit, count: options.bucketCount)
-    let journals = readJournals()
+    let journals = readJournals(byteCountMax: options.heldByteCountMax)
     let reader = StampReader(
       CausalityPass(journals, partStarts: starts, listed: options.affectedLimit), in: files)
-    let ledger = try replay(through: limit) { header, records, _ throws(AuditError) in
+    let heldByteCount = journals.reduce(0) { $0 + $1.byteCount }
+    let ledger = try replay(through: limit, besides: heldByteCount) {
+      header, records, _ throws(AuditError) in
       try reader.take(header, records)
       return .proceed
     }
@@ -178,7 +180,9 @@ extension AgreedLog {
     _ options: SkewOptions, _ limit: LogIndex
   ) throws(AuditError) -> OrderEffects? {
     guard let order = options.effectsOf else { return nil }
-    return try effects(of: order, through: limit, listed: options.affectedLimit)
+    return try effects(
+      of: order, through: limit, listed: options.affectedLimit,
+      byteCountMax: options.heldByteCountMax)
   }
 
   /// Reads payments by their places among the payments of the log, ascending. `counts`: for each

@@ -21,6 +21,9 @@ package struct SkewOptions: Sendable {
   package var limits = AuditedClockLimits()
   /// Seed of the random numbers for ``whatIf``.
   package var seed: UInt64 = 1
+  /// Memory for the nodes' journals, and for ``effectsOf``, bytes. What does not fit is left out,
+  /// and the verdict says so.
+  package var heldByteCountMax = 150_000_000
 
   /// The defaults.
   package init() {}

@@ -372,7 +372,8 @@ extension WhatIfReport {
 extension OrderEffects {
   fileprivate var section: ReportSection {
     ReportSection(
-      "In order of \(order.rawValue) time",
+      "In order of \(order.rawValue) time"
+        + (stoppedAfter.map { ", up to event \($0.rawValue)" } ?? ""),
       [
         "\(ReportText.count(movedCount, "payment")) would have another position, "
           + "\(ReportText.grouped(acceptanceCount)) would change between accepted and rejected, "

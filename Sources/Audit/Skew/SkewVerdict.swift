@@ -56,6 +56,8 @@ package struct SkewVerdict: Hashable, Sendable {
   package let answerCount: Int
   /// The unreadable parts of the journals, one sentence each.
   package let unreadJournals: [String]
+  /// See ``OrderEffects/stoppedAfter``.
+  let effectsStoppedAfter: EventSequence?
   /// Number of batches that were committed by the leader's clock before a majority had them by
   /// their own clocks.
   package let earlyCommitCount: UInt64
@@ -100,7 +102,8 @@ extension SkewReport {
       checkedNodeCount: self.clocks.count(where: \.isComparable),
       uncheckedNodes: self.clocks.filter { !$0.isComparable }.map(\.node),
       journalCount: causality.journals.count, answerCount: answerCount,
-      unreadJournals: unreadJournals, earlyCommitCount: causality.earlyCommitCount,
+      unreadJournals: unreadJournals, effectsStoppedAfter: effects?.stoppedAfter,
+      earlyCommitCount: causality.earlyCommitCount,
       contradictedPairCount: allPairs.contradicted,
       paymentCount: paymentCount, outcomes: outcomes, affectedCount: rawAgainstLog.affectedCount,
       correctedAffectedCount: correctedAgainstLog.affectedCount,
@@ -255,6 +258,11 @@ extension SkewVerdict {
           + "of which was synchronized.")
     }
     parts += unreadJournals.map { "Not checked: \($0)." }
+    if let last = effectsStoppedAfter {
+      parts.append(
+        "Not checked: the effects of another order after event \(last.rawValue), for lack of "
+          + "memory (--memory).")
+    }
     if journalCount == 0 {
       parts.append("Not checked against the nodes' journals: none was read.")
     } else if answerCount == 0 {

@@ -41,13 +41,15 @@ struct SpreadSearch {
   }
 
   /// Takes the next value of a reading.
+  @inline(__always)
   mutating func take(_ value: Int64) {
     guard let range else { return takeFirst(value) }
     guard range.lowerBound < range.upperBound, range.contains(value) else { return }
     if parts.isEmpty { parts = [Int](repeating: 0, count: Self.partCount) }
-    parts[Int(UInt64(bitPattern: value &- range.lowerBound) >> UInt64(shift))] += 1
+    parts[Int(UInt64(bitPattern: value &- range.lowerBound) &>> shift)] += 1
   }
 
+  @inline(__always)
   private mutating func takeFirst(_ value: Int64) {
     count += 1
     least = min(least, value)

@@ -21,6 +21,7 @@ struct SortedRuns<Element: BitwiseCopyable & Comparable & Sendable>: Sendable {
     array = SpilledArray(files)
   }
 
+  @inline(__always)
   mutating func add(_ element: Element) throws(AuditError) {
     if let last = held.last, element < last { isHeldSorted = false }
     held.append(element)
@@ -73,30 +74,35 @@ struct SortedRuns<Element: BitwiseCopyable & Comparable & Sendable>: Sendable {
           heads.append(Head(element: element, run: run))
         }
       }
-      for place in heads.indices.reversed() { sink(place) }
+      for place in heads.indices.reversed() { sink(heads[place], from: place) }
     }
 
     /// The next element; nil at the end.
+    @inline(__always)
     mutating func next() throws(AuditError) -> Element? {
       guard let first = heads.first else { return nil }
       if let element = try runs[first.run].next() {
-        heads[0].element = element
-      } else {
-        heads[0] = heads[heads.count - 1]
-        heads.removeLast()
+        sink(Head(element: element, run: first.run), from: 0)
+      } else if let last = heads.popLast(), !heads.isEmpty {
+        sink(last, from: 0)
       }
-      sink(0)
       return first.element
     }
 
-    private mutating func sink(_ start: Int) {
-      var place = start
-      while place * 2 + 1 < heads.count {
-        var child = place * 2 + 1
-        if child + 1 < heads.count, heads[child + 1].element < heads[child].element { child += 1 }
-        guard heads[child].element < heads[place].element else { return }
-        heads.swapAt(place, child)
-        place = child
+    /// Replaces the head at `start`, and moves the new one down to its place.
+    @inline(__always)
+    private mutating func sink(_ head: Head, from start: Int) {
+      heads.withUnsafeMutableBufferPointer { heads in
+        var place = start
+        while place * 2 + 1 < heads.count {
+          let left = place * 2 + 1
+          let right = min(left + 1, heads.count - 1)
+          let child = heads[right].element < heads[left].element ? right : left
+          guard heads[child].element < head.element else { break }
+          heads[place] = heads[child]
+          place = child
+        }
+        heads[place] = head
       }
     }
   }

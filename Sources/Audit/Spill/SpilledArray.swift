@@ -79,6 +79,7 @@ struct SpilledArray<Element: BitwiseCopyable & Sendable>: Sendable {
     }
 
     /// The next element; nil at the end.
+    @inline(__always)
     mutating func next() throws(AuditError) -> Element? {
       if place == piece.count {
         guard !rest.isEmpty else { return nil }
@@ -88,6 +89,7 @@ struct SpilledArray<Element: BitwiseCopyable & Sendable>: Sendable {
       return piece[place]
     }
 
+    @inline(never)
     private mutating func fill() throws(AuditError) {
       let count = min(rest.count, SpilledArray.pieceCount)
       if isReversed {

@@ -46,7 +46,7 @@ private struct IndexCheck: Sendable {
 
 /// Rebuilds the ledger from a log's records, and compares it with the digests in the footers. Also
 /// collects the keys for the footers' indexes, which cost little while payments are applied.
-struct LedgerCheck: ~Copyable {
+struct LedgerCheck: ~Copyable, Sendable {
   /// Fewest bytes that most payments take in a segment. For more payments, memory is not reserved.
   private static var paymentByteCountMin: UInt64 { 16 }
 
@@ -54,9 +54,16 @@ struct LedgerCheck: ~Copyable {
   private var outcomes: [Outcome] = []
   /// The last membership change.
   private var membersReference: MembersReference?
+  private let complete: @Sendable () -> LedgerState
+  /// The segments that were applied, each with its last batch.
+  private var applied: [(segment: ScannedSegment, last: LogIndex)] = []
 
-  /// Creates a check that begins with an empty ledger.
-  init(_ state: consuming LedgerState) { self.state = state }
+  /// Creates a check that begins with an empty ledger, which may keep only the newest ids.
+  /// `complete` creates one that keeps all, if that becomes necessary.
+  init(_ state: consuming LedgerState, complete: @escaping @Sendable () -> LedgerState) {
+    self.state = state
+    self.complete = complete
+  }
 
   /// The ledger's digest.
   var digest: Digest256 { state.digest }
@@ -83,16 +90,27 @@ struct LedgerCheck: ~Copyable {
     var part = ReadPart()
     while iterator.summary.lastIndex < check.summary.lastIndex, let header = try iterator.next() {
       part.extend(to: Int(iterator.summary.byteCount), of: segment)
-      if let reason = iterator.withRecords({ apply(header, $0, &replay.memberRecords) }) {
-        replay.fault = LogFault(
-          path: path, offset: iterator.summary.byteCount - UInt64(header.batchByteCount),
-          index: header.index, reason: reason)
+      let reason: String?
+      do throws(LedgerError) {
+        reason = try iterator.withRecords { records throws(LedgerError) in
+          try apply(header, records, &replay.memberRecords)
+        }
+      } catch .mustReadFiles {
+        replay.fault = try rebuildWithAllIDs(in: directory)
+        if replay.fault != nil { return replay }
+        return try self.replay(check, directory: directory, marking: marking)
+      } catch {
+        reason = error.sentence
+      }
+      if let reason {
+        replay.fault = iterator.fault(at: header, in: directory, reason)
         return replay
       }
       if marking.contains(header.index) {
         replay.marks[header.index] = LedgerMark(digest: state.digest, members: membersReference)
       }
     }
+    applied.append((segment, check.summary.lastIndex))
     let keys = state.takeKeys()
     guard case .sealed(let footer)? = check.tail else { return replay }
     func fault(_ reason: String) -> LogFault {
@@ -110,24 +128,43 @@ struct LedgerCheck: ~Copyable {
     return replay
   }
 
-  /// Applies a batch. Returns the reason if that is impossible, otherwise nil.
+  /// Applies the segments before the current one again, to a ledger that keeps all ids. Returns the
+  /// fault if that fails.
+  private mutating func rebuildWithAllIDs(in directory: String) throws(LogError) -> LogFault? {
+    state = complete()
+    membersReference = nil
+    var known: [MembersReference: [UInt8]] = [:]
+    var part = ReadPart()
+    for (segment, last) in applied {
+      var iterator = SegmentIterator(segment, isVerified: true)
+      while iterator.summary.lastIndex < last, let header = try iterator.next() {
+        part.extend(to: Int(iterator.summary.byteCount), of: segment)
+        do throws(LedgerError) {
+          _ = try iterator.withRecords { records throws(LedgerError) in
+            try apply(header, records, &known)
+          }
+        } catch {
+          return iterator.fault(at: header, in: directory, error.sentence)
+        }
+      }
+    }
+    return nil
+  }
+
+  /// Applies a batch. Returns the reason if its header contradicts it, otherwise nil.
   private mutating func apply(
     _ header: BatchHeader, _ records: borrowing RawSpan,
     _ memberRecords: inout [MembersReference: [UInt8]]
-  ) -> String? {
+  ) throws(LedgerError) -> String? {
     outcomes.removeAll(keepingCapacity: true)
     let before = state.cluster.membershipSequence
-    do throws(LedgerError) {
-      try state.apply(
-        firstSequence: header.firstSequence, count: UInt64(header.count), records: records,
-        batchHash: header.hash, outcomes: &outcomes)
-      let changesMembers = state.cluster.membershipSequence != before
-      if changesMembers { noteMembers(&memberRecords) }
-      return changesMembers == header.changesMembers
-        ? nil : "its header and its records disagree on whether it changes the members"
-    } catch {
-      return error.sentence
-    }
+    try state.apply(
+      firstSequence: header.firstSequence, count: UInt64(header.count), records: records,
+      batchHash: header.hash, outcomes: &outcomes)
+    let changesMembers = state.cluster.membershipSequence != before
+    if changesMembers { noteMembers(&memberRecords) }
+    return changesMembers == header.changesMembers
+      ? nil : "its header and its records disagree on whether it changes the members"
   }
 
   private mutating func noteMembers(_ memberRecords: inout [MembersReference: [UInt8]]) {
@@ -149,5 +186,16 @@ struct LedgerCheck: ~Copyable {
       return "the footer's ledger digest after the segment does not match the rebuilt ledger"
     }
     return nil
+  }
+}
+
+extension SegmentIterator {
+  /// A fault in the batch that was read last.
+  fileprivate func fault(at header: BatchHeader, in directory: String, _ reason: String) -> LogFault
+  {
+    LogFault(
+      path: "\(directory)/\(segment.id.fileName)",
+      offset: summary.byteCount - UInt64(header.batchByteCount), index: header.index, reason: reason
+    )
   }
 }

@@ -67,8 +67,8 @@ package struct LogVerification: Sendable {
   package internal(set) var foreign: [FoundCheckpoint] = []
   /// Checkpoints of this cluster that do not match the log and have no trusted signature.
   package internal(set) var unsignedContradictions: [FoundCheckpoint] = []
-  /// The hash of each batch, from ``firstIndex`` on.
-  private(set) var hashes: [Digest256] = []
+  /// The whole batches of each segment, by its position in ``segments``.
+  private var places: [BatchPlaces] = []
   /// The first segment without a whole seal, and the fault to report if a later segment has one.
   /// Seals are written in order.
   private var unsealed: (segment: ScannedSegment, fault: LogFault)?
@@ -92,13 +92,15 @@ package struct LogVerification: Sendable {
   ///   rebuilt and compared with the digests in the footers.
   /// - `marking`: the batches that checkpoints cover.
   /// - `since`: the batch to begin at. Segments before its own are not read.
+  /// - `recentIDCount`: number of the newest transaction ids with which the ledger begins.
   init(
     directory: String, isLedger: Bool, marking: Set<LogIndex> = [], since: LogIndex? = nil,
-    in files: some LogFileSystem, workers: Workers, meter: ProgressMeter
+    in files: some LogFileSystem, workers: Workers, meter: ProgressMeter,
+    recentIDCount: Int = LedgerState.recentIDCountDefault
   ) {
     self.init(directory: directory)
     do throws(LogError) {
-      try read(files, marking, since, isLedger, workers, meter)
+      try read(files, marking, since, isLedger, workers, meter, recentIDCount)
     } catch {
       stop(at: error)
     }
@@ -118,7 +120,8 @@ package struct LogVerification: Sendable {
   /// The hash of the batch at `index`; nil if the log does not have it whole.
   func hash(_ index: LogIndex) -> Digest256? {
     guard index >= firstIndex, index <= lastIndex else { return nil }
-    return hashes[Int(index.rawValue - firstIndex.rawValue)]
+    let segment = partition(places.count) { segments[$0].id.firstIndex <= index } - 1
+    return places[segment][Int(index.rawValue - segments[segment].id.firstIndex.rawValue)]?.hash
   }
 
   /// A note for each forced membership change in the log.
@@ -138,7 +141,7 @@ package struct LogVerification: Sendable {
 
   private mutating func read(
     _ files: some LogFileSystem, _ marking: Set<LogIndex>, _ since: LogIndex?, _ isLedger: Bool,
-    _ workers: Workers, _ meter: ProgressMeter
+    _ workers: Workers, _ meter: ProgressMeter, _ recentIDCount: Int
   ) throws(LogError) {
     let scanner = SegmentScanner(files, directory: directory, copiesUnsealed: true)
     var ids = try scanner.segments()
@@ -153,7 +156,11 @@ package struct LogVerification: Sendable {
       min(last, LedgerState.sequenceMax).rawValue
       + (byteCounts.last ?? 0) / LedgerState.eventByteCount
     let past = SealedTransactions(directory: directory, in: files, ids, before: last)
-    let ledger = isRebuilding ? LedgerState(for: eventCount, of: past, in: files) : nil
+    let ledger =
+      isRebuilding
+      ? LedgerCheck(LedgerState(for: eventCount, recentIDCount: recentIDCount)) {
+        LedgerState(for: eventCount, of: past, in: files)
+      } : nil
     self = VerificationPipeline(
       self, scanner, ids, marking: marking, isLedger: isLedger, rebuilding: ledger, meter
     ).run(workers)
@@ -235,8 +242,8 @@ package struct LogVerification: Sendable {
         index: segment.id.firstIndex, reason: Damage.termBelow(term).sentence)
       return false
     }
-    if hashes.isEmpty { firstIndex = segment.id.firstIndex }
-    hashes += check.hashes
+    if batchCount == 0 { firstIndex = segment.id.firstIndex }
+    places.append(check.places)
     let summary = check.summary
     batchCount += summary.batchCount
     eventCount += summary.eventCount

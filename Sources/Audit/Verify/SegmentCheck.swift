@@ -21,8 +21,8 @@ struct SegmentCheck: Sendable {
   private(set) var summary: SegmentSummary
   /// The first batch's term.
   private(set) var firstTerm: Term?
-  /// The hash of each batch.
-  private(set) var hashes: [Digest256] = []
+  /// The whole batches.
+  private(set) var places = BatchPlaces(holding: 1)
   /// How the segment ends; nil after a fault.
   private(set) var tail: SegmentTail?
   /// The first fault.
@@ -91,7 +91,9 @@ struct SegmentCheck: Sendable {
         return
       }
       if firstTerm == nil { firstTerm = header.term }
-      hashes.append(header.hash)
+      places.append(
+        BatchPlace(header, segment: 0, offset: Int(summary.byteCount)),
+        byteCount: header.batchByteCount, in: segment)
       if marking.contains(header.index) {
         marks[header.index] = CheckpointMark(
           hash: header.hash, lastSequence: header.lastSequence, root: root())

@@ -62,14 +62,14 @@ final class VerificationPipeline<FileSystem: LogFileSystem>: Sendable {
   /// - `ledger`: an empty one to rebuild it from the log; nil if that is not wanted.
   init(
     _ log: LogVerification, _ scanner: SegmentScanner<FileSystem>, _ ids: [SegmentID],
-    marking: Set<LogIndex>, isLedger: Bool, rebuilding ledger: consuming LedgerState?,
+    marking: Set<LogIndex>, isLedger: Bool, rebuilding ledger: consuming LedgerCheck?,
     _ meter: ProgressMeter
   ) {
     (self.scanner, self.ids, self.marking, self.meter) = (scanner, ids, marking, meter)
     directory = log.directory
     isRebuilding = ledger != nil
     checksIndex = isLedger && !isRebuilding
-    self.ledger = Mutex(LedgerCheck(ledger ?? LedgerState()))
+    self.ledger = Mutex(ledger ?? LedgerCheck(LedgerState()) { LedgerState() })
     state = Mutex(State(log: log, stages: Array(repeating: .unread, count: ids.count)))
   }
 

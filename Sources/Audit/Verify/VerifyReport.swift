@@ -311,7 +311,7 @@ package struct VerifyReport: Sendable {
     for segment in reference.log.segments { others[segment.id] = segment }
     for segment in log.log.segments where segment.footer != nil {
       guard let other = others[segment.id], other.footer != nil,
-        let offset = firstDifference(segment.bytes, other.bytes)
+        let offset = firstDifference(segment, other)
       else { continue }
       let isCompression = offset < min(segment.footerOffset, other.footerOffset)
       // In a damaged segment the difference is the damage, which is already reported.
@@ -351,26 +351,35 @@ private func firstDivergence(_ left: LogVerification, _ right: LogVerification) 
 
 /// The first offset at which two files differ, including a difference in length; nil if they are
 /// identical.
-private func firstDifference(_ left: MappedBytes, _ right: MappedBytes) -> Int? {
-  left.withBytes { left in
-    right.withBytes { right in
-      let common = min(left.byteCount, right.byteCount)
-      let pageByteCount = 4096
-      var start = 0
-      while start < common {
-        let range = start..<min(start + pageByteCount, common)
-        let isSame = left.extracting(range).withUnsafeBytes { first in
-          right.extracting(range).withUnsafeBytes { first.elementsEqual($0) }
-        }
-        if !isSame {
-          return range.first {
-            left.unsafeLoad(fromByteOffset: $0, as: UInt8.self)
-              != right.unsafeLoad(fromByteOffset: $0, as: UInt8.self)
-          }
-        }
-        start = range.upperBound
-      }
-      return left.byteCount == right.byteCount ? nil : common
+private func firstDifference(_ left: ScannedSegment, _ right: ScannedSegment) -> Int? {
+  defer { for segment in [left, right] { segment.bytes.putAside() } }
+  let common = min(left.bytes.byteCount, right.bytes.byteCount)
+  let pieceByteCount = 64 << 10
+  var parts = (ReadPart(), ReadPart())
+  for start in stride(from: 0, to: common, by: pieceByteCount) {
+    parts.0.extend(to: start, of: left)
+    parts.1.extend(to: start, of: right)
+    let range = start..<min(start + pieceByteCount, common)
+    let found = left.bytes.withBytes { one in
+      right.bytes.withBytes { firstDifference(one, $0, in: range) }
     }
+    if let found { return found }
+  }
+  return left.bytes.byteCount == right.bytes.byteCount ? nil : common
+}
+
+private func firstDifference(
+  _ left: borrowing RawSpan, _ right: borrowing RawSpan, in range: Range<Int>
+) -> Int? {
+  var offset = range.lowerBound
+  while offset + 8 <= range.upperBound,
+    left.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self)
+      == right.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self)
+  {
+    offset += 8
+  }
+  return (offset..<range.upperBound).first {
+    left.unsafeLoad(fromByteOffset: $0, as: UInt8.self)
+      != right.unsafeLoad(fromByteOffset: $0, as: UInt8.self)
   }
 }

@@ -15,8 +15,11 @@ package enum Interruption {
   /// again. The array only keeps the signal sources alive.
   private nonisolated(unsafe) static let sources: [any DispatchSourceSignal] = [
     SIGINT, SIGTERM, SIGHUP,
-  ].map { number in
-    signal(number, SIG_IGN)
+  ].compactMap { number in
+    // A program begins with the default action (nil) or with the signal ignored.
+    let wasIgnored = signal(number, SIG_IGN) != nil
+    // nohup(1) asks that a hang-up does not end the command.
+    if number == SIGHUP, wasIgnored { return nil }
     let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
     source.setEventHandler {
       while let token = state.withLock({ $0.actions.last?.token }) { perform(token) }
@@ -36,6 +39,18 @@ package enum Interruption {
       state.actions.append((state.tokenNext, action))
       return state.tokenNext
     }
+  }
+
+  /// Runs a short piece of work. A signal meanwhile ends the command only after it, or after a
+  /// second.
+  package static func deferred<E: Error>(_ body: () throws(E) -> Void) throws(E) {
+    let done = DispatchSemaphore(value: 0)
+    let token = onEnd { _ = done.wait(timeout: .now() + 1) }
+    defer {
+      forget(token)
+      done.signal()
+    }
+    try body()
   }
 
   /// Runs an action now, unless it has already run.

@@ -102,5 +102,11 @@ package enum Terminal {
   /// Whether standard error is a terminal.
   package static let isProgressShown = isatty(STDERR_FILENO) == 1
 
+  /// Whether the standard output is a file, so that it cannot mix with progress.
+  package static var isOutputAFile: Bool {
+    var status = stat()
+    return fstat(STDOUT_FILENO, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+  }
+
   private static func write(_ text: String) { _ = HostOutput.write(text.utf8, to: STDERR_FILENO) }
 }

@@ -1,0 +1,116 @@
+import Bytes
+import SegmentLog
+import Synchronization
+
+/// The position of a batch in a node's files, with the fields that identify it.
+struct BatchPlace: Hashable, Sendable {
+  let hash: Digest256
+  let term: Term
+  let firstSequence: EventSequence
+  /// Index into ``LogSurvey/segments``.
+  let segment: Int
+  /// Byte offset of the batch header in the file.
+  let offset: Int
+
+  init(_ header: BatchHeader, segment: Int, offset: Int) {
+    (hash, term, firstSequence) = (header.hash, header.term, header.firstSequence)
+    (self.segment, self.offset) = (segment, offset)
+  }
+}
+
+/// The positions of consecutive, chained batches, counted from 0.
+///
+/// A log of single payments has as many batches as payments. So only the newest positions are in
+/// memory, and one for each run of adjacent batches. The others are read from the batches' headers
+/// again.
+struct BatchPlaces: Sendable {
+  /// Adjacent batches of one file.
+  private struct Run {
+    static let countMax = 512
+    static let byteCountMax = 1 << 20
+
+    /// Number of the first batch.
+    let first: Int
+    let firstSequence: EventSequence
+    let segment: ScannedSegment
+    /// Where the batches are in the file.
+    var bytes: Range<Int>
+    var last: BatchPlace
+
+    /// The positions of its batches; empty if their headers have changed.
+    func read() -> [BatchPlace] {
+      segment.bytes.withBytes { span in
+        var places: [BatchPlace] = []
+        var offset = bytes.lowerBound
+        while offset < bytes.upperBound,
+          let header = try? BatchHeader.decode(at: offset, in: span),
+          places.last.map({ $0.hash == header.previousHash }) ?? true
+        {
+          places.append(BatchPlace(header, segment: last.segment, offset: offset))
+          offset += header.batchByteCount
+        }
+        return places.last == last ? places : []
+      }
+    }
+  }
+
+  /// The run that was read last.
+  private final class Cache: Sendable {
+    let content = Mutex((places: [BatchPlace](), part: ReadPart()))
+  }
+
+  private let heldCount: Int
+  private let cache = Cache()
+  private var runs: [Run] = []
+  /// Invariant: the last `heldCount` positions or more, if there are as many.
+  private var newest: [BatchPlace] = []
+  /// Number of batches.
+  private(set) var count = 0
+
+  /// `heldCount`: number of the newest positions that stay in memory.
+  init(holding heldCount: Int = 1 << 14) { self.heldCount = heldCount }
+
+  var isEmpty: Bool { count == 0 }
+  var last: BatchPlace? { runs.last?.last }
+
+  /// Appends the next batch, which has `byteCount` bytes in `segment`.
+  mutating func append(_ place: BatchPlace, byteCount: Int, in segment: ScannedSegment) {
+    let end = place.offset + byteCount
+    if let run = runs.last, run.segment === segment, run.bytes.upperBound == place.offset,
+      count - run.first < Run.countMax, run.bytes.count < Run.byteCountMax
+    {
+      runs[runs.count - 1].bytes = run.bytes.lowerBound..<end
+      runs[runs.count - 1].last = place
+    } else {
+      runs.append(
+        Run(
+          first: count, firstSequence: place.firstSequence, segment: segment,
+          bytes: place.offset..<end, last: place))
+    }
+    count += 1
+    if newest.count == 2 * heldCount { newest.removeFirst(heldCount) }
+    newest.append(place)
+  }
+
+  /// The position of a batch; nil if there is none, or if its file has changed since it was added.
+  subscript(number: Int) -> BatchPlace? {
+    guard number >= 0, number < count else { return nil }
+    if count - number <= newest.count { return newest[newest.count - (count - number)] }
+    let run = runs[partition(runs.count) { runs[$0].first <= number } - 1]
+    return cache.content.withLock { cache in
+      if cache.places.last != run.last {
+        cache.part.extend(to: run.bytes.lowerBound, of: run.segment)
+        cache.places = run.read()
+      }
+      return number - run.first < cache.places.count ? cache.places[number - run.first] : nil
+    }
+  }
+
+  /// Number of the batches that begin at or before an event.
+  func count(through sequence: EventSequence) -> Int {
+    let next = partition(runs.count) { runs[$0].firstSequence <= sequence }
+    guard next > 0 else { return 0 }
+    let (first, end) = (runs[next - 1].first, next < runs.count ? runs[next].first : count)
+    return first + partition(end - first) { self[first + $0]?.firstSequence ?? .zero <= sequence }
+  }
+}
