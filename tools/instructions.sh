@@ -53,12 +53,16 @@ count() {
 options=(--runs 1)
 [ "$configuration" = release ] || options+=(--toy)
 profile budget budget --events "$events" --batch "$batch" "${options[@]}"
+profile merge merge --without-sort --events "$events" "${options[@]}"
+# It merges 3 and 16 sources, each without and with reordering. The table has the mean.
+merged=$(count merge "MergeCaseV3run")
 
 {
   printf 'Instructions for each payment; %s payments in batches of %s.\n' "$events" "$batch"
   for stage in request accept build open apply join append seal; do
     printf '%-8s %8s\n' "$stage" "$(count budget "BudgetPass[^ ]*V[0-9]+$stage")"
   done
+  printf '%-8s %8s\n' merge $((merged / 4))
 } >"$scratch/table"
 mkdir -p "$(dirname "$file")"
 cp "$scratch/table" "$file"

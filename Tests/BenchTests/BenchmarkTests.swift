@@ -77,7 +77,7 @@ import Testing
     #expect(script.terminationStatus == 0)
     let lines = try String(contentsOfFile: scratch.path + "/counts", encoding: .utf8)
       .split(separator: "\n").dropFirst().map { $0.split(separator: " ") }
-    #expect(lines.map { String($0[0]) }.count == BudgetStage.all.count)
+    #expect(lines.count == BudgetStage.all.count + 1 && lines.last?[0] == "merge")
     for line in lines { #expect(try #require(Int(line[1])) > 0) }
   }
 

@@ -38,7 +38,8 @@ struct AuditBenchmark: Sendable {
       settings: [
         .count("events", settings.events), .count("accounts", settings.accounts),
         .count("batch_events", settings.batch), .count("segments", log.segments.count),
-        .count("file_bytes", Int(log.fileByteCount)), .count("runs", settings.runs),
+        .count("file_bytes", Int(log.fileByteCount)), .flag("random_ids", settings.hasRandomIDs),
+        .count("runs", settings.runs),
       ])
     for limit in Self.limits {
       let name = limit.command.joined(separator: " ")

@@ -88,12 +88,18 @@ struct BatchesBenchmark: Sendable {
       }
     }
     let stored = Double(nodes.logByteCount) / Double(max(total * settings.replicas, 1))
+    let terms = [before, after].map { $0.map(\.term).max() ?? 0 }
+    section.totals = [
+      .count("payments", total), .real("bytes_per_payment", stored, decimals: 1),
+      .count("elections", terms[1] - terms[0]),
+    ]
+    section.limits = [
+      .count("payments_per_second_min", 500_000), .count("turn_cpu_ms_max", 5),
+      .count("bytes_per_payment_max", 55), .count("elections_max", 0),
+    ]
     section.notes.append(
-      "\(total) payments; \(Int(stored.rounded())) bytes of log and index for each payment and"
-        + " replica.")
-    if let before = before.map(\.term).max(), let after = after.map(\.term).max(), before != after {
-      section.notes.append("The leader changed during the benchmark: term \(before) to \(after).")
-    }
+      "Bytes are those of log and index on one replica. The limits hold for packed batches of "
+        + "8,192 and three replicas on two cores.")
     return section
   }
 

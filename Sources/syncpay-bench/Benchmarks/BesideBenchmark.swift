@@ -132,6 +132,7 @@ struct BesideBenchmark: Sendable {
     if let before = before.map(\.term).max(), let after = after.map(\.term).max(), before != after {
       section.failures.append("The leader changed: term \(before) to \(after).")
     }
+    section.limits = [.real("median_ratio_max", 1.5, decimals: 1)]
     section.notes.append(
       "p99 of new payments, medians of alternating runs without and with the other work. Lists are"
         + " requested at the rate that takes a tenth of the machine's processor time alone.")

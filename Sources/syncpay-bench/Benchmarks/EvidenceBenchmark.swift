@@ -52,10 +52,11 @@ struct VerifyBenchmark: Sendable {
           "records_mb_per_second", Double(log.recordsByteCount) / wall.median / 1e6, decimals: 1),
       ])
     }
+    section.limits = [.count("events_per_second_min", 5_000_000)]
     section.notes.append(
       "Medians. 'verify' checks every byte and hash, the Merkle tree, the index and the ledger "
-        + "digests. 'SHA-256' hashes the records once; verify hashes them at least twice: for the "
-        + "chain, and for each leaf and node of the tree.")
+        + "digests. 'SHA-256' hashes the records once; verify hashes each as a leaf, the leaves "
+        + "for the chain, and each node of the tree.")
     return section
   }
 

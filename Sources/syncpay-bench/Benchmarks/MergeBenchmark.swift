@@ -132,7 +132,9 @@ struct MergeCase {
   /// Maximum number of events that the merge held at once.
   var heldMax: Int { merge.heldCountMax }
 
-  /// Merges everything; throws where not every event comes out once and in order.
+  /// Merges everything; throws where not every event comes out once and in order. Not inlined, so
+  /// that a profiler can find it (`tools/instructions.sh`).
+  @inline(never)
   mutating func run() throws(CommandFailure) {
     var count = 0
     var last = TimelineKey(

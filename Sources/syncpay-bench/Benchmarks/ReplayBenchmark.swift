@@ -140,6 +140,9 @@ struct ReplayBenchmark: Sendable {
       row("SHA-256 alone", log, times.parts.map(\.hash)),
       row("LZ4 alone", log, times.parts.map(\.decode)),
     ]
+    section.limits = [
+      .count("events_per_second_min", 6_000_000), .count("on_one_core_min", 4_000_000),
+    ]
     section.notes.append(
       "Medians. MB are uncompressed records. The individual steps run over batches that were just "
         + "read, so their bytes are in the processor cache.")

@@ -9,6 +9,7 @@ struct EvidenceSettings: Sendable {
   var events = 2_000_000
   var accounts = 1_000
   var batch = 1_000
+  var hasRandomIDs = false
   /// Size limit of a segment, bytes. The first batch after it is exceeded starts a new segment.
   var segmentByteCount: UInt64 = 8 << 20
   var runs = 3
@@ -53,7 +54,8 @@ struct SealedLog {
     var store = try SegmentStore.open(
       files, directory: directory, clusterID: BatchMaker.cluster,
       recovery: RecoveryOptions(keys: .payments), visiting: { _ in })
-    var maker = BatchMaker(accounts: settings.accounts, seed: settings.seed)
+    var maker = BatchMaker(
+      accounts: settings.accounts, seed: settings.seed, hasRandomIDs: settings.hasRandomIDs)
     var ledger = LedgerState()
     var outcomes: [Outcome] = []
     var first: (index: LogIndex, digest: Digest256)?

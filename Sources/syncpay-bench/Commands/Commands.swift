@@ -247,6 +247,9 @@ struct MergeCommand: AsyncParsableCommand {
   @Option(help: "Runs.")
   var runs = MergeSettings().runs
 
+  @Flag(help: "Do not measure sort -m.")
+  var withoutSort = false
+
   func validate() throws {
     guard (1...1_000_000_000).contains(events), (1...100).contains(runs) else {
       throw ValidationError("A number is out of range.")
@@ -260,6 +263,7 @@ struct MergeCommand: AsyncParsableCommand {
       settings.runs = runs
     }
     settings.seed = shared.seed
+    settings.comparesWithSort = !withoutSort
     let benchmark = MergeBenchmark(settings)
     try await shared.report { [try await benchmark.run()] }
   }

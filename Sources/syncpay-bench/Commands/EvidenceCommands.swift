@@ -87,6 +87,12 @@ struct AuditCommand: AsyncParsableCommand {
   @Option(help: "Where the log is created.")
   var directory: String?
 
+  @Option(help: "Payments in a batch.")
+  var batch = EvidenceSettings().batch
+
+  @Flag(help: "Use random transaction ids, not ids that ascend with time.")
+  var randomIds = false
+
   @Option(help: "Runs of each report.")
   var runs = EvidenceSettings().runs
 
@@ -95,7 +101,7 @@ struct AuditCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (1...1_000_000_000).contains(events), (2...999_999).contains(accounts),
-      (1...100).contains(runs)
+      (1...100).contains(runs), (1...8192).contains(batch)
     else { throw ValidationError("A number is out of range.") }
   }
 
@@ -104,11 +110,13 @@ struct AuditCommand: AsyncParsableCommand {
     if !shared.toy {
       settings.events = events
       settings.accounts = accounts
+      settings.batch = batch
       settings.segmentByteCount = BatchMaker.segmentByteCountMax
       settings.runs = runs
     }
     settings.directory = directory
     settings.seed = shared.seed
+    settings.hasRandomIDs = randomIds
     let benchmark = AuditBenchmark(
       settings, program: program ?? Files.ownDirectory + "/syncpay-audit")
     try await shared.report { [try await benchmark.run()] }

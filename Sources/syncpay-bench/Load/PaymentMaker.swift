@@ -18,12 +18,16 @@ struct PaymentMaker {
   /// Corrected minus raw time of each node, nanoseconds.
   private static let corrections: [Int64] = [-120_417, 48_233, 1_903_772]
 
+  /// Whether all bits of the ids are random. Otherwise they begin with their time, like the ids
+  /// that nodes generate.
+  private let hasRandomIDs: Bool
   private var random: SeededGenerator
   private let accounts: [[UInt8]]
   private var nowNanoseconds: Int64 = 1_700_000_000_000_000_000
   private var writer = ByteWriter()
 
-  init(accounts: Int, seed: UInt64) {
+  init(accounts: Int, seed: UInt64, hasRandomIDs: Bool = false) {
+    self.hasRandomIDs = hasRandomIDs
     random = SeededGenerator(seed: seed)
     self.accounts = (0..<accounts).map { number in
       let digits = String(number)
@@ -69,7 +73,7 @@ struct PaymentMaker {
     amount.append(contentsOf: String(1 + draw >> 20 % 1_000).utf8)
     amount.append(contentsOf: ".25".utf8)
     let id = TransactionID(
-      unixMilliseconds: UInt64(nowNanoseconds / 1_000_000),
+      unixMilliseconds: hasRandomIDs ? random.next() >> 16 : UInt64(nowNanoseconds / 1_000_000),
       randomHigh: UInt16(truncatingIfNeeded: draw >> 48), randomLow: random.next())
     return try PaymentDraft(
       validating: PaymentRequest(

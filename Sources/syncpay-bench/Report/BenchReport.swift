@@ -35,6 +35,11 @@ struct BenchSection: Sendable {
   var settings: [Field] = []
   /// One row per case; rows of one section have the same names.
   var results: [[Field]] = []
+  /// Figures of all cases together.
+  var totals: [Field] = []
+  /// What the figures should reach on two cores. A miss is not a failure: times depend on the
+  /// machine.
+  var limits: [Field] = []
   /// What a reader must know to interpret the figures.
   var notes: [String] = []
   /// The failures found, one sentence each.
@@ -77,6 +82,10 @@ extension JSONWriter {
     beginArray()
     for row in section.results { object(row) }
     endArray()
+    key("totals")
+    object(section.totals)
+    key("limits")
+    object(section.limits)
     key("notes")
     strings(section.notes)
     key("failures")

@@ -20,7 +20,8 @@ extension BenchReport {
       lines += ["", "## " + section.name, ""]
       lines += [section.settings.map(\.plain).joined(separator: ", "), ""]
       lines += MarkdownTable(rows: section.results).lines
-      lines += (section.notes + section.failures.map { "**Failed:** \($0)" }).flatMap { ["", $0] }
+      lines += (section.summary + section.notes + section.failures.map { "**Failed:** \($0)" })
+        .flatMap { ["", $0] }
     }
     return lines.joined(separator: "\n")
   }
@@ -30,8 +31,15 @@ extension BenchSection {
   func lines(width: Int? = nil) -> [String] {
     var lines = ["", "\(name): " + settings.map(\.plain).joined(separator: ", ")]
     lines += Self.table(results, width: width.map { $0 - 2 }).map { "  " + $0 }
-    lines += notes
+    lines += summary + notes
     return lines + failures.map { "FAILED: \($0)" }
+  }
+
+  /// The totals and the limits, one line each.
+  fileprivate var summary: [String] {
+    [("Totals", totals), ("Limits", limits)].filter { !$1.isEmpty }.map { name, fields in
+      "\(name): " + fields.map(\.plain).joined(separator: ", ")
+    }
   }
 
   private static func table(_ rows: [[Field]], width: Int?) -> [String] {
