@@ -17,6 +17,7 @@ Needs root, iproute2 and libfaketime. Exit status: 0 all promises were kept; 1 o
 
 import argparse
 import asyncio
+import errno
 import glob
 import http.client
 import json
@@ -271,6 +272,23 @@ class Node:
             return False
 
 
+def fill(path):
+    """Creates a file that leaves at most 1 MiB of its disk free. A node may write meanwhile."""
+    with open(path, "wb") as file:
+        size = 0
+        while True:
+            room = os.statvfs(path)
+            step = min(room.f_bavail * room.f_frsize - (1 << 20), 16 << 20)
+            if step <= 0:
+                return
+            try:
+                os.posix_fallocate(file.fileno(), size, step)
+                size += step
+            except OSError as error:
+                if error.errno != errno.ENOSPC:
+                    raise
+
+
 class Chaos:
     def __init__(self, options):
         self.bin, self.directory = options.bin, options.directory
@@ -384,9 +402,7 @@ class Chaos:
             time.sleep(span)
             self.relay.delay = 0.0
         elif kind == "full disk":
-            room = os.statvfs(node.home)
-            with open(f"{node.home}/filler", "wb") as file:
-                os.posix_fallocate(file.fileno(), 0, max(room.f_bavail * room.f_frsize - (1 << 20), 1))
+            fill(f"{node.home}/filler")
             time.sleep(span + 2)
             os.remove(f"{node.home}/filler")
         elif kind == "clock":
