@@ -17,7 +17,7 @@ extension Terminal {
   }
 
   private static func write(_ bytes: [UInt8], to descriptor: Int32) throws(OutputError) {
-    endProgress()
+    if descriptor != STDOUT_FILENO || !isOutputAFile { endProgress() }
     switch HostOutput.write(bytes, to: descriptor) {
     case 0: return
     case EPIPE: throw .closed
