@@ -99,7 +99,7 @@ import Testing
     }
   }
 
-  @Test(arguments: ["zeros", "noise", "noise at the end"])
+  @Test(arguments: ["zeros", "noise", "noise at the end", "noise and a zero at the end"])
   func `an overwritten journal is kept, and not cut as torn`(how: String) throws {
     let cluster = ClusterID(name: "test")
     defer {
@@ -119,8 +119,12 @@ import Testing
     #expect(try write(0) == nil)
     let path = try directory + "/" + #require(files().first?.name)
     let whole = try Data(contentsOf: URL(filePath: path))
-    let start = how == "noise at the end" ? whole.count / 2 : 0
-    let rest = (start..<whole.count).map { _ in how == "zeros" ? 0 : UInt8.random(in: 0...255) }
+    let start = how.hasSuffix("at the end") ? whole.count / 2 : 0
+    var random = SeededGenerator(seed: 1)
+    var rest = (start..<whole.count).map { _ in
+      how == "zeros" ? 0 : UInt8.random(in: 1...255, using: &random)
+    }
+    if how.contains("a zero") { rest[rest.count - 1] = 0 }
     try (whole[..<start] + Data(rest)).write(to: URL(filePath: path))
     #expect(try write(1000) == "\(directory).damaged-1")
     // The rest of an interrupted write is not damage.
@@ -128,6 +132,11 @@ import Testing
     let again = try Data(contentsOf: URL(filePath: path))
     try again.dropLast(100).write(to: URL(filePath: path))
     #expect(try write(2000) == nil)
+    // Nor is a last sector that did not reach the disk.
+    var lost = try Data(contentsOf: URL(filePath: path))
+    lost.resetBytes(in: (lost.count - 100) / 512 * 512..<lost.count)
+    try lost.write(to: URL(filePath: path))
+    #expect(try write(3000) == nil)
   }
 
   @Test(arguments: [1, 40, 45, 1000, 5000])

@@ -47,6 +47,8 @@ struct JournalBatch: Sendable {
 final class JournalWriter: @unchecked Sendable {
   /// A segment is closed when it reaches this fraction (1/16) of the size limit.
   private static let segmentShare: UInt64 = 16
+  /// The least that a disk writes at once.
+  private static let sectorByteCount = 512
 
   private let files = PosixFileSystem()
   private let directory: String
@@ -122,8 +124,8 @@ final class JournalWriter: @unchecked Sendable {
   /// Whether the last file contains data that an interrupted write cannot leave. Recovery would cut
   /// such data as torn, without an error.
   ///
-  /// An interrupted write leaves either the beginning of the written data, or zeros after complete
-  /// data.
+  /// An interrupted write leaves either the beginning of the written data, or zeros in place of
+  /// its last sectors.
   private var isOverwritten: Bool {
     let scanner = SegmentScanner(files, directory: directory)
     guard let ids = try? scanner.segments(), let id = ids.last,
@@ -138,8 +140,9 @@ final class JournalWriter: @unchecked Sendable {
       return false
     }
     return opened.bytes.withBytes { bytes in
-      let rest = bytes.extracting((reason == .unknownFrame ? Int(offset) : bytes.byteCount - 1)...)
-      return rest.withUnsafeBytes { $0.contains { $0 != 0 } }
+      let lastSector = (bytes.byteCount - 1) / Self.sectorByteCount * Self.sectorByteCount
+      let start = reason == .unknownFrame ? Int(offset) : max(Int(offset), lastSector)
+      return bytes.extracting(start...).withUnsafeBytes { $0.contains { $0 != 0 } }
     }
   }
 
