@@ -1,11 +1,8 @@
 import Glibc
-import Synchronization
 
 /// Thread priorities and parallel work.
 package enum HostThread {
   private static let niceness: Int32 = 10
-  /// Maximum number of threads that work at the same time.
-  private static let workerCountMax = 64
 
   /// Lowers the priority of the calling thread (setpriority(2); on Linux it applies to this thread
   /// only). If the system refuses, nothing changes.
@@ -19,17 +16,6 @@ package enum HostThread {
     var time = timespec()
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
     return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
-  }
-
-  /// Runs jobs in parallel on all cores: calls `job` with each number below `count` and returns
-  /// when all are done. If the system cannot create a thread, the other threads do its work.
-  package static func concurrently(_ count: Int, _ job: @escaping @Sendable (Int) -> Void) {
-    let work = SharedWork(count: count, job)
-    let threads = (1..<max(1, min(cores, count, workerCountMax))).compactMap { _ in
-      thread { work.run() }
-    }
-    work.run()
-    for thread in threads { pthread_join(thread, nil) }
   }
 
   /// Starts work on another thread, and returns a function that waits for its end. If there is only
@@ -82,24 +68,4 @@ private final class ThreadBody: Sendable {
   let body: @Sendable () -> Void
 
   init(_ body: @escaping @Sendable () -> Void) { self.body = body }
-}
-
-/// Numbered jobs that several threads share.
-private final class SharedWork: Sendable {
-  private let next = Atomic(0)
-  private let count: Int
-  private let job: @Sendable (Int) -> Void
-
-  init(count: Int, _ job: @escaping @Sendable (Int) -> Void) {
-    self.count = count
-    self.job = job
-  }
-
-  func run() {
-    while true {
-      let number = next.wrappingAdd(1, ordering: .relaxed).oldValue
-      guard number < count else { return }
-      job(number)
-    }
-  }
 }

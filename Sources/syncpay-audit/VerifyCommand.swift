@@ -72,7 +72,6 @@ struct VerifyCommand: ParsableCommand {
       options.successionPaths = succession
       options.requiresSignatures = requireSignatures
       options.sincePath = since
-      options.workers = HostThread.concurrently
       return try VerifyReport(
         shared.directories, options, in: GivenFiles(), meter: Terminal.meter())
     }

@@ -17,8 +17,7 @@ import Testing
     }
     try backup.finish(
       try signed.note(signed.checkpoint(at: index)), policy: signed.policy.description,
-      succession: nil,
-      workers: HostThread.concurrently, meter: ProgressMeter())
+      succession: nil, meter: ProgressMeter())
     return path
   }
 
@@ -27,7 +26,7 @@ import Testing
   ) throws -> RestoredDirectory {
     try RestoredDirectory(
       backup, at: "\(backup)-restored", number: number, policyPath: nil, newDirectoryID: 77,
-      in: PosixFileSystem(), workers: HostThread.concurrently, meter: ProgressMeter())
+      in: PosixFileSystem(), meter: ProgressMeter())
   }
 
   @Test("a log restored up to any batch can be continued", arguments: [3, 8, 9, 24, 40])
@@ -66,7 +65,7 @@ import Testing
     func restore(to path: String) throws -> RestoredDirectory {
       try RestoredDirectory(
         whole + "/", at: path, number: 1, policyPath: nil, newDirectoryID: 77, in: files,
-        workers: HostThread.concurrently, meter: ProgressMeter())
+        meter: ProgressMeter())
     }
     let file = try files.open("\(base)/file", .create)
     try file.write(([1, 2, 3] as [UInt8]).span.bytes, at: 0)

@@ -438,10 +438,11 @@ import Testing
       let whole = try fileBytes(path)
       let place = Int.random(in: 0..<whole.count, using: &random)
       try setByte(path, place, whole[place] ^ 0x55)
-      var options = VerifyOptions()
-      let one = try signed.verify(options).nodes[0]
-      options.workers = HostThread.concurrently
-      let many = try signed.verify(options).nodes[0]
+      let one = try VerifyReport(
+        signed.cluster.all, VerifyOptions(), in: PosixFileSystem(isAlone: true),
+        meter: ProgressMeter()
+      ).nodes[0]
+      let many = try signed.verify(VerifyOptions()).nodes[0]
       #expect(one.fault == many.fault, "byte \(place) of segment \(first), seed 7")
       #expect(one.log?.lastIndex == many.log?.lastIndex)
       try setByte(path, place, whole[place])

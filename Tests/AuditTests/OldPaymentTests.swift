@@ -72,7 +72,7 @@ import Testing
     #expect(duplicateCount == 1000 - Set(cluster.payments.map(\.id)).count)
     let verified = LogVerification(
       directory: "\(cluster.data(1))/log", isLedger: true, in: PosixFileSystem(),
-      workers: { HostThread.concurrently($0, $1) }, meter: ProgressMeter(),
+      meter: ProgressMeter(),
       recentIDCount: recentIDCount)
     #expect(verified.fault == nil && verified.ledgerDigest == digest)
   }

@@ -79,7 +79,6 @@ struct SignedCluster {
     options.policyPath = "\(cluster.directory.path)/policy.txt"
     options.checkpointPaths = paths
     options.sincePath = since
-    options.workers = HostThread.concurrently
     return options
   }
 

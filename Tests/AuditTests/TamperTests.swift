@@ -1,9 +1,11 @@
-import Audit
 import Bytes
 import HostFiles
 import HybridTime
 import SegmentLog
+import Synchronization
 import Testing
+
+@testable import Audit
 
 /// A log of three segments, whose first segment is changed in various ways.
 private struct TamperedLog {
@@ -91,15 +93,13 @@ private struct TamperedLog {
     }
   }
 
-  @Test func `any number of threads reports the same`() throws {
+  @Test func `one thread and several report the same`() throws {
     var cluster = TestCluster(nodeCount: 1, clocks: TestCluster.plainClocks)
     try cluster.build(batchCount: 40, eventsPerBatch: 2, segmentBatchCount: 2)
     try cluster.write(1, cluster.batches)
-    func report(_ workers: @escaping Workers) throws -> String {
-      var options = VerifyOptions()
-      options.workers = workers
+    func report(_ files: PosixFileSystem) throws -> String {
       let transcript = Transcript()
-      try VerifyReport([cluster.data(1)], options, in: PosixFileSystem(), meter: ProgressMeter())
+      try VerifyReport([cluster.data(1)], VerifyOptions(), in: files, meter: ProgressMeter())
         .write(.json, to: transcript.writer)
       return transcript.text
     }
@@ -115,13 +115,26 @@ private struct TamperedLog {
         changes.append((path, place, bytes[place]))
         try setByte(path, place, ~bytes[place])
       }
-      let alone = try report { count, job in for number in 0..<count { job(number) } }
-      let together = try report { count, job in
-        let ends = (0..<min(count, 4)).map { number in HostThread.inBackground { job(number) } }
-        for end in ends { end() }
-      }
+      let alone = try report(PosixFileSystem(isAlone: true))
+      let together = try report(PosixFileSystem())
       #expect(alone == together, "seed \(seed), changes \(changes)")
       for change in changes.reversed() { try setByte(change.path, change.place, change.byte) }
     }
+  }
+
+  @Test func `few segments are read after the first fault`() throws {
+    var cluster = TestCluster(nodeCount: 1, clocks: TestCluster.plainClocks)
+    try cluster.build(batchCount: 60, eventsPerBatch: 1, segmentBatchCount: 1)
+    try cluster.write(1, cluster.batches)
+    // With zeros after its footer, a segment counts as unsealed, and is copied to memory.
+    for first in 1...60 as ClosedRange<UInt64> {
+      try PosixFileSystem().open(cluster.segment(1, first: first), .update).truncate(to: 1 << 20)
+    }
+    let readByteCount = Mutex<UInt64>(0)
+    let log = LogVerification(
+      directory: "\(cluster.data(1))/log", isLedger: true, in: PosixFileSystem(),
+      meter: ProgressMeter { progress in readByteCount.withLock { $0 = progress.done } })
+    #expect(log.fault?.path == cluster.segment(1, first: 1))
+    #expect(readByteCount.withLock { $0 } < 16 << 20)
   }
 }

@@ -89,7 +89,7 @@ package struct BackupDirectory<Files: LogFileSystem> {
   private func name(_ segment: SegmentID) -> String { "\(log)/\(segment.fileName)" }
 
   /// Bytes of a segment that an interrupted run has left. They are trusted only after
-  /// ``finish(_:policy:succession:workers:meter:)`` has verified the whole log.
+  /// ``finish(_:policy:succession:meter:)`` has verified the whole log.
   package func byteCount(of segment: SegmentID) -> UInt64 {
     (try? files.open(name(segment), .read).size()) ?? 0
   }
@@ -111,7 +111,7 @@ package struct BackupDirectory<Files: LogFileSystem> {
   /// Cuts everything after the checkpoint, verifies everything before it, and gives the backup its
   /// final name. `succession`: the signed membership changes as text.
   package func finish(
-    _ note: SignedNote, policy: String, succession: String?, workers: @escaping Workers,
+    _ note: SignedNote, policy: String, succession: String?,
     meter: ProgressMeter
   ) throws(BackupProblem) {
     let checkpoint: LogCheckpoint
@@ -130,7 +130,7 @@ package struct BackupDirectory<Files: LogFileSystem> {
     }
     _ = try files.prove(
       log, checkpoint: checkpointPath, policy: policyPath,
-      succession: succession.map { _ in successionPath }, workers: workers, meter: meter)
+      succession: succession.map { _ in successionPath }, meter: meter)
     try backing { () throws(FileError) in
       var lines: [String] = []
       let segments = try files.list(log)

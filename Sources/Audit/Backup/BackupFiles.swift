@@ -52,14 +52,12 @@ extension LogFileSystem {
 
   /// Verifies a log up to a signed checkpoint by replay, and returns the findings.
   func prove(
-    _ log: String, checkpoint: String, policy: String, succession: String?,
-    workers: @escaping Workers, meter: ProgressMeter
+    _ log: String, checkpoint: String, policy: String, succession: String?, meter: ProgressMeter
   ) throws(BackupProblem) -> LogVerification {
     var options = VerifyOptions()
     options.checkpointPaths = [checkpoint]
     options.policyPath = policy
     options.successionPaths = [succession].compactMap { $0 }
-    options.workers = workers
     let report: VerifyReport
     do throws(AuditError) {
       report = try VerifyReport([log], options, in: self, meter: meter)

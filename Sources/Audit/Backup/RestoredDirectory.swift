@@ -24,7 +24,7 @@ package struct RestoredDirectory: Sendable {
   package init(
     _ backup: String, at path: String, number: UInt16, policyPath: String?, keyPath: String? = nil,
     newDirectoryID: UInt64,
-    in files: some LogFileSystem, workers: @escaping Workers, meter: ProgressMeter
+    in files: some LogFileSystem, meter: ProgressMeter
   ) throws(BackupProblem) {
     let making = try PartialDirectory(path, in: files)
     let key = try keyPath.map { path throws(BackupProblem) in
@@ -45,7 +45,7 @@ package struct RestoredDirectory: Sendable {
     do throws(BackupProblem) {
       log = try Self.complete(
         making, backup, names, policyPath, key, number: number, newDirectoryID: newDirectoryID,
-        files, workers,
+        files,
         meter)
     } catch {
       making.abandon()
@@ -59,7 +59,6 @@ package struct RestoredDirectory: Sendable {
   private static func complete<Files: LogFileSystem>(
     _ making: PartialDirectory<Files>, _ backup: String, _ names: [String], _ policyPath: String?,
     _ key: NodeKeyFile?, number: UInt16, newDirectoryID: UInt64, _ files: Files,
-    _ workers: @escaping Workers,
     _ meter: ProgressMeter
   ) throws(BackupProblem) -> LogVerification {
     let partial = making.partial
@@ -68,8 +67,7 @@ package struct RestoredDirectory: Sendable {
       log, checkpoint: "\(backup)/\(BackupLayout.checkpointName)",
       policy: policyPath ?? "\(backup)/\(BackupLayout.policyName)",
       succession: names.contains(BackupLayout.successionName)
-        ? "\(backup)/\(BackupLayout.successionName)" : nil,
-      workers: workers, meter: meter)
+        ? "\(backup)/\(BackupLayout.successionName)" : nil, meter: meter)
     try writeHardState(verified, partial, number: number, newDirectoryID: newDirectoryID, files)
     if let key {
       // A running cluster identifies its members by their keys.

@@ -24,29 +24,26 @@ struct SegmentReplay: Sendable {
 
   /// Compares the index in the footer with the keys of the payments. Any thread can do this.
   mutating func compareIndex() {
-    guard var index = index.take(), !index.isRight() else { return }
+    guard let index = index.take(), !index.isRight else { return }
     fault = index.fault
   }
 }
 
 private struct IndexCheck: Sendable {
-  var keys: LookupKeys
-  let first, last: EventSequence
+  let keys: LookupKeys
+  /// A footer whose totals match its segment.
   let footer: SegmentFooter
   /// The fault if they differ.
   let fault: LogFault
 
-  /// Compares them. Releases the keys. Call it once.
-  mutating func isRight() -> Bool {
-    var taken = LookupKeys(keys.hash)
-    swap(&taken, &keys)
-    return footer.hasIndex(SegmentIndex(taken, first, last))
+  var isRight: Bool {
+    footer.hasIndex(SegmentIndex(keys, footer.totals.firstSequence, footer.totals.lastSequence))
   }
 }
 
 /// Rebuilds the ledger from a log's records, and compares it with the digests in the footers. Also
 /// collects the keys for the footers' indexes, which cost little while payments are applied.
-struct LedgerCheck: ~Copyable, Sendable {
+struct LedgerCheck: ~Copyable {
   /// Fewest bytes that most payments take in a segment. For more payments, memory is not reserved.
   private static var paymentByteCountMin: UInt64 { 16 }
 
@@ -54,15 +51,24 @@ struct LedgerCheck: ~Copyable, Sendable {
   private var outcomes: [Outcome] = []
   /// The last membership change.
   private var membersReference: MembersReference?
-  private let complete: @Sendable () -> LedgerState
-  /// The segments that were applied, each with its last batch.
+  private let complete: () -> LedgerState
+  private let directory: String
+  private let marking: Set<LogIndex>
+  /// The segments that were begun, each with its last batch that was applied.
   private var applied: [(segment: ScannedSegment, last: LogIndex)] = []
+  /// What the current segment has shown so far, and the ledger's digest before it.
+  private var replay = SegmentReplay()
+  private var before = Digest256.zero
 
   /// Creates a check that begins with an empty ledger, which may keep only the newest ids.
-  /// `complete` creates one that keeps all, if that becomes necessary.
-  init(_ state: consuming LedgerState, complete: @escaping @Sendable () -> LedgerState) {
+  /// `complete` creates one that keeps all, if that becomes necessary. `marking`: the batches that
+  /// checkpoints cover.
+  init(
+    _ state: consuming LedgerState, directory: String, marking: Set<LogIndex>,
+    complete: @escaping () -> LedgerState
+  ) {
     self.state = state
-    self.complete = complete
+    (self.directory, self.marking, self.complete) = (directory, marking, complete)
   }
 
   /// The ledger's digest.
@@ -71,80 +77,85 @@ struct LedgerCheck: ~Copyable, Sendable {
   /// The members after the last change in the log; nil if the log has none.
   var members: [ClusterMember]? { state.cluster.membership?.members }
 
-  /// Applies the whole batches of a checked segment, up to the first fault.
-  mutating func replay(
-    _ check: SegmentCheck, directory: String, marking: Set<LogIndex>
-  ) throws(LogError) -> SegmentReplay {
-    var replay = SegmentReplay()
-    let segment = check.segment
-    let path = "\(directory)/\(segment.id.fileName)"
-    let before = state.digest
-    let header = segment.header
-    if segment.footer != nil {
-      state.collectKeys(
-        from: header.firstSequence, under: header.lookupHash,
-        expectedCount: min(
-          Int(check.summary.eventCount), Int(check.summary.byteCount / Self.paymentByteCountMin)))
-    }
-    var iterator = SegmentIterator(segment, isVerified: true)
-    var part = ReadPart()
-    while iterator.summary.lastIndex < check.summary.lastIndex, let header = try iterator.next() {
-      part.extend(to: Int(iterator.summary.byteCount), of: segment)
-      let reason: String?
-      do throws(LedgerError) {
-        reason = try iterator.withRecords { records throws(LedgerError) in
-          try apply(header, records, &replay.memberRecords)
-        }
-      } catch .mustReadFiles {
-        replay.fault = try rebuildWithAllIDs(in: directory)
-        if replay.fault != nil { return replay }
-        return try self.replay(check, directory: directory, marking: marking)
-      } catch {
-        reason = error.sentence
-      }
-      if let reason {
-        replay.fault = iterator.fault(at: header, in: directory, reason)
-        return replay
-      }
-      if marking.contains(header.index) {
-        replay.marks[header.index] = LedgerMark(digest: state.digest, members: membersReference)
-      }
-    }
-    applied.append((segment, check.summary.lastIndex))
-    let keys = state.takeKeys()
-    guard case .sealed(let footer)? = check.tail else { return replay }
-    func fault(_ reason: String) -> LogFault {
-      LogFault(
-        path: path, offset: check.summary.byteCount, index: check.summary.lastIndex,
-        reason: reason)
-    }
-    if let reason = contradiction(footer, before: before) {
-      replay.fault = fault(reason)
-    } else if let keys {
-      replay.index = IndexCheck(
-        keys: keys, first: header.firstSequence, last: state.lastSequence, footer: footer,
-        fault: fault(SegmentCheck.otherIndex))
-    }
-    return replay
+  /// Begins the next segment.
+  mutating func begin(_ segment: ScannedSegment) {
+    applied.append((segment, .zero))
+    before = state.digest
+    collectKeys(of: segment)
   }
 
-  /// Applies the segments before the current one again, to a ledger that keeps all ids. Returns the
-  /// fault if that fails.
-  private mutating func rebuildWithAllIDs(in directory: String) throws(LogError) -> LogFault? {
+  private mutating func collectKeys(of segment: ScannedSegment) {
+    guard let footer = segment.footer else { return }
+    let countMax = UInt64(segment.bytes.byteCount) / Self.paymentByteCountMin
+    state.collectKeys(
+      from: segment.header.firstSequence, under: segment.header.lookupHash,
+      expectedCount: Int(min(footer.totals.eventCount, countMax)))
+  }
+
+  /// Applies the next batch of the current segment. Does nothing after a fault.
+  mutating func apply(_ batch: CheckedBatch) throws(LogError) {
+    guard replay.fault == nil else { return }
+    let (index, current) = (batch.header.index, applied.count - 1)
+    let reason: String?
+    do throws(LedgerError) {
+      reason = try apply(batch.header, batch.records.span.bytes)
+    } catch .mustReadFiles {
+      replay.fault = try rebuildWithAllIDs()
+      return try apply(batch)
+    } catch {
+      reason = error.sentence
+    }
+    if let reason {
+      replay.fault = fault(in: applied[current].segment, at: batch.offset, index, reason)
+      return
+    }
+    applied[current].last = index
+    if marking.contains(index) {
+      replay.marks[index] = LedgerMark(digest: state.digest, members: membersReference)
+    }
+  }
+
+  /// Ends the current segment, and compares its footer with the ledger.
+  mutating func end(_ check: SegmentCheck) -> SegmentReplay {
+    var result = replay
+    defer { replay = SegmentReplay(fault: result.fault ?? check.fault) }
+    let keys = state.takeKeys()
+    guard result.fault == nil, case .sealed(let footer)? = check.tail else { return result }
+    let reason = contradiction(footer)
+    let fault = fault(
+      in: check.segment, at: check.summary.byteCount, check.summary.lastIndex,
+      reason ?? SegmentCheck.otherIndex)
+    if reason != nil {
+      result.fault = fault
+    } else if let keys {
+      result.index = IndexCheck(keys: keys, footer: footer, fault: fault)
+    }
+    return result
+  }
+
+  private func fault(
+    in segment: ScannedSegment, at offset: UInt64, _ index: LogIndex, _ reason: String
+  ) -> LogFault {
+    LogFault(
+      path: "\(directory)/\(segment.id.fileName)", offset: offset, index: index, reason: reason)
+  }
+
+  /// Applies the batches so far again, to a ledger that keeps all ids. Returns the fault if that
+  /// fails.
+  private mutating func rebuildWithAllIDs() throws(LogError) -> LogFault? {
     state = complete()
     membersReference = nil
-    var known: [MembersReference: [UInt8]] = [:]
     var part = ReadPart()
     for (segment, last) in applied {
-      var iterator = SegmentIterator(segment, isVerified: true)
+      if segment === applied.last?.segment { collectKeys(of: segment) }
+      var iterator = SegmentIterator(segment)
       while iterator.summary.lastIndex < last, let header = try iterator.next() {
         part.extend(to: Int(iterator.summary.byteCount), of: segment)
         do throws(LedgerError) {
-          _ = try iterator.withRecords { records throws(LedgerError) in
-            try apply(header, records, &known)
-          }
+          _ = try iterator.withRecords { records throws(LedgerError) in try apply(header, records) }
         } catch {
-          return iterator.fault(at: header, in: directory, error.sentence)
+          let offset = iterator.summary.byteCount - UInt64(header.batchByteCount)
+          return fault(in: segment, at: offset, header.index, error.sentence)
         }
       }
     }
@@ -153,8 +164,7 @@ struct LedgerCheck: ~Copyable, Sendable {
 
   /// Applies a batch. Returns the reason if its header contradicts it, otherwise nil.
   private mutating func apply(
-    _ header: BatchHeader, _ records: borrowing RawSpan,
-    _ memberRecords: inout [MembersReference: [UInt8]]
+    _ header: BatchHeader, _ records: borrowing RawSpan
   ) throws(LedgerError) -> String? {
     outcomes.removeAll(keepingCapacity: true)
     let before = state.cluster.membershipSequence
@@ -162,23 +172,23 @@ struct LedgerCheck: ~Copyable, Sendable {
       firstSequence: header.firstSequence, count: UInt64(header.count), records: records,
       batchHash: header.hash, outcomes: &outcomes)
     let changesMembers = state.cluster.membershipSequence != before
-    if changesMembers { noteMembers(&memberRecords) }
+    if changesMembers { noteMembers() }
     return changesMembers == header.changesMembers
       ? nil : "its header and its records disagree on whether it changes the members"
   }
 
-  private mutating func noteMembers(_ memberRecords: inout [MembersReference: [UInt8]]) {
+  private mutating func noteMembers() {
     guard let change = state.cluster.membership else { return }
     var writer = ByteWriter()
     change.encode(into: &writer)
     let reference = MembersReference(
       sequence: state.cluster.membershipSequence, record: writer.bytes.span.bytes)
     membersReference = reference
-    memberRecords[reference] = writer.bytes
+    replay.memberRecords[reference] = writer.bytes
   }
 
   /// Why a footer does not match this ledger; nil if it does.
-  private func contradiction(_ footer: SegmentFooter, before: Digest256) -> String? {
+  private func contradiction(_ footer: SegmentFooter) -> String? {
     if footer.evidence.ledgerBefore != before {
       return "the footer's ledger digest before the segment does not match the rebuilt ledger"
     }
@@ -186,16 +196,5 @@ struct LedgerCheck: ~Copyable, Sendable {
       return "the footer's ledger digest after the segment does not match the rebuilt ledger"
     }
     return nil
-  }
-}
-
-extension SegmentIterator {
-  /// A fault in the batch that was read last.
-  fileprivate func fault(at header: BatchHeader, in directory: String, _ reason: String) -> LogFault
-  {
-    LogFault(
-      path: "\(directory)/\(segment.id.fileName)",
-      offset: summary.byteCount - UInt64(header.batchByteCount), index: header.index, reason: reason
-    )
   }
 }

@@ -6,11 +6,6 @@ import OldPayments
 import PlainText
 package import SegmentLog
 
-/// Runs several jobs in parallel. Calls the second argument once with each number from 0 to below
-/// the first argument, on as many threads as there are cores, and returns when all jobs are
-/// finished.
-package typealias Workers = (Int, @escaping @Sendable (Int) -> Void) -> Void
-
 /// The result of re-reading every byte of one log.
 package struct LogVerification: Sendable {
   /// The directory of segments.
@@ -95,12 +90,12 @@ package struct LogVerification: Sendable {
   /// - `recentIDCount`: number of the newest transaction ids with which the ledger begins.
   init(
     directory: String, isLedger: Bool, marking: Set<LogIndex> = [], since: LogIndex? = nil,
-    in files: some LogFileSystem, workers: Workers, meter: ProgressMeter,
+    in files: some LogFileSystem, meter: ProgressMeter,
     recentIDCount: Int = LedgerState.recentIDCountDefault
   ) {
     self.init(directory: directory)
     do throws(LogError) {
-      try read(files, marking, since, isLedger, workers, meter, recentIDCount)
+      try read(files, marking, since, isLedger, meter, recentIDCount)
     } catch {
       stop(at: error)
     }
@@ -141,7 +136,7 @@ package struct LogVerification: Sendable {
 
   private mutating func read(
     _ files: some LogFileSystem, _ marking: Set<LogIndex>, _ since: LogIndex?, _ isLedger: Bool,
-    _ workers: Workers, _ meter: ProgressMeter, _ recentIDCount: Int
+    _ meter: ProgressMeter, _ recentIDCount: Int
   ) throws(LogError) {
     let scanner = SegmentScanner(files, directory: directory, copiesUnsealed: true)
     var ids = try scanner.segments()
@@ -158,12 +153,11 @@ package struct LogVerification: Sendable {
     let past = SealedTransactions(directory: directory, in: files, ids, before: last)
     let ledger =
       isRebuilding
-      ? LedgerCheck(LedgerState(for: eventCount, recentIDCount: recentIDCount)) {
-        LedgerState(for: eventCount, of: past, in: files)
-      } : nil
-    self = VerificationPipeline(
-      self, scanner, ids, marking: marking, isLedger: isLedger, rebuilding: ledger, meter
-    ).run(workers)
+      ? LedgerCheck(
+        LedgerState(for: eventCount, recentIDCount: recentIDCount), directory: directory,
+        marking: marking, complete: { LedgerState(for: eventCount, of: past, in: files) }) : nil
+    self = VerificationPipeline(self, in: files, scanner, isLedger: isLedger, rebuilding: ledger)
+      .run(CheckedParts(ids, after: self, scanner, marking: marking, meter))
   }
 
   /// Starts with the segment that contains a checkpoint's batch. The Merkle tree before it is taken
@@ -212,7 +206,7 @@ package struct LogVerification: Sendable {
 
   /// Adds the state of the ledger after the last segment.
   mutating func finish(_ ledger: borrowing LedgerCheck) {
-    guard fault == nil else { return }
+    guard !isStopped else { return }
     (ledgerDigest, members) = (ledger.digest, ledger.members)
   }
 

@@ -1,6 +1,5 @@
 import Bytes
 import Evidence
-import Ledger
 import SegmentLog
 
 /// The state of a log's files after a batch that a signed checkpoint covers.
@@ -18,88 +17,86 @@ struct CheckpointMark: Hashable, Sendable {
 struct SegmentCheck: Sendable {
   let segment: ScannedSegment
   /// Summary of the whole batches before the first fault.
-  private(set) var summary: SegmentSummary
+  fileprivate(set) var summary: SegmentSummary
   /// The first batch's term.
-  private(set) var firstTerm: Term?
+  fileprivate(set) var firstTerm: Term?
   /// The whole batches.
-  private(set) var places = BatchPlaces(holding: 1)
+  fileprivate(set) var places = BatchPlaces(holding: 1)
   /// How the segment ends; nil after a fault.
-  private(set) var tail: SegmentTail?
+  fileprivate(set) var tail: SegmentTail?
   /// The first fault.
-  private(set) var fault: LogFault?
+  fileprivate(set) var fault: LogFault?
   /// Why the segment could not be read.
-  private(set) var failure: LogError?
+  fileprivate(set) var failure: LogError?
   /// The Merkle tree before and after the segment's events; nil if the tree before them is unknown.
-  private(set) var tree: SegmentTree?
+  fileprivate(set) var tree: SegmentTree?
   /// Whether the index in its footer differs from the index computed from its records.
-  private(set) var hasOtherIndex = false
+  fileprivate(set) var hasOtherIndex = false
   /// The reason of the fault if it does.
   static let otherIndex = "the footer's index does not match the events"
   /// By batch index.
-  private(set) var marks: [LogIndex: CheckpointMark] = [:]
+  fileprivate(set) var marks: [LogIndex: CheckpointMark] = [:]
 
-  /// Re-reads a segment.
-  ///
-  /// - `before`: the Merkle tree before its first event; nil if unknown.
+  /// Compares the index in the footer, if there is one, with the keys of all records.
+  mutating func compareIndex(with keys: SegmentKeys) {
+    guard case .sealed(let footer) = tail else { return }
+    hasOtherIndex = !footer.hasIndex(keys.index(through: summary.lastSequence))
+  }
+}
+
+/// Re-reads a segment.
+final class SegmentChecker {
+  /// What was found. Complete when ``next()`` has returned nil.
+  private(set) var check: SegmentCheck
+  private let directory: String
+  private let marking: Set<LogIndex>
+  private var iterator: SegmentIterator
+  private var part = ReadPart()
+  private var tree: EventTree?
+
+  /// - `before`: the Merkle tree before the segment's first event; nil if unknown.
   /// - `marking`: the batches that checkpoints cover.
-  /// - `checksIndex`: the records are replicated events, and the ledger check does not read them.
-  ///   The footer's index is then computed again from them.
   init(
     _ segment: ScannedSegment, directory: String, after before: MerkleFrontier?,
-    marking: Set<LogIndex>, checksIndex: Bool
+    marking: Set<LogIndex>
   ) {
-    self.segment = segment
-    summary = SegmentSummary(header: segment.header, lastTerm: .zero)
-    let isInTree = before?.size == segment.header.firstSequence.rawValue &- 1
-    var tree = EventTree(before ?? .empty)
-    // Records that cannot be read have no index; the ledger check reports them.
-    var keys =
-      checksIndex ? segment.footer.map { _ in SegmentKeys(segment.header, .payments) } : nil
-    do throws(LogError) {
-      try walk(directory, marking) { header, iterator in
-        if keys != nil, iterator.withRecords({ keys?.append($0, of: header) }) == false {
-          keys = nil
-        }
-        guard isInTree else { return true }
-        tree.append(iterator.leaves)
-        return true
-      } root: {
-        isInTree ? tree.frontier.root : nil
-      }
-    } catch {
-      fault = LogFault(error, directory: directory)
-      if fault == nil { failure = error }
-    }
-    if isInTree { self.tree = tree.segment }
-    if case .sealed(let footer) = tail, let keys {
-      hasOtherIndex = !footer.hasIndex(keys.index(through: summary.lastSequence))
+    (self.directory, self.marking) = (directory, marking)
+    iterator = SegmentIterator(segment)
+    check = SegmentCheck(
+      segment: segment, summary: SegmentSummary(header: segment.header, lastTerm: .zero))
+    if let before, before.size == segment.header.firstSequence.rawValue &- 1 {
+      tree = EventTree(before)
     }
   }
 
-  private mutating func walk(
-    _ directory: String, _ marking: Set<LogIndex>,
-    _ visit: (BatchHeader, borrowing SegmentIterator) -> Bool, root: () -> Digest256?
-  ) throws(LogError) {
-    var iterator = SegmentIterator(segment)
-    var part = ReadPart()
-    while let header = try iterator.next() {
-      part.extend(to: Int(iterator.summary.byteCount), of: segment)
-      guard visit(header, iterator) else {
-        fault = LogFault(
-          path: "\(directory)/\(segment.id.fileName)", offset: summary.byteCount,
-          index: header.index, reason: "the number of its records differs from its header")
-        return
+  /// The next batch; nil at the segment's end or at its first fault.
+  func next() -> CheckedBatch? {
+    let offset = iterator.summary.byteCount
+    var records: [UInt8] = []
+    do throws(LogError) {
+      if let header = try iterator.next(into: &records) {
+        note(header, at: Int(offset))
+        return CheckedBatch(header: header, offset: offset, records: records)
       }
-      if firstTerm == nil { firstTerm = header.term }
-      places.append(
-        BatchPlace(header, segment: 0, offset: Int(summary.byteCount)),
-        byteCount: header.batchByteCount, in: segment)
-      if marking.contains(header.index) {
-        marks[header.index] = CheckpointMark(
-          hash: header.hash, lastSequence: header.lastSequence, root: root())
-      }
-      summary = iterator.summary
+    } catch {
+      check.fault = LogFault(error, directory: directory)
+      if check.fault == nil { check.failure = error }
     }
-    tail = iterator.tail
+    (check.summary, check.tail, check.tree) = (iterator.summary, iterator.tail, tree?.segment)
+    check.segment.bytes.putAside()
+    return nil
+  }
+
+  private func note(_ header: BatchHeader, at offset: Int) {
+    let segment = check.segment
+    part.extend(to: offset + header.batchByteCount, of: segment)
+    tree?.append(iterator.leaves)
+    if check.firstTerm == nil { check.firstTerm = header.term }
+    check.places.append(
+      BatchPlace(header, segment: 0, offset: offset), byteCount: header.batchByteCount, in: segment)
+    if marking.contains(header.index) {
+      check.marks[header.index] = CheckpointMark(
+        hash: header.hash, lastSequence: header.lastSequence, root: tree?.frontier.root)
+    }
   }
 }

@@ -24,7 +24,7 @@ package struct NodeVerification: Sendable {
   /// Re-reads a directory. The journal is read first, so that a running node's log contains every
   /// batch that its journal names.
   init(
-    _ directory: String, marking: Set<LogIndex>, since: LogIndex?, _ workers: Workers,
+    _ directory: String, marking: Set<LogIndex>, since: LogIndex?,
     _ files: some LogFileSystem, _ meter: ProgressMeter
   ) {
     do throws(AuditError) {
@@ -36,12 +36,12 @@ package struct NodeVerification: Sendable {
       self.known = known
       journal = source.journal.map {
         LogVerification(
-          directory: $0, isLedger: false, in: files, workers: workers, meter: meter)
+          directory: $0, isLedger: false, in: files, meter: meter)
       }
       backupFault = LogFault(backup: source.label, in: files)
       log = LogVerification(
         directory: source.log, isLedger: true, marking: marking, since: since, in: files,
-        workers: workers, meter: meter)
+        meter: meter)
       failure = nil
     } catch {
       label = LogSource.withoutTrailingSlashes(directory)
@@ -138,8 +138,6 @@ package struct VerifyOptions {
   package var sincePath: String?
   /// Whether the exit status reports a failure if no signature could be checked.
   package var requiresSignatures = false
-  /// Runs jobs in parallel; by default one after the other.
-  package var workers: Workers = { count, job in for number in 0..<count { job(number) } }
 
   /// The defaults.
   package init() {}
@@ -233,7 +231,7 @@ package struct VerifyReport: Sendable {
     var nodes = directories.filter { seen.insert(LogSource.withoutTrailingSlashes($0)).inserted }
       .map { directory in
         NodeVerification(
-          directory, marking: marking, since: since?.checkpoint.index, options.workers, files, meter
+          directory, marking: marking, since: since?.checkpoint.index, files, meter
         )
       }
     // The logs name the members, so signatures can be evaluated now.

@@ -168,20 +168,15 @@ package struct BatchOpener: ~Copyable {
     copyRecords(into: &records)
   }
 
-  /// Decodes the records and verifies their hash. `isVerified` skips hash and checksum, for a batch
-  /// that this process has verified before. The records stay in the opener until the next call.
-  mutating func decode(
-    _ header: BatchHeader, batch: borrowing RawSpan, isVerified: Bool = false
-  ) throws(BatchError) {
+  /// Decodes the records and verifies their hash. They stay in the opener until the next call.
+  mutating func decode(_ header: BatchHeader, batch: borrowing RawSpan) throws(BatchError) {
     guard batch.byteCount >= header.batchByteCount else {
       throw .truncated(byteCount: batch.byteCount, expected: header.batchByteCount)
     }
     let frame = batch.extracting(BatchHeader.byteCount..<header.batchByteCount)
-    guard
-      decompressor.decompress(
-        frame, byteCount: header.recordsByteCount, isVerified: isVerified)
-    else { throw .invalidFrame }
-    if isVerified { return }
+    guard decompressor.decompress(frame, byteCount: header.recordsByteCount) else {
+      throw .invalidFrame
+    }
     let hash = try verifiedLeaves.hash(
       decompressor.output.bytes, count: header.count, header: batch)
     guard hash == header.hash else { throw .hashMismatch }
@@ -190,14 +185,14 @@ package struct BatchOpener: ~Copyable {
   /// The leaf hashes of the last batch that was verified.
   var leaves: [Digest256] { verifiedLeaves.hashes }
 
-  /// Copies the records of the last ``decode(_:batch:isVerified:)``. Does not allocate if `records`
+  /// Copies the records of the last ``decode(_:batch:)``. Does not allocate if `records`
   /// has enough capacity.
   func copyRecords(into records: inout [UInt8]) {
     records.removeAll(keepingCapacity: true)
     records.append(contentsOf: decompressor.output)
   }
 
-  /// Calls `body` with the records of the last ``decode(_:batch:isVerified:)``.
+  /// Calls `body` with the records of the last ``decode(_:batch:)``.
   func withRecords<R, E: Error>(_ body: (borrowing RawSpan) throws(E) -> R) throws(E) -> R {
     try body(decompressor.output.bytes)
   }

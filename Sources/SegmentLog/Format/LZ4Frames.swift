@@ -105,20 +105,16 @@ struct FrameDecompressor: ~Copyable, @unchecked Sendable {
   var output: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: buffer[..<count]) }
 
   /// Decodes a frame. Returns true only if it yields exactly `byteCount` bytes and ends with the
-  /// last byte of `frame`. `isVerified`: does not compare the checksum of the stored bytes again.
-  mutating func decompress(
-    _ frame: borrowing RawSpan, byteCount: Int, isVerified: Bool
-  ) -> Bool {
+  /// last byte of `frame`.
+  mutating func decompress(_ frame: borrowing RawSpan, byteCount: Int) -> Bool {
     precondition((0...SegmentFormat.recordsByteCountMax).contains(byteCount))
     count = 0
     guard byteCount > 0 else { return frame.byteCount == 0 }
     var produced = buffer.count
     var consumed = frame.byteCount
     let (context, target) = (context, buffer.baseAddress)
-    var options =
-      isVerified ? syncpay_lz4_without_checksums() : LZ4F_decompressOptions_t()
     let code = frame.withUnsafeBytes {
-      LZ4F_decompress(context, target, &produced, $0.baseAddress, &consumed, &options)
+      LZ4F_decompress(context, target, &produced, $0.baseAddress, &consumed, nil)
     }
     guard code == 0, consumed == frame.byteCount, produced == byteCount else {
       LZ4F_resetDecompressionContext(context)

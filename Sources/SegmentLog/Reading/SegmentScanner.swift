@@ -1,5 +1,4 @@
 package import Bytes
-package import Evidence
 
 /// Opens the segments of a log read-only, also while the log's writer is running. Takes no lock and
 /// changes no file.
@@ -35,15 +34,6 @@ package struct SegmentScanner<FS: LogFileSystem>: Sendable {
       let bytes = try? file.read(at: 0, count: SegmentHeader.byteCount)
     else { return nil }
     return try? SegmentHeader.decode(bytes.span.bytes).firstSequence
-  }
-
-  /// The Merkle tree after a sealed segment, as its footer says; nil if there is no valid footer.
-  /// Does not read the footer's index.
-  package func tree(after id: SegmentID) -> MerkleFrontier? {
-    guard let file = try? fileSystem.open("\(directory)/\(id.fileName)", .read),
-      let found = try? FooterInFile(file)
-    else { return nil }
-    return found.footer.evidence.tree.after
   }
 
   /// Opens a segment. `successor` is the next segment in the list, or nil if there is none.
@@ -202,20 +192,20 @@ package struct SegmentIterator: ~Copyable {
   /// The segment.
   package let segment: ScannedSegment
   private var walker: SegmentWalker
+  private let footerOffset: Int
   /// How the segment's content ends; nil until ``next(into:)`` has returned nil.
   package private(set) var tail: SegmentTail?
 
   /// Creates an iterator over all batches, or over those after `summary`, the final summary of an
   /// earlier iterator over the same segment. `lastTerm` is the term before the segment, if it is
-  /// known. `isVerified` skips the hashing of records that this process has verified before.
+  /// known.
   package init(
-    _ segment: ScannedSegment, after summary: SegmentSummary? = nil, lastTerm: Term = .zero,
-    isVerified: Bool = false
+    _ segment: ScannedSegment, after summary: SegmentSummary? = nil, lastTerm: Term = .zero
   ) {
     self.segment = segment
+    footerOffset = segment.footerOffset
     walker = SegmentWalker(
-      after: summary ?? SegmentSummary(header: segment.header, lastTerm: lastTerm),
-      reading: isVerified ? .decoded : .verified)
+      after: summary ?? SegmentSummary(header: segment.header, lastTerm: lastTerm))
   }
 
   /// The summary of the batches read so far. A later iterator can continue from it.
@@ -237,6 +227,11 @@ package struct SegmentIterator: ~Copyable {
   /// ``withRecords(_:)``.
   package mutating func next() throws(LogError) -> BatchHeader? {
     guard tail == nil else { return nil }
+    // The footer's own hashes were verified when the segment was opened.
+    if walker.offset == footerOffset, let footer = segment.footer, footer.matches(walker.summary) {
+      tail = .sealed(footer)
+      return nil
+    }
     // `segment` keeps the memory valid for the lifetime of this iterator.
     let pointer = segment.bytes.pointer
     let item: SegmentItem
@@ -269,7 +264,7 @@ package struct SegmentIterator: ~Copyable {
       reason: fault.reason)
   }
 
-  /// The leaf hashes of the last batch's records. Precondition: this iterator verifies records.
+  /// The leaf hashes of the last batch's records.
   package var leaves: [Digest256] { walker.leaves }
 
   /// Calls `body` with the records of the last batch, without copying them.

@@ -23,8 +23,6 @@ enum SegmentItem {
 enum RecordReading {
   /// Decodes and hashes them.
   case verified
-  /// Decodes them only; this process has verified their hash before.
-  case decoded
   /// Ignores them; this process has verified them before.
   case skipped
 }
@@ -88,8 +86,7 @@ struct SegmentWalker: ~Copyable {
     guard end <= bytes.byteCount else { throw .truncated }
     if reading != .skipped {
       do {
-        try opener.decode(
-          header, batch: bytes.extracting(start..<end), isVerified: reading == .decoded)
+        try opener.decode(header, batch: bytes.extracting(start..<end))
       } catch {
         throw Damage(error)
       }

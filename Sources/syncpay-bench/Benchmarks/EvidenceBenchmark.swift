@@ -21,9 +21,9 @@ struct VerifyBenchmark: Sendable {
     for run in 1...settings.runs {
       Terminal.progress("verify: run \(run) of \(settings.runs) …")
       times["verify, all cores", default: []].append(
-        try took { try verify(log) { HostThread.concurrently($0, $1) } })
+        try took { try verify(log, PosixFileSystem()) })
       times["verify, one core", default: []].append(
-        try took { try verify(log) { count, job in for number in 0..<count { job(number) } } })
+        try took { try verify(log, PosixFileSystem(isAlone: true)) })
       times["SHA-256 of the records alone", default: []].append(try hash(log))
       let start = ContinuousClock.now
       let test = try await ChildProcess.run("lz4", ["-t", "-m", "-q"] + log.segments)
@@ -60,11 +60,9 @@ struct VerifyBenchmark: Sendable {
     return section
   }
 
-  private func verify(_ log: SealedLog, _ workers: @escaping Workers) throws {
-    var options = VerifyOptions()
-    options.workers = workers
+  private func verify(_ log: SealedLog, _ files: PosixFileSystem) throws {
     let report = try VerifyReport(
-      [log.directory], options, in: PosixFileSystem(), meter: ProgressMeter())
+      [log.directory], VerifyOptions(), in: files, meter: ProgressMeter())
     guard !report.hasFault, !report.hasFailure, report.eventCount == UInt64(settings.events) else {
       throw CommandFailure(.refused, "the log that was made is not intact.")
     }

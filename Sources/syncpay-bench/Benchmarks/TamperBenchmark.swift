@@ -63,10 +63,8 @@ struct TamperBenchmark: Sendable {
     let byte = try file.read(at: position, count: 1)
     let changed = byte.map { $0 ^ mask }
     try file.write(changed.span.bytes, at: position)
-    var options = VerifyOptions()
-    options.workers = HostThread.concurrently
     let report = try VerifyReport(
-      [log.directory], options, in: PosixFileSystem(), meter: ProgressMeter())
+      [log.directory], VerifyOptions(), in: PosixFileSystem(), meter: ProgressMeter())
     try file.write(byte.span.bytes, at: position)
     return report.nodes.first?.fault
   }

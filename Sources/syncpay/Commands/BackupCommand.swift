@@ -132,7 +132,7 @@ struct LogCopy {
         done += segment.byteCount
       }
       try backup.finish(
-        note, policy: policy, succession: succession, workers: HostThread.concurrently,
+        note, policy: policy, succession: succession,
         meter: Terminal.meter("verified"))
     } catch let lost as SourceLost {
       throw lost

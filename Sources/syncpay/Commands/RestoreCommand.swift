@@ -61,7 +61,6 @@ struct RestoreCommand: OperatorCommand {
       let restored = try RestoredDirectory(
         backup, at: data, number: number, policyPath: policy, keyPath: key,
         newDirectoryID: UInt64.random(in: 1 ... .max, using: &random), in: GivenFiles(),
-        workers: HostThread.concurrently,
         meter: Terminal.meter("verified"))
       let signers = restored.log.confirmed.last?.signers.joined(separator: ", ") ?? "–"
       if format == .json {
