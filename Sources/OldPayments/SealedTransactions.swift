@@ -26,9 +26,7 @@ package final class SealedTransactions: TransactionHistory {
   package convenience init(_ reader: LogReader<some LogFileSystem>) {
     self.init(through: { reader.sealedThrough }) { sequence throws(TransactionHistoryError) in
       do throws(LogError) {
-        guard let index = try reader.index(containing: sequence),
-          let batch = try reader.batches(from: index, byteLimit: 1, through: index).first
-        else { throw LogError.failed }
+        guard let batch = try reader.batch(containing: sequence) else { throw LogError.failed }
         return LoggedBatch(
           batch.header, records: batch.records, segment: reader.segment(containing: sequence))
       } catch {

@@ -72,6 +72,15 @@ private enum Sample {
   }
 }
 
+extension LogReader {
+  /// The segments that have events, in order.
+  fileprivate var segments: [SegmentEvents] {
+    var found: [SegmentEvents] = []
+    while let next = events(ofSegmentWith: (found.last?.last ?? .zero).next) { found.append(next) }
+    return found
+  }
+}
+
 @Suite struct IndexTests {
   /// Requires that look-ups return the stretches of every matching event, with few false positives.
   private func check(

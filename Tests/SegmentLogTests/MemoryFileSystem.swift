@@ -32,6 +32,7 @@ final class MemoryFileSystem: LogFileSystem {
     var budget: Int?
     var operationCount = 0
     var syncCount = 0
+    var readCount = 0
   }
 
   /// What a crash leaves of an interrupted write.
@@ -46,6 +47,8 @@ final class MemoryFileSystem: LogFileSystem {
 
   /// Lets `count` further changing operations succeed. All later ones fail.
   func fail(after count: Int?) { state.withLock { $0.budget = count } }
+
+  var readCount: Int { state.withLock { $0.readCount } }
 
   var syncCount: Int { state.withLock { $0.syncCount } }
 
@@ -217,6 +220,7 @@ final class MemoryFile: LogFile {
   func read(
     at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer
   ) throws(FileError) -> Int {
+    system.state.withLock { $0.readCount += 1 }
     let inode = inode
     let (bytes, unreadable) = system.state.withLock { state in
       (state.inodes[inode].live, state.inodes[inode].unreadable)

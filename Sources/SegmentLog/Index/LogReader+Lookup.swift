@@ -21,9 +21,6 @@ struct LookupCache: Sendable {
 }
 
 extension LogReader {
-  /// The present segments, in order.
-  package var segments: [SegmentEvents] { positions.ranges }
-
   /// The first segment that does not end before an event; nil if the log ends before it.
   package func events(ofSegmentWith sequence: EventSequence) -> SegmentEvents? {
     positions.events(ofSegmentWith: sequence)

@@ -49,7 +49,8 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
       var run = BatchRun(next: index, byteLimit: byteLimit, last: last)
       while !run.isFull {
         let next = run.next
-        guard case .place(let place) = try found(positions.lookup(next), index) else { break }
+        let lookup = try closest { positions.lookup(next) }
+        guard case .place(let place) = try found(lookup, index) else { break }
         try read(place, into: &run, &opener)
         guard run.isFull || run.next > next else {
           // The segment contains intact batches here, but not the one that the positions name.
@@ -65,19 +66,59 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
   /// Returns the index of the batch that contains an event. Nil if the log does not contain the
   /// event.
   package func index(containing sequence: EventSequence) throws(LogError) -> LogIndex? {
-    guard sequence > .zero else { return nil }
-    return try reading { () throws(LogError) in
-      guard case .place(let place) = positions.lookup(sequence) else { return nil }
-      var window = ReadWindow(
-        file: try file(of: place), end: place.end, stepByteCount: Self.searchByteCount)
-      var offset = place.offset
-      while offset < place.end {
-        let header = try header(at: offset, place, &window)
-        if header.lastSequence >= sequence { return header.index }
-        offset += UInt64(header.batchByteCount)
-      }
-      return nil
+    try reading { () throws(LogError) in
+      try search(sequence, stepByteCountMax: Self.searchByteCount)?.header.index
     }
+  }
+
+  /// Returns the verified batch that contains an event, as a rule with one read. Nil if the log
+  /// does not contain the event.
+  package func batch(containing sequence: EventSequence) throws(LogError) -> Batch? {
+    var opener = BatchOpener()
+    return try reading { () throws(LogError) in
+      guard var found = try search(sequence, stepByteCountMax: SegmentFormat.batchByteCountMax)
+      else { return nil }
+      return try batch(found.header, at: found.offset, found.place, &found.window, &opener)
+    }
+  }
+
+  /// The header of a batch, and where it was found.
+  private typealias FoundHeader = (
+    header: BatchHeader, offset: UInt64, place: LogPositions.Place, window: ReadWindow<FS.File>
+  )
+
+  private func search(
+    _ sequence: EventSequence, stepByteCountMax: Int
+  ) throws(LogError) -> FoundHeader? {
+    guard sequence > .zero, case .place(let place) = try closest({ positions.lookup(sequence) })
+    else { return nil }
+    var window = ReadWindow(
+      file: try file(of: place), end: place.next ?? place.end, stepByteCount: stepByteCountMax)
+    var offset = place.offset
+    while offset < place.end {
+      let header = try header(at: offset, place, &window)
+      guard header.firstSequence <= sequence else {
+        throw .damaged(
+          segment: place.segment, offset: offset, index: header.index,
+          reason: .sequenceGap(expected: sequence, found: header.firstSequence), proof: .wholeFrame)
+      }
+      if header.lastSequence >= sequence { return (header, offset, place, window) }
+      offset += UInt64(header.batchByteCount)
+    }
+    return nil
+  }
+
+  /// Looks up a position. Restores the segment's positions first if they were evicted. If its
+  /// footer is damaged, the result is the segment's beginning.
+  private func closest(
+    _ lookup: () -> LogPositions.Lookup
+  ) throws(LogError) -> LogPositions.Lookup {
+    let known = lookup()
+    guard case .place(let place) = known, place.isEvicted else { return known }
+    let file = try file(of: place)
+    guard let footer = try? FooterInFile(file) else { return known }
+    positions.restore(place, from: footer)
+    return lookup()
   }
 
   private func found(
@@ -215,7 +256,7 @@ private struct BatchRun {
 /// A section of a file in memory. It moves forward to the requested bytes.
 struct ReadWindow<File: LogFile> {
   let file: File
-  /// Offset of the end of the segment's last batch.
+  /// Offset up to which it reads more than is requested.
   let end: UInt64
   /// Bytes read in one step, unless more are requested.
   let stepByteCount: Int

@@ -16,13 +16,17 @@ package struct SegmentEvents: Hashable, Sendable {
 /// Positions of a log's batches in its files. Sparse: not every batch has an entry. The writer
 /// maintains them; readers on any thread query them.
 ///
-/// Contains only completely written batches, which need not be durable yet.
+/// Contains only completely written batches, which need not be durable yet. Their memory is
+/// bounded: beyond a limit, a sealed segment keeps only its first position. A reader restores the
+/// others from the segment's footer.
 package final class LogPositions: Sendable {
   /// Minimum distance between two positions in bytes of the file, unless ``setInterval(_:)``
   /// changes it. The first batch that begins after this distance gets a position.
   static let intervalByteCount: UInt64 = 32 << 10
+  /// Default limit for the positions of sealed segments: 24 MiB, for 32 GiB of log or more.
+  package static let heldCountDefault = 1 << 20
 
-  struct Position: Sendable {
+  struct Position: Equatable, Sendable {
     let index: LogIndex
     let firstSequence: EventSequence
     let offset: UInt64
@@ -32,9 +36,11 @@ package final class LogPositions: Sendable {
     let id: SegmentID
     /// Distinguishes files of the same name. A segment that is cut and written again gets a new
     /// serial.
-    let serial: UInt64
+    var serial: UInt64
     /// Ascending. The first entry is the segment's first batch.
     var positions: [Position]
+    /// Whether all entries but the first were evicted.
+    var isEvicted = false
     /// Offset of the end of the last batch.
     var byteCount: UInt64
     var lastIndex: LogIndex
@@ -60,6 +66,30 @@ package final class LogPositions: Sendable {
     var generation: UInt64 = 0
     var serialNext: UInt64 = 0
     var intervalByteCount = LogPositions.intervalByteCount
+    /// The sealed segments whose positions are not evicted, in the order of their arrival.
+    var held: ArraySlice<(id: SegmentID, count: Int)> = []
+    /// Invariant: the sum of the counts in `held`.
+    var heldCount = 0
+
+    /// The place of a segment in `segments`; nil if it does not exist.
+    func place(of id: SegmentID) -> Int? {
+      let place = partition(segments.count) { segments[$0].id < id }
+      return place < segments.count && segments[place].id == id ? place : nil
+    }
+
+    /// Counts the positions of a sealed segment, and evicts those of others above `countMax`.
+    mutating func hold(_ newest: Int, countMax: Int) {
+      let count = segments[newest].positions.count
+      guard count > 1 else { return }
+      heldCount += count
+      while heldCount > countMax, let oldest = held.popFirst() {
+        heldCount -= oldest.count
+        guard let place = place(of: oldest.id), segments[place].isSealed else { continue }
+        segments[place].positions = [segments[place].positions[0]]
+        segments[place].isEvicted = true
+      }
+      held.append((segments[newest].id, count))
+    }
   }
 
   /// A position at which to start reading.
@@ -72,6 +102,10 @@ package final class LogPositions: Sendable {
     let end: UInt64
     /// Length of the sealed file with its footer, if it is known.
     var sealedByteCount: UInt64?
+    /// Offset of the next position, before which the requested batch ends; nil if there is none.
+    var next: UInt64?
+    /// Whether the segment's footer has closer positions.
+    var isEvicted = false
   }
 
   /// The result of a search.
@@ -82,9 +116,12 @@ package final class LogPositions: Sendable {
   }
 
   private let state = Mutex(State())
+  private let heldCountMax: Int
 
-  /// Creates positions of an empty log.
-  package init() {}
+  /// Creates positions of an empty log. `heldCountMax`: the limit for those of sealed segments.
+  package init(heldCountMax: Int = LogPositions.heldCountDefault) {
+    self.heldCountMax = heldCountMax
+  }
 
   /// Index and sequence of the first batch; nil if the log is empty.
   package var first: (index: LogIndex, sequence: EventSequence)? {
@@ -116,9 +153,6 @@ package final class LogPositions: Sendable {
     }
   }
 
-  /// The segments in order, with their ranges of events.
-  package var ranges: [SegmentEvents] { state.withLock { $0.segments.map(\.events) } }
-
   /// The last event before the first unsealed segment; zero if the first segment is unsealed.
   var sealedThrough: EventSequence {
     state.withLock { state in
@@ -132,10 +166,7 @@ package final class LogPositions: Sendable {
   /// The position of a sealed segment; nil if the segment is not sealed or does not exist.
   func sealedPlace(_ id: SegmentID) -> Place? {
     state.withLock { state in
-      let place = partition(state.segments.count) { state.segments[$0].id < id }
-      guard place < state.segments.count, state.segments[place].id == id,
-        state.segments[place].isSealed
-      else { return nil }
+      guard let place = state.place(of: id), state.segments[place].isSealed else { return nil }
       let segment = state.segments[place]
       return Place(segment: id, serial: segment.serial, offset: 0, end: segment.byteCount)
     }
@@ -190,7 +221,8 @@ package final class LogPositions: Sendable {
       return .place(
         Place(
           segment: segment.id, serial: segment.serial,
-          offset: segment.positions[max(0, next - 1)].offset, end: segment.byteCount))
+          offset: segment.positions[max(0, next - 1)].offset, end: segment.byteCount,
+          next: segment.positions.dropFirst(next).first?.offset, isEvicted: segment.isEvicted))
     }
   }
 
@@ -226,9 +258,7 @@ package final class LogPositions: Sendable {
   /// Adds a sealed segment whose batches were not read. Its positions are the entries of its
   /// footer.
   func append(_ summary: SegmentSummary) {
-    let positions = summary.sparseIndex.map {
-      Position(index: $0.index, firstSequence: $0.firstSequence, offset: $0.offset)
-    }
+    let positions = summary.sparseIndex.map(Position.init)
     state.withLock { state in
       state.segments.append(
         Segment(
@@ -242,18 +272,32 @@ package final class LogPositions: Sendable {
   /// Marks a segment as sealed. `byteCount`: length of its file with the footer, if it is known.
   func sealed(_ id: SegmentID, byteCount: UInt64? = nil) {
     state.withLock { state in
-      let place = partition(state.segments.count) { state.segments[$0].id < id }
-      guard place < state.segments.count, state.segments[place].id == id else { return }
+      guard let place = state.place(of: id) else { return }
+      if !state.segments[place].isSealed { state.hold(place, countMax: heldCountMax) }
       state.segments[place].isSealed = true
       state.segments[place].sealedByteCount = byteCount
+    }
+  }
+
+  /// Restores the evicted positions of a segment, if the footer is its own.
+  func restore(_ place: Place, from found: FooterInFile) {
+    let positions = found.footer.sparseIndex.map(Position.init)
+    state.withLock { state in
+      guard let number = state.place(of: place.segment), state.segments[number].isEvicted,
+        state.segments[number].serial == place.serial, found.offset == place.end,
+        positions.first == state.segments[number].positions.first
+      else { return }
+      state.segments[number].positions = positions
+      state.segments[number].isEvicted = false
+      state.hold(number, countMax: heldCountMax)
     }
   }
 
   /// Keeps the length of a sealed file for the next question.
   func learned(_ byteCount: UInt64, of place: Place) {
     state.withLock { state in
-      let found = partition(state.segments.count) { state.segments[$0].id < place.segment }
-      guard found < state.segments.count, state.segments[found].serial == place.serial,
+      guard let found = state.place(of: place.segment),
+        state.segments[found].serial == place.serial,
         state.segments[found].isSealed
       else { return }
       state.segments[found].sealedByteCount = byteCount
@@ -264,11 +308,9 @@ package final class LogPositions: Sendable {
   /// file.
   func replaced(_ id: SegmentID) {
     state.withLock { state in
-      guard let place = state.segments.firstIndex(where: { $0.id == id }) else { return }
-      let old = state.segments[place]
-      state.segments[place] = Segment(
-        id: id, serial: state.serialNext, positions: old.positions, byteCount: old.byteCount,
-        lastIndex: old.lastIndex, lastSequence: old.lastSequence, isSealed: old.isSealed)
+      guard let place = state.place(of: id) else { return }
+      state.segments[place].serial = state.serialNext
+      state.segments[place].sealedByteCount = nil
       state.serialNext += 1
       state.generation += 1
     }
@@ -289,5 +331,11 @@ package final class LogPositions: Sendable {
       state.segments[last].lastIndex = summary.lastIndex
       state.segments[last].lastSequence = summary.lastSequence
     }
+  }
+}
+
+extension LogPositions.Position {
+  fileprivate init(_ entry: SparseIndexEntry) {
+    self.init(index: entry.index, firstSequence: entry.firstSequence, offset: entry.offset)
   }
 }
