@@ -350,11 +350,18 @@ private final class Past: TransactionHistory {
       if savedCount == (number + 1) * 250 { ids.saved(through: ledger.lastSequence) }
     }
     #expect(past.state.withLock { $0.questionCount } == 0, "seed \(seed)")
-    #expect(ledger.oldTransactionCount > 90_000 && ids.ranges().count <= 17)
+    #expect(ledger.oldTransactionCount > 90_000 && ids.ranges().count <= 11)
+    var pageCounts: [Int] = []
     for (id, lookup) in sample {
+      let before = ids.readCount
       let found = try ledger.lookup(id)
       #expect(found == lookup, "seed \(seed): \(id.text)")
+      pageCounts.append(ids.readCount - before)
     }
+    // With the read of the log, these are 4 as a rule and 16 at most.
+    pageCounts.sort()
+    #expect(pageCounts[sample.count / 2] <= 3, "seed \(seed): \(ids.ranges())")
+    #expect(pageCounts[sample.count - 1] <= 15, "seed \(seed)")
     var searchCount = 0
     for _ in 0..<20_000 {
       let id = TransactionID(high: random.next(), low: random.next())

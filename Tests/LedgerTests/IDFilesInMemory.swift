@@ -6,6 +6,7 @@ import Synchronization
 final class IDFilesInMemory: IDFileStorage {
   final class File: IDFileContent {
     let bytes: Mutex<[UInt8]>
+    let readCount = Atomic(0)
 
     init(_ bytes: [UInt8] = []) { self.bytes = Mutex(bytes) }
 
@@ -14,6 +15,7 @@ final class IDFilesInMemory: IDFileStorage {
     func read(
       at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer
     ) throws(IDFileProblem) {
+      readCount.add(1, ordering: .relaxed)
       let piece = bytes.withLock { Array($0.dropFirst(Int(offset)).prefix(buffer.count)) }
       guard piece.count == buffer.count else { throw .damaged }
       buffer.copyBytes(from: piece)
@@ -48,6 +50,11 @@ final class IDFilesInMemory: IDFileStorage {
 
   /// The next files cannot be created.
   func fail(_ count: Int) { state.withLock { $0.failuresLeft = count } }
+
+  /// Reads of the present files so far.
+  var readCount: Int {
+    state.withLock { $0.complete.values.reduce(0) { $0 + $1.readCount.load(ordering: .relaxed) } }
+  }
 
   var failureCount: Int { state.withLock { $0.failureCount } }
 

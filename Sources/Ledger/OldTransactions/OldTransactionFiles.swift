@@ -26,9 +26,10 @@ package struct OldTransactionFiles: Sendable {
   func entry(
     of id: TransactionID, _ key: TransactionKey, at position: UInt64, near place: inout Int?
   ) throws(TransactionHistoryError) -> TransactionEntry {
-    // New payments are repeated more often than old ones.
-    let places = (place.map { [$0] } ?? []) + files.indices.reversed().filter { $0 != place }
-    for candidate in places {
+    // A few large files have most ids.
+    let others = files.indices.filter { $0 != place }
+      .sorted { files[$0].shape.count > files[$1].shape.count }
+    for candidate in (place.map { [$0] } ?? []) + others {
       for event in try events(in: files[candidate], at: position) where event.sequence <= through {
         // The file has only a part of the id.
         guard let found = try history.find(id, at: event.sequence) else { continue }

@@ -26,9 +26,10 @@ struct OldTransactions: ~Copyable, Sendable {
   /// After a failure, files are merged only when there are more than this.
   private var fileCountToRest = 0
 
-  /// Most files before some are merged, in each of two groups: those that the newest snapshot
-  /// covers, and later ones.
-  static let groupFileCountMax = 8
+  /// Most files before some are merged. A search reads a page of each at most.
+  static let fileCountMax = 10
+  /// If the newest snapshot covers more files, these are merged; otherwise the later ones.
+  private static let savedFileCountMax = 7
 
   /// Opens the files that cover the events from the first one on, and removes all others. Returns
   /// false if they do not reach to ``evictedThrough``: then the ledger cannot be used.
@@ -188,7 +189,7 @@ struct OldTransactions: ~Copyable, Sendable {
         for events in replaced { storage.remove(events) }
       case .failure(let problem):
         storage.failed(problem)
-        fileCountToRest = files.count + Self.groupFileCountMax / 2
+        fileCountToRest = files.count + Self.fileCountMax / 2
       }
     }
     if merging == nil, files.count > fileCountToRest,
@@ -203,7 +204,7 @@ struct OldTransactions: ~Copyable, Sendable {
     let merged = Array(files[range])
     guard let first = merged.first, let last = merged.last else { return }
     guard storage.hasRoom(for: merged.reduce(0) { $0 + $1.byteCount }) else {
-      fileCountToRest = files.count + Self.groupFileCountMax / 2
+      fileCountToRest = files.count + Self.fileCountMax / 2
       return
     }
     let shape = IDFileShape(
@@ -227,17 +228,16 @@ struct OldTransactions: ~Copyable, Sendable {
   /// Files that the newest snapshot covers are not merged with later ones. After a restart, all ids
   /// of such a file that are applied again would have to be searched for in it.
   private func dueForMerging(_ saved: EventSequence) -> Range<Int>? {
+    guard files.count > Self.fileCountMax else { return nil }
     let start = files.firstIndex { $0.shape.events.upperBound > saved } ?? files.count
-    for group in [start..<files.count, 0..<start] where group.count > Self.groupFileCountMax {
-      var first = group.upperBound - 2
-      var count = files[first].shape.count + files[first + 1].shape.count
-      while first > group.lowerBound, files[first - 1].shape.count <= count {
-        first -= 1
-        count += files[first].shape.count
-      }
-      return first..<group.upperBound
+    let group = start > Self.savedFileCountMax ? 0..<start : start..<files.count
+    var first = group.upperBound - 2
+    var count = files[first].shape.count + files[first + 1].shape.count
+    while first > group.lowerBound, files[first - 1].shape.count <= count {
+      first -= 1
+      count += files[first].shape.count
     }
-    return nil
+    return first..<group.upperBound
   }
 }
 
