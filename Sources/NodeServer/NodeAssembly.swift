@@ -35,10 +35,9 @@ struct NodeAssembly: Sendable {
 
   static func start(_ settings: NodeSettings, logger: Logger) async throws -> NodeAssembly {
     let lock = try DataDirectoryLock(settings.dataDirectory)
-    let counters = NodeCounters()
+    let (counters, pools) = (NodeCounters(), NodePools())
     let group = loopGroup(counters)
     let loop = group.next()
-    let pools = NodePools()
     let clock = HostClock(settings.distortion)
     let corrected = CorrectedClock(clock, settings)
     let tls = try PeerTLS(settings, clock: corrected, logger: logger)
@@ -73,7 +72,8 @@ struct NodeAssembly: Sendable {
     )
     let disk = DiskWatch(settings, loop: loop, pool: pools.readers, logger: logger)
     let evidence = ReceiptService(
-      startupEvidence, reader: reader, pool: pools.evidence, logger: logger, met: { scrub.met($0) })
+      startupEvidence, reader: reader, pool: pools.evidence, proofs: pools.proofs, logger: logger,
+      met: { scrub.met($0) })
     let names = MemberNames(recovered.formerMembers + recovered.members)
     let journal = JournalService(settings, loop: loop, pool: pools.evidence, logger: logger)
     let environment = ServerEnvironment(
@@ -421,7 +421,9 @@ private struct NodePools: Sendable {
   let catchUp = started(1)
   /// Scrubs and archives segments, and writes snapshots.
   let background = started(1)
-  /// Makes proofs, and writes evidence and the journal.
+  /// Makes proofs for clients.
+  let proofs = started(1)
+  /// Writes evidence and the journal.
   let evidence = started(1)
 
   private static func started(_ threadCount: Int) -> NIOThreadPool {
@@ -438,6 +440,7 @@ private struct NodePools: Sendable {
   func stop() async {
     for pool in [
       evidence, background, batches, ledger, searches, indexer, storage, readers, scans, catchUp,
+      proofs,
     ] {
       try? await pool.shutdownGracefully()
     }

@@ -107,21 +107,28 @@ final class NodeGateway: PaymentResource, LedgerResource {
     }
   }
 
-  /// Accounts that are first arranged by name while payments wait: a few milliseconds of work.
-  private static let arrangedCountMin = 2000
+  /// Accounts that are arranged by name while payments wait: a few milliseconds of work.
+  private static let arrangedCount = 2000
+
+  /// Arranges all accounts by name, in steps. A step also takes as many as payments have opened
+  /// since the last one, so the steps come to an end.
+  private func arrangeAccounts() async {
+    var known: Int?
+    // Without a result the node is stopping.
+    while let step = try? await core.withLedger(
+      isLong: true,
+      { [known] ledger in
+        let count = ledger.accountCount
+        let isDone = ledger.arrangeAccounts(atMost: Self.arrangedCount + count - (known ?? count))
+        return (count: count, isDone: isDone)
+      }), !step.isDone
+    {
+      known = step.count
+    }
+  }
 
   func balances(_ query: BalanceQuery) async -> BalancePage {
-    var isArranged = query.account != nil
-    var count = Self.arrangedCountMin
-    while !isArranged {
-      let arranged = try? await core.withLedger(isLong: true) { [count] in
-        $0.arrangeAccounts(atMost: count)
-      }
-      // Otherwise the node is stopping.
-      isArranged = arranged ?? true
-      // Payments may open accounts as fast as they are arranged.
-      count += count / 50
-    }
+    if query.account == nil { await arrangeAccounts() }
     let page = try? await core.withLedger(isLong: query.account == nil) { ledger -> BalancePage in
       if let account = query.account {
         let balances = Currency.allActive.sorted().compactMap { currency in

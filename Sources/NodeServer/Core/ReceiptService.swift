@@ -77,6 +77,8 @@ final class ReceiptService: Sendable {
   private let directory: EvidenceDirectory<PosixFileSystem>
   private let prover: EventProver<PosixFileSystem>
   private let pool: NIOThreadPool
+  /// Makes proofs.
+  private let proofs: NIOThreadPool
   private let logger: Logger
   private let state: Mutex<State>
   private let met: @Sendable (LogError) -> Void
@@ -85,13 +87,14 @@ final class ReceiptService: Sendable {
   /// errors.
   init(
     _ startupEvidence: StartupEvidence, reader: LogReader<PosixFileSystem>, pool: NIOThreadPool,
-    logger: Logger, met: @escaping @Sendable (LogError) -> Void
+    proofs: NIOThreadPool, logger: Logger, met: @escaping @Sendable (LogError) -> Void
   ) {
     cluster = startupEvidence.cluster
     node = startupEvidence.node
     directory = startupEvidence.directory
     prover = EventProver(reader)
     self.pool = pool
+    self.proofs = proofs
     self.logger = logger
     self.met = met
     state = Mutex(
@@ -357,7 +360,7 @@ final class ReceiptService: Sendable {
   ) async throws(EvidenceRefusal) -> Proof {
     let result: Result<Proof, LogError>
     do {
-      result = try await pool.runIfActive { [prover] () -> Result<Proof, LogError> in
+      result = try await proofs.runBelowPayments { [prover] () -> Result<Proof, LogError> in
         do throws(LogError) { return .success(try body(prover)) } catch { return .failure(error) }
       }
     } catch {
