@@ -119,7 +119,7 @@ public struct HybridClock: Sendable {
 extension HybridTimestamp {
   /// The stamp of event number `count` after this one, among events that one node stamped together
   /// (``HybridClock/tick(correctedNanoseconds:agreedNanoseconds:count:)``).
-  public func advanced(by count: Int) -> HybridTimestamp {
+  @inlinable public func advanced(by count: Int) -> HybridTimestamp {
     HybridTimestamp(
       era: era, wallNanoseconds: wallNanoseconds, logical: logical &+ UInt32(count) << 8)
   }

@@ -125,8 +125,8 @@ extension Replica {
     _ place: PendingRecords.Place, _ results: ArraySlice<SubmissionResult>,
     into effects: inout [ReplicaEffect]
   ) {
-    guard let pending = pendingRecords.settle(place, results) else { return }
-    answer(pending, pending.results.compactMap { $0 }, into: &effects)
+    guard let (pending, all) = pendingRecords.settle(place, results) else { return }
+    answer(pending, all, into: &effects)
   }
 
   /// Answers all submissions of records that are no longer pending.

@@ -283,9 +283,8 @@ extension Replica {
   private mutating func giveUp(
     _ pending: PendingRecords.Pending, into effects: inout [ReplicaEffect]
   ) {
-    let identities = pending.identities
-    let results = zip(pending.results, identities).map { result, identity -> SubmissionResult in
-      if let result { return result }
+    let results = pending.identities.enumerated().map { record, identity -> SubmissionResult in
+      if let result = pending.result(record) { return result }
       let isInDoubt =
         pending.sentTick != nil || !pending.isNew || pendingRecords.isDoubtful(identity.id)
       return .refused(isInDoubt ? .inDoubt : .unavailable(.noLeader))

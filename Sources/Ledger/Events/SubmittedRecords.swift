@@ -57,10 +57,9 @@ package struct SubmittedRecords: Hashable, Sendable {
     let byteCount = payload.byteCount + principal.byteCount
     precondition(hasRoom(for: byteCount))
     let header = UInt32(byteCount) | UInt32(EventKind.payment.rawValue) << 24
-    withUnsafeBytes(of: header.littleEndian) { bytes.append(contentsOf: $0) }
-    bytes.append(flags)
+    withUnsafeBytes(of: (header.littleEndian, flags)) { bytes.append(contentsOf: $0) }
     payload.withUnsafeBytes { bytes.append(contentsOf: $0) }
-    principal.withUnsafeBytes { bytes.append(contentsOf: $0) }
+    if !principal.isEmpty { principal.withUnsafeBytes { bytes.append(contentsOf: $0) } }
     count += 1
   }
 
@@ -88,7 +87,7 @@ package struct SubmittedRecords: Hashable, Sendable {
         output.append(span.unsafeLoad(fromByteOffset: payload - 1, as: UInt8.self))
         output.append(reading.bytes.span.bytes)
         output.append(varint: stamp.hybrid.advanced(by: number).logical)
-        output.append(era.bytes.span.bytes)
+        if era.count > 0 { output.append(era.bytes.span.bytes) }
         output.append(span.extracting(payload..<end))
         let length = UInt32(output.count - start - Record.headerByteCount)
         output.put(length | header & 0xff00_0000, at: start)

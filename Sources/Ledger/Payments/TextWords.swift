@@ -92,11 +92,16 @@ extension RawSpan {
     if left.count <= TextWords.byteCountMax {
       return TextWords(left, in: self) == TextWords(right, in: self)
     }
-    for offset in 0..<left.count {
-      let first = unsafeLoad(fromByteOffset: left.lowerBound + offset, as: UInt8.self)
-      let second = unsafeLoad(fromByteOffset: right.lowerBound + offset, as: UInt8.self)
-      if first != second { return false }
+    func isEqual(at offset: Int) -> Bool {
+      TextWords.word(at: left.lowerBound + offset, in: self)
+        == TextWords.word(at: right.lowerBound + offset, in: self)
     }
-    return true
+    var offset = 0
+    while offset < left.count - 8 {
+      guard isEqual(at: offset) else { return false }
+      offset += 8
+    }
+    // The last word may overlap the one before.
+    return isEqual(at: left.count - 8)
   }
 }

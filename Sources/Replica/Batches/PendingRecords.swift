@@ -33,13 +33,17 @@ struct PendingRecords {
     var sentTick: Int?
     /// How often they were sent to a leader.
     var sendCount = 0
-    /// The result of each record, as far as known.
-    var results: [SubmissionResult?]
+    /// The result of each record, as far as known. Empty until some have one: as a rule all get
+    /// theirs at once.
+    var results: [SubmissionResult?] = []
     /// Number of records without a result.
     var openCount: Int
 
     /// The hybrid time of the last record.
     var hybridLast: HybridTimestamp { stamp.hybrid.advanced(by: count - 1) }
+
+    /// The result of a record; nil if it is not known yet.
+    func result(_ record: Int) -> SubmissionResult? { results.isEmpty ? nil : results[record] }
   }
 
   /// The place of one record.
@@ -142,8 +146,7 @@ struct PendingRecords {
         pending: Pending(
           identity: records.identity, stamp: stamp, records: records.stamped(stamp),
           count: records.count, tokens: [submission.token], takenTick: tick,
-          isNew: isNew,
-          results: Array(repeating: nil, count: records.count), openCount: records.count)))
+          isNew: isNew, openCount: records.count)))
     count += records.count
     submissionCount += 1
   }
@@ -173,11 +176,18 @@ struct PendingRecords {
   }
 
   /// Records the results of consecutive records, the first of which is at `place`. Returns the
-  /// submission if all its records have results now, and removes it.
-  mutating func settle(_ place: Place, _ results: ArraySlice<SubmissionResult>) -> Pending? {
+  /// submission with the results of all its records if they are known now, and removes it.
+  mutating func settle(
+    _ place: Place, _ results: ArraySlice<SubmissionResult>
+  ) -> (pending: Pending, results: [SubmissionResult])? {
     let index = place.number - firstNumber
+    guard index >= 0 else { return nil }
+    if results.count == slots[index].count, slots[index].pending?.results.isEmpty == true {
+      return remove(at: index).map { ($0, Array(results)) }
+    }
     // The submission is taken out of its slot, so that its results are not copied.
-    guard index >= 0, var pending = slots[index].pending.take() else { return nil }
+    guard var pending = slots[index].pending.take() else { return nil }
+    if pending.results.isEmpty { pending.results = Array(repeating: nil, count: pending.count) }
     for (offset, result) in results.enumerated()
     where pending.results[place.record + offset] == nil {
       pending.results[place.record + offset] = result
@@ -186,7 +196,7 @@ struct PendingRecords {
     }
     let isDone = pending.openCount == 0
     slots[index].pending = pending
-    return isDone ? remove(at: index) : nil
+    return isDone ? remove(at: index).map { ($0, $0.results.compactMap { $0 }) } : nil
   }
 
   private mutating func remove(at index: Int) -> Pending? {
@@ -267,7 +277,7 @@ struct PendingRecords {
   func places(where condition: (Pending) -> Bool) -> [Place] {
     slots.enumerated().flatMap { index, slot -> [Place] in
       guard let pending = slot.pending, condition(pending) else { return [] }
-      return (0..<pending.count).filter { pending.results[$0] == nil }
+      return (0..<pending.count).filter { pending.result($0) == nil }
         .map { Place(number: firstNumber + index, record: $0) }
     }
   }

@@ -2,27 +2,13 @@ import Bytes
 import HybridTime
 import Ledger
 
-/// Reads the records of a forward frame one by one. Throws unless each is canonical and may be
-/// forwarded.
-private struct ForwardedCursor {
-  private var cursor: RecordCursor
-
-  init(_ records: borrowing RawSpan) { cursor = RecordCursor(records) }
-
-  /// The next record's range and stamp, and its contents if a client sent it; nil at the end.
-  @inline(__always)
-  mutating func next(
-    in records: borrowing RawSpan
-  ) throws(DecodeError) -> (range: Range<Int>, stamp: Stamp, transfer: TransferView?)? {
-    guard let record = try cursor.next(in: records) else { return nil }
-    if record.kind?.isTransfer ?? false {
-      let transfer = try TransferView(record, in: records)
-      return (record.bytes, transfer.stamp, transfer)
+extension Record {
+  /// The stamp of a record that no client sent. Throws unless it is canonical and may be forwarded.
+  fileprivate func forwardedStamp(in records: borrowing RawSpan) throws(DecodeError) -> Stamp {
+    guard kind?.type.writer == .node else {
+      throw .invalidField("forward.kind", offset: bytes.lowerBound)
     }
-    guard record.kind?.type.writer == .node else {
-      throw .invalidField("forward.kind", offset: record.bytes.lowerBound)
-    }
-    return (record.bytes, try record.content(in: records).stamp, nil)
+    return try content(in: records).stamp
   }
 }
 
@@ -31,20 +17,26 @@ private struct ForwardedCursor {
 struct ForwardedSummary: Hashable, Sendable {
   let times: EventTimes
   /// Whether a client sent one of the records.
-  private(set) var hasPayments = false
+  let hasPayments: Bool
 
   /// Reads the frame's records, at least one.
   init(_ events: ForwardedEvents) throws(DecodeError) {
     let span = events.records.span.bytes
-    var cursor = ForwardedCursor(span)
+    var cursor = RecordCursor(span)
     var count = 0
     var times: EventTimes?
+    func add(_ next: EventTimes) { if times == nil { times = next } else { times?.add(next) } }
     while let record = try cursor.next(in: span) {
-      hasPayments = hasPayments || record.transfer != nil
       count += 1
-      let next = EventTimes(record.stamp)
-      if times == nil { times = next } else { times?.add(next) }
+      if record.kind?.isTransfer ?? false {
+        try TransferView.check(record, in: span)
+      } else {
+        add(EventTimes(try record.forwardedStamp(in: span)))
+      }
     }
+    let runs = try StampRun.all(in: span)
+    for run in runs { add(EventTimes(run.first, count: run.places.count)) }
+    hasPayments = !runs.isEmpty
     guard let times, count == events.count else {
       throw .invalidField("forward.count", offset: 0)
     }
@@ -68,10 +60,16 @@ struct ForwardedRecords {
   init(records bytes: [UInt8], count: Int) throws(DecodeError) {
     records.reserveCapacity(count)
     let span = bytes.span.bytes
-    var cursor = ForwardedCursor(span)
+    var cursor = RecordCursor(span)
     while let record = try cursor.next(in: span) {
-      records.append(
-        Record(range: record.range, stamp: record.stamp, id: record.transfer?.id(in: span)))
+      if record.kind?.isTransfer ?? false {
+        let transfer = try TransferView(record, in: span)
+        records.append(
+          Record(range: record.bytes, stamp: transfer.stamp, id: transfer.id(in: span)))
+      } else {
+        let stamp = try record.forwardedStamp(in: span)
+        records.append(Record(range: record.bytes, stamp: stamp, id: nil))
+      }
     }
     guard records.count == count else { throw .invalidField("forward.count", offset: 0) }
   }

@@ -72,7 +72,7 @@ struct AppliedBatch: Sendable {
 struct StampedResults: Sendable {
   /// The hybrid time of the first record.
   let first: HybridTimestamp
-  var results: [SubmissionResult]
+  let results: [SubmissionResult]
 }
 
 /// Committed batches that the ledger must apply, together with the ledger.
@@ -141,26 +141,20 @@ package struct LedgerWork: Sendable {
   }
 
   private func results(of batch: Batch, from node: NodeID) -> [StampedResults] {
-    var found: [StampedResults] = []
-    var last = HybridTimestamp.zero
-    let records = batch.records
-    let span = records.span.bytes
-    var cursor = RecordCursor(span)
-    var sequence = batch.header.firstSequence
-    for outcome in ledger.state.outcomes {
-      guard let record = try? cursor.next(in: span) else { break }
-      defer { sequence = sequence.next }
-      guard record.kind?.isTransfer ?? false, let stamp = try? record.stamp(in: span),
-        stamp.node == node
-      else { continue }
-      if found.isEmpty || stamp.hybrid.distance(after: last) != 1 {
-        found.append(StampedResults(first: stamp.hybrid, results: []))
-        found[found.count - 1].results.reserveCapacity(batch.header.count)
-      }
-      found[found.count - 1].results.append(
-        SubmissionResult(outcome, sequence: sequence, index: batch.header.index, stamp: stamp))
-      last = stamp.hybrid
+    let (records, outcomes, header) = (batch.records, ledger.state.outcomes, batch.header)
+    guard let runs = try? StampRun.all(in: records.span.bytes) else {
+      preconditionFailure("the ledger has read these records")
     }
-    return found
+    let (index, firstSequence) = (header.index, header.firstSequence.rawValue)
+    return runs.filter { $0.first.node == node }.map { run in
+      let (first, places) = (run.first, run.places)
+      let results = places.map { place in
+        let hybrid = first.hybrid.advanced(by: place - places.lowerBound)
+        return SubmissionResult(
+          outcomes[place], sequence: EventSequence(firstSequence + UInt64(place)), index: index,
+          stamp: Stamp(reading: first.reading, hybrid: hybrid, node: node))
+      }
+      return StampedResults(first: first.hybrid, results: results)
+    }
   }
 }

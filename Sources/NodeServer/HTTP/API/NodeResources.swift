@@ -108,6 +108,7 @@ extension PaymentResource {
   ///
   /// One after the other: a payment may need the money of an earlier one.
   func submit(_ submissions: [SubmittedRecords]) async -> [SubmissionResult] {
+    if submissions.count == 1 { return await submit(submissions[0]) }
     var results: [SubmissionResult] = []
     for records in submissions { results += await submit(records) }
     return results
