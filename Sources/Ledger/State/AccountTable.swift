@@ -169,9 +169,8 @@ struct AccountTable: ~Copyable {
   /// Sets an account's mark; false if it already had this mark.
   @inline(__always)
   mutating func mark(_ number: Int, _ mark: UInt32) -> Bool {
-    if accounts[number].mark == mark { return false }
-    accounts[number].mark = mark
-    return true
+    defer { accounts[number].mark = mark }
+    return accounts[number].mark != mark
   }
 
   /// The hash of an account's name in a collection of lookup keys. `compute` is called once for

@@ -145,6 +145,9 @@ package struct LedgerState: ~Copyable, Sendable {
         settle(events + index, sequence, in: records, &accumulator)
       }
     }
+    if collector.isCollecting {
+      collector.endBatch(group.elements, from: firstSequence, in: records)
+    }
     settled.withElements { outcomes.append(contentsOf: $0) }
     for change in changes {
       change.event.change(
@@ -276,41 +279,35 @@ package struct LedgerState: ~Copyable, Sendable {
     counts.note(outcome.code)
     settled.append(outcome)
     if collector.isCollecting, event.pointee.isTransfer {
-      collect(event.pointee, sequence, in: records, isMoved: isApplied)
+      collect(event, sequence, in: records, isMoved: isApplied)
     }
   }
 
-  /// Records a payment's search keys. If the payment moved money, its account numbers are known:
-  /// each account's name is then noted only once per stretch of events, and hashed only once.
+  /// Records the keys of a payment's names. If it moved money, its account numbers are known: each
+  /// account's name is then noted only once per stretch of events, and hashed only once.
   @inline(__always)
   private mutating func collect(
-    _ payment: DecodedEvent, _ sequence: EventSequence, in records: borrowing RawSpan,
-    isMoved: Bool
+    _ payment: UnsafePointer<DecodedEvent>, _ sequence: EventSequence,
+    in records: borrowing RawSpan, isMoved: Bool
   ) {
     let event = collector.begin(sequence)
-    let hash = collector.keys.hash
-    collector.keys.noteID(
-      payment.key.isText
-        ? hash.hash(payment.id.range, in: records)
-        : hash.hash(bigEndian: payment.key.high, payment.key.low), event: event)
     guard isMoved else {
-      collector.keys.noteName(payment.sender.range, in: records, event: event)
-      collector.keys.noteName(payment.receiver.range, in: records, event: event)
+      collector.noteName(collector.hash(payment.pointee.sender.range, in: records), event)
+      collector.noteName(collector.hash(payment.pointee.receiver.range, in: records), event)
       return
     }
-    noteName(of: moved.sender, payment.sender, in: records, event)
-    noteName(of: moved.receiver, payment.receiver, in: records, event)
+    noteName(of: moved.sender, payment.pointee.sender, in: records, event)
+    noteName(of: moved.receiver, payment.pointee.receiver, in: records, event)
   }
 
   @inline(__always)
   private mutating func noteName(
     of account: Int, _ name: AccountName, in records: borrowing RawSpan, _ event: UInt32
   ) {
-    guard accounts.mark(account, collector.mark) else { return }
     let key = accounts.nameKey(account, in: collector.collection) {
-      collector.keys.hash.hash(name.range, in: records)
+      collector.hash(name.range, in: records)
     }
-    collector.keys.noteName(key, event: event)
+    collector.noteName(key, event, if: accounts.mark(account, collector.mark))
   }
 
   @inline(__always)

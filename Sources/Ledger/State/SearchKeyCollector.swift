@@ -2,7 +2,12 @@ package import Bytes
 
 /// Collects the search keys of payments while they are applied. This is cheaper than decoding the
 /// payments a second time.
-struct SearchKeyCollector {
+struct SearchKeyCollector: ~Copyable {
+  private struct Key: BitwiseCopyable {
+    let hash: UInt64
+    let event: UInt32
+  }
+
   /// Whether collection is active.
   private(set) var isCollecting = false
   var keys = LookupKeys(SipHash(keyOf: .zero))
@@ -16,6 +21,8 @@ struct SearchKeyCollector {
   private(set) var collection: UInt32 = 0
   /// Numbers of keys in the last collection. The next one has about as many, and need not grow.
   private var lastCounts = (ids: 0, names: 0)
+  /// Keys of the current batch. Appending to ``keys`` one by one would cost more than hashing.
+  private var batch = FlatStorage<Key>()
 
   mutating func start(from first: EventSequence, under hash: SipHash, expectedCount: Int) {
     isCollecting = true
@@ -49,6 +56,38 @@ struct SearchKeyCollector {
       mark += 1
     }
     return number(sequence)
+  }
+
+  @inline(__always)
+  func hash(_ text: Range<Int>, in records: borrowing RawSpan) -> UInt64 {
+    keys.hash.hash(text, in: records)
+  }
+
+  /// Notes the key of a name in the current batch.
+  @inline(__always)
+  mutating func noteName(_ hash: UInt64, _ event: UInt32, if isNew: Bool = true) {
+    batch.append(Key(hash: hash, event: event), if: isNew)
+  }
+
+  /// Adds the names that were noted, and the ids of the batch's events, to ``keys``.
+  mutating func endBatch(
+    _ events: UnsafeBufferPointer<DecodedEvent>, from sequence: EventSequence,
+    in records: borrowing RawSpan
+  ) {
+    keys.names.append(contentsOf: batch.elements.lazy.map { $0.hash })
+    keys.nameEvents.append(contentsOf: batch.elements.lazy.map { $0.event })
+    batch.removeAll()
+    let (hash, first) = (keys.hash, number(sequence))
+    for index in events.indices where events[index].isTransfer {
+      let key = events[index].key
+      let id =
+        key.isText
+        ? hash.hash(events[index].id.range, in: records) : hash.hash(bigEndian: key.high, key.low)
+      batch.append(Key(hash: id, event: first &+ UInt32(truncatingIfNeeded: index)))
+    }
+    keys.ids.append(contentsOf: batch.elements.lazy.map { $0.hash })
+    keys.idEvents.append(contentsOf: batch.elements.lazy.map { $0.event })
+    batch.removeAll()
   }
 
   @inline(__always)

@@ -70,11 +70,12 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
   @inline(__always)
   func prefetch(_ index: Int) { syncpay_prefetch(base + index) }
 
+  /// Appends an element, without a branch on `condition`.
   @inline(__always)
-  mutating func append(_ element: Element) {
+  mutating func append(_ element: Element, if condition: Bool = true) {
     if count == capacity { grow(toHold: count + 1) }
     base[count] = element
-    count += 1
+    count &+= condition ? 1 : 0
   }
 
   /// Makes room for at least `count` elements.
