@@ -18,7 +18,7 @@ final class StorageQueue<FileSystem: LogFileSystem>: @unchecked Sendable {
   private var isBusy = false
   /// Builds and writes the footers of segments that end, so that no payment waits for them.
   private let indexer: NIOThreadPool
-  /// Segments that wait for their footers, in order. The first one's is written.
+  /// Segments that wait for their footers, in order.
   private var ended: [SegmentSeal] = []
   private var isSealing = false
   /// Whether writing is paused because the disk has no space.
@@ -53,14 +53,17 @@ final class StorageQueue<FileSystem: LogFileSystem>: @unchecked Sendable {
 
   /// Seals the next segment that has ended. Later batches are written meanwhile.
   private func sealNext() {
-    guard !isSealing, !isHeld, let seal = ended.first else { return }
+    guard !isSealing, !isHeld, !ended.isEmpty else { return }
     isSealing = true
+    var seal = ended.removeFirst()
     let (loop, pool, indexer, worker) = (loop, pool, indexer, worker)
-    let built = indexer.runIfActive(eventLoop: loop) {
+    let built = indexer.runIfActive(eventLoop: loop) { [seal] in
       var seal = seal
       seal.buildIndex()
       return seal
     }
+    // Freeing the keys takes milliseconds, so the indexer has the last reference to them.
+    seal.dropIndex()
     let sealed = built.flatMap { seal in
       pool.runIfActive(eventLoop: loop) { try worker.footer(of: seal) }
     }.flatMap { footer in
@@ -73,11 +76,8 @@ final class StorageQueue<FileSystem: LogFileSystem>: @unchecked Sendable {
     }
     sealed.assumeIsolated().whenComplete { result in
       self.isSealing = false
-      self.ended.removeFirst()
       switch result {
       case .success:
-        var seal = seal
-        seal.dropIndex()
         var report = StorageReport()
         report.sealed = [seal]
         self.report?(.success(report))
