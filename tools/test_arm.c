@@ -1,6 +1,7 @@
-// For tools/test_arm.sh: prints hashes with their messages, and checks the comparison of bytes.
+// For tools/test_arm.sh: prints hashes with their messages, and checks the other C code.
 
 #include "CSHA256.h"
+#include "CSipHash.h"
 #include "shim.h"
 
 #include <assert.h>
@@ -33,7 +34,16 @@ static void hash(int kind) {
   for (int i = 0; i < COUNT / 2; i++) print(nodes + 32 * i, "01", leaves + 64 * i, 64);
 }
 
+/// Key and message are the bytes 0 to 15, as in the test vectors of SipHash's authors.
+static void check_siphash(void) {
+  uint64_t first[9], second[9];
+  for (int i = 0; i < 9; i++) first[i] = 0x0706050403020100, second[i] = 0x0f0e0d0c0b0a0908;
+  syncpay_siphash_many(first[0], second[0], first, second, 9);
+  for (int i = 0; i < 9; i++) assert(first[i] == 0x3f2acc7f57c29bdb);
+}
+
 int main(void) {
+  check_siphash();
   for (size_t i = 0; i < sizeof bytes; i++) bytes[i] = rand();
   assert(syncpay_sha256_best() == SYNCPAY_SHA256_ARM);
   hash(SYNCPAY_SHA256_ARM);

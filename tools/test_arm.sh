@@ -15,7 +15,8 @@ fi
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 clang --target=aarch64-linux-gnu -fuse-ld=lld -O2 -static -I Sources/CSHA256/include \
-  -I Sources/CCacheLine tools/test_arm.c Sources/CSHA256/*.c -o "$scratch/test"
+  -I Sources/CSipHash/include -I Sources/CCacheLine \
+  tools/test_arm.c Sources/CSHA256/*.c Sources/CSipHash/*.c -o "$scratch/test"
 qemu-aarch64 -cpu max "$scratch/test" >"$scratch/hashes"
 python3 - "$scratch/hashes" <<'PYTHON'
 import hashlib, sys

@@ -1,3 +1,5 @@
+import CSipHash
+
 /// SipHash-2-4 (Aumasson and Bernstein, "SipHash: a fast short-input PRF", INDOCRYPT 2012): a
 /// 64-bit hash of a short message with a 128-bit key.
 ///
@@ -59,6 +61,15 @@ public struct SipHash: Hashable, Sendable {
     state.take(high.byteSwapped)
     state.take(low.byteSwapped)
     return state.finish(16 << 56)
+  }
+
+  /// Hashes many 16-byte messages at once, each given as two little-endian words. The hashes
+  /// replace the first words. Precondition: there are as many second words.
+  package func hash(
+    _ first: UnsafeMutableBufferPointer<UInt64>, _ second: UnsafeBufferPointer<UInt64>
+  ) {
+    precondition(first.count == second.count)
+    syncpay_siphash_many(key0, key1, first.baseAddress, second.baseAddress, first.count)
   }
 
   @usableFromInline

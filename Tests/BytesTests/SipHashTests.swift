@@ -29,4 +29,16 @@ import Testing
       hash.hash(bigEndian: 0x0001_0203_0405_0607, 0x0809_0a0b_0c0d_0e0f)
         == 0x3f2a_cc7f_57c2_9bdb)
   }
+
+  @Test(arguments: [0, 1, 7, 8, 9, 100])
+  func `many messages at once have the same hashes as each alone`(count: Int) {
+    var random = SeededGenerator(seed: 1)
+    var first = (0..<count).map { _ in random.next() }
+    let second = (0..<count).map { _ in random.next() }
+    let expected = zip(first, second).map { hash.hash(bigEndian: $0.byteSwapped, $1.byteSwapped) }
+    first.withUnsafeMutableBufferPointer { first in
+      second.withUnsafeBufferPointer { hash.hash(first, $0) }
+    }
+    #expect(first == expected)
+  }
 }

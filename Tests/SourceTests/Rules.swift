@@ -5,8 +5,8 @@ import Foundation
 enum Rules {
   /// DESIGN, "The house": a target imports only targets of lower levels.
   static let levels: [String: Int] = [
-    "CLZ4": 0, "CHost": 0, "CCacheLine": 0, "CSHA256": 0, "Bytes": 1, "HybridTime": 2,
-    "JSONText": 2,
+    "CLZ4": 0, "CHost": 0, "CCacheLine": 0, "CSHA256": 0, "CSipHash": 0, "Bytes": 1,
+    "HybridTime": 2, "JSONText": 2,
     "ClockSync": 2,
     "Raft": 2,
     "Evidence": 2, "Telemetry": 2, "PlainText": 2,

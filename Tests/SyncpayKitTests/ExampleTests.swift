@@ -48,7 +48,7 @@ private func data(_ path: String) -> String {
   @Test func `the examples need nothing but the public interface`() throws {
     let program = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
     let modules = URL(filePath: program).deletingLastPathComponent().appending(path: "Modules")
-    let maps = ["CHost", "CLZ4", "CCacheLine", "CSHA256/include"].flatMap {
+    let maps = ["CHost", "CLZ4", "CCacheLine", "CSHA256/include", "CSipHash/include"].flatMap {
       ["-Xcc", "-fmodule-map-file=\(repository.path)/Sources/\($0)/module.modulemap"]
     }
     let compiler = Process()

@@ -3,11 +3,6 @@ package import Bytes
 /// Collects the search keys of payments while they are applied. This is cheaper than decoding the
 /// payments a second time.
 struct SearchKeyCollector: ~Copyable {
-  private struct Key: BitwiseCopyable {
-    let hash: UInt64
-    let event: UInt32
-  }
-
   /// Whether collection is active.
   private(set) var isCollecting = false
   var keys = LookupKeys(SipHash(keyOf: .zero))
@@ -22,7 +17,10 @@ struct SearchKeyCollector: ~Copyable {
   /// Numbers of keys in the last collection. The next one has about as many, and need not grow.
   private var lastCounts = (ids: 0, names: 0)
   /// Keys of the current batch. Appending to ``keys`` one by one would cost more than hashing.
-  private var batch = FlatStorage<Key>()
+  private var hashes = FlatStorage<UInt64>()
+  private var events = FlatStorage<UInt32>()
+  /// The second halves of the batch's ids, while ``hashes`` has the first ones.
+  private var halves = FlatStorage<UInt64>()
 
   mutating func start(from first: EventSequence, under hash: SipHash, expectedCount: Int) {
     isCollecting = true
@@ -66,28 +64,36 @@ struct SearchKeyCollector: ~Copyable {
   /// Notes the key of a name in the current batch.
   @inline(__always)
   mutating func noteName(_ hash: UInt64, _ event: UInt32, if isNew: Bool = true) {
-    batch.append(Key(hash: hash, event: event), if: isNew)
+    hashes.append(hash, if: isNew)
+    events.append(event, if: isNew)
   }
 
   /// Adds the names that were noted, and the ids of the batch's events, to ``keys``.
   mutating func endBatch(
-    _ events: UnsafeBufferPointer<DecodedEvent>, from sequence: EventSequence,
+    _ batch: UnsafeBufferPointer<DecodedEvent>, from sequence: EventSequence,
     in records: borrowing RawSpan
   ) {
-    keys.names.append(contentsOf: batch.elements.lazy.map { $0.hash })
-    keys.nameEvents.append(contentsOf: batch.elements.lazy.map { $0.event })
-    batch.removeAll()
-    let (hash, first) = (keys.hash, number(sequence))
-    for index in events.indices where events[index].isTransfer {
-      let key = events[index].key
-      let id =
-        key.isText
-        ? hash.hash(events[index].id.range, in: records) : hash.hash(bigEndian: key.high, key.low)
-      batch.append(Key(hash: id, event: first &+ UInt32(truncatingIfNeeded: index)))
+    hashes.move(to: &keys.names)
+    events.move(to: &keys.nameEvents)
+    let first = number(sequence)
+    var hasTexts = false
+    halves.removeAll()
+    for index in batch.indices where batch[index].isTransfer {
+      let key = batch[index].key
+      hashes.append(key.high.byteSwapped)
+      halves.append(key.low.byteSwapped)
+      events.append(first &+ UInt32(truncatingIfNeeded: index))
+      hasTexts = hasTexts || key.isText
     }
-    keys.ids.append(contentsOf: batch.elements.lazy.map { $0.hash })
-    keys.idEvents.append(contentsOf: batch.elements.lazy.map { $0.event })
-    batch.removeAll()
+    keys.hash.hash(UnsafeMutableBufferPointer(mutating: hashes.elements), halves.elements)
+    if hasTexts {
+      for place in 0..<events.count {
+        let payment = batch[Int(events[place] &- first)]
+        if payment.key.isText { hashes[place] = hash(payment.id.range, in: records) }
+      }
+    }
+    hashes.move(to: &keys.ids)
+    events.move(to: &keys.idEvents)
   }
 
   @inline(__always)

@@ -109,6 +109,12 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
   @inline(__always)
   mutating func removeAll() { count = 0 }
 
+  /// Appends all elements to an array, and removes them here.
+  mutating func move(to array: inout [Element]) {
+    array.append(contentsOf: elements)
+    removeAll()
+  }
+
   /// Address of the first element. Valid until the next change and only while the owner lives.
   @inline(__always)
   var start: UnsafePointer<Element> { UnsafePointer(base) }
