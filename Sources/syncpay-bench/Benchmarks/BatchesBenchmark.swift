@@ -18,6 +18,8 @@ struct BatchesSettings: Sendable {
   var warmupSeconds = 1.0
   var runSeconds = 3.0
   var runs = 3
+  /// Whether each run has its own row.
+  var listsRuns = false
   var daemon: String?
   var overrides: [String] = []
   var hasTLS = false
@@ -74,10 +76,15 @@ struct BatchesBenchmark: Sendable {
     let leaders = zip(nodes.addresses, before).filter(\.1.isLeader).map(\.0)
     let targets = leaders + nodes.addresses.filter { !leaders.contains($0) }
     var total = 0
+    let (rowCount, runs) = settings.listsRuns ? (settings.runs, 1) : (1, settings.runs)
     for clients in settings.clients {
-      let (row, applied) = try await measure(nodes, targets, clients: clients, on: group)
-      section.results.append(row)
-      total += applied
+      total += try await load(targets, clients, seconds: settings.warmupSeconds, on: group).applied
+      for _ in 0..<rowCount {
+        let (row, applied) = try await measure(nodes, targets, clients, runs: runs, on: group)
+        section.results.append(
+          [.count("clients", clients), .count("payments_before", total)] + row)
+        total += applied
+      }
     }
     let after = try await NodeState.settled(nodes.addresses, on: group)
     for (position, states) in zip(before, after).enumerated() {
@@ -104,21 +111,19 @@ struct BatchesBenchmark: Sendable {
   }
 
   private func measure(
-    _ nodes: LoopbackNodes, _ targets: [NodeAddress], clients: Int,
+    _ nodes: LoopbackNodes, _ targets: [NodeAddress], _ clients: Int, runs: Int,
     on group: MultiThreadedEventLoopGroup
   ) async throws -> (row: [Field], applied: Int) {
-    var applied = try await load(targets, clients, seconds: settings.warmupSeconds, on: group)
-      .applied
     var tallies: [Tally] = []
     let start = (ContinuousClock.now, ProcessorTime.own, nodeTime(nodes))
     let memory = nodes.residentByteCount
-    async let singles = paySingles(targets, clients, on: group)
-    for run in 0..<settings.runs {
-      Terminal.progress("batches: \(clients) clients, run \(run + 1) of \(settings.runs) …")
+    async let singles = paySingles(targets, clients, runs: runs, on: group)
+    for run in 0..<runs {
+      Terminal.progress("batches: \(clients) clients, run \(run + 1) of \(runs) …")
       tallies.append(try await load(targets, clients, seconds: settings.runSeconds, on: group))
     }
     let elapsed = (ContinuousClock.now - start.0).seconds
-    applied += tallies.reduce(0) { $0 + $1.applied }
+    var applied = tallies.reduce(0) { $0 + $1.applied }
     let single = try await singles
     applied += single?.counts.acknowledged ?? 0
     // The longest turn of any node's event loop, and the most processor time in one.
@@ -132,7 +137,7 @@ struct BatchesBenchmark: Sendable {
     }
     return (
       [
-        .count("clients", clients), .real("payments_per_second", rate.median),
+        .real("payments_per_second", rate.median),
         .real("min", rate.min), .real("max", rate.max),
         .real("batch_p50_ms", milliseconds(50), decimals: 1),
         .real("batch_p99_ms", milliseconds(99), decimals: 1),
@@ -154,11 +159,11 @@ struct BatchesBenchmark: Sendable {
 
   /// Makes single payments while the batches are sent; nil if there are none.
   private func paySingles(
-    _ targets: [NodeAddress], _ clients: Int, on group: MultiThreadedEventLoopGroup
+    _ targets: [NodeAddress], _ clients: Int, runs: Int, on group: MultiThreadedEventLoopGroup
   ) async throws -> LoadResult? {
     guard settings.singles > 0 else { return nil }
     return try await LoadGenerator(
-      group: group, warmupSeconds: 0, runSeconds: settings.runSeconds, runs: settings.runs, pids: []
+      group: group, warmupSeconds: 0, runSeconds: settings.runSeconds, runs: runs, pids: []
     ).run(
       LoadPlan(
         targets: targets, connections: settings.singles, accounts: settings.accounts,

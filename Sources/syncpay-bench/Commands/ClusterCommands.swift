@@ -211,6 +211,12 @@ struct BatchesCommand: AsyncParsableCommand {
   @Option(help: "Runs per number of clients.")
   var runs = BatchesSettings().runs
 
+  @Option(help: "Number of clients; default: first 1, then 4.")
+  var clients: Int?
+
+  @Flag(help: "Print each run, to show rate and memory while the log grows.")
+  var eachRun = false
+
   @Flag(help: "The cluster uses TLS between its nodes and with clients.")
   var tls = false
 
@@ -219,8 +225,12 @@ struct BatchesCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (1...9).contains(replicas), (1...8192).contains(events), (2...899_999).contains(accounts),
-      seconds > 0, seconds <= 3_600, (1...100).contains(runs), (0...10_000).contains(singles)
+      seconds > 0, seconds <= 3_600, (1...100).contains(runs), (0...10_000).contains(singles),
+      (1...64).contains(clients ?? 1)
     else { throw ValidationError("A number is out of range.") }
+    guard !eachRun || singles == 0 else {
+      throw ValidationError("--each-run and --singles cannot be combined.")
+    }
   }
 
   func run() async throws {
@@ -228,6 +238,8 @@ struct BatchesCommand: AsyncParsableCommand {
     settings.form = form
     if !shared.toy {
       settings.singles = singles
+      settings.listsRuns = eachRun
+      if let clients { settings.clients = [clients] }
       settings.batchEvents = events
       settings.accounts = accounts
       settings.runSeconds = seconds
