@@ -43,9 +43,15 @@ package enum HostThread {
     return { pthread_join(thread, nil) }
   }
 
+  /// Starts work that nobody waits for. If the system cannot create a thread, the work is done
+  /// before this returns.
+  static func detached(_ work: @escaping @Sendable () -> Void) {
+    if let thread = thread(work) { pthread_detach(thread) } else { work() }
+  }
+
   private static var cores: Int { Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))) }
 
-  /// Starts a thread. The caller must join it. Nil if the system cannot create it.
+  /// Starts a thread. The caller must join or detach it. Nil if the system cannot create it.
   private static func thread(_ body: @escaping @Sendable () -> Void) -> pthread_t? {
     let context = Unmanaged.passRetained(ThreadBody(body))
     var thread = pthread_t()

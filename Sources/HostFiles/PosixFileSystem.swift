@@ -159,7 +159,19 @@ package final class PosixFile: LogFile {
     self.path = path
   }
 
-  deinit { close(descriptor) }
+  /// Length from which a removed file is closed on another thread, bytes.
+  private static let slowByteCount = 1 << 20
+
+  /// The last `close` of a removed file frees its blocks, and waits for the disk. Any thread may
+  /// have the last reference, also the node's event loop.
+  deinit {
+    var status = stat()
+    if fstat(descriptor, &status) == 0, status.st_nlink == 0, status.st_size >= Self.slowByteCount {
+      HostThread.detached { [descriptor] in close(descriptor) }
+    } else {
+      close(descriptor)
+    }
+  }
 
   /// Reads until `buffer` is full or the file ends.
   package func read(

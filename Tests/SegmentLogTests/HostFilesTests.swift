@@ -20,6 +20,29 @@ import Testing
     try body(path + "/deep")
   }
 
+  @Test func `a large file that was removed can be read, and is closed in the end`() throws {
+    try inDirectory("removed") { place in
+      let (system, path) = (PosixFileSystem(), place + "/large")
+      func isOpen() throws -> Bool {
+        try system.list("/proc/self/fd").contains {
+          (try? system.linkTarget("/proc/self/fd/" + $0))?.hasPrefix(path) ?? false
+        }
+      }
+      do {
+        let file = try system.open(path, .create)
+        try file.truncate(to: 2 << 20)
+        try system.remove(path)
+        #expect(try isOpen())
+        #expect(try file.read(at: 0, count: 2) == [0, 0])
+      }
+      for _ in 0..<3000 {
+        guard try isOpen() else { return }
+        usleep(100_000)
+      }
+      Issue.record("the file stays open")
+    }
+  }
+
   /// A node may cut the file meanwhile, and a mapped file would then end the process.
   @Test(arguments: [false, true])
   func `a long unsealed segment stays as it was when it was opened`(isCopied: Bool) throws {

@@ -183,10 +183,7 @@ struct OldTransactions: ~Copyable, Sendable {
     if let (task, merged) = merging, let result = task.takeResult() {
       merging = nil
       switch result {
-      case .success(let file):
-        let replaced = files[merged].map(\.shape.events)
-        files.replaceSubrange(merged, with: CollectionOfOne(file))
-        for events in replaced { storage.remove(events) }
+      case .success(let file): files.replaceSubrange(merged, with: CollectionOfOne(file))
       case .failure(let problem):
         storage.failed(problem)
         fileCountToRest = files.count + Self.fileCountMax / 2
@@ -214,6 +211,8 @@ struct OldTransactions: ~Copyable, Sendable {
     let task = IDFileTask(shape.events, in: storage) { () throws(IDFileProblem) in
       let file = try IDFileWriter(shape, storage.create(shape.events)).write(merging: merged)
       try storage.complete(shape.events)
+      // They stay open, and can be searched, until the ledger takes the new file.
+      for replaced in merged { storage.remove(replaced.shape.events) }
       return file
     }
     merging = (task, range)
