@@ -10,7 +10,7 @@ import Telemetry
 /// A turn includes the time in which the thread waits for a processor. Its processor time says how
 /// much the node itself has done.
 final class LoopTurns: NIOEventLoopMetricsDelegate {
-  /// Nanoseconds of the longest turn, and the most processor time in a turn, of one turn in 16.
+  /// Nanoseconds of the longest turn, and the most processor time in a turn.
   struct Longest {
     var turn: Int64 = 0
     var processor: Int64 = 0
@@ -26,9 +26,9 @@ final class LoopTurns: NIOEventLoopMetricsDelegate {
     /// Of the present span and of the one before.
     var now = Longest()
     var before = Longest()
-    /// Number of turns.
-    var count = 0
-    /// Processor time of the event loop's thread before the turn that is measured, nanoseconds.
+    /// Duration of the turns since ``processorTime`` was read, nanoseconds.
+    var unmeasured: Int64 = 0
+    /// Processor time of the event loop's thread when it was read last, nanoseconds.
     var processorTime: Int64 = 0
 
     mutating func moveOn(to time: NIODeadline) {
@@ -43,8 +43,9 @@ final class LoopTurns: NIOEventLoopMetricsDelegate {
   /// Length of the spans of time whose longest turns are kept, nanoseconds.
   private static let spanNanoseconds: UInt64 = 10_000_000_000
 
-  /// The processor time of one turn in so many is measured.
-  private static let measuredEvery = 16
+  /// Reading the processor time takes a microsecond. So it is read after turns of this duration
+  /// together, and counts for the last of them: about as much too high at most.
+  private static let measuredNanoseconds: Int64 = 500_000
 
   /// Duration of the turns.
   let seconds = Histogram(bounds: [0.0001, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1])
@@ -56,15 +57,11 @@ final class LoopTurns: NIOEventLoopMetricsDelegate {
     state.withLock { state in
       state.moveOn(to: info.endTime)
       state.now.take(Longest(turn: took))
-      // To ask for the processor time takes a microsecond.
-      switch state.count % Self.measuredEvery {
-      case 0: state.processorTime = HostThread.processorNanoseconds
-      case 1:
-        state.now.take(
-          Longest(processor: HostThread.processorNanoseconds - state.processorTime))
-      default: break
-      }
-      state.count += 1
+      state.unmeasured += took
+      guard state.unmeasured >= Self.measuredNanoseconds else { return }
+      let now = HostThread.processorNanoseconds
+      state.now.take(Longest(processor: min(took, now - state.processorTime)))
+      (state.processorTime, state.unmeasured) = (now, 0)
     }
   }
 

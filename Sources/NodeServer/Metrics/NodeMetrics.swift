@@ -266,8 +266,7 @@ package enum NodeMetrics {
     ) { [Sample(Double($0.counters.loopTurns.longest().turn) / 1e9)] },
     NodeMetric(
       .gauge, "event_loop_longest_work_seconds", unit: "seconds",
-      "The most processor time in a turn of the event loop, of one turn in 16, in the last 10 to"
-        + " 20 seconds"
+      "The most processor time in a turn of the event loop in the last 10 to 20 seconds"
     ) { [Sample(Double($0.counters.loopTurns.longest().processor) / 1e9)] },
     NodeMetric(.gauge, "log_bytes", unit: "bytes", "Total size of the log's segments") { scrape in
       scrape.segments.map { [Sample($0.reduce(0) { $0 + $1.byteCount })] } ?? []
