@@ -89,10 +89,14 @@ import Testing
     #expect(schedule.sealed(seal(10, 205)) == true)
   }
 
-  @Test func `a large ledger is written again only after it has grown by an eighth`() {
-    var schedule = SnapshotSchedule(eventsMin: 100, lastSequence: EventSequence(80_000))
-    #expect(schedule.sealed(seal(5, 89_999)) == false)
-    #expect(schedule.sealed(seal(6, 90_000)) == true)
+  @Test(arguments: [1000, 31_000_000_000] as [UInt64])
+  func `a large ledger is written less often, however long its log is`(eventCount: UInt64) {
+    var schedule = SnapshotSchedule(eventsMin: 100, lastSequence: .zero)
+    schedule.built(
+      WrittenSnapshot(
+        id: SnapshotID(LogIndex(4)), byteCount: 100 << 20, lastSequence: EventSequence(eventCount)))
+    #expect(schedule.sealed(seal(5, eventCount + 299)) == false)
+    #expect(schedule.sealed(seal(6, eventCount + 300)) == true)
   }
 
   @Test func `a stop takes a snapshot if it saves enough time, and zero disables snapshots`() {

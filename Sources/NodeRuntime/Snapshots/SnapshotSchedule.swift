@@ -5,12 +5,12 @@ import SegmentLog
 
 /// Decides when a node takes a snapshot. Pure; called after each sealed segment.
 ///
-/// A snapshot is due when a restart would have to replay at least ``eventsMin`` events and at least
-/// an eighth of the events in the last snapshot. The second condition limits the total amount
-/// written to eight times the ledger's growth, whatever its size.
+/// A snapshot is due when a restart would have to replay ``eventsMin`` events, or as many for each
+/// 32 MiB of the last snapshot. So neither the time of a start nor the bytes written for an event
+/// grow with the length of the log.
 package struct SnapshotSchedule: Hashable, Sendable {
-  /// The events since the last snapshot must be at least 1/8 of the events in it.
-  package static let growthDivisor: UInt64 = 8
+  /// Bytes of a snapshot that are worth writing after ``eventsMin`` events.
+  private static let stepByteCount: UInt64 = 32 << 20
   /// At a graceful stop, a snapshot is taken if the events since the last one are at least 1/10 of
   /// ``eventsMin``.
   package static let stopDivisor: UInt64 = 10
@@ -19,6 +19,8 @@ package struct SnapshotSchedule: Hashable, Sendable {
   package let eventsMin: UInt64
   /// The last event in the newest snapshot.
   private var lastSequence: EventSequence
+  /// Its length; zero if it is from before the start.
+  private var lastByteCount: UInt64 = 0
   /// Whether a snapshot is being built.
   private var isBuilding = false
 
@@ -32,9 +34,8 @@ package struct SnapshotSchedule: Hashable, Sendable {
   /// Reports a sealed and durable segment. Returns whether a snapshot must be made now.
   package mutating func sealed(_ seal: SegmentSeal) -> Bool {
     let events = seal.lastSequence.rawValue - min(lastSequence, seal.lastSequence).rawValue
-    guard eventsMin > 0, !isBuilding, events >= eventsMin,
-      events >= lastSequence.rawValue / Self.growthDivisor
-    else { return false }
+    let stepCount = lastByteCount / Self.stepByteCount
+    guard eventsMin > 0, !isBuilding, events / max(1, stepCount) >= eventsMin else { return false }
     isBuilding = true
     return true
   }
@@ -54,6 +55,8 @@ package struct SnapshotSchedule: Hashable, Sendable {
   /// segment can make another one due.
   package mutating func built(_ written: WrittenSnapshot?) {
     isBuilding = false
-    if let written { lastSequence = max(lastSequence, written.lastSequence) }
+    guard let written else { return }
+    lastSequence = max(lastSequence, written.lastSequence)
+    lastByteCount = written.byteCount
   }
 }
