@@ -157,15 +157,13 @@ final class PeerConnection: ChannelInboundHandler {
     fail(failure.sentence)
   }
 
-  /// Encodes a message and buffers it until ``flush()``. Drops the message if the peer is far
-  /// behind.
-  func write(_ message: PeerMessage) {
+  /// Buffers a frame until ``flush()``. Drops it if the peer is far behind.
+  func write(_ encode: @autoclosure () -> ByteBuffer) {
     guard let channel, !isClosing, case .established = state else { return }
     if !channel.isWritable, isBacklogged(channel) { return }
-    var writer = ByteWriter(capacity: 256)
-    PeerFrame.encode(message, into: &writer)
-    channel.write(channel.allocator.buffer(bytes: writer.bytes), promise: nil)
-    count(writer.count, isReceived: false)
+    let frame = encode()
+    channel.write(frame, promise: nil)
+    count(frame.readableBytes, isReceived: false)
     unflushed = true
   }
 
@@ -192,7 +190,7 @@ final class PeerConnection: ChannelInboundHandler {
   /// Closes an established connection whose peer is no longer accepted, and sends it the reason.
   func refuse(_ refusal: PeerRefusal) {
     guard case .established = state else { return }
-    write(.refused(refusal))
+    write(ByteBuffer(.refused(refusal)))
     flush()
     fail("\(refusal)")
   }

@@ -28,6 +28,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
   private let logger: Logger
   weak var delegate: (any PeerTransportDelegate)?
   private var connections: [NodeID: PeerConnection] = [:]
+  private var frames = SharedFrames()
   private var dials: [NodeID: Dial] = [:]
   private var listener: (any Channel)?
   private var isClosing = false
@@ -126,7 +127,9 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
   }
 
   /// Buffers a message until ``flush()``. Without a connection the message is dropped.
-  func send(_ message: PeerMessage, to peer: NodeID) { connections[peer]?.write(message) }
+  func send(_ message: PeerMessage, to peer: NodeID) {
+    connections[peer]?.write(frames.frame(message))
+  }
 
   /// Sends a message like ``send(_:to:)``, from any thread, and flushes.
   func sendLater(_ message: PeerMessage, to peer: NodeID) {
