@@ -54,8 +54,11 @@ struct LogArguments: ParsableArguments {
   /// shown only if the report goes to a file.
   func open(showsProgress: Bool = true) throws -> AgreedLog<PosixFileSystem> {
     let log = try run { () throws(AuditError) in
-      try AgreedLog(directories, in: PosixFileSystem(), isInUse: DirectoryLock.isHeld)
+      try AgreedLog(
+        directories, in: PosixFileSystem(), isInUse: DirectoryLock.isHeld,
+        meter: Terminal.meter("surveyed"))
     }
+    Terminal.endProgress()
     if showsProgress || Terminal.isOutputAFile { log.meter = Terminal.meter() }
     return log
   }

@@ -71,16 +71,16 @@ package struct ArchiveReport: Sendable {
   private mutating func archive<Files: LogFileSystem>(
     level: Int, in files: Files, _ meter: ProgressMeter
   ) throws(ArchiveProblem) {
+    let scanner = SegmentScanner(files, directory: source)
     let ids: [SegmentID]
     var archiver: SegmentRecompressor<Files>
     do throws(LogError) {
-      ids = try SegmentScanner(files, directory: source).segments()
+      ids = try scanner.segments()
       archiver = try SegmentRecompressor(files, directory: source, target: target, level: level)
     } catch {
       throw .source(error)
     }
-    let byteCounts = ids.map { (try? files.open("\(source)/\($0.fileName)", .read).size()) ?? 0 }
-    meter.begin(total: byteCounts.reduce(0, +))
+    meter.begin(total: scanner.byteCount(of: ids))
     var firstLive: SegmentID?
     for (place, id) in ids.enumerated() {
       let successor = place + 1 < ids.count ? ids[place + 1] : nil

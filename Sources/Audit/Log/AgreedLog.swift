@@ -53,20 +53,21 @@ package final class AgreedLog<Files: LogFileSystem> {
   /// Opens the logs in `directories`.
   ///
   /// `isInUse` says whether a node is running in a data directory. By default all nodes count as
-  /// stopped, which is right for copies made while none was running.
+  /// stopped, which is right for copies made while none was running. `meter` counts the files
+  /// whose headers are read.
   package convenience init(
     _ directories: [String], in files: Files,
-    isInUse: @escaping (String) -> Bool = { _ in false }
+    isInUse: @escaping (String) -> Bool = { _ in false }, meter: ProgressMeter = ProgressMeter()
   ) throws(AuditError) {
-    try self.init(directories, in: files, isInUse: isInUse, canary: [])
+    try self.init(directories, in: files, isInUse: isInUse, canary: [], meter: meter)
   }
 
-  /// As ``init(_:in:isInUse:)``. `fromLastSeal`: reads only the last sealed segment and what
+  /// As ``init(_:in:isInUse:meter:)``. `fromLastSeal`: reads only the last sealed segment and what
   /// follows it, which is sufficient if a batch header or a hard state shows what is committed.
   /// `canary`: the faults that the simulator injects.
   package init(
     _ directories: [String], in files: Files, isInUse: @escaping (String) -> Bool,
-    fromLastSeal: Bool = false, canary: AuditCanary
+    fromLastSeal: Bool = false, canary: AuditCanary, meter: ProgressMeter = ProgressMeter()
   ) throws(AuditError) {
     guard !directories.isEmpty else { throw .noSources }
     var sources: [LogSource] = []
@@ -75,7 +76,7 @@ package final class AgreedLog<Files: LogFileSystem> {
     var known = CommittedReferences(beside: sources, in: files)
     var surveys: [LogSurvey] = []
     for source in sources {
-      surveys.append(try LogSurvey(source, in: files, fromLastSeal: fromLastSeal))
+      surveys.append(try LogSurvey(source, in: files, fromLastSeal: fromLastSeal, meter: meter))
     }
     try Self.requireOneCluster(surveys, journals: Self.journalClusters(sources, files))
     let logs = surveys.indices.map { position in

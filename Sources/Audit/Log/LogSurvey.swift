@@ -83,7 +83,8 @@ struct LogSurvey: Sendable {
   /// Reads the headers of the log at `source`. `fromLastSeal`: only those from the last sealed
   /// segment on.
   init(
-    _ source: LogSource, in files: some LogFileSystem, fromLastSeal: Bool = false
+    _ source: LogSource, in files: some LogFileSystem, fromLastSeal: Bool = false,
+    meter: ProgressMeter = ProgressMeter()
   ) throws(AuditError) {
     self.source = source
     let scanner = SegmentScanner(files, directory: source.log, copiesUnsealed: true)
@@ -91,6 +92,7 @@ struct LogSurvey: Sendable {
       let ids = try scanner.segments()
       fileCount = ids.count
       var rest = (fromLastSeal ? try Self.lastSealed(ids, scanner) : 0)..<ids.count
+      meter.begin(total: scanner.byteCount(of: ids[rest]))
       // While the headers of a segment are read, the next ones are opened, with their footers.
       let opened = PreparedAhead(in: files) {
         rest.popFirst().map { place in
@@ -100,6 +102,7 @@ struct LogSurvey: Sendable {
       }
       try opened.forEach { (id, segment) throws(LogError) in
         try read(id, segment)
+        meter.advance(by: UInt64((try? segment.get())?.bytes.byteCount ?? 0))
         return true
       }
     } catch {
@@ -109,7 +112,7 @@ struct LogSurvey: Sendable {
     lastFileByteCount =
       segments.last?.id == id
       ? UInt64(segments.last?.bytes.byteCount ?? 0)
-      : (try? files.open(path(id), .read).size()) ?? 0
+      : scanner.byteCount(of: [id])
   }
 
   private static func lastSealed(

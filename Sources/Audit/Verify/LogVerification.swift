@@ -141,15 +141,14 @@ package struct LogVerification: Sendable {
     let scanner = SegmentScanner(files, directory: directory, copiesUnsealed: true)
     var ids = try scanner.segments()
     if let since { try skip(through: since, &ids, scanner) }
-    let byteCounts = ids.map { (try? files.open(path($0), .read).size()) ?? 0 }
-    meter.begin(total: byteCounts.reduce(0, +))
+    meter.begin(total: scanner.byteCount(of: ids))
     // The ledger is rebuilt only from the first event on.
     let isRebuilding = isLedger && ids.first.flatMap(scanner.firstSequence) == EventSequence(1)
     // The headers are not checked yet. The last one may be torn.
     let last = ids.reversed().lazy.compactMap(scanner.firstSequence).first ?? EventSequence(1)
     let eventCount =
       min(last, LedgerState.sequenceMax).rawValue
-      + (byteCounts.last ?? 0) / LedgerState.eventByteCount
+      + scanner.byteCount(of: ids.suffix(1)) / LedgerState.eventByteCount
     let past = SealedTransactions(directory: directory, in: files, ids, before: last)
     let ledger =
       isRebuilding

@@ -28,6 +28,13 @@ package struct SegmentScanner<FS: LogFileSystem>: Sendable {
     }
   }
 
+  /// Length of the files of segments together, in bytes. One that cannot be read counts as empty.
+  package func byteCount(of ids: some Sequence<SegmentID>) -> UInt64 {
+    ids.reduce(0) { sum, id in
+      sum + ((try? fileSystem.open("\(directory)/\(id.fileName)", .read).size()) ?? 0)
+    }
+  }
+
   /// The first event of a segment, as its file header says; nil if that cannot be read.
   package func firstSequence(of id: SegmentID) -> EventSequence? {
     guard let file = try? fileSystem.open("\(directory)/\(id.fileName)", .read),
