@@ -11,6 +11,18 @@ extension EndToEnd {
       try run("syncpay-audit", arguments).status
     }
 
+    @Test func `skew cannot rule out a violation if a journal is damaged`() throws {
+      let copy = NSTemporaryDirectory() + "syncpay-status-\(UUID().uuidString)"
+      try FileManager.default.copyItem(atPath: sample + "/../cluster/node1", toPath: copy)
+      defer { try? FileManager.default.removeItem(atPath: copy) }
+      #expect(try status(["skew", copy, "--fail-on", "violation"]) == 0)
+      let journal = URL(filePath: copy + "/journal/00000000000000000001.lz4")
+      var bytes = try Data(contentsOf: journal)
+      bytes[bytes.count / 3] ^= 1
+      try bytes.write(to: journal)
+      #expect(try status(["skew", copy, "--fail-on", "violation"]) == 2)
+    }
+
     @Test func `an exceeded tolerance gives skew the status 8 only with the option to fail`()
       throws
     {
