@@ -95,12 +95,14 @@ package struct SegmentScanner<FS: LogFileSystem>: Sendable {
       id: id, successor: successor, header: header, footer: footer, bytes: bytes)
   }
 
-  /// Number of bytes that are copied at once. Shorter segments stay in memory.
-  private static var copiedByteCount: Int { 4 << 20 }
+  /// Unsealed segments up to this length stay in memory.
+  private static var heldByteCountMax: Int { 4 << 20 }
+  /// Number of bytes that are copied at once. They fit into the processor's cache.
+  private static var copiedByteCount: Int { 256 << 10 }
 
   /// The bytes of an unsealed segment as they are now.
   private func content(of file: FS.File, byteCount: UInt64) throws(FileError) -> MappedBytes {
-    if copiesUnsealed, byteCount > UInt64(Self.copiedByteCount),
+    if copiesUnsealed, byteCount > UInt64(Self.heldByteCountMax),
       let target = try? fileSystem.temporaryFile(),
       // The disk of the temporary file may be full. Then the bytes stay in memory.
       let copy = try? Self.copy(file, byteCount: byteCount, to: target)
