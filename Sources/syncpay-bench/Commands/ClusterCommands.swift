@@ -310,7 +310,14 @@ struct HistoryCommand: AsyncParsableCommand {
 
   @OptionGroup var options: BesideOptions
 
-  func run() async throws { try await options.run("history", .history) }
+  @Flag(help: "Leave out the second measurement, with clients that send whole batches again.")
+  var withoutBatches = false
+
+  func run() async throws {
+    var settings = BesideSettings.history
+    if withoutBatches { settings.works = [.repeats] }
+    try await options.run("history", settings)
+  }
 }
 
 /// `syncpay-bench reads`.
