@@ -39,6 +39,18 @@ import Testing
     #expect(try reader.batch(containing: EventSequence(301)) == nil)
   }
 
+  @Test func `the lengths of segments that were just sealed take no read`() throws {
+    let files = MemoryFileSystem()
+    var store = try MemoryStore.open(files, directory: directory, clusterID: cluster) { _ in }
+    try store.append(batches)
+    try store.sealAll()
+    let before = files.readCount
+    let extents = try LogReader(files, directory: directory, positions: store.positions).extents()
+    #expect(files.readCount == before)
+    #expect(extents.map(\.isSealed) == [true, true, true, true, false])
+    #expect(Int(extents[0].byteCount) == files.bytes(files.path(1))?.count)
+  }
+
   @Test(arguments: [false, true])
   func `every batch is found, also if the footers are damaged`(isDamaged: Bool) throws {
     for first in [1, 21, 41, 61] as [UInt64] where isDamaged {

@@ -12,7 +12,7 @@ package struct SegmentExtent: Hashable, Sendable {
 }
 
 extension LogReader {
-  /// Returns the present segments, in order. Reads only files whose length is not known.
+  /// Returns the present segments, in order. Reads no file that is known to be sealed.
   package func extents() throws(LogError) -> [SegmentExtent] {
     try positions.places.map { place throws(LogError) in try extent(of: place) }
   }
@@ -21,13 +21,17 @@ extension LogReader {
     if let known = place.sealedByteCount {
       return SegmentExtent(id: place.segment, byteCount: known, isSealed: true)
     }
+    // Asked before the length, so that the length includes the whole footer.
+    var isSealed = positions.sealedPlace(place.segment) != nil
     let file = try file(of: place)
     let size = try files { () throws(FileError) in try file.size() }
     guard size >= place.end + UInt64(SegmentFooter.byteCountMin) else {
       return SegmentExtent(id: place.segment, byteCount: place.end, isSealed: false)
     }
-    let tail = try files { () throws(FileError) in try file.read(at: size - 4, count: 4) }
-    let isSealed = tail.count == 4 && tail.span.bytes.littleEndian(at: 0) == FrameTag.trailer
+    if !isSealed {
+      let tail = try files { () throws(FileError) in try file.read(at: size - 4, count: 4) }
+      isSealed = tail.count == 4 && tail.span.bytes.littleEndian(at: 0) == FrameTag.trailer
+    }
     if isSealed { positions.learned(size, of: place) }
     return SegmentExtent(
       id: place.segment, byteCount: isSealed ? size : place.end, isSealed: isSealed)
