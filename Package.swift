@@ -189,7 +189,10 @@ let package = Package(
     tests("TimelineTests", ["Bytes", "HybridTime", "Timeline"]),
     tests(
       "ReplicaTests",
-      ["Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog", "Replica"]),
+      [
+        "Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog", "HostFiles",
+        "OldPayments", "Replica",
+      ]),
     tests(
       "NodeRuntimeTests",
       [

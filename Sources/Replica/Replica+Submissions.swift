@@ -5,10 +5,11 @@ import Raft
 import SegmentLog
 
 extension Replica {
-  /// Adds a client's records to the pending ones, or answers them at once. `isSearched`: no file
-  /// has the payment's id.
+  /// Adds a client's records to the pending ones, or answers them at once. `earlier`: a search that
+  /// did not find the payment.
   mutating func submit(
-    _ submission: Submission, isSearched: Bool = false, into effects: inout [ReplicaEffect]
+    _ submission: Submission, after earlier: SubmissionSearch? = nil,
+    into effects: inout [ReplicaEffect]
   ) {
     let records = submission.records
     precondition(records.count > 0)
@@ -29,16 +30,17 @@ extension Replica {
       switch recorded(identity) {
       case .known(let result): return answer([result])
       case .new: isNew = true
-      case .old where isSearched: isNew = true
+      case .old where earlier?.isConclusive == true: isNew = true
+      case .old where earlier != nil && isLedgerAway: break
       case .old(let search):
         // It may be in the log, or just be searched for.
         guard searched.count < configuration.searchesMax else {
           return answer([.refused(.inDoubt)])
         }
         searched.append(identity.id)
-        effects.append(
-          .search(SubmissionSearch(submission, search, fingerprint: identity.fingerprint)))
-        return
+        let work = SubmissionSearch(
+          submission, search, fingerprint: identity.fingerprint, isConclusive: !isLedgerAway)
+        return effects.append(.search(work))
       case .notAsked: break
       }
     }
@@ -63,7 +65,7 @@ extension Replica {
     case .failure(let error)?: result = unreadable(error, into: &effects)
     case nil: preconditionFailure("a search has a result when it is back")
     }
-    guard let result else { return submit(work.submission, isSearched: true, into: &effects) }
+    guard let result else { return submit(work.submission, after: work, into: &effects) }
     effects.append(
       .settle(SubmissionAnswer(token: work.submission.token, results: [result])))
   }
@@ -93,7 +95,8 @@ extension Replica {
     case new
     /// It may be in the log, but no longer in the ledger's memory.
     case old(OldTransactionSearch)
-    /// The ledger stage has the ledger. It will recognize the payment when it applies it.
+    /// No file has it, and the ledger stage has the ledger. That stage will recognize the payment
+    /// when it applies it.
     case notAsked
   }
 
@@ -104,7 +107,10 @@ extension Replica {
     switch recalled {
     case .known(let known)?: return SubmissionResult(known).map { .known($0) } ?? .new
     case .search(let search)?: return .old(search)
-    case nil: return .notAsked
+    case nil:
+      // If an old payment were logged, the ledger stage would search for it. Further old payments
+      // would arrive meanwhile, and all new ones would wait for the disk.
+      return state.oldTransactions?.search(for: identity.id).map { .old($0) } ?? .notAsked
     }
   }
 

@@ -19,6 +19,14 @@ package struct OldTransactionFiles: Sendable {
   /// Reads of one file that may fail before it counts as damaged.
   private static let failureCountMax = 8
 
+  /// The search for an id; nil if it is certainly not among these transactions. Reads only memory.
+  package func search(for id: TransactionID) -> OldTransactionSearch? {
+    let key = TransactionKey(id)
+    let position = key.position(seed: seed)
+    guard ids.mayContain(key), IDFilterView(filter).contains(position) else { return nil }
+    return OldTransactionSearch(id: id, key: key, position: position, files: self)
+  }
+
   /// The id's entry; an empty one if no file has the id.
   ///
   /// `place` is the position of the file to search first: the one that had the last id that was

@@ -6,13 +6,19 @@ package struct SubmissionSearch: Sendable {
   let submission: Submission
   private let search: OldTransactionSearch
   private let fingerprint: UInt64
+  /// Whether the payment is new if no file has it. False if the ledger's memory was not asked.
+  let isConclusive: Bool
   /// What is known of the payment; nil before ``run()``.
   private(set) var result: Result<Precheck, TransactionHistoryError>?
 
-  init(_ submission: Submission, _ search: OldTransactionSearch, fingerprint: UInt64) {
+  init(
+    _ submission: Submission, _ search: OldTransactionSearch, fingerprint: UInt64,
+    isConclusive: Bool
+  ) {
     self.submission = submission
     self.search = search
     self.fingerprint = fingerprint
+    self.isConclusive = isConclusive
   }
 
   /// Searches for the id. On the thread that has the work.
