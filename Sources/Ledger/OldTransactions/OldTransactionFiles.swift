@@ -7,7 +7,7 @@ package struct OldTransactionFiles: Sendable {
   let through: EventSequence
   /// The ids up to that event.
   let ids: EvictedIDs
-  /// The files with the ids, the oldest first.
+  /// The files with the ids, the largest first: a few large ones have most ids.
   let files: [IDFile]
   /// The ids in the files; nil if there is too little memory for it.
   let filter: IDFilter?
@@ -34,10 +34,9 @@ package struct OldTransactionFiles: Sendable {
   func entry(
     of id: TransactionID, _ key: TransactionKey, at position: UInt64, near place: inout Int?
   ) throws(TransactionHistoryError) -> TransactionEntry {
-    // A few large files have most ids.
-    let others = files.indices.filter { $0 != place }
-      .sorted { files[$0].shape.count > files[$1].shape.count }
-    for candidate in (place.map { [$0] } ?? []) + others {
+    let first = place ?? 0
+    for step in files.indices {
+      let candidate = step == 0 ? first : step <= first ? step - 1 : step
       for event in try events(in: files[candidate], at: position) where event.sequence <= through {
         // The file has only a part of the id.
         guard let found = try history.find(id, at: event.sequence) else { continue }

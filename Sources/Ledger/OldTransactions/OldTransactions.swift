@@ -8,7 +8,11 @@ import Synchronization
 /// removed from memory only when a durable file has its id.
 struct OldTransactions: ~Copyable, Sendable {
   /// The files, the oldest first. Their ranges of events have no gaps.
-  private(set) var files: [IDFile] = []
+  private(set) var files: [IDFile] = [] {
+    didSet { largestFirst = files.sorted { $0.shape.count > $1.shape.count } }
+  }
+  /// The same files in the order of a search.
+  private var largestFirst: [IDFile] = []
   /// The ids in the files; nil if there are none, or too many for the memory that is allowed.
   private var filter: IDFilter?
   private var filterView = IDFilterView(nil)
@@ -136,7 +140,8 @@ struct OldTransactions: ~Copyable, Sendable {
     in history: any TransactionHistory, seed: UInt64, onlyOldest: Bool
   ) -> OldTransactionFiles {
     OldTransactionFiles(
-      through: evictedThrough, ids: evictedIDs, files: onlyOldest ? Array(files.prefix(1)) : files,
+      through: evictedThrough, ids: evictedIDs,
+      files: onlyOldest ? Array(files.prefix(1)) : largestFirst,
       filter: filter, seed: seed, history: history, storage: storage)
   }
 
