@@ -6,7 +6,7 @@ import SegmentLog
 /// Decides when a node takes a snapshot. Pure; called after each sealed segment.
 ///
 /// A snapshot is due when a restart would have to replay ``eventsMin`` events, or as many for each
-/// 32 MiB of the last snapshot. So neither the time of a start nor the bytes written for an event
+/// 32 MiB of the last snapshot. So neither the events to replay nor the bytes written for an event
 /// grow with the length of the log.
 package struct SnapshotSchedule: Hashable, Sendable {
   /// Bytes of a snapshot that are worth writing after ``eventsMin`` events.
