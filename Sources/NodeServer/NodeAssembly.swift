@@ -24,9 +24,7 @@ struct NodeAssembly: Sendable {
   private let snapshots: SnapshotQueue
   private let core: DriverLoop
   private let environment: ServerEnvironment
-  private let timeServers: NTPClient
   private let timeServer: NTPServer?
-  private let journal: JournalService?
   private let archive: ArchiveService
   private let certificates: CertificateWatch?
   private let httpTLS: HTTPTLS?
@@ -35,7 +33,8 @@ struct NodeAssembly: Sendable {
 
   static func start(_ settings: NodeSettings, logger: Logger) async throws -> NodeAssembly {
     let lock = try DataDirectoryLock(settings.dataDirectory)
-    let (counters, pools) = (NodeCounters(), NodePools())
+    let counters = NodeCounters()
+    let pools = NodePools()
     let group = loopGroup(counters)
     let loop = group.next()
     let clock = HostClock(settings.distortion)
@@ -49,6 +48,40 @@ struct NodeAssembly: Sendable {
     if recovered.wasVouchedFor, recovered.isBehindSigned { try startupEvidence.disownNewest() }
     corrected.setLogTime(nanoseconds: recovered.ledgerTime.wallNanoseconds)
     try await awaitPossibleClock(clock, isAlone: recovered.members.count < 2, loop, logger)
+    let environment = makeEnvironment(
+      settings, &recovered, startupEvidence, loop: loop, pools: pools, clock: corrected, tls: tls,
+      counters: counters, logger: logger)
+    let snapshots = SnapshotQueue(
+      settings, loop: loop, pool: pools.background, last: recovered.snapshotSequence, logger: logger
+    )
+    let core = DriverLoop(
+      loop: loop, environment: environment,
+      driver: driver(settings, startupEvidence, recovered.takeReplica(), environment))
+    let running = NodeAssembly(
+      settings: settings, logger: logger, group: group, pools: pools, snapshots: snapshots,
+      core: core, environment: environment,
+      timeServer: settings.timeBind.map {
+        NTPServer(loop: loop, address: $0) { environment.servedTime() }
+      },
+      archive: ArchiveService(
+        loop: loop, pool: pools.background, log: recovered.logDirectory,
+        archive: settings.archiveDirectory, environment: environment, logger: logger),
+      certificates: CertificateWatch(
+        peer: tls, http: httpTLS, loop: loop, pool: pools.readers, clock: corrected,
+        counters: counters, logger: logger),
+      httpTLS: httpTLS, tokens: tokens, lock: lock)
+    try await running.connect(newerStart: startupEvidence.newerStart)
+    try await running.serveTime()
+    return running
+  }
+
+  /// Creates the services that the node's driver uses. Takes the storage worker from `recovered`.
+  private static func makeEnvironment(
+    _ settings: NodeSettings, _ recovered: inout NodeRecovery<PosixFileSystem>,
+    _ startupEvidence: StartupEvidence, loop: any EventLoop, pools: NodePools,
+    clock corrected: CorrectedClock, tls: PeerTLS?, counters: NodeCounters, logger: Logger
+  ) -> ServerEnvironment {
+    let clock = corrected.host
     let transport = PeerTransport(
       settings, recovered.members, loop: loop, tls: tls,
       credentials: startupEvidence.credentials(
@@ -67,41 +100,18 @@ struct NodeAssembly: Sendable {
     let catchUp = CatchUpReader(
       loop: loop, pool: pools.catchUp, reader: reader, transport: transport, logger: logger,
       met: { scrub.met($0) })
-    let snapshots = SnapshotQueue(
-      settings, loop: loop, pool: pools.background, last: recovered.snapshotSequence, logger: logger
-    )
     let disk = DiskWatch(settings, loop: loop, pool: pools.readers, logger: logger)
     let evidence = ReceiptService(
       startupEvidence, reader: reader, pool: pools.evidence, proofs: pools.proofs, logger: logger,
       met: { scrub.met($0) })
     let names = MemberNames(recovered.formerMembers + recovered.members)
     let journal = JournalService(settings, loop: loop, pool: pools.evidence, logger: logger)
-    let environment = ServerEnvironment(
+    return ServerEnvironment(
       corrected: corrected, transport: transport, storage: storage,
       stages: pools.stages(loop), reader: reader, readers: pools.readers, scans: pools.scans,
       catchUp: catchUp, scrub: scrub, disk: disk, evidence: evidence,
       timeServers: timeServers, journal: journal, logger: logger, names: names, counters: counters,
       haltProcess: { Halt.now($0, logger: logger) })
-    let core = DriverLoop(
-      loop: loop, environment: environment,
-      driver: driver(settings, startupEvidence, recovered.takeReplica(), environment))
-    let running = NodeAssembly(
-      settings: settings, logger: logger, group: group, pools: pools, snapshots: snapshots,
-      core: core, environment: environment, timeServers: timeServers,
-      timeServer: settings.timeBind.map {
-        NTPServer(loop: loop, address: $0) { environment.servedTime() }
-      },
-      journal: journal,
-      archive: ArchiveService(
-        loop: loop, pool: pools.background, log: recovered.logDirectory,
-        archive: settings.archiveDirectory, environment: environment, logger: logger),
-      certificates: CertificateWatch(
-        peer: tls, http: httpTLS, loop: loop, pool: pools.readers, clock: corrected,
-        counters: counters, logger: logger),
-      httpTLS: httpTLS, tokens: tokens, lock: lock)
-    try await running.connect(newerStart: startupEvidence.newerStart)
-    try await running.serveTime()
-    return running
   }
 
   private static func loopGroup(_ counters: NodeCounters) -> MultiThreadedEventLoopGroup {
@@ -138,18 +148,18 @@ extension NodeAssembly {
         }
         disk.changed = { room in
           storage.hold(room.isExhausted)
-          journal?.isHeld = room.isShort
+          environment.journal?.isHeld = room.isShort
           snapshots.isHeld = room.isShort
           core.setDiskShort(room.isShort)
         }
-        timeServers.answered = { core.timeServerAnswered($0, $1, $2) }
+        environment.timeServers.answered = { core.timeServerAnswered($0, $1, $2) }
         return transport.start().map {
           core.start()
           if newerStart > 0 { core.isOldCopy(newerStart: newerStart) }
           archive.start()
           certificates?.checked = { transport.reviewCertificates() }
           certificates?.start()
-          journal?.start(
+          environment.journal?.start(
             environment.readClock(), lastIndex: environment.currentSnapshot().last.index)
         }
       }.get()
@@ -380,12 +390,12 @@ extension NodeAssembly {
       core.stop()
       archive.stop()
       certificates?.stop()
-      timeServers.close()
+      environment.timeServers.close()
       timeServer?.close()
       return environment.transport.close()
     }.get()
     try? await loop.flatSubmit { () -> EventLoopFuture<Void> in
-      journal?.stop(environment.readClock()) ?? loop.makeSucceededVoidFuture()
+      environment.journal?.stop(environment.readClock()) ?? loop.makeSucceededVoidFuture()
     }.get()
     if let last = environment.snapshotIfPublished() {
       try? await loop.flatSubmit {

@@ -33,8 +33,8 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   let disk: DiskWatch
   let evidence: ReceiptService
   private let catchUp: CatchUpReader<PosixFileSystem>
-  private let timeServers: NTPClient
-  private let journal: JournalService?
+  let timeServers: NTPClient
+  let journal: JournalService?
   private let logger: Logger
   let names: MemberNames
   let counters: NodeCounters
