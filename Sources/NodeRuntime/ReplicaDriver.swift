@@ -384,5 +384,5 @@ extension ReplicaDriver {
   }
 
   /// Whether a submitted payment with this id still waits for its answer on this node.
-  package func isPending(_ id: TransactionID) -> Bool { replica.isPending(id) }
+  package func pendingLookup(_ id: TransactionID) -> PendingLookup { replica.pendingLookup(id) }
 }

@@ -423,6 +423,8 @@ private struct NodePools: Sendable {
   let ledger = started(1)
   /// Searches for old payments.
   let searches = started(1)
+  /// Looks up ids for readers.
+  let lookups = started(1)
   /// Reads single payments for clients. Also resolves names and checks free disk space.
   let readers = started(2)
   /// Reads the log for lists of payments and for backups.
@@ -443,13 +445,14 @@ private struct NodePools: Sendable {
   }
 
   func stages(_ loop: any EventLoop) -> NodeStages {
-    NodeStages(loop: loop, batches: batches, ledger: ledger, searches: searches)
+    NodeStages(loop: loop, batches: batches, ledger: ledger, searches: searches, lookups: lookups)
   }
 
   /// Shuts all pools down after their submitted work.
   func stop() async {
     for pool in [
-      evidence, background, batches, ledger, searches, indexer, storage, readers, scans, catchUp,
+      evidence, background, batches, ledger, searches, lookups, indexer, storage, readers, scans,
+      catchUp,
       proofs,
     ] {
       try? await pool.shutdownGracefully()

@@ -171,8 +171,8 @@ package struct Replica: ~Copyable {
   package var pendingCount: Int { pendingRecords.count }
 
   /// Whether a submitted payment with this ID waits for its result on this node.
-  package func isPending(_ id: TransactionID) -> Bool {
-    pendingRecords.contains(id) || pendingRecords.isDoubtful(id) || searched.contains(id)
+  package func pendingLookup(_ id: TransactionID) -> PendingLookup {
+    searched.contains(id) ? .known(true) : pendingRecords.lookup(id)
   }
 
   /// Calls `body` with the ledger. Returns nil while the ledger stage has it. `body` must not apply

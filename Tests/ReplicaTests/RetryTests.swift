@@ -31,6 +31,19 @@ import Testing
     return (cluster, sender)
   }
 
+  @Test func `a payment of a waiting list is found, but not by the event loop`() {
+    let cluster = SimulatedReplicas(count: 3, seed: 21)
+    let leader = cluster.runUntilLed()!
+    cluster.submit(SubmittedRecords((1...50).map { draft($0) }), at: leader)
+    cluster.submit(draft(51), at: leader)
+    if case .known = cluster.boxes[leader]!.replica.pendingLookup(draft(50).id) {
+      Issue.record("the list was read")
+    }
+    #expect((1...60).filter { cluster.isPending(draft($0).id, at: leader) } == Array(1...51))
+    cluster.run(ticks: 50)
+    #expect(!cluster.isPending(draft(50).id, at: leader))
+  }
+
   @Test func `a payment that a lost leader had logged is answered as soon as there is another`() {
     for place in 0..<2 {
       let cluster = SimulatedReplicas(count: 3, seed: 21) { $0.resendTicks = 1000 }
@@ -92,7 +105,7 @@ import Testing
       Issue.record("\([cluster.settled[again], cluster.settled[fresh]])")
       return
     }
-    func isPending(_ id: TransactionID) -> Bool { cluster.boxes[sender]!.replica.isPending(id) }
+    func isPending(_ id: TransactionID) -> Bool { cluster.isPending(id, at: sender) }
     #expect(isPending(draft(1).id) && !isPending(draft(2).id))
     cluster.severed = []
     cluster.run(ticks: 300)

@@ -350,6 +350,13 @@ final class SimulatedReplicas {
     return boxes[id]!.replica.withLedger(body)!
   }
 
+  func isPending(_ payment: TransactionID, at id: NodeID) -> Bool {
+    switch boxes[id]!.replica.pendingLookup(payment) {
+    case .known(let isPending): isPending
+    case .search(let search): search()
+    }
+  }
+
   func applied(_ id: NodeID) -> UInt64 { boxes[id]!.replica.state.counts.applied }
   func digest(_ id: NodeID) -> Digest256 { boxes[id]!.replica.state.ledgerDigest }
 }

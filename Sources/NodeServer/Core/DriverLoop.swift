@@ -199,13 +199,19 @@ final class DriverLoop: @unchecked Sendable {
   /// Looks up an id among the waiting payments, and then in the ledger. In the other order, a
   /// payment that is applied between the two look-ups would be found in neither.
   func lookup(_ id: TransactionID) async throws -> (known: TransactionLookup, isPending: Bool) {
-    let (isPending, recalled) = try await loop.flatSubmit {
-      let isPending = self.driver.isPending(id)
-      return self.read { (isPending, $0.recallLookup(id)) }
+    let (pending, recalled) = try await loop.flatSubmit {
+      let pending = self.driver.pendingLookup(id)
+      return self.read { (pending, $0.recallLookup(id)) }
     }.get()
-    switch recalled {
-    case .known(let known): return (known, isPending)
-    case .search(let search): return (try await environment.stages.lookup(search), isPending)
+    let known =
+      switch recalled {
+      case .known(let known): known
+      case .search(let search): try await environment.stages.lookup { try search.lookup() }
+      }
+    guard known == .unknown else { return (known, false) }
+    switch pending {
+    case .known(let isPending): return (known, isPending)
+    case .search(let search): return (known, try await environment.stages.lookup(search))
     }
   }
 

@@ -6,7 +6,8 @@ import Replica
 import Synchronization
 
 /// The batch stage and the ledger stage: two threads that do for the event loop what grows with a
-/// batch or with the number of accounts. A third one searches for old payments.
+/// batch or with the number of accounts. A third one searches for submitted payments that may be
+/// old, and a fourth one for those that readers ask for.
 ///
 /// `@unchecked Sendable`: `built`, `applied` and `searched` are set before the first work, and
 /// called on `loop` only; the rest is immutable or under a lock.
@@ -15,6 +16,7 @@ final class NodeStages: @unchecked Sendable {
   private let batches: NIOThreadPool
   private let ledger: NIOThreadPool
   private let searches: NIOThreadPool
+  private let lookups: NIOThreadPool
   /// Functions that wait for the ledger, to read it on the ledger stage.
   private let readings = Mutex<[@Sendable (LedgerWork) -> Void]>([])
   /// Called on `loop` with each batch.
@@ -26,12 +28,14 @@ final class NodeStages: @unchecked Sendable {
 
   /// Creates the stages. Each pool must be started and have one thread.
   init(
-    loop: any EventLoop, batches: NIOThreadPool, ledger: NIOThreadPool, searches: NIOThreadPool
+    loop: any EventLoop, batches: NIOThreadPool, ledger: NIOThreadPool, searches: NIOThreadPool,
+    lookups: NIOThreadPool
   ) {
     self.loop = loop
     self.batches = batches
     self.ledger = ledger
     self.searches = searches
+    self.lookups = lookups
   }
 
   func search(_ work: SubmissionSearch) {
@@ -45,9 +49,9 @@ final class NodeStages: @unchecked Sendable {
     }
   }
 
-  /// Looks up an old transaction.
-  func lookup(_ search: OldTransactionSearch) async throws -> TransactionLookup {
-    try await searches.runBelowPayments { try search.lookup() }
+  /// Runs a search for a reader. It has a thread of its own, so that no payment waits for it.
+  func lookup<R: Sendable>(_ search: @escaping @Sendable () throws -> R) async throws -> R {
+    try await lookups.runBelowPayments(search)
   }
 
   /// Searches for the payments of a submission that may be old.

@@ -123,13 +123,13 @@ struct PendingRecords {
     numbers[id].flatMap { slots[$0 - firstNumber].pending }
   }
 
-  /// Whether a record with this ID has no result yet. Reads the records that were sent together.
-  func contains(_ id: TransactionID) -> Bool {
-    numbers[id] != nil
-      || slots.contains { slot in
-        guard let pending = slot.pending, pending.identity == nil else { return false }
-        return pending.identities.contains { $0.id == id }
-      }
+  /// Whether a record with this ID has no result yet, or was answered "in doubt".
+  func lookup(_ id: TransactionID) -> PendingLookup {
+    if numbers[id] != nil || isDoubtful(id) { return .known(true) }
+    // As a rule all submissions are single payments, or there are few.
+    guard submissionCount > numbers.count else { return .known(false) }
+    return PendingLookup(
+      id, in: slots.compactMap { $0.pending?.identity == nil ? $0.pending?.records : nil })
   }
 
   /// Adds records. Precondition: the ID of a single payment is not pending, and the stamp is later
