@@ -49,7 +49,7 @@ extension Replica {
     // A record that still waits for its result was submitted before its batch was committed.
     let work = LedgerWork(
       ledger, cluster: configuration.cluster, batches: batches,
-      resultsOf: pendingRecords.isEmpty ? nil : id)
+      resultsOf: pendingRecords.isEmpty ? nil : id, doubts: pendingRecords.doubts)
     return (work, byteCount <= configuration.inlineByteCountMax)
   }
 
@@ -102,12 +102,7 @@ extension Replica {
     if let checkpoint = applied.checkpoint {
       effects.append(.checkpoint(checkpoint, endsSegment: false, members: applied.members))
     }
-    if pendingRecords.hasDoubts, applied.batch.header.count > 0 {
-      let records = applied.batch.records
-      for identity in TransferView.identities(in: records.span.bytes) {
-        pendingRecords.endDoubt(identity.id)
-      }
-    }
+    for id in applied.doubted { pendingRecords.endDoubt(id) }
     for results in applied.results {
       var rest = results.results[...]
       while !rest.isEmpty {

@@ -76,7 +76,7 @@ struct PendingRecords {
   private(set) var submissionCount = 0
   /// Payments whose clients were answered "in doubt", with the term of that answer: a leader may
   /// have logged them, so they may still be applied.
-  private var doubts: [TransactionID: Term] = [:]
+  private(set) var doubts: [TransactionID: Term] = [:]
   /// ``doubts`` in order of age. Entries that ``doubts`` no longer has are dropped later.
   private var doubtsByAge: Deque<(id: TransactionID, term: Term)> = []
 

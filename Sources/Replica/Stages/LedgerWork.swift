@@ -58,6 +58,8 @@ struct AppliedBatch: Sendable {
   let members: MembershipChange?
   /// The results of this node's records, in order.
   let results: [StampedResults]
+  /// The payments in the batch whose clients were answered "in doubt".
+  let doubted: [TransactionID]
 
   struct EndedSegment: Sendable {
     let seal: SegmentSeal
@@ -85,16 +87,22 @@ package struct LedgerWork: Sendable {
   private let batches: [Batch]
   /// The node whose records' results are collected; nil if none of its records waits for one.
   private let node: NodeID?
+  /// The payments whose clients were answered "in doubt".
+  private var doubts: [TransactionID: Term]
   /// The batches applied so far.
   private(set) var applied: [AppliedBatch] = []
   /// Why the next batch could not be applied; nil if all were.
   private(set) var failure: LedgerError?
 
-  init(_ ledger: LedgerBox, cluster: ClusterID, batches: [Batch], resultsOf node: NodeID?) {
+  init(
+    _ ledger: LedgerBox, cluster: ClusterID, batches: [Batch], resultsOf node: NodeID?,
+    doubts: [TransactionID: Term] = [:]
+  ) {
     self.ledger = ledger
     self.cluster = cluster
     self.batches = batches
     self.node = node
+    self.doubts = doubts
   }
 
   /// Number of events in the batches.
@@ -103,6 +111,8 @@ package struct LedgerWork: Sendable {
   /// Applies the batches. On the thread that has the work. `readsFiles`: whether it may wait for
   /// files.
   package mutating func run(readsFiles: Bool = true) {
+    // While they are shared, the replica copies them for each change.
+    defer { doubts = [:] }
     applied.reserveCapacity(batches.count)
     for batch in batches {
       do throws(LedgerError) { applied.append(try apply(batch, readsFiles)) } catch {
@@ -137,7 +147,13 @@ package struct LedgerWork: Sendable {
       },
       ledgerDigest: ledger.state.ledger.digest, checkpoint: checkpoint,
       members: checkpoint == nil ? nil : ledger.state.ledger.cluster.membership,
-      results: node.map { results(of: batch, from: $0) } ?? [])
+      results: node.map { results(of: batch, from: $0) } ?? [], doubted: doubted(in: batch))
+  }
+
+  private func doubted(in batch: Batch) -> [TransactionID] {
+    guard !doubts.isEmpty else { return [] }
+    let records = batch.records
+    return TransferView.identities(in: records.span.bytes).map(\.id).filter { doubts[$0] != nil }
   }
 
   private func results(of batch: Batch, from node: NodeID) -> [StampedResults] {
