@@ -34,10 +34,10 @@ extension Replica {
       case .old where earlier != nil && isLedgerAway: break
       case .old(let search):
         // It may be in the log, or just be searched for.
-        guard searched.count < configuration.searchesMax else {
+        guard searches.count < configuration.searchesMax else {
           return answer([.refused(.inDoubt)])
         }
-        searched.append(identity.id)
+        searches.begin(identity.id, token: submission.token, tick: tick)
         let work = SubmissionSearch(
           submission, search, fingerprint: identity.fingerprint, isConclusive: !isLedgerAway)
         return effects.append(.search(work))
@@ -56,15 +56,13 @@ extension Replica {
   /// The search for an old payment has ended: answers it if it is in the log, and accepts it
   /// otherwise.
   mutating func finish(_ work: SubmissionSearch, into effects: inout [ReplicaEffect]) {
-    if let place = searched.firstIndex(where: { $0 == work.submission.records.identity?.id }) {
-      searched.remove(at: place)
-    }
     let result: SubmissionResult?
     switch work.result {
     case .success(let known)?: result = SubmissionResult(known)
     case .failure(let error)?: result = unreadable(error, into: &effects)
     case nil: preconditionFailure("a search has a result when it is back")
     }
+    guard searches.end(token: work.submission.token) else { return }
     guard let result else { return submit(work.submission, after: work, into: &effects) }
     effects.append(
       .settle(SubmissionAnswer(token: work.submission.token, results: [result])))
@@ -261,6 +259,9 @@ extension Replica {
     for pending in pendingRecords.removeExpired(tick: tick, ticksMax: configuration.answerTicksMax)
     {
       giveUp(pending, into: &effects)
+    }
+    for token in searches.removeExpired(tick: tick, ticksMax: configuration.answerTicksMax) {
+      effects.append(.settle(SubmissionAnswer(token: token, results: [.refused(.inDoubt)])))
     }
     if pendingRecords.isOverdue(tick: tick, resendTicks: configuration.resendTicks) {
       answerRecorded(into: &effects)

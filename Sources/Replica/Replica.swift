@@ -35,8 +35,7 @@ package struct Replica: ~Copyable {
   /// The tick from which on this leader proposes the next bulk batch while clients send single
   /// payments; nil until the last one is applied here.
   var bulkReadyTick: Int? = 0
-  /// The ids that are being searched for in files, one for each submission.
-  var searched: [TransactionID] = []
+  var searches = PendingSearches()
   /// Whether pending payments must be looked up when the ledger is back.
   var isAskingLater = false
   /// The tick at which a batch could not be applied, because an older segment is unreadable.
@@ -172,7 +171,7 @@ package struct Replica: ~Copyable {
 
   /// Whether a submitted payment with this ID waits for its result on this node.
   package func pendingLookup(_ id: TransactionID) -> PendingLookup {
-    searched.contains(id) ? .known(true) : pendingRecords.lookup(id)
+    searches.contains(id) ? .known(true) : pendingRecords.lookup(id)
   }
 
   /// Calls `body` with the ledger. Returns nil while the ledger stage has it. `body` must not apply

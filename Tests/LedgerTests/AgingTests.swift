@@ -205,7 +205,9 @@ private final class Past: TransactionHistory {
       let submission = SubmittedRecords(list)
       // One in a hundred is about the limit, so either answer is right.
       if share > 1 { #expect(files.mayHaveMany(of: submission), "seed \(seed)") }
-      let found = try files.search(for: submission)
+      let found =
+        try files.search(for: submission.identities[..<150])
+        + files.search(for: submission.identities[150...])
       let expected = try list.enumerated().compactMap { place, draft in
         let known = try ledger.precheck(draft)
         return known == .new ? nil : KnownPayment(place: place, known: known)

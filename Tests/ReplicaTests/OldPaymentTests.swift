@@ -15,7 +15,7 @@ private final class AgingNode {
     let batches = Mutex<[Batch]>([])
   }
 
-  let cluster = SimulatedReplicas(count: 1, seed: 5)
+  let cluster = SimulatedReplicas(count: 1, seed: 5) { $0.answerTicksMax = 1000 }
   let id: NodeID
   private let log = Log()
   /// The number of the last payment.
@@ -60,6 +60,17 @@ private final class AgingNode {
     return body()
   }
 
+  /// Submits a payment with the token 0. Returns its finished search, which the node does not get.
+  func search(for number: UInt64) -> SubmissionSearch? {
+    var effects: [ReplicaEffect] = []
+    cluster.boxes[id]!.replica.submit(
+      Submission(token: 0, records: draft(number).unstamped, reading: cluster.reading(id)),
+      into: &effects)
+    guard case .search(var search)? = effects.first else { return nil }
+    search.run()
+    return search
+  }
+
   /// Whether the payment's id has to be searched for in files.
   func isOld(_ number: UInt64) -> Bool {
     cluster.withLedger(id) {
@@ -83,6 +94,14 @@ private final class AgingNode {
     }
   }
 
+  @Test func `a payment whose search takes too long is answered once, as in doubt`() throws {
+    let node = AgingNode()
+    let search = try #require(node.search(for: 3))
+    node.cluster.run(ticks: 1000)
+    node.cluster.feed(.searched(search), to: node.id)
+    #expect(node.cluster.settled[0]?.isInDoubt == true)
+  }
+
   @Test func `a payment that leaves the memory during its search is not taken for new`() throws {
     let node = AgingNode()
     // The filter has the id of a payment as soon as its file is written, before it is evicted.
@@ -93,18 +112,7 @@ private final class AgingNode {
       found = (1...node.last).first { files.search(for: draft($0).id) != nil && !node.isOld($0) }
     }
     let suspect = try #require(found)
-    var effects: [ReplicaEffect] = []
-    node.withoutLedger {
-      node.cluster.boxes[node.id]!.replica.submit(
-        Submission(
-          token: 0, records: draft(suspect).unstamped, reading: node.cluster.reading(node.id)),
-        into: &effects)
-    }
-    guard case .search(var search)? = effects.first else {
-      Issue.record("the payment is not searched for")
-      return
-    }
-    search.run()
+    let search = try #require(node.withoutLedger { node.search(for: suspect) })
     node.pay(100)
     #expect(node.isOld(suspect))
     // A node that is short of disk space says of new payments that they were not recorded.

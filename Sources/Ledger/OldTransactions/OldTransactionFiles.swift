@@ -104,12 +104,12 @@ extension OldTransactionFiles {
   /// Searches for the payments that may be old, and returns those that the log has, in the order of
   /// the submission. Reads files.
   package func search(
-    for records: SubmittedRecords
+    for payments: ArraySlice<SubmittedRecords.Identity>
   ) throws(TransactionHistoryError) -> [KnownPayment] {
     let view = IDFilterView(filter)
     var found: [KnownPayment] = []
     var file: Int?
-    for (place, identity) in records.identities.enumerated() {
+    for (place, identity) in zip(payments.indices, payments) {
       let key = TransactionKey(identity.id)
       let position = key.position(seed: seed)
       guard ids.mayContain(key), view.contains(position) else { continue }

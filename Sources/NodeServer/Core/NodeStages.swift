@@ -12,6 +12,10 @@ import Synchronization
 /// `@unchecked Sendable`: `built`, `applied` and `searched` are set before the first work, and
 /// called on `loop` only; the rest is immutable or under a lock.
 final class NodeStages: @unchecked Sendable {
+  /// Payments of a list that are searched for before others have their turn. A new payment that the
+  /// filter suspects by mistake waits for the same thread.
+  private static let searchStepCount = 64
+
   private let loop: any EventLoop
   private let batches: NIOThreadPool
   private let ledger: NIOThreadPool
@@ -58,7 +62,13 @@ final class NodeStages: @unchecked Sendable {
   func search(
     for records: SubmittedRecords, in files: OldTransactionFiles
   ) async throws -> [KnownPayment] {
-    try await searches.runBelowPayments { try files.search(for: records) }
+    let payments = try await searches.runBelowPayments { records.identities }
+    var found: [KnownPayment] = []
+    for first in stride(from: 0, to: payments.count, by: Self.searchStepCount) {
+      let step = payments[first...].prefix(Self.searchStepCount)
+      found += try await searches.runBelowPayments { try files.search(for: step) }
+    }
+    return found
   }
 
   func build(_ work: BatchWork) {
