@@ -55,6 +55,18 @@ import Testing
     #expect(store.lastIndex == LogIndex(48))
   }
 
+  @Test func `segments are moved in steps, and no footer is read again`() throws {
+    let signed = try SignedCluster(batches: 48)
+    let times = newest(signed)
+    let archive = "\(signed.cluster.directory.path)/archive"
+    let mover = SegmentMover(files, log: "\(signed.cluster.data(1))/log", archive: archive)
+    #expect(try mover.move(before: times[3], expiry: .min, countMax: 2).count == 2)
+    #expect(try mover.move(before: times[3], expiry: .min, countMax: 2).count == 1)
+    // Now a read of a moved segment would fail.
+    try files.rename(archive, to: archive + ".away")
+    #expect(try mover.move(before: times[3], expiry: .min).isEmpty)
+  }
+
   @Test func `an archive that cannot be written leaves the log as it is`() throws {
     let signed = try SignedCluster()
     let log = "\(signed.cluster.data(1))/log"

@@ -16,6 +16,8 @@ final class ArchiveService: @unchecked Sendable {
   private static let intervalSeconds: Int64 = 60
   private static let firstMilliseconds: Int64 = 2000
   private static let dayNanoseconds: Int64 = 86_400_000_000_000
+  /// Segments that are moved before snapshots and repairs get the thread.
+  private static let stepCount = 4
 
   private let loop: any EventLoop
   private let pool: NIOThreadPool
@@ -47,7 +49,7 @@ final class ArchiveService: @unchecked Sendable {
   }
 
   /// Stops the checks. On the loop.
-  func stop() { task?.cancel() }
+  func stop() { task.take()?.cancel() }
 
   private func look() {
     let policy = environment.currentSnapshot().policy
@@ -75,7 +77,7 @@ final class ArchiveService: @unchecked Sendable {
       HostThread.giveWay()
       let result: Result<[MovedSegment], LogError>
       do throws(LogError) {
-        result = .success(try mover.move(before: time, expiry: expiry))
+        result = .success(try mover.move(before: time, expiry: expiry, countMax: Self.stepCount))
       } catch {
         result = .failure(error)
       }
@@ -92,6 +94,7 @@ final class ArchiveService: @unchecked Sendable {
           "a segment was moved to the archive",
           metadata: ["segment": "\(segment.segment)", "path": "\(segment.path)"])
       }
+      if moved.count == Self.stepCount, task != nil { look() }
     case .failure(let error):
       logger.warning(
         "a segment could not be moved to the archive", metadata: ["error": "\(error.sentence)"])

@@ -1,4 +1,5 @@
 import Bytes
+import Synchronization
 
 /// A sealed segment that was moved to the archive.
 package struct MovedSegment: Hashable, Sendable {
@@ -16,7 +17,7 @@ package struct MovedSegment: Hashable, Sendable {
 ///
 /// HAZARD: if the archive is not mounted, its segments are missing from the log. A node that starts
 /// then fetches them from the other nodes.
-package struct SegmentMover<FS: LogFileSystem>: Sendable {
+package final class SegmentMover<FS: LogFileSystem>: Sendable {
   /// Subdirectory of the archive for segments whose retention time has passed.
   package static var expiredName: String { "expired" }
   private static var partialSuffix: String { ".partial" }
@@ -25,6 +26,8 @@ package struct SegmentMover<FS: LogFileSystem>: Sendable {
   private let fileSystem: FS
   private let log: String
   private let archive: String
+  /// The newest corrected time in each segment whose footer was read.
+  private let newestTimes = Mutex<[SegmentID: Int64]>([:])
 
   /// Creates a mover from the log in `log` to `archive`, an absolute path.
   package init(_ fileSystem: FS, log: String, archive: String) {
@@ -37,30 +40,39 @@ package struct SegmentMover<FS: LogFileSystem>: Sendable {
   /// older than `expiry` to its subdirectory ``expiredName``; nil moves none there.
   ///
   /// Both times are corrected times in nanoseconds since 1970. The last two segments stay, because
-  /// the writer has them open.
-  package func move(before time: Int64, expiry: Int64?) throws(LogError) -> [MovedSegment] {
+  /// the writer has them open. Moves at most `countMax` segments. Reads each footer once only.
+  package func move(before time: Int64, expiry: Int64?, countMax: Int = .max) throws(LogError)
+    -> [MovedSegment]
+  {
     let (fileSystem, log) = (fileSystem, log)
     let ids = try files { () throws(FileError) in
       try fileSystem.list(log).compactMap { SegmentID(fileName: $0) }.sorted()
     }
     var moved: [MovedSegment] = []
-    for id in ids.dropLast(2) {
+    for id in ids.dropLast(2) where moved.count < countMax {
       let from = try files { () throws(FileError) in
         try fileSystem.linkTarget("\(log)/\(id.fileName)")
       }
+      let expired = "\(archive)/\(Self.expiredName)/\(id.fileName)"
       if from != nil, expiry == nil { continue }
-      let newest = try files { () throws(FileError) in
-        try FooterInFile(try fileSystem.open("\(log)/\(id.fileName)", .read))?.footer.totals
-          .correctedMax
-      }
-      guard let newest, newest < time else { continue }
-      let isExpired = expiry.map { newest < $0 } ?? false
-      let target = (isExpired ? "\(archive)/\(Self.expiredName)" : archive) + "/\(id.fileName)"
+      guard let newest = try newestTime(in: id), newest < time else { continue }
+      let target = newest < expiry ?? .min ? expired : "\(archive)/\(id.fileName)"
       guard from != target else { continue }
       try move(id, to: target, from: from)
       moved.append(MovedSegment(segment: id, path: target))
     }
     return moved
+  }
+
+  /// Nil if the segment is not sealed.
+  private func newestTime(in id: SegmentID) throws(LogError) -> Int64? {
+    if let known = newestTimes.withLock({ $0[id] }) { return known }
+    let (fileSystem, path) = (fileSystem, "\(log)/\(id.fileName)")
+    let newest = try files { () throws(FileError) in
+      try FooterInFile(try fileSystem.open(path, .read))?.footer.totals.correctedMax
+    }
+    newestTimes.withLock { $0[id] = newest }
+    return newest
   }
 
   private func move(_ id: SegmentID, to target: String, from old: String?) throws(LogError) {
