@@ -5,23 +5,28 @@ import SegmentLog
 /// shows this by a single clock.
 struct KnownPayments: Sendable {
   private let marks: AppliedMarks
-  private let first: LogIndex
-  private let counts: [Int]
+  /// For each mark, the number of payments up to the end of its last batch.
+  private var counts: [Int]
 
-  /// `counts`: for each batch from `first` on, the number of payments up to its end.
-  init(_ journal: NodeJournal, first: LogIndex, counts: [Int]) {
-    marks = AppliedMarks(journal.applied.runs)
-    self.first = first
-    self.counts = counts
+  /// `batchCounts`: for each batch from `first` on, the number of payments up to its end.
+  init(_ journal: NodeJournal, first: LogIndex, batchCounts: SpilledArray<Int>) throws(AuditError) {
+    let runs = journal.applied.runs
+    marks = AppliedMarks(runs)
+    counts = Array(repeating: 0, count: runs.count)
+    var reader = batchCounts.reader()
+    var (index, count) = (first.rawValue, 0)
+    for mark in runs.indices.sorted(by: { runs[$0].last < runs[$1].last }) {
+      while index <= runs[mark].last, let next = try reader.next() {
+        (index, count) = (index + 1, next)
+      }
+      counts[mark] = count
+    }
   }
 
   /// The number of payments from the log's start that were certainly applied when the node received
   /// this one.
   func count(before payment: SkewSample) -> Int {
-    guard let last = marks.last(before: payment), last >= first.rawValue, !counts.isEmpty else {
-      return 0
-    }
-    return min(payment.place, counts[min(Int(clamping: last - first.rawValue), counts.count - 1)])
+    marks.last(before: payment).map { min(payment.place, counts[$0]) } ?? 0
   }
 }
 
@@ -55,14 +60,14 @@ private struct AppliedMarks: Sendable {
       && one.moment.corrected <= next.moment.corrected
   }
 
-  /// The last batch that was certainly applied before a payment was stamped at the same node; nil
+  /// The position of the last mark that was certainly made before a payment at the same node; nil
   /// if there is none. Corrected time does not run back within an epoch, so the marks are ascending
   /// and a binary search finds it.
-  func last(before payment: SkewSample) -> UInt64? {
+  func last(before payment: SkewSample) -> Int? {
     guard let range = places[payment.epoch] else { return nil }
     let stamped = payment.corrected &- Self.threadMargin
     let start = range.lowerBound
     let next = start + partition(range.count) { runs[start + $0].moment.corrected < stamped }
-    return next > 0 ? runs[next - 1].last : nil
+    return next > 0 ? next - 1 : nil
   }
 }

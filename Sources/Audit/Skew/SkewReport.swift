@@ -117,10 +117,9 @@ extension AgreedLog {
       throw .unknownNode(skew.node, known: clocks.map(\.node))
     }
     let payments = PaymentOrders(clocks: clocks, files: TemporaryFiles(files))
-    let applied = clocks.map { clock in
-      journals.first { $0.node == clock.node }.map {
-        KnownPayments($0, first: base.firstIndex, counts: stamps.paymentCounts)
-      }
+    let applied = try clocks.map { clock throws(AuditError) -> KnownPayments? in
+      guard let journal = journals.first(where: { $0.node == clock.node }) else { return nil }
+      return try KnownPayments(journal, first: base.firstIndex, batchCounts: stamps.paymentCounts)
     }
     let found = try OrderFindings(stamps, payments, applied, options.affectedLimit, in: files)
     let tolerance = options.tolerance.map { tolerance in
@@ -188,17 +187,19 @@ extension AgreedLog {
   /// Reads payments by their places among the payments of the log, ascending. `counts`: for each
   /// batch from the first on, the number of payments up to its end.
   private func payments(
-    _ places: [Int], _ counts: [Int]
+    _ places: [Int], _ counts: SpilledArray<Int>
   ) throws(AuditError) -> [AffectedPayment] {
     var found: [AffectedPayment] = []
-    while found.count < places.count {
-      let batch = partition(counts.count) { counts[$0] <= places[found.count] }
-      let index = LogIndex(base.firstIndex.rawValue + UInt64(batch))
+    var reader = counts.reader()
+    var (index, first) = (base.firstIndex, 0)
+    while found.count < places.count, let end = try reader.next() {
+      defer { (index, first) = (index.next, end) }
+      guard places[found.count] < end else { continue }
       try withBatch(index) { header, records throws(AuditError) in
         try decoding(index) { () throws(DecodeError) in
           var cursor = RecordCursor(records)
           var sequence = header.firstSequence
-          var place = batch == 0 ? 0 : counts[batch - 1]
+          var place = first
           while let record = try cursor.next(in: records), found.count < places.count {
             defer { sequence = sequence.next }
             guard record.kind?.isTransfer ?? false else { continue }

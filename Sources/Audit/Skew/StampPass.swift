@@ -111,7 +111,7 @@ struct StampPass: Sendable {
   /// Why not all stamps were evaluated.
   fileprivate var failure: AuditError?
   /// For each batch from the first on, the number of payments up to its end.
-  private(set) var paymentCounts: [Int] = []
+  private(set) var paymentCounts: SpilledArray<Int>
   private(set) var paymentCount = 0
   /// The corrected times of the earliest and the latest payment, nanoseconds since 1970.
   private(set) var times: ClosedRange<Int64>?
@@ -127,18 +127,23 @@ struct StampPass: Sendable {
   fileprivate init(_ causality: CausalityPass, _ files: TemporaryFiles) {
     self.causality = causality
     self.files = files
+    paymentCounts = SpilledArray(files)
   }
 
   fileprivate mutating func take(_ group: StampGroup) {
     guard failure == nil else { return }
+    do throws(AuditError) { try evaluate(group) } catch { failure = error }
+  }
+
+  private mutating func evaluate(_ group: StampGroup) throws(AuditError) {
     var start = 0
     for batch in group.batches {
       for sample in group.samples[start..<batch.end] where sample.isPayment { take(sample) }
-      paymentCounts.append(paymentCount)
+      try paymentCounts.append(paymentCount)
       causality.take(batch.header, batch.change, group.samples[start..<batch.end])
       start = batch.end
     }
-    do throws(AuditError) { try keep(group.samples) } catch { failure = error }
+    try keep(group.samples)
   }
 
   private mutating func keep(_ samples: [SkewSample]) throws(AuditError) {
