@@ -44,7 +44,7 @@ extension LogReader {
   package func bytes(
     of segment: SegmentID, from offset: UInt64, byteLimit: Int
   ) throws(LogError) -> [UInt8]? {
-    guard let place = positions.places.first(where: { $0.segment == segment }) else { return nil }
+    guard let place = positions.place(of: segment) else { return nil }
     let end = try extent(of: place).byteCount
     guard offset < end else { return [] }
     let file = try file(of: place)

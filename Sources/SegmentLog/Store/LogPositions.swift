@@ -143,14 +143,17 @@ package final class LogPositions: Sendable {
   }
 
   /// The start of every segment's first batch, in order.
-  var places: [Place] {
-    state.withLock { state in
-      state.segments.map {
-        Place(
-          segment: $0.id, serial: $0.serial, offset: $0.positions.first?.offset ?? 0,
-          end: $0.byteCount, sealedByteCount: $0.sealedByteCount)
-      }
-    }
+  var places: [Place] { state.withLock { $0.segments.map(Self.start(of:)) } }
+
+  /// The start of one segment's first batch; nil if there is no such segment.
+  func place(of id: SegmentID) -> Place? {
+    state.withLock { state in state.place(of: id).map { Self.start(of: state.segments[$0]) } }
+  }
+
+  private static func start(of segment: Segment) -> Place {
+    Place(
+      segment: segment.id, serial: segment.serial, offset: segment.positions.first?.offset ?? 0,
+      end: segment.byteCount, sealedByteCount: segment.sealedByteCount)
   }
 
   /// The last event before the first unsealed segment; zero if the first segment is unsealed.
