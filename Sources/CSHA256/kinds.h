@@ -21,10 +21,10 @@ extern const uint32_t syncpay_sha256_initial[8];
 /// Adds `count` blocks of 64 bytes to a state.
 typedef void compress_one(uint32_t state[8], const uint8_t *blocks, size_t count);
 
-/// Hashes one padded message per lane. Lane `i` has `count` blocks at `blocks + i * stride`; its
-/// final state is written to `states[i]`.
+/// Hashes one padded message per lane. Lane `i` has `count` blocks at `blocks + i * stride`. The
+/// digest of each of the first `used` lanes is written to `digests[i]`.
 typedef void compress_lanes(
-    uint32_t states[][8], const uint8_t *blocks, size_t stride, size_t count);
+    uint8_t *const *digests, size_t used, const uint8_t *blocks, size_t stride, size_t count);
 
 /// Hashes `2 * pair_count` padded messages, two at a time. Message `i` has `count` blocks at
 /// `blocks + i * stride`; its digest is written to `digests[i]`. Meanwhile adds up to `other_count`
@@ -38,6 +38,7 @@ compress_one syncpay_sha256_portable;
 #if defined(__x86_64__)
 compress_one syncpay_sha256_x86_one;
 compress_pairs syncpay_sha256_x86_pairs;
+compress_one syncpay_sha256_avx2_one;
 compress_lanes syncpay_sha256_avx2_eight;
 compress_lanes syncpay_sha256_avx512_sixteen;
 #elif defined(__aarch64__)

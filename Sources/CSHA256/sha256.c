@@ -2,6 +2,7 @@
 
 #include "CSHA256.h"
 #include "kinds.h"
+#include "rounds.h"
 
 #include <string.h>
 
@@ -31,31 +32,8 @@ static void put32(uint8_t *bytes, uint32_t value) {
   memcpy(bytes, &value, 4);
 }
 
-static uint32_t rotate(uint32_t value, int count) { return value >> count | value << (32 - count); }
-
 void syncpay_sha256_portable(uint32_t state[8], const uint8_t *blocks, size_t count) {
-  for (; count > 0; count--, blocks += BLOCK) {
-    uint32_t w[64];
-    memcpy(w, blocks, BLOCK);
-    for (int t = 0; t < 16; t++) w[t] = __builtin_bswap32(w[t]);
-    for (int t = 16; t < 64; t++) {
-      uint32_t x = w[t - 15], y = w[t - 2];
-      w[t] = w[t - 16] + w[t - 7] + (rotate(x, 7) ^ rotate(x, 18) ^ x >> 3)
-             + (rotate(y, 17) ^ rotate(y, 19) ^ y >> 10);
-    }
-    uint32_t a = state[0], b = state[1], c = state[2], d = state[3];
-    uint32_t e = state[4], f = state[5], g = state[6], h = state[7];
-#pragma clang loop unroll_count(8)
-    for (int t = 0; t < 64; t++) {
-      uint32_t first = h + (rotate(e, 6) ^ rotate(e, 11) ^ rotate(e, 25)) + (g ^ (e & (f ^ g)))
-                       + syncpay_sha256_constants[t] + w[t];
-      uint32_t second = (rotate(a, 2) ^ rotate(a, 13) ^ rotate(a, 22)) + ((a & b) | (c & (a | b)));
-      h = g, g = f, f = e, e = d + first;
-      d = c, c = b, b = a, a = first + second;
-    }
-    state[0] += a, state[1] += b, state[2] += c, state[3] += d;
-    state[4] += e, state[5] += f, state[6] += g, state[7] += h;
-  }
+  add_blocks(state, blocks, count);
 }
 
 // MARK: - Kinds
@@ -77,9 +55,9 @@ static struct implementation implementation(int kind) {
     return (struct implementation){
         syncpay_sha256_x86_one, NULL, LANES_MAX, syncpay_sha256_x86_pairs};
   case SYNCPAY_SHA256_AVX2:
-    return (struct implementation){syncpay_sha256_portable, syncpay_sha256_avx2_eight, 8};
+    return (struct implementation){syncpay_sha256_avx2_one, syncpay_sha256_avx2_eight, 8};
   case SYNCPAY_SHA256_AVX512:
-    return (struct implementation){syncpay_sha256_portable, syncpay_sha256_avx512_sixteen, 16};
+    return (struct implementation){syncpay_sha256_avx2_one, syncpay_sha256_avx512_sixteen, 16};
 #elif defined(__aarch64__)
   case SYNCPAY_SHA256_ARM:
     return (struct implementation){syncpay_sha256_arm_one, syncpay_sha256_arm_two, 2};
@@ -92,8 +70,10 @@ int syncpay_sha256_is_available(int kind) {
   if (kind == SYNCPAY_SHA256_PORTABLE) return 1;
 #if defined(__x86_64__)
   __builtin_cpu_init();
-  if (kind == SYNCPAY_SHA256_AVX2) return __builtin_cpu_supports("avx2") != 0;
-  if (kind == SYNCPAY_SHA256_AVX512) return __builtin_cpu_supports("avx512f") != 0;
+  const int has_avx2 = __builtin_cpu_supports("avx2") && __builtin_cpu_supports("bmi")
+                       && __builtin_cpu_supports("bmi2");
+  if (kind == SYNCPAY_SHA256_AVX2) return has_avx2;
+  if (kind == SYNCPAY_SHA256_AVX512) return has_avx2 && __builtin_cpu_supports("avx512f");
   unsigned a, b, c, d;
   return kind == SYNCPAY_SHA256_X86 && __builtin_cpu_supports("sse4.1")
          && __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b >> 29 & 1);
@@ -194,7 +174,6 @@ struct listed {
 static void run(
     const struct implementation *with, struct stage *stage, size_t block_count,
     struct listed *listed) {
-  uint32_t states[LANES_MAX][8];
   size_t done = 0;
   if (with->pairs) {
     done = stage->used / 2 * 2;
@@ -206,13 +185,14 @@ static void run(
     listed->block_count -= added;
   } else if (with->lanes && 4 * stage->used >= with->lane_count) {
     // Fewer messages in many lanes would cost more than one after the other.
-    with->lanes(states, stage->blocks, STRIDE, block_count);
-    for (; done < stage->used; done++) put_digest(stage->digests[done], states[done]);
+    with->lanes(stage->digests, stage->used, stage->blocks, STRIDE, block_count);
+    done = stage->used;
   }
   for (; done < stage->used; done++) {
-    memcpy(states[0], syncpay_sha256_initial, 32);
-    with->one(states[0], stage->blocks + done * STRIDE, block_count);
-    put_digest(stage->digests[done], states[0]);
+    uint32_t state[8];
+    memcpy(state, syncpay_sha256_initial, 32);
+    with->one(state, stage->blocks + done * STRIDE, block_count);
+    put_digest(stage->digests[done], state);
   }
   stage->used = 0;
 }

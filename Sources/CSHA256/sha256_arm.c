@@ -48,7 +48,7 @@ SHA void syncpay_sha256_arm_one(uint32_t state[8], const uint8_t *blocks, size_t
 }
 
 SHA void syncpay_sha256_arm_two(
-    uint32_t states[][8], const uint8_t *blocks, size_t stride, size_t count) {
+    uint8_t *const *digests, size_t used, const uint8_t *blocks, size_t stride, size_t count) {
   const uint32x4_t low = vld1q_u32(syncpay_sha256_initial);
   const uint32x4_t high = vld1q_u32(syncpay_sha256_initial + 4);
   uint32x4_t s[2][2] = {{low, high}, {low, high}};
@@ -56,10 +56,9 @@ SHA void syncpay_sha256_arm_two(
     const uint8_t *both[2] = {blocks + BLOCK * i, blocks + stride + BLOCK * i};
     add_block(s, both, 2);
   }
-  for (int lane = 0; lane < 2; lane++) {
-    vst1q_u32(states[lane], s[lane][0]);
-    vst1q_u32(states[lane] + 4, s[lane][1]);
-  }
+  for (size_t lane = 0; lane < used; lane++)
+    for (int half = 0; half < 2; half++)
+      vst1q_u8(digests[lane] + 16 * half, vrev32q_u8(vreinterpretq_u8_u32(s[lane][half])));
 }
 
 #endif

@@ -4,6 +4,7 @@
 #if defined(__x86_64__)
 
 #include "kinds.h"
+#include "rounds.h"
 
 #include <immintrin.h>
 #include <string.h>
@@ -138,11 +139,20 @@ __attribute__((target("avx2"), always_inline)) static inline void read_eight(
   }
 }
 
+/// The reverse of `read_eight`: writes the digests of eight states. `state[t]` has word `t` of all.
+__attribute__((target("avx2"), always_inline)) static inline void write_eight(
+    uint8_t *const *digests, size_t count, const words8 state[8]) {
+  words8 rows[8];
+  read_eight(rows, (const uint8_t *)state, sizeof(words8));
+  for (size_t i = 0; i < 8; i++)
+    if (i < count) memcpy(digests[i], &rows[i], 32);
+}
+
 #define TARGET __attribute__((target("avx2")))
 #define NAME syncpay_sha256_avx2_eight
 #define WORDS words8
-#define LANES 8
-#define READ(words, bytes, stride) read_eight(words, bytes, stride)
+#define READ read_eight
+#define WRITE write_eight
 #include "lanes.h"
 
 __attribute__((target("avx512f"), always_inline)) static inline void read_sixteen(
@@ -155,11 +165,47 @@ __attribute__((target("avx512f"), always_inline)) static inline void read_sixtee
         low[i], high[i], 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15);
 }
 
+__attribute__((target("avx512f"), always_inline)) static inline void write_sixteen(
+    uint8_t *const *digests, size_t count, const words16 state[8]) {
+  words8 low[8], high[8];
+  for (int i = 0; i < 8; i++) {
+    low[i] = __builtin_shufflevector(state[i], state[i], 0, 1, 2, 3, 4, 5, 6, 7);
+    high[i] = __builtin_shufflevector(state[i], state[i], 8, 9, 10, 11, 12, 13, 14, 15);
+  }
+  write_eight(digests, count, low);
+  if (count > 8) write_eight(digests + 8, count - 8, high);
+}
+
 #define TARGET __attribute__((target("avx512f")))
 #define NAME syncpay_sha256_avx512_sixteen
 #define WORDS words16
-#define LANES 16
-#define READ(words, bytes, stride) read_sixteen(words, bytes, stride)
+#define READ read_sixteen
+#define WRITE write_sixteen
 #include "lanes.h"
+
+// MARK: - One message without SHA instructions
+
+/// The rounds of a block depend on the block before, but its message schedule (FIPS 180-4 §6.2.2,
+/// step 1) does not. So the schedules of eight blocks are computed at once, one in each lane. BMI2
+/// rotates a word without copying it first.
+__attribute__((target("avx2,bmi,bmi2"))) void syncpay_sha256_avx2_one(
+    uint32_t state[8], const uint8_t *blocks, size_t count) {
+  for (; count >= 8; count -= 8, blocks += 8 * BLOCK) {
+    words8 w[16], sums[64];
+    read_eight(w, blocks, BLOCK);
+    read_eight(w + 8, blocks + BLOCK / 2, BLOCK);
+#pragma clang loop unroll(full)
+    for (int t = 0; t < 64; t++) {
+      if (t >= 16) EXPAND(w, t);
+      sums[t] = w[t & 15] + syncpay_sha256_constants[t];
+    }
+#pragma clang loop unroll(disable)
+    for (int lane = 0; lane < 8; lane++) {
+      const uint32_t *sum = (const uint32_t *)sums + lane;
+      ROUNDS(uint32_t, state, t, sum[8 * t]);
+    }
+  }
+  add_blocks(state, blocks, count);
+}
 
 #endif

@@ -14,9 +14,9 @@ enum syncpay_sha256_kind {
   SYNCPAY_SHA256_PORTABLE = 0,
   /// The SHA instructions of x86-64 processors; two messages at once.
   SYNCPAY_SHA256_X86 = 1,
-  /// AVX2: eight messages at once. One message alone uses portable C.
+  /// AVX2 and BMI2: eight messages at once, or the message schedules of eight blocks.
   SYNCPAY_SHA256_AVX2 = 2,
-  /// AVX-512: sixteen messages at once. One message alone uses portable C.
+  /// AVX-512: sixteen messages at once. One message alone is hashed as with AVX2.
   SYNCPAY_SHA256_AVX512 = 3,
   /// The SHA instructions of ARMv8 processors; two messages at once.
   SYNCPAY_SHA256_ARM = 4,
