@@ -95,6 +95,24 @@ import Testing
     }
   }
 
+  @Test func `the work of a frame is judged by its records, not by its compressed length`() throws {
+    let records = Array(repeatElement(Self.record(1), count: 200).joined())
+    let batches = try (5...6).map { try Self.batch($0, records: records, count: 200) }
+    let request = AppendRequest(
+      term: Term(3), previous: EntryID(index: LogIndex(4), term: Term(2)), commit: .zero,
+      entryTerms: [Term(2), Term(2)])
+    func hasRecords(above limit: Int, _ message: PeerMessage) -> Bool {
+      var writer = ByteWriter()
+      PeerFrame.encode(message, into: &writer)
+      let frame = Array(writer.bytes.dropFirst(4))
+      #expect(frame.count < records.count)
+      return PeerFrame.hasRecords(above: limit, frame.span.bytes)
+    }
+    #expect(hasRecords(above: 2 * records.count - 1, .append(request, batches: batches)))
+    #expect(!hasRecords(above: 2 * records.count, .append(request, batches: batches)))
+    #expect(!hasRecords(above: 0, .raft(.heartbeatResponse(term: Term(3), round: 8))))
+  }
+
   @Test func `small frames cannot make the receiver allocate much memory`()
     throws
   {

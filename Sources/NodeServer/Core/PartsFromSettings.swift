@@ -126,7 +126,9 @@ extension PeerTransport {
     self.init(
       loop: loop, credentials: credentials, members: settings.addresses(of: members),
       bind: settings.peerBind, tls: tls, silenceNanosecondsMax: settings.silenceNanosecondsMax,
-      starts: starts, clock: clock, logger: logger, counters: counters, openers: openers)
+      starts: starts, clock: clock, logger: logger, counters: counters,
+      openers: openers.map { FrameStage(pool: $0, inlineByteCountMax: settings[.batchInlineBytes]) }
+    )
   }
 }
 

@@ -50,6 +50,13 @@ protocol PeerConnectionOwner: AnyObject {
   func closed(_ connection: PeerConnection, peer: NodeID?, reason: String)
 }
 
+/// The thread that decodes frames with many records: the batch stage.
+struct FrameStage: Sendable {
+  let pool: NIOThreadPool
+  /// Most bytes of records in a frame that is decoded on the loop.
+  let inlineByteCountMax: Int
+}
+
 /// One TCP connection to a peer: first the handshake (``NodeRuntime/PeerHandshake``), then frames
 /// (``Replica/PeerFrame``).
 ///
@@ -72,7 +79,7 @@ final class PeerConnection: ChannelInboundHandler {
   private var unread = ByteBuffer()
   private let opener = FrameOpener()
   /// The batch stage; nil if batches are opened on the loop.
-  private let openers: NIOThreadPool?
+  private let openers: FrameStage?
   /// Whether the batch stage has the opener. Further frames wait in `unread`.
   private var isOpening = false
   private var closeReason = "the peer closed it"
@@ -101,14 +108,12 @@ final class PeerConnection: ChannelInboundHandler {
   /// Maximum size of data that waits for a slow peer. Above it messages are dropped, and consensus
   /// sends them again.
   private static let backlogByteCountMax = 64 << 20
-  /// Longest frame that is decoded on the loop, bytes.
-  private static let inlineByteCountMax = 16 << 10
   /// Capacity of the receive buffer that is kept when it is empty. A larger buffer is released.
   private static let unreadByteCountKept = 1 << 20
 
   init(
     handshake: PeerHandshake, clock: HostClock, owner: any PeerConnectionOwner, isDialled: Bool,
-    counters: NodeCounters, openers: NIOThreadPool?
+    counters: NodeCounters, openers: FrameStage?
   ) {
     self.openers = openers
     self.counters = counters
@@ -324,14 +329,14 @@ extension PeerConnection {
       perform(handshake.receive(bytes))
       return nil
     case .established(let peer):
-      if let openers, frameByteCount > Self.inlineByteCountMax {
-        open(frameByteCount, of: peer, now, openers)
+      let message: Result<PeerMessage, PeerFrameError>? = unread.withUnsafeReadableBytes { bytes in
+        let frame = UnsafeRawBufferPointer(rebasing: bytes[0..<frameByteCount])
+        guard let openers, PeerFrame.hasRecords(above: openers.inlineByteCountMax, frame.bytes)
+        else { return opener.decode(frame) }
+        open(frame, of: peer, now, openers.pool)
         return nil
       }
-      let message = unread.withUnsafeReadableBytes { bytes in
-        opener.decode(UnsafeRawBufferPointer(rebasing: bytes[0..<frameByteCount]))
-      }
-      return deliver(message, from: peer, now)
+      return message.flatMap { deliver($0, from: peer, now) }
     }
   }
 
@@ -349,13 +354,11 @@ extension PeerConnection {
 
   /// Lets the batch stage decode a long frame. `now`: when it arrived.
   private func open(
-    _ byteCount: Int, of peer: ProvenPeer, _ now: HostTime, _ openers: NIOThreadPool
+    _ frame: UnsafeRawBufferPointer, of peer: ProvenPeer, _ now: HostTime, _ openers: NIOThreadPool
   ) {
     guard let loop = channel?.eventLoop else { return }
     isOpening = true
-    unread.withUnsafeReadableBytes { bytes in
-      opener.copy(UnsafeRawBufferPointer(rebasing: bytes[0..<byteCount]))
-    }
+    opener.copy(frame)
     let connection = NIOLoopBound(self, eventLoop: loop)
     openers.submit { [opener] state in
       guard case .active = state else { return }

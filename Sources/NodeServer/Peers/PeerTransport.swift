@@ -48,7 +48,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
   private let silenceNanosecondsMax: Int64
   private let counters: NodeCounters
   /// The batch stage; nil if batches are opened on the loop.
-  private let openers: NIOThreadPool?
+  private let openers: FrameStage?
   /// When signed changes of members from an unlisted peer were last verified, monotonic
   /// nanoseconds.
   private var followedNanoseconds: Int64 = .min / 2
@@ -98,7 +98,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     members: [(id: NodeID, address: HostPort)], bind: HostPort, tls: PeerTLS? = nil,
     silenceNanosecondsMax: Int64,
     starts: PeerStartCounters = PeerStartCounters(), clock: HostClock, logger: Logger,
-    counters: NodeCounters = NodeCounters(), openers: NIOThreadPool? = nil
+    counters: NodeCounters = NodeCounters(), openers: FrameStage? = nil
   ) {
     self.openers = openers
     self.counters = counters

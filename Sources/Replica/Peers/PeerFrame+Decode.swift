@@ -30,6 +30,29 @@ extension PeerFrame {
     }
   }
 
+  /// Whether decoding a frame may handle more than `byteCount` bytes of records. The length of the
+  /// frame does not show it, because batches are compressed. Reads only their headers.
+  package static func hasRecords(above byteCount: Int, _ bytes: borrowing RawSpan) -> Bool {
+    var reader = ByteReader(bytes)
+    do throws(DecodeError) {
+      let kind = Kind(rawValue: try reader.integer(UInt8.self, in: bytes))
+      // Answers to repairs are rare.
+      guard kind == .append else {
+        return kind == .batches || (kind == .forward && bytes.byteCount > byteCount)
+      }
+      // Term, previous entry, commit index and number of batches.
+      _ = try reader.skip(8 + 16 + 8 + 4)
+      var sum = 0
+      while !reader.isAtEnd, sum <= byteCount {
+        let batch = try reader.skip(Int(try reader.integer(UInt32.self, in: bytes)))
+        sum += BatchHeader.statedRecordsByteCount(at: batch.lowerBound, in: bytes) ?? 0
+      }
+      return sum > byteCount
+    } catch {
+      return true
+    }
+  }
+
   private static func decode(
     _ kind: Kind, _ reader: inout ByteReader, _ bytes: borrowing RawSpan,
     _ opener: inout BatchOpener

@@ -225,6 +225,13 @@ extension BatchHeader {
     return try decodeChecked(header)
   }
 
+  /// The length of the records that the header at `offset` states, bytes; nil if the bytes end too
+  /// early. Nothing is verified: use it only to estimate the work of opening the batch.
+  package static func statedRecordsByteCount(at offset: Int, in bytes: borrowing RawSpan) -> Int? {
+    guard offset >= 0, bytes.byteCount - offset >= byteCount else { return nil }
+    return Int(bytes.extracting(offset..<offset + byteCount)[Field.recordsByteCount])
+  }
+
   private static func decodeChecked(
     _ header: borrowing RawSpan
   ) throws(BatchError) -> BatchHeader {
