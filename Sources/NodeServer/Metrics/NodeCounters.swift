@@ -75,20 +75,23 @@ final class NodeCounters: Sendable {
 
   /// Counts a submission with the outcomes of its records.
   func settled(_ results: [SubmissionResult], isLeading: Bool, nanoseconds: Int64) {
-    var appliedCount: UInt64 = 0
-    for result in results {
-      switch result {
-      case .applied: appliedCount += 1
-      case .duplicate: outcomes.add("duplicate")
+    // Neighbours mostly have equal outcomes, and a counter is found by its name under a lock.
+    var rest = results[...]
+    while let first = rest.first {
+      let run = rest.prefix { $0.isCounted(like: first) }
+      rest = rest.dropFirst(run.count)
+      let count = UInt64(run.count)
+      switch first {
+      case .applied: outcomes.add("applied", count)
+      case .duplicate: outcomes.add("duplicate", count)
       case .rejected(let code, _):
-        outcomes.add("rejected")
-        rejections.add(code.name)
+        outcomes.add("rejected", count)
+        rejections.add(code.name, count)
       case .refused(let refusal):
-        outcomes.add("refused")
-        refusals.add(refusal.name)
+        outcomes.add("refused", count)
+        refusals.add(refusal.name, count)
       }
     }
-    if appliedCount > 0 { outcomes.add("applied", appliedCount) }
     (isLeading ? leaderSeconds : followerSeconds).observe(nanoseconds: nanoseconds)
   }
 
@@ -96,6 +99,18 @@ final class NodeCounters: Sendable {
   var requestDurations: [(route: String, distribution: Distribution)] {
     (EndpointTable.paths + [Self.noRoute]).compactMap { route in
       requestSeconds[route].map { (route, $0.distribution) }
+    }
+  }
+}
+
+extension SubmissionResult {
+  /// Whether both results belong to the same counters.
+  fileprivate func isCounted(like other: SubmissionResult) -> Bool {
+    switch (self, other) {
+    case (.applied, .applied), (.duplicate, .duplicate): true
+    case (.rejected(let code, _), .rejected(let otherCode, _)): code == otherCode
+    case (.refused(let refusal), .refused(let otherRefusal)): refusal == otherRefusal
+    case (.applied, _), (.duplicate, _), (.rejected, _), (.refused, _): false
     }
   }
 }
