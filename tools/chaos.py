@@ -218,6 +218,7 @@ class Node:
             "time": {"kernel": False},
             "segment": {"bytes_max": rng.choice([65_536, 1 << 20, 8 << 20])},
             "batch": {"in_flight_max": rng.choice([1, 4, 16])},
+            "ledger": {"payments_in_memory": rng.choice([1000, 20_000, 2 << 20])},
             "raft": {"heartbeat_milliseconds": rng.choice([40, 50, 60])},
         }
         with open(f"{self.home}.json", "w") as file:

@@ -136,6 +136,7 @@ package struct NodeSettings: Sendable {
     replica.inlineByteCountMax = self[.batchInlineBytes]
     replica.segmentByteCountMax = self[.segmentBytes]
     replica.cacheByteCountMax = self[.cacheBytes]
+    replica.heldTransactionsMax = self[.heldPayments]
     replica.idFilterByteCountMax = self[.idFilterBytes]
     replica.compressionLevel = self[.compressionLevel]
     replica.pendingPaymentsMax = self[.pendingMax]

@@ -211,6 +211,10 @@ extension SettingKey {
     "cache.bytes_max", .integer(default: 33_554_432, 65_536...1_073_741_824),
     "Maximum size of the applied batches kept in memory for followers that lag. For followers"
       + " further behind, batches are read from the disk.")
+  static let heldPayments = SettingKey(
+    "ledger.payments_in_memory", .integer(default: 2_097_152, 1000...1_000_000_000),
+    "Number of the newest payments that are recognized without reading a file, about 50 bytes"
+      + " each. Payments of the segment that is not sealed yet stay in memory too.")
   static let idFilterBytes = SettingKey(
     "ledger.id_filter_bytes", .integer(default: 536_870_912, 1_048_576...1_099_511_627_776),
     "Memory for recognizing transaction ids as new. 1.75 bytes per payment are enough. With less,"
@@ -310,7 +314,7 @@ extension SettingKey {
     paymentUnitsMax,
     pendingMax, answerMilliseconds, resendMilliseconds, heartbeat, electionMin, electionMax,
     lease, batchEvents, batchBytes, batchesInFlight, batchInlineBytes, segmentBytes,
-    compressionLevel, cacheBytes, idFilterBytes,
+    compressionLevel, cacheBytes, heldPayments, idFilterBytes,
     snapshotEvents, storageReserve, scrubBytes, scrubPause, healthSuspect, healthDown, timeServers,
     timeServerPollMin, timeServerPollMax, timeServe, timeServePort, timeKernel, timeJournal,
     journalMegabytes,
