@@ -3,8 +3,8 @@
 
 A control group limits the reads of the benchmark and its node (blkio controller, version 1), and the
 sealed segments and files of old ids leave the page cache five times a second. So each repeated payment
-is read from the slow disk. Writes are not limited. Whole batches are not sent again: each needs a read
-for every payment, which takes longer than their clients wait.
+is read from the slow disk. Writes are not limited. A whole batch needs a read for every payment, so most
+of its payments are answered "in doubt".
 """
 
 import argparse
@@ -56,7 +56,7 @@ def main():
                 tasks.write(str(os.getpid()))
 
         bench = subprocess.Popen(
-            [f"{options.bin}/syncpay-bench", "history", "--without-batches"],
+            [f"{options.bin}/syncpay-bench", "history"],
             env={**os.environ, "TMPDIR": directory},
             preexec_fn=enter,
         )

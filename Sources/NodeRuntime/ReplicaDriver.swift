@@ -188,6 +188,11 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
     step(.searched(work))
   }
 
+  /// Reports that a search for the old payments of a list could not read a file.
+  package mutating func searchFailed(_ error: TransactionHistoryError) {
+    step(.searchFailed(error))
+  }
+
   /// Reports that a connection to the peer was established. `identity` is what the peer has proved.
   package mutating func peerConnected(_ peer: NodeID, _ identity: PeerIdentity = PeerIdentity()) {
     let now = environment.hostTime()

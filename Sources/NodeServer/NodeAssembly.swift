@@ -421,8 +421,10 @@ private struct NodePools: Sendable {
   let batches = started(1)
   /// Applies large batches to the ledger, and answers long reads of it.
   let ledger = started(1)
-  /// Searches for old payments.
+  /// Searches for single payments that may be old.
   let searches = started(1)
+  /// Searches for the payments of lists that may be old.
+  let lists = started(1)
   /// Looks up ids for readers.
   let lookups = started(1)
   /// Reads single payments for clients. Also resolves names and checks free disk space.
@@ -445,15 +447,16 @@ private struct NodePools: Sendable {
   }
 
   func stages(_ loop: any EventLoop) -> NodeStages {
-    NodeStages(loop: loop, batches: batches, ledger: ledger, searches: searches, lookups: lookups)
+    NodeStages(
+      loop: loop, batches: batches, ledger: ledger, searches: searches, lists: lists,
+      lookups: lookups)
   }
 
   /// Shuts all pools down after their submitted work.
   func stop() async {
     for pool in [
-      evidence, background, batches, ledger, searches, lookups, indexer, storage, readers, scans,
-      catchUp,
-      proofs,
+      evidence, background, batches, ledger, searches, lists, lookups, indexer, storage, readers,
+      scans, catchUp, proofs,
     ] {
       try? await pool.shutdownGracefully()
     }

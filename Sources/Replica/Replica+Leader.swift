@@ -19,7 +19,10 @@ extension Replica {
       taken.append(pending)
       return true
     }
-    let inFlight = taken.contains { $0.sentTick != nil } ? idsInFlight() : []
+    // One set serves all submissions that are sent again.
+    let repeated = taken.filter { $0.sentTick != nil }.map { EventTimes($0.stamp) }
+    let inFlight =
+      repeated.first.map { idsInFlight(during: repeated.reduce(into: $0) { $0.add($1) }) } ?? []
     for pending in taken {
       let times = EventTimes(pending.stamp, count: pending.count)
       guard pending.stamp.hybrid > closed else {
@@ -79,8 +82,9 @@ extension Replica {
         // Its clients wait.
         raft.hurryCommits(to: peer, ticks: Self.hurryTicks)
       }
+      let mayBeRefused = refusedStamps.mayContain(summary.times, of: peer)
       guard
-        events.mayRepeat || !refusedStamps.isEmpty
+        events.mayRepeat || mayBeRefused
           || !sequencer.fits(count: events.count, byteCount: events.records.count)
       else {
         return sequencer.append(
@@ -90,16 +94,13 @@ extension Replica {
       // The sender of a repeated event does not know whether it is in flight here. Skip events that
       // are in flight, and events whose state cannot be read now; the sender sends those again.
       let parsed = try ForwardedRecords(records: events.records, count: events.count)
-      for record in parsed.records {
-        guard !refusedStamps.isEmpty, let reason = refusedStamps[record.stamp] else { continue }
-        // The first refusal may have been lost, because the sender still has the event.
-        let time = record.stamp.hybrid
-        effects.append(
-          .send(
-            .forwardRefused(ForwardRefusal(first: time, last: time, reason: reason)), to: peer))
+      // The first refusal may have been lost, because the sender still has the events.
+      for refusal in refusedStamps.refusals(of: parsed.records.lazy.map(\.stamp)) {
+        effects.append(.send(.forwardRefused(refusal), to: peer))
       }
       appendNew(
-        parsed, from: events.records, inFlight: events.mayRepeat ? idsInFlight() : nil)
+        parsed, from: events.records,
+        inFlight: events.mayRepeat ? idsInFlight(during: summary.times) : nil)
     } catch {
       effects.append(.note(.peerRefused(peer, reason: "malformed events: \(error)")))
     }
@@ -129,16 +130,22 @@ extension Replica {
 
   /// The transaction IDs in open batches and in batches that are not applied yet. The cost depends
   /// only on the size of those batches.
-  private func idsInFlight() -> Set<TransactionID> {
+  ///
+  /// `times`: reads only the batches that can contain events with these corrected times. That is
+  /// enough to find an earlier copy of a record, which has the same stamp.
+  private func idsInFlight(during times: EventTimes? = nil) -> Set<TransactionID> {
     var ids: Set<TransactionID> = []
-    func insert(_ bytes: [UInt8]) {
+    func insert(_ bytes: [UInt8], from earliest: Int64, through latest: Int64) {
+      if let times, times.correctedMax < earliest || latest < times.correctedMin { return }
       for identity in TransferView.identities(in: bytes.span.bytes) { ids.insert(identity.id) }
     }
-    if let building = sequencer.building { insert(building.open.records) }
-    for batch in sequencer.waiting { insert(batch.records) }
+    for batch in sequencer.waiting {
+      guard let own = batch.times else { continue }
+      insert(batch.records, from: own.correctedMin, through: own.correctedMax)
+    }
     var index = state.last.index.next
     while let batch = entries[index] {
-      insert(batch.records)
+      insert(batch.records, from: batch.header.correctedMin, through: batch.header.correctedMax)
       index = index.next
     }
     return ids

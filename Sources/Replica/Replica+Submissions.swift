@@ -30,8 +30,9 @@ extension Replica {
       switch recorded(identity) {
       case .known(let result): return answer([result])
       case .new: isNew = true
-      case .old where earlier?.isConclusive == true: isNew = true
+      // Another copy of the payment may have been applied during the search.
       case .old where earlier != nil && isLedgerAway: break
+      case .old(let search) where search.through <= earlier?.excludedThrough ?? .zero: isNew = true
       case .old(let search):
         // It may be in the log, or just be searched for.
         guard searches.count < configuration.searchesMax else {
@@ -39,7 +40,8 @@ extension Replica {
         }
         searches.begin(identity.id, token: submission.token, tick: tick)
         let work = SubmissionSearch(
-          submission, search, fingerprint: identity.fingerprint, isConclusive: !isLedgerAway)
+          submission, search, fingerprint: identity.fingerprint,
+          excludedThrough: withLedger { $0.lastSequence } ?? search.through)
         return effects.append(.search(work))
       case .notAsked: break
       }
@@ -59,7 +61,9 @@ extension Replica {
     let result: SubmissionResult?
     switch work.result {
     case .success(let known)?: result = SubmissionResult(known)
-    case .failure(let error)?: result = unreadable(error, into: &effects)
+    case .failure(let error)?:
+      report(error, into: &effects)
+      result = .refused(.inDoubt)
     case nil: preconditionFailure("a search has a result when it is back")
     }
     guard searches.end(token: work.submission.token) else { return }
@@ -68,15 +72,12 @@ extension Replica {
       .settle(SubmissionAnswer(token: work.submission.token, results: [result])))
   }
 
-  /// The result of a payment that may be in the log, if the log or its index cannot be read.
-  private func unreadable(
-    _ error: TransactionHistoryError, into effects: inout [ReplicaEffect]
-  ) -> SubmissionResult {
+  /// Handles a search for old payments that could not read the log or its index.
+  func report(_ error: TransactionHistoryError, into effects: inout [ReplicaEffect]) {
     switch error {
     case .segment(let segment): effects.append(.suspect(segment))
     case .idFile: effects.append(.halt(reason: "\(LedgerError.idFileUnreadable)"))
     }
-    return .refused(.inDoubt)
   }
 
   /// Asks the ledger what could not be asked while it was away.
@@ -232,20 +233,10 @@ extension Replica {
   /// Handles the leader's refusal of events from this node: answers their clients.
   mutating func refuse(_ refusal: ForwardRefusal, into effects: inout [ReplicaEffect]) {
     if refusal.reason != .late { leaderRefusal = (refusal.reason, tick) }
-    let places = pendingRecords.places { pending in
-      pending.sentTick != nil && pending.hybridLast >= refusal.first
-        && pending.stamp.hybrid <= refusal.last
-    }
-    for place in places {
-      guard let pending = pendingRecords.submission(of: place) else { continue }
-      let time = pending.stamp.hybrid.advanced(by: place.record)
-      guard time >= refusal.first, time <= refusal.last else { continue }
-      // If the payment was sent more than once, another copy may have been logged. If the ledger
-      // was not asked, it may know the payment.
-      let isInDoubt = pending.sendCount > 1 || !pending.isNew
-      settle(
-        place, [.refused(isInDoubt ? .inDoubt : .unavailable(.leaderRefuses(refusal.reason)))],
-        into: &effects)
+    for part in pendingRecords.sent(from: refusal.first, through: refusal.last) {
+      let result = SubmissionResult.refused(
+        part.mayBeLogged ? .inDoubt : .unavailable(.leaderRefuses(refusal.reason)))
+      settle(part.place, ArraySlice(repeating: result, count: part.count), into: &effects)
     }
   }
 

@@ -227,6 +227,7 @@ package struct Replica: ~Copyable {
       _ = finish(work, into: &effects)
       askLedger(into: &effects)
     case .searched(let work): finish(work, into: &effects)
+    case .searchFailed(let error): report(error, into: &effects)
     case .peerConnected(let peer, let identity):
       learn(identity, of: peer, into: &effects)
       if peer == raft.leader { pendingRecords.resendAll() }

@@ -26,6 +26,8 @@ package enum ReplicaInput: Sendable {
   case applied(LedgerWork)
   /// A search for an old payment has ended: ``ReplicaEffect/search(_:)``.
   case searched(SubmissionSearch)
+  /// A search for the old payments of a list, which is made before it is submitted, has failed.
+  case searchFailed(TransactionHistoryError)
   /// A connection to the peer was established. `identity` is what the peer has proved.
   case peerConnected(NodeID, PeerIdentity)
   /// A peer has proved that there was a newer state of this node's data directory. Entries

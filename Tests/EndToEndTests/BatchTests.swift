@@ -87,6 +87,42 @@ extension EndToEnd {
       }
     }
 
+    /// The node is alone, so nobody repairs its segment. A repeated payment in the log would stop
+    /// its ledger for good.
+    @Test func `old lists are answered from files, and are in doubt if these are damaged`()
+      async throws
+    {
+      try await withCluster(nodes: 1, ["ledger.payments_in_memory": 1000]) { cluster in
+        let node = try cluster.waitForLeader()
+        let lists = (0..<40).map { list in
+          (1...1000).map { PackedPayment(id: UInt64(1000 * list + $0)) }
+        }
+        let first = try lists.map { try outcomes(try node.pay($0)) }
+        func loggedRepeats() throws -> Int {
+          try run("syncpay-audit", ["timeline", node.data]).lines.count { $0.contains("duplicate") }
+        }
+        // One old payment among new ones, too.
+        let mixed = [lists[10][7]] + (1...999).map { PackedPayment(id: 100_000 + $0) }
+        let again = try outcomes(try node.pay(lists[9])) + outcomes(try node.pay(mixed))
+        #expect(
+          again.map(\.code) == [UInt8](repeating: 2, count: 1001) + first[0][1...].map(\.code))
+        #expect(again.prefix(1001).map(\.event) == (first[9] + [first[10][7]]).map(\.event))
+        #expect(try loggedRepeats() == 0)
+        let name = try #require(try node.sealedSegments().first)
+        let file = try FileHandle(forUpdating: URL(filePath: node.data + "/log/" + name))
+        try file.write(contentsOf: [UInt8](repeating: 1, count: node.segmentBytes(name).count))
+        try file.close()
+        #expect(try outcomes(try node.pay(lists[0])).allSatisfy { $0.code == 145 })
+        // The search ends at the damage. New payments before it are made.
+        let partly = try outcomes(
+          try node.pay((1...64).map { PackedPayment(id: 200_000 + $0) } + lists[0]))
+        #expect(partly.map(\.code) == (0..<1064).map { $0 < 64 ? 1 : 145 })
+        try eventually("the node reports the damage") {
+          node.status()?["scrub"]["segments_damaged"].array.isEmpty == false
+        }
+      }
+    }
+
     /// One submission of these payments would not fit into a batch of the log.
     @Test func `many payments with long names are made, whatever node gets them`() async throws {
       try await withCluster { cluster in

@@ -242,11 +242,15 @@ private final class Past: TransactionHistory {
     let files = try #require(old)
     let texts = try (0..<1000).map { try draft("new-\($0)", "1.00", "a", "b") }
     #expect(!files.mayHaveMany(of: SubmittedRecords(texts)))
-    #expect(!files.mayHaveMany(of: SubmittedRecords(Array(drafts[2000...] + drafts[..<3]))))
-    #expect(files.mayHaveMany(of: SubmittedRecords(Array(drafts[2000...] + drafts[..<20]))))
+    let (fresh, mixed) = (Array(drafts[2000...]), Array(drafts[2000...] + drafts[..<1]))
+    #expect(!files.mayHaveMany(of: SubmittedRecords(fresh)))
+    #expect(files.mayHaveMany(of: SubmittedRecords(mixed)))
     var loaded = try LedgerState(pieces: ledger.image().pieces())
     let isLoaded = loaded.keep(newest: 50, past: past, ids: ids, filterByteCountMax: 0)
     #expect(isKept && isLoaded && forgetting.heldTransactionCount == 50)
+    let unfiltered = loaded.oldTransactions
+    #expect(unfiltered?.mayHaveMany(of: SubmittedRecords(fresh)) == false)
+    #expect(unfiltered?.mayHaveMany(of: SubmittedRecords(mixed)) == true)
     if case .search = loaded.recallLookup(drafts[2000].id) { Issue.record("a new id is searched") }
     for (number, draft) in drafts[..<2000].enumerated() {
       #expect(try loaded.lookup(draft.id) == .applied(EventSequence(UInt64(number) + 1)))

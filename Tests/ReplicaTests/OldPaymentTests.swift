@@ -15,13 +15,17 @@ private final class AgingNode {
     let batches = Mutex<[Batch]>([])
   }
 
-  let cluster = SimulatedReplicas(count: 1, seed: 5) { $0.answerTicksMax = 1000 }
+  let cluster = SimulatedReplicas(count: 1, seed: 5) {
+    $0.answerTicksMax = 1000
+    $0.searchesMax = 4
+  }
   let id: NodeID
   private let log = Log()
   /// The number of the last payment.
   private(set) var last: UInt64 = 0
 
-  init() {
+  /// Without a filter every id is suspected, unless it ascends with time.
+  init(hasFilter: Bool = true) {
     id = cluster.runUntilLed()!
     let past = SealedTransactions(
       through: { [log] in log.batches.withLock { $0.last?.header.lastSequence ?? .zero } },
@@ -31,7 +35,9 @@ private final class AgingNode {
       })
     cluster.withLedger(id) { ledger in
       ledger.awaitFiles(of: 16)
-      _ = ledger.keep(newest: 10, past: past, ids: TemporaryIDFiles(PosixFileSystem()))
+      _ = ledger.keep(
+        newest: 10, past: past, ids: TemporaryIDFiles(PosixFileSystem()),
+        filterByteCountMax: hasFilter ? LedgerState.filterByteCountDefault : 0)
     }
     pay(100)
   }
@@ -100,6 +106,35 @@ private final class AgingNode {
     node.cluster.run(ticks: 1000)
     node.cluster.feed(.searched(search), to: node.id)
     #expect(node.cluster.settled[0]?.isInDoubt == true)
+  }
+
+  @Test func `only a limited number of searches wait`() throws {
+    let node = AgingNode()
+    let searches = (1...5).compactMap { node.search(for: $0) }
+    #expect(searches.count == 4)
+    node.cluster.feed(.searched(try #require(searches.first)), to: node.id)
+    #expect(node.search(for: 5) != nil)
+  }
+
+  /// The copy is in the ledger's memory, which another thread has; or it has left the memory.
+  @Test(arguments: [true, false])
+  func `a payment whose copy is applied during its search is not taken for new`(isAway: Bool) throws
+  {
+    let node = AgingNode(hasFilter: false)
+    let search = try #require(node.search(for: 0))
+    guard case .applied = node.result(of: node.cluster.submit(draft(0), at: node.id)) else {
+      Issue.record("the copy was not applied")
+      return
+    }
+    if !isAway { node.pay(100) }
+    // A node that is short of disk space says of new payments that they were not recorded.
+    node.cluster.feed(.diskRoom(isShort: true), to: node.id)
+    let end = { node.cluster.feed(.searched(search), to: node.id) }
+    if isAway { node.withoutLedger(end) } else { end() }
+    guard case .duplicate = node.result(of: 0) else {
+      Issue.record("\(String(describing: node.result(of: 0)))")
+      return
+    }
   }
 
   @Test func `a payment that leaves the memory during its search is not taken for new`() throws {

@@ -164,6 +164,46 @@ import Testing
     }
   }
 
+  @Test func `a list whose refusal was lost is refused again with one message`() throws {
+    let cluster = SimulatedReplicas(count: 3, seed: 23) { $0.resendTicks = 1000 }
+    let leader = cluster.runUntilLed()!
+    let sender = cluster.ids.first { $0 != leader }!
+    cluster.run(ticks: 20)
+    cluster.severed = [[sender, leader]]
+    let token = cluster.submit(SubmittedRecords((1...500).map { draft($0) }), at: sender)
+    let pending = cluster.boxes[sender]!.replica.pendingRecords
+    let list = try #require(pending.submission(of: pending.places { _ in true }[0]))
+    let events = ForwardedEvents(
+      term: cluster.boxes[leader]!.replica.raft.term, count: 500, records: list.records,
+      mayRepeat: false)
+    var refusals: [ForwardRefusal] = []
+    for isShort in [true, false] {
+      var effects: [ReplicaEffect] = []
+      cluster.boxes[leader]!.replica.fitness.setDiskShort(isShort, tick: 0)
+      cluster.boxes[leader]!.replica.take(
+        events, from: sender, reading: cluster.reading(leader), into: &effects)
+      for case .send(.forwardRefused(let refusal), _) in effects { refusals.append(refusal) }
+    }
+    #expect(refusals.map(\.first) == [list.stamp.hybrid, list.stamp.hybrid])
+    #expect(refusals.map(\.last) == [list.hybridLast, list.hybridLast])
+    // A refusal may also cover a part of a list.
+    for part in [100..<300, 0..<100, 250..<500] {
+      #expect(cluster.results[token] == nil)
+      let refusal = ForwardRefusal(
+        first: list.stamp.hybrid.advanced(by: part.lowerBound),
+        last: list.stamp.hybrid.advanced(by: part.upperBound - 1), reason: .diskFull)
+      cluster.feed(.receive(.forwardRefused(refusal), from: leader), to: sender)
+    }
+    let refusedCount = cluster.results[token]?.count {
+      if case .refused(.unavailable(.leaderRefuses(.diskFull))) = $0 { true } else { false }
+    }
+    #expect(refusedCount == 500)
+    let later = EventTimes(
+      Stamp(reading: list.stamp.reading, hybrid: list.hybridLast.advanced(by: 1), node: sender))
+    let isSuspect = cluster.boxes[leader]!.replica.refusedStamps.mayContain(later, of: sender)
+    #expect(!isSuspect, "later frames are not read record by record")
+  }
+
   @Test func `a refused copy of a payment that was sent twice leaves it in doubt`() {
     let cluster = SimulatedReplicas(count: 3, seed: 23) { $0.resendTicks = 3 }
     let leader = cluster.runUntilLed()!

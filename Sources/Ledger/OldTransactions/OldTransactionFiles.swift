@@ -78,17 +78,19 @@ package struct KnownPayment: Sendable {
 }
 
 extension OldTransactionFiles {
-  /// Below one suspicion in so many payments, they count as false ones. An overfull filter has more
-  /// of these.
-  private func suspectDivisor(_ filter: IDFilter) -> Int {
-    filter.hasRoom(for: files.reduce(0) { $0 + $1.shape.count }, byteCountMax: .max) ? 128 : 16
+  /// Below one suspicion in so many questions to the filter, they count as false ones. An overfull
+  /// filter has more of these.
+  private var suspectDivisor: Int {
+    let count = files.reduce(0) { $0 + $1.shape.count }
+    return filter?.hasRoom(for: count, byteCountMax: .max) == false ? 16 : 128
   }
 
-  /// Whether so many of these payments may be old that they should be searched for before they are
-  /// submitted. The ledger searches for the others when it applies them. Reads only memory.
+  /// Whether more of these payments may be old than the filter suspects by mistake. They should
+  /// then be searched for before they are submitted. Otherwise the ledger searches for them when it
+  /// applies them. Reads only memory.
+  ///
+  /// New ids that ascend with time are never suspected, so among them a single old one counts.
   package func mayHaveMany(of records: SubmittedRecords) -> Bool {
-    // Without a filter all are suspected.
-    guard let filter else { return false }
     let view = IDFilterView(filter)
     let positions = records.keys.filter(ids.mayContain).map { $0.position(seed: seed) }
     var suspectCount = 0
@@ -98,7 +100,7 @@ extension OldTransactionFiles {
       }
       if view.contains(positions[index]) { suspectCount += 1 }
     }
-    return suspectCount > records.count / suspectDivisor(filter)
+    return suspectCount > positions.count / suspectDivisor
   }
 
   /// Searches for the payments that may be old, and returns those that the log has, in the order of

@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 
 /// The search for a transaction that may no longer be in memory. It reads files, so it is done
 /// beside the threads that others wait for.
@@ -8,6 +8,9 @@ package struct OldTransactionSearch: Sendable {
   let key: TransactionKey
   let position: UInt64
   let files: OldTransactionFiles
+
+  /// The last event that is searched. Later ones were in the ledger's memory.
+  package var through: EventSequence { files.through }
 
   /// The id's entry; an empty one if no file has the id.
   func entry() throws(TransactionHistoryError) -> TransactionEntry {

@@ -163,6 +163,11 @@ final class DriverLoop: @unchecked Sendable {
     schedulePump()
   }
 
+  /// A search for the old payments of a list could not read a file. From any thread.
+  func searchFailed(_ error: TransactionHistoryError) {
+    loop.execute { self.driver.searchFailed(error) }
+  }
+
   /// Gives the ledger to the ledger stage if somebody wants to read it there.
   private func lendLedger() {
     guard environment.stages.hasReadings, let work = driver.lendLedger() else { return }

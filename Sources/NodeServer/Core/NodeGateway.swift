@@ -44,10 +44,13 @@ final class NodeGateway: PaymentResource, LedgerResource {
       old.mayHaveMany(of: records)
     else { return await core.submit(records) }
     let start = environment.clock.now().monotonicNanoseconds
-    // If the files cannot be read, the ledger will notice too, and have them repaired.
-    guard let found = try? await environment.stages.search(for: records, in: old), !found.isEmpty
-    else { return await core.submit(records) }
-    let known = KnownResults(found)
+    // The client must get a partial answer before it gives up, or its retries would not advance.
+    let search = await environment.stages.search(
+      for: records, in: old, until: .now + .milliseconds(answerMilliseconds / 2))
+    if let failure = search.failure { core.searchFailed(failure) }
+    // Payments that were not searched for may be old, so they are not logged.
+    let known = KnownResults(search.found, inDoubt: search.count..<records.count)
+    guard !known.places.isEmpty else { return await core.submit(records) }
     environment.counters.settled(
       known.results, isLeading: environment.currentSnapshot().role == .leader,
       nanoseconds: environment.clock.now().monotonicNanoseconds - start)

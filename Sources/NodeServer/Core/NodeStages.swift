@@ -6,20 +6,20 @@ import Replica
 import Synchronization
 
 /// The batch stage and the ledger stage: two threads that do for the event loop what grows with a
-/// batch or with the number of accounts. A third one searches for submitted payments that may be
-/// old, and a fourth one for those that readers ask for.
+/// batch or with the number of accounts. Three more search for payments that may be old: for
+/// single payments, for lists, and for readers.
 ///
 /// `@unchecked Sendable`: `built`, `applied` and `searched` are set before the first work, and
 /// called on `loop` only; the rest is immutable or under a lock.
 final class NodeStages: @unchecked Sendable {
-  /// Payments of a list that are searched for before others have their turn. A new payment that the
-  /// filter suspects by mistake waits for the same thread.
+  /// Payments of a list that are searched for before other lists have their turn.
   private static let searchStepCount = 64
 
   private let loop: any EventLoop
   private let batches: NIOThreadPool
   private let ledger: NIOThreadPool
   private let searches: NIOThreadPool
+  private let lists: NIOThreadPool
   private let lookups: NIOThreadPool
   /// Functions that wait for the ledger, to read it on the ledger stage.
   private let readings = Mutex<[@Sendable (LedgerWork) -> Void]>([])
@@ -33,12 +33,13 @@ final class NodeStages: @unchecked Sendable {
   /// Creates the stages. Each pool must be started and have one thread.
   init(
     loop: any EventLoop, batches: NIOThreadPool, ledger: NIOThreadPool, searches: NIOThreadPool,
-    lookups: NIOThreadPool
+    lists: NIOThreadPool, lookups: NIOThreadPool
   ) {
     self.loop = loop
     self.batches = batches
     self.ledger = ledger
     self.searches = searches
+    self.lists = lists
     self.lookups = lookups
   }
 
@@ -58,17 +59,30 @@ final class NodeStages: @unchecked Sendable {
     try await lookups.runBelowPayments(search)
   }
 
-  /// Searches for the payments of a submission that may be old.
+  /// Searches for the payments of a submission that may be old, until a file cannot be read or the
+  /// deadline has passed. It has a thread of its own: a new single payment that the filter suspects
+  /// by mistake must not wait for lists.
   func search(
-    for records: SubmittedRecords, in files: OldTransactionFiles
-  ) async throws -> [KnownPayment] {
-    let payments = try await searches.runBelowPayments { records.identities }
-    var found: [KnownPayment] = []
-    for first in stride(from: 0, to: payments.count, by: Self.searchStepCount) {
-      let step = payments[first...].prefix(Self.searchStepCount)
-      found += try await searches.runBelowPayments { try files.search(for: step) }
+    for records: SubmittedRecords, in files: OldTransactionFiles,
+    until deadline: ContinuousClock.Instant
+  ) async -> ListSearch {
+    var search = ListSearch()
+    do {
+      let payments = try await lists.runBelowPayments { records.identities }
+      for first in stride(from: 0, to: payments.count, by: Self.searchStepCount) {
+        let step = payments[first...].prefix(Self.searchStepCount)
+        let found = try await lists.runBelowPayments {
+          ContinuousClock.now < deadline ? try files.search(for: step) : nil
+        }
+        guard let found else { return search }
+        search.found += found
+        search.count += step.count
+      }
+    } catch {
+      // Otherwise the node is stopping.
+      search.failure = error as? TransactionHistoryError
     }
-    return found
+    return search
   }
 
   func build(_ work: BatchWork) {
@@ -107,4 +121,14 @@ final class NodeStages: @unchecked Sendable {
       return taken
     }
   }
+}
+
+/// What the search for the old payments of a submission has found.
+struct ListSearch {
+  /// The payments that the log has, in the order of the submission.
+  var found: [KnownPayment] = []
+  /// Number of payments that were searched for, from the first one on.
+  var count = 0
+  /// Why the search ended early, if a file could not be read.
+  var failure: TransactionHistoryError?
 }

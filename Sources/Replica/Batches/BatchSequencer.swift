@@ -63,8 +63,8 @@ struct BatchSequencer: ~Copyable {
     bulkByteCountMin = configuration.inlineByteCountMax
   }
 
-  /// The batches that wait to be proposed.
-  var waiting: [OpenBatch] { Array(bulk) + Array(small) }
+  /// The batches that wait to be proposed, also the one that is being built.
+  var waiting: [OpenBatch] { (building.map { [$0.open] } ?? []) + Array(bulk) + Array(small) }
 
   /// Whether all records are in the log.
   var isEmpty: Bool { small.isEmpty && bulk.isEmpty && building == nil }

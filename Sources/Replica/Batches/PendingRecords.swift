@@ -159,11 +159,7 @@ struct PendingRecords {
 
   /// The record with this hybrid time; nil if it is not pending.
   func place(of hybrid: HybridTimestamp) -> Place? {
-    var (low, high) = (0, slots.count)
-    while low < high {
-      let middle = (low + high) / 2
-      if slots[middle].hybrid <= hybrid { low = middle + 1 } else { high = middle }
-    }
+    let low = partition(slots.count) { slots[$0].hybrid <= hybrid }
     guard low > 0, let record = hybrid.distance(after: slots[low - 1].hybrid),
       record < slots[low - 1].count
     else { return nil }
@@ -279,6 +275,24 @@ struct PendingRecords {
       guard let pending = slot.pending, condition(pending) else { return [] }
       return (0..<pending.count).filter { pending.result($0) == nil }
         .map { Place(number: firstNumber + index, record: $0) }
+    }
+  }
+
+  /// The records with hybrid times from `first` through `last` that were sent to a leader, as one
+  /// part for each submission. `mayBeLogged`: they were sent more than once, so another copy may be
+  /// in the log; or the ledger was not asked, and may know them.
+  func sent(
+    from first: HybridTimestamp, through last: HybridTimestamp
+  ) -> [(place: Place, count: Int, mayBeLogged: Bool)] {
+    slots.enumerated().compactMap { index, slot in
+      guard let pending = slot.pending, pending.sentTick != nil else { return nil }
+      let start = partition(slot.count) { slot.hybrid.advanced(by: $0) < first }
+      let end = partition(slot.count) { slot.hybrid.advanced(by: $0) <= last }
+      guard start < end else { return nil }
+      return (
+        Place(number: firstNumber + index, record: start), end - start,
+        pending.sendCount > 1 || !pending.isNew
+      )
     }
   }
 

@@ -1,3 +1,4 @@
+import Bytes
 import Ledger
 
 /// A payment whose id may be old, and the search that decides it. The search reads files, so it is
@@ -6,19 +7,20 @@ package struct SubmissionSearch: Sendable {
   let submission: Submission
   private let search: OldTransactionSearch
   private let fingerprint: UInt64
-  /// Whether the payment is new if no file has it. False if the ledger's memory was not asked.
-  let isConclusive: Bool
+  /// If no file has the payment, no event up to this one has it. Later than the events in the files
+  /// if the ledger's memory was asked too.
+  let excludedThrough: EventSequence
   /// What is known of the payment; nil before ``run()``.
   private(set) var result: Result<Precheck, TransactionHistoryError>?
 
   init(
     _ submission: Submission, _ search: OldTransactionSearch, fingerprint: UInt64,
-    isConclusive: Bool
+    excludedThrough: EventSequence
   ) {
     self.submission = submission
     self.search = search
     self.fingerprint = fingerprint
-    self.isConclusive = isConclusive
+    self.excludedThrough = excludedThrough
   }
 
   /// Searches for the id. On the thread that has the work.

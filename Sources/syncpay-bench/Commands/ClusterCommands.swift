@@ -310,14 +310,7 @@ struct HistoryCommand: AsyncParsableCommand {
 
   @OptionGroup var options: BesideOptions
 
-  @Flag(help: "Leave out the second measurement, with clients that send whole batches again.")
-  var withoutBatches = false
-
-  func run() async throws {
-    var settings = BesideSettings.history
-    if withoutBatches { settings.works = [.repeats] }
-    try await options.run("history", settings)
-  }
+  func run() async throws { try await options.run("history", .history) }
 }
 
 /// `syncpay-bench reads`.
