@@ -4,13 +4,15 @@ import Testing
 /// A payment in the packed form, written from HTTPAPI.md and not with the node's code.
 private struct PackedPayment {
   var id: UInt64
+  /// The first bytes of the id. Ids ascend with time if these do.
+  var time: UInt64 = 0x0707_0707_0707_0707
   var amount: UInt8 = 5
   var sender = "alice"
   var receiver = "bob"
   var currency = "USD"
 
   var bytes: [UInt8] {
-    let id = withUnsafeBytes(of: id.bigEndian) { [UInt8](repeating: 7, count: 8) + $0 }
+    let id = withUnsafeBytes(of: (time.bigEndian, id.bigEndian)) { Array($0) }
     let names = [sender, receiver].flatMap { [UInt8($0.utf8.count)] + $0.utf8 }
     let payment = [0, amount] + Array(currency.utf8) + id + names
     return [UInt8(payment.count), 0] + payment
@@ -94,32 +96,43 @@ extension EndToEnd {
     {
       try await withCluster(nodes: 1, ["ledger.payments_in_memory": 1000]) { cluster in
         let node = try cluster.waitForLeader()
-        let lists = (0..<40).map { list in
-          (1...1000).map { PackedPayment(id: UInt64(1000 * list + $0)) }
+        var count: UInt64 = 0
+        func fresh(_ added: UInt64) -> [PackedPayment] {
+          defer { count += added }
+          return (count..<count + added).map { PackedPayment(id: 1, time: $0 << 16) }
         }
+        let lists = (0..<40).map { _ in fresh(1000) }
         let first = try lists.map { try outcomes(try node.pay($0)) }
+        let oldest = try #require(
+          try node.get("/transactions?limit=1").json["transactions"].array.first?["transaction_id"]
+            .string)
         func loggedRepeats() throws -> Int {
           try run("syncpay-audit", ["timeline", node.data]).lines.count { $0.contains("duplicate") }
         }
-        // One old payment among new ones, too.
-        let mixed = [lists[10][7]] + (1...999).map { PackedPayment(id: 100_000 + $0) }
-        let again = try outcomes(try node.pay(lists[9])) + outcomes(try node.pay(mixed))
-        #expect(
-          again.map(\.code) == [UInt8](repeating: 2, count: 1001) + first[0][1...].map(\.code))
-        #expect(again.prefix(1001).map(\.event) == (first[9] + [first[10][7]]).map(\.event))
-        #expect(try loggedRepeats() == 0)
+        // Repeats are logged until their ids have moved to files, which new payments bring about.
+        try eventually("one old payment among new ones is not logged again") {
+          let before = try loggedRepeats()
+          let again = try outcomes(try node.pay([lists[10][7]] + fresh(999)))
+          try #require(again[0] == (2, first[10][7].event))
+          try #require(again.dropFirst().allSatisfy { $0.code == 1 })
+          return try loggedRepeats() == before
+        }
+        let before = try loggedRepeats()
+        let again = try outcomes(try node.pay(lists[9]))
+        #expect(again.allSatisfy { $0.code == 2 } && again.map(\.event) == first[9].map(\.event))
+        #expect(try loggedRepeats() == before)
         let name = try #require(try node.sealedSegments().first)
         let file = try FileHandle(forUpdating: URL(filePath: node.data + "/log/" + name))
         try file.write(contentsOf: [UInt8](repeating: 1, count: node.segmentBytes(name).count))
         try file.close()
-        #expect(try outcomes(try node.pay(lists[0])).allSatisfy { $0.code == 145 })
-        // The search ends at the damage. New payments before it are made.
-        let partly = try outcomes(
-          try node.pay((1...64).map { PackedPayment(id: 200_000 + $0) } + lists[0]))
-        #expect(partly.map(\.code) == (0..<1064).map { $0 < 64 ? 1 : 145 })
-        try eventually("the node reports the damage") {
+        #expect(try node.get("/transactions/\(oldest)").json["status"].string == "pending")
+        try eventually("a reader's look-up has the damage reported") {
           node.status()?["scrub"]["segments_damaged"].array.isEmpty == false
         }
+        #expect(try outcomes(try node.pay(lists[0])).allSatisfy { $0.code == 145 })
+        // The search ends at the damage. New payments before it are made.
+        let partly = try outcomes(try node.pay(fresh(64) + lists[0]))
+        #expect(partly.map(\.code) == (0..<1064).map { $0 < 64 ? 1 : 145 })
       }
     }
 

@@ -163,7 +163,8 @@ final class DriverLoop: @unchecked Sendable {
     schedulePump()
   }
 
-  /// A search for the old payments of a list could not read a file. From any thread.
+  /// A search for the old payments of a list or of a reader could not read a file.
+  /// From any thread.
   func searchFailed(_ error: TransactionHistoryError) {
     loop.execute { self.driver.searchFailed(error) }
   }
@@ -211,12 +212,22 @@ final class DriverLoop: @unchecked Sendable {
     let known =
       switch recalled {
       case .known(let known): known
-      case .search(let search): try await environment.stages.lookup { try search.lookup() }
+      case .search(let search): try await lookup(search)
       }
     guard known == .unknown else { return (known, false) }
     switch pending {
     case .known(let isPending): return (known, isPending)
     case .search(let search): return (known, try await environment.stages.lookup(search))
+    }
+  }
+
+  /// Searches the files for a reader. A segment that cannot be read is checked and repaired.
+  private func lookup(_ search: OldTransactionSearch) async throws -> TransactionLookup {
+    do {
+      return try await environment.stages.lookup { try search.lookup() }
+    } catch TransactionHistoryError.segment(let first) {
+      searchFailed(.segment(first))
+      throw TransactionHistoryError.segment(first)
     }
   }
 
