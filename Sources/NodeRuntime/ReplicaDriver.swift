@@ -188,7 +188,7 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
     step(.searched(work))
   }
 
-  /// Reports that a search for the old payments of a list could not read a file.
+  /// Reports that a search for old payments of a list or for a reader could not read a file.
   package mutating func searchFailed(_ error: TransactionHistoryError) {
     step(.searchFailed(error))
   }

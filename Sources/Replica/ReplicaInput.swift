@@ -26,7 +26,7 @@ package enum ReplicaInput: Sendable {
   case applied(LedgerWork)
   /// A search for an old payment has ended: ``ReplicaEffect/search(_:)``.
   case searched(SubmissionSearch)
-  /// A search for the old payments of a list, which is made before it is submitted, has failed.
+  /// A search for old payments of a list or for a reader has failed.
   case searchFailed(TransactionHistoryError)
   /// A connection to the peer was established. `identity` is what the peer has proved.
   case peerConnected(NodeID, PeerIdentity)

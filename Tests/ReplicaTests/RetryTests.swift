@@ -185,7 +185,8 @@ import Testing
       for case .send(.forwardRefused(let refusal), _) in effects { refusals.append(refusal) }
     }
     #expect(refusals.map(\.first) == [list.stamp.hybrid, list.stamp.hybrid])
-    #expect(refusals.map(\.last) == [list.hybridLast, list.hybridLast])
+    let last = list.stamp.hybrid.advanced(by: 499)
+    #expect(refusals.map(\.last) == [last, last])
     // A refusal may also cover a part of a list.
     for part in [100..<300, 0..<100, 250..<500] {
       #expect(cluster.results[token] == nil)
@@ -199,7 +200,7 @@ import Testing
     }
     #expect(refusedCount == 500)
     let later = EventTimes(
-      Stamp(reading: list.stamp.reading, hybrid: list.hybridLast.advanced(by: 1), node: sender))
+      Stamp(reading: list.stamp.reading, hybrid: last.advanced(by: 1), node: sender))
     let isSuspect = cluster.boxes[leader]!.replica.refusedStamps.mayContain(later, of: sender)
     #expect(!isSuspect, "later frames are not read record by record")
   }

@@ -39,9 +39,6 @@ struct PendingRecords {
     /// Number of records without a result.
     var openCount: Int
 
-    /// The hybrid time of the last record.
-    var hybridLast: HybridTimestamp { stamp.hybrid.advanced(by: count - 1) }
-
     /// The result of a record; nil if it is not known yet.
     func result(_ record: Int) -> SubmissionResult? { results.isEmpty ? nil : results[record] }
   }
