@@ -71,6 +71,10 @@ else
   others_group=
   tee -a "$output" <"$scratch/others"
 fi
-# Once more at the end, where they are easily found among thousands of lines.
-grep -E '^➜ .*skipped|^✘ .*(recorded an issue|Test run)|^(Fatal error|error:)' "$output" >&2 || true
+# Once more at the end, where they are easily found among thousands of lines. A failure is
+# followed by its details, up to the next event of a test.
+awk '/^(◇|✔|✘|➜) / { left = 0 }
+  /^✘ .*recorded an issue/ { left = 41 }
+  left > 0 || /^➜ .*skipped|^✘ .*Test run|^(Fatal error|error:)/ { print substr($0, 1, 400); left-- }' \
+  "$output" >&2
 exit $status

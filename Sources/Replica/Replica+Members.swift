@@ -22,10 +22,8 @@ extension Replica {
       return answer(asker, .refused(.noLeader), into: &effects)
     }
     let context = operatorRequests.nextContext()
-    var removing: NodeID?
-    if case .remove(let node) = request, raft.membership.members.contains(node) { removing = node }
-    operatorRequests.add(
-      asker, .leader(leader, context: context, removing: removing), tick: tick)
+    let removal = PendingOperatorRequests.Removal(request, from: raft.membership)
+    operatorRequests.add(asker, .leader(leader, context: context, removal), tick: tick)
     effects.append(.send(.operatorRequest(context: context, request), to: leader))
   }
 
@@ -354,10 +352,7 @@ extension Replica {
       switch waiting.stage {
       case .entry(let entry): entry.index <= applied
       case .members(let entry): entry.index <= applied && !isChanging
-      case .leader(_, _, let removing):
-        // The leader was removed and may not be able to answer. This node's own log shows that the
-        // request was carried out.
-        !isChanging && removing.map { !raft.membership.members.contains($0) } ?? false
+      case .leader(_, _, let removal): !isChanging && removal?.isDone(in: raft.membership) == true
       case .transfer, .handover: false
       }
     }

@@ -102,6 +102,25 @@ import Testing
       cluster.administer(.setPolicy(.overdraft, to: 0), at: other) == .refused(.inDoubt))
   }
 
+  @Test func `a follower that forwarded the leader's replacement answers from its own log`() {
+    let cluster = cluster()
+    let leader = cluster.leader!
+    let follower = cluster.initial.first { $0 != leader }!
+    _ = cluster.administer(.addLearner(member(4)), at: leader)
+    cluster.run(ticks: 100)
+    cluster.losesOperatorAnswers = true
+    // The leader refuses a successor that is not a learner, and its answer is lost.
+    #expect(
+      cluster.administer(.replace(leader, with: NodeID(5)), at: follower) == .refused(.inDoubt))
+    guard case .done = cluster.administer(.replace(leader, with: NodeID(4)), at: follower) else {
+      Issue.record("\(cluster.operatorAnswers)")
+      return
+    }
+    #expect(
+      voters(cluster, at: follower) == cluster.initial.filter { $0 != leader }.map(\.rawValue) + [4]
+    )
+  }
+
   @Test func `a voter is replaced by a learner in one change`() {
     let cluster = cluster()
     let old = cluster.initial.first { $0 != cluster.leader }!

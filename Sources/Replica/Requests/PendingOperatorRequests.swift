@@ -14,11 +14,38 @@ struct PendingOperatorRequests {
     case there(NodeID, context: UInt64)
   }
 
+  /// What a request that removes a member does to the members.
+  ///
+  /// The other nodes close their connections to a removed member. If that is the leader, its answer
+  /// may be lost, so the node that asked reads the result from its own log.
+  struct Removal: Hashable {
+    private let leaving: NodeID
+    /// The learner that becomes a voter in the same change.
+    private var successor: NodeID?
+
+    /// Nil if the request removes none of these members, or is not possible with them.
+    init?(_ request: OperatorRequest, from membership: Membership) {
+      switch request {
+      case .remove(let node):
+        guard membership.members.contains(node) else { return nil }
+        leaving = node
+      case .replace(let old, let new):
+        guard membership.voters.contains(old), membership.learners.contains(new) else { return nil }
+        (leaving, successor) = (old, new)
+      case .addLearner, .promote, .demote, .rotateKey: return nil
+      case .transferLeadership, .setPolicy, .changeAccess: return nil
+      }
+    }
+
+    func isDone(in membership: Membership) -> Bool {
+      !membership.members.contains(leaving) && successor.map(membership.voters.contains) ?? true
+    }
+  }
+
   /// What a request waits for.
   enum Stage: Hashable {
-    /// The leader's answer; `context` is this node's ID for the request. `removing`: the member
-    /// that the request removes. If that is the leader, the answer may be lost with its connection.
-    case leader(NodeID, context: UInt64, removing: NodeID?)
+    /// The leader's answer; `context` is this node's ID for the request.
+    case leader(NodeID, context: UInt64, Removal?)
     /// This entry must be applied.
     case entry(EntryID)
     /// This entry must be applied, and the change of members that it began must be finished.
