@@ -75,9 +75,11 @@ package struct NoteKey: Hashable, Sendable {
     return nil
   }
 
-  /// Whether the signature under `message` is valid for this key. The message is not a note
-  /// (``NoteSigner/sign(message:)``).
+  /// Whether the Ed25519 signature under `message` is valid for this key (RFC 8032 §5.1.7).
   package func hasSigned(message: [UInt8], _ signature: [UInt8]) -> Bool {
+    if SignatureCache.current?.contains(signature, of: message, by: publicKey) == true {
+      return true
+    }
     guard let key = try? Curve25519.Signing.PublicKey(rawRepresentation: publicKey) else {
       return false
     }
@@ -85,17 +87,13 @@ package struct NoteKey: Hashable, Sendable {
   }
 
   private func verified(_ signature: [UInt8], _ text: String) -> UInt64? {
-    guard let key = try? Curve25519.Signing.PublicKey(rawRepresentation: publicKey) else {
-      return nil
-    }
     switch kind {
-    case .note: return key.isValidSignature(signature, for: Array(text.utf8)) ? 0 : nil
+    case .note: return hasSigned(message: Array(text.utf8), signature) ? 0 : nil
     case .cosignature:
       guard signature.count == Cosignature.byteCount else { return nil }
       let time = signature.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
       guard time <= Cosignature.timeMax,
-        key.isValidSignature(
-          Array(signature.dropFirst(8)), for: Cosignature.message(text, time: time))
+        hasSigned(message: Cosignature.message(text, time: time), Array(signature.dropFirst(8)))
       else { return nil }
       return time
     }
@@ -142,10 +140,11 @@ package struct NoteSigner: Sendable {
   /// note's text and no cosigned message begins with. Otherwise its signature would also be valid
   /// for such a text.
   package func sign(message: [UInt8]) throws(EvidenceError) -> [UInt8] {
-    guard let signature = try? privateKey.signature(for: message) else {
+    guard let signature = try? [UInt8](privateKey.signature(for: message)) else {
       throw .falseSignature(name: key.name)
     }
-    return Array(signature)
+    SignatureCache.current?.add(signature, of: message, by: key.publicKey)
+    return signature
   }
 
   /// Signs a note's text. `time` is the time in a cosignature, seconds since 1970; other signature
@@ -162,9 +161,7 @@ package struct NoteSigner: Sendable {
       bytes = withUnsafeBytes(of: time.bigEndian) { Array($0) }
       message = Cosignature.message(text, time: time)
     }
-    guard let signature = try? privateKey.signature(for: message) else {
-      throw .falseSignature(name: key.name)
-    }
+    let signature = try sign(message: message)
     return SignedNote.Signature(name: key.name, keyID: key.id, bytes: bytes + signature)
   }
 }

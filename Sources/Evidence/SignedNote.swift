@@ -42,6 +42,7 @@ package struct SignedNote: Hashable, Sendable {
   /// Most signatures of a note.
   package static let signatureCountMax = 100
   private static let signatureMark = "— "
+  private static let newline = UInt8(ascii: "\n")
 
   /// One signature line below the text.
   package struct Signature: Hashable, Sendable {
@@ -76,27 +77,30 @@ package struct SignedNote: Hashable, Sendable {
 
   /// Parses a note. Does not verify the signatures, which needs the keys.
   package init(parsing whole: String) throws(EvidenceError) {
-    guard whole.utf8.count <= Self.byteCountMax, whole.hasSuffix("\n"),
-      !whole.unicodeScalars.contains(where: { $0.value < 0x20 && $0 != "\n" })
+    guard whole.utf8.count <= Self.byteCountMax else { throw .malformedNote }
+    // Split as bytes, as the format defines it. A space and a combining mark are one character.
+    let bytes = Array(whole.utf8)
+    guard bytes.last == Self.newline, !bytes.contains(where: { $0 < 0x20 && $0 != Self.newline })
     else { throw .malformedNote }
-    let lines = whole.dropLast().split(separator: "\n", omittingEmptySubsequences: false)
-    guard let blank = lines.lastIndex(of: ""), blank > 0, blank + 1 < lines.count,
+    let lines = bytes.dropLast().split(separator: Self.newline, omittingEmptySubsequences: false)
+    guard let blank = lines.lastIndex(where: \.isEmpty), blank > 0, blank + 1 < lines.count,
       lines.count - blank - 1 <= Self.signatureCountMax
     else { throw .malformedNote }
-    text = lines[..<blank].map { $0 + "\n" }.joined()
+    text = String(decoding: bytes[...lines[blank - 1].endIndex], as: UTF8.self)
     signatures = []
     for line in lines[(blank + 1)...] { signatures.append(try Self.signature(line)) }
   }
 
-  private static func signature(_ line: Substring) throws(EvidenceError) -> Signature {
-    guard line.hasPrefix(signatureMark) else { throw .malformedNote }
-    let parts = line.dropFirst(signatureMark.count).split(
-      separator: " ", omittingEmptySubsequences: false)
-    guard parts.count == 2, NoteKey.isName(parts[0]),
-      let bytes = [UInt8](base64: String(parts[1])), bytes.count > 4
+  private static func signature(_ line: ArraySlice<UInt8>) throws(EvidenceError) -> Signature {
+    guard line.starts(with: signatureMark.utf8) else { throw .malformedNote }
+    let parts = line.dropFirst(signatureMark.utf8.count)
+      .split(separator: UInt8(ascii: " "), maxSplits: 1, omittingEmptySubsequences: false)
+      .map { String(decoding: $0, as: UTF8.self) }
+    guard parts.count == 2, NoteKey.isName(parts[0][...]),
+      let bytes = [UInt8](base64: parts[1]), bytes.count > 4
     else { throw .malformedNote }
     let keyID = bytes.prefix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-    return Signature(name: String(parts[0]), keyID: keyID, bytes: Array(bytes.dropFirst(4)))
+    return Signature(name: parts[0], keyID: keyID, bytes: Array(bytes.dropFirst(4)))
   }
 
   /// Adds a signature, unless the same key has already signed.

@@ -49,6 +49,31 @@ import Testing
     #expect(try NoteKey(parsing: stranger.key.description) == stranger.key)
   }
 
+  @Test func `a cached signature is valid only for its message and its key`() throws {
+    let signers = [1, 2].map {
+      NoteSigner(name: "a", kind: .note, seed: Array(repeating: $0, count: 32))!
+    }
+    let earlier = try signers[0].sign(message: [9])
+    SignatureCache.using {
+      var signature = try! signers[0].sign(message: [1, 2])
+      #expect(signers[0].key.hasSigned(message: [1, 2], signature))
+      #expect(signers[0].key.hasSigned(message: [9], earlier))
+      #expect(!signers[0].key.hasSigned(message: [1, 3], signature))
+      #expect(!signers[1].key.hasSigned(message: [1, 2], signature))
+      signature[5] ^= 1
+      #expect(!signers[0].key.hasSigned(message: [1, 2], signature))
+    }
+    #expect(SignatureCache.current == nil)
+  }
+
+  @Test func `a note is split at bytes, not at characters`() throws {
+    let text = "\u{301}first\n\nthird\n\n— \u{301}a AAAAAAE=\n"
+    let note = try SignedNote(parsing: text)
+    #expect(Array(note.text.utf8) == Array("\u{301}first\n\nthird\n".utf8))
+    #expect(note.signatures.map(\.name) == ["\u{301}a"])
+    #expect(Array(note.description.utf8) == Array(text.utf8))
+  }
+
   @Test func `a cosignature with a changed time is invalid`() throws {
     let signer = NoteSigner(
       name: "w", kind: .cosignature, seed: Array(repeating: 1, count: 32))!

@@ -170,13 +170,12 @@ package final class SimulatedDisk: LogFileSystem, @unchecked Sendable {
   /// The names of files and directories directly under a directory, sorted.
   package func list(_ directory: String) throws(FileError) -> [String] {
     let prefix = directory + "/"
-    var found: [String] = []
+    var found: Set<String> = []
     for path in names.keys where path.hasPrefix(prefix) {
-      found.append(String(path.dropFirst(prefix.count).prefix { $0 != "/" }))
+      let name = path.utf8.dropFirst(prefix.utf8.count).prefix { $0 != UInt8(ascii: "/") }
+      found.insert(String(Substring(name)))
     }
-    found.sort()
-    return found.enumerated().filter { $0.offset == 0 || found[$0.offset - 1] != $0.element }
-      .map(\.element)
+    return found.sorted()
   }
 
   /// Opens a file. Fails with `EEXIST`, `ENOENT` or `ENOSPC`.

@@ -1,6 +1,7 @@
 import Audit
 import Bytes
 import ClockSync
+import Evidence
 import HybridTime
 import Ledger
 import NodeRuntime
@@ -89,7 +90,9 @@ package final class World {
   }
 
   /// Runs the world to its end.
-  package func run() -> SimulationResult {
+  package func run() -> SimulationResult { SignatureCache.using(runToEnd) }
+
+  private func runToEnd() -> SimulationResult {
     begin()
     while violation == nil, !isSettled, let (time, event) = queue.pop() {
       now = time
