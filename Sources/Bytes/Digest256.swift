@@ -94,15 +94,38 @@ public struct Digest256Hasher: Sendable {
   }
 }
 
+extension [Digest256Hasher] {
+  /// Number of messages with which ``update(_:ends:)`` is fastest on this processor; 1 if it is no
+  /// faster than one update after the other.
+  package static let preferredCount =
+    syncpay_sha256_prefers_each(Digest256Hasher.kind) != 0 ? countMax : 1
+
+  /// Most messages of ``update(_:ends:)``.
+  package static let countMax = Int(SYNCPAY_SHA256_EACH_MAX)
+
+  /// Appends digests to each message: to message `i` those from `ends[i - 1]`, or from the first
+  /// one, up to `ends[i]`.
+  ///
+  /// Precondition: one end for each message, ascending, and not after the end of `digests`.
+  package mutating func update(_ digests: [Digest256], ends: [Int]) {
+    precondition(count == ends.count && count <= Self.countMax, "wrong number of messages")
+    precondition(zip([0] + ends, ends + [digests.count]).allSatisfy(<=), "an end is misplaced")
+    var messages = map(\.message)
+    syncpay_sha256_update_each(
+      Digest256Hasher.kind, &messages, digests, ends.map { $0 * Digest256.byteCount }, count)
+    for place in indices { self[place].message = messages[place] }
+  }
+}
+
 extension [Digest256] {
   /// Replaces the content with the digests of consecutive messages in `bytes`, each with `prefix`
-  /// before it, and appends them to the message of `list`. This is faster than hashing them one by
-  /// one.
+  /// before it, and appends them to the message of `list`, if there is one. This is faster than
+  /// hashing them one by one.
   ///
   /// `ends`: the offset after each message; the first one begins at 0. Precondition: ascending, and
   /// not after the end of `bytes`.
   package mutating func hash(
-    _ bytes: borrowing RawSpan, ends: [UInt32], prefix: UInt8, into list: inout Digest256Hasher
+    _ bytes: borrowing RawSpan, ends: [UInt32], prefix: UInt8, into list: inout Digest256Hasher?
   ) {
     precondition(ends.last.map { Int($0) <= bytes.byteCount } ?? true, "a message ends too late")
     if count > ends.count { removeLast(count - ends.count) }
@@ -112,8 +135,12 @@ extension [Digest256] {
     bytes.withUnsafeBytes { messages in
       withUnsafeMutableBytes { digests in
         guard let start = messages.baseAddress, let target = digests.baseAddress else { return }
-        syncpay_sha256_many(
-          Digest256Hasher.kind, prefix, start, ends, ends.count, target, &list.message)
+        let kind = Digest256Hasher.kind
+        guard var message = list?.message else {
+          return syncpay_sha256_many(kind, prefix, start, ends, ends.count, target, nil)
+        }
+        syncpay_sha256_many(kind, prefix, start, ends, ends.count, target, &message)
+        list?.message = message
       }
     }
   }

@@ -33,6 +33,9 @@ typedef size_t compress_pairs(
     uint8_t *const *digests, size_t pair_count, const uint8_t *blocks, size_t stride, size_t count,
     uint32_t other[8], const uint8_t *other_blocks, size_t other_count);
 
+/// Adds `count` blocks to each of eight states. Those of `states[i]` are at `blocks[i]`.
+typedef void compress_each(uint32_t *const *states, const uint8_t *const *blocks, size_t count);
+
 compress_one syncpay_sha256_portable;
 
 #if defined(__x86_64__)
@@ -41,6 +44,8 @@ compress_pairs syncpay_sha256_x86_pairs;
 compress_one syncpay_sha256_avx2_one;
 compress_lanes syncpay_sha256_avx2_eight;
 compress_lanes syncpay_sha256_avx512_sixteen;
+compress_each syncpay_sha256_avx2_each;
+compress_each syncpay_sha256_avx512_each;
 #elif defined(__aarch64__)
 compress_one syncpay_sha256_arm_one;
 compress_lanes syncpay_sha256_arm_two;

@@ -38,13 +38,14 @@ void syncpay_sha256_portable(uint32_t state[8], const uint8_t *blocks, size_t co
 
 // MARK: - Kinds
 
-/// An implementation: for one message, and for `lane_count` messages by `lanes` or by `pairs` (null
-/// if it has none).
+/// An implementation: for one message, for `lane_count` short messages by `lanes` or by `pairs`, and
+/// for several long ones by `each` (null if it has none).
 struct implementation {
   compress_one *one;
   compress_lanes *lanes;
   size_t lane_count;
   compress_pairs *pairs;
+  compress_each *each;
 };
 
 static struct implementation implementation(int kind) {
@@ -55,9 +56,12 @@ static struct implementation implementation(int kind) {
     return (struct implementation){
         syncpay_sha256_x86_one, NULL, LANES_MAX, syncpay_sha256_x86_pairs};
   case SYNCPAY_SHA256_AVX2:
-    return (struct implementation){syncpay_sha256_avx2_one, syncpay_sha256_avx2_eight, 8};
+    return (struct implementation){
+        syncpay_sha256_avx2_one, syncpay_sha256_avx2_eight, 8, NULL, syncpay_sha256_avx2_each};
   case SYNCPAY_SHA256_AVX512:
-    return (struct implementation){syncpay_sha256_avx2_one, syncpay_sha256_avx512_sixteen, 16};
+    return (struct implementation){
+        syncpay_sha256_avx2_one, syncpay_sha256_avx512_sixteen, 16, NULL,
+        syncpay_sha256_avx512_each};
 #elif defined(__aarch64__)
   case SYNCPAY_SHA256_ARM:
     return (struct implementation){syncpay_sha256_arm_one, syncpay_sha256_arm_two, 2};
@@ -73,7 +77,8 @@ int syncpay_sha256_is_available(int kind) {
   const int has_avx2 = __builtin_cpu_supports("avx2") && __builtin_cpu_supports("bmi")
                        && __builtin_cpu_supports("bmi2");
   if (kind == SYNCPAY_SHA256_AVX2) return has_avx2;
-  if (kind == SYNCPAY_SHA256_AVX512) return has_avx2 && __builtin_cpu_supports("avx512f");
+  if (kind == SYNCPAY_SHA256_AVX512)
+    return has_avx2 && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512vl");
   unsigned a, b, c, d;
   return kind == SYNCPAY_SHA256_X86 && __builtin_cpu_supports("sse4.1")
          && __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b >> 29 & 1);
@@ -147,6 +152,57 @@ void syncpay_sha256_finish(int kind, const struct syncpay_sha256 *message, void 
   memcpy(state, message->state, 32);
   implementation(kind).one(state, blocks, pad(blocks, used, message->byte_count));
   put_digest(digest, state);
+}
+
+// MARK: - Several long messages
+
+/// Fewer messages in the lanes would cost more than one after the other.
+#define EACH_MIN 3
+
+int syncpay_sha256_prefers_each(int kind) { return implementation(kind).each != NULL; }
+
+/// Adds whole blocks to all messages that lack one, as many as the shortest of them lacks. Returns
+/// false, and adds nothing, if these messages are too few.
+static int advance_each(
+    compress_each *each, struct syncpay_sha256 *messages, const uint8_t **rests, size_t *counts,
+    size_t count) {
+  uint32_t *states[SYNCPAY_SHA256_EACH_MAX], unused[8] = {0};
+  const uint8_t *blocks[SYNCPAY_SHA256_EACH_MAX];
+  size_t used = 0, step = SIZE_MAX;
+  for (size_t i = 0; i < count; i++) {
+    if (counts[i] < BLOCK) continue;
+    states[used] = messages[i].state;
+    blocks[used++] = rests[i];
+    if (counts[i] < step) step = counts[i] / BLOCK * BLOCK;
+  }
+  if (used < EACH_MIN) return 0;
+  for (; used < SYNCPAY_SHA256_EACH_MAX; used++) states[used] = unused, blocks[used] = blocks[0];
+  each(states, blocks, step / BLOCK);
+  for (size_t i = 0; i < count; i++) {
+    if (counts[i] < BLOCK) continue;
+    messages[i].byte_count += step;
+    rests[i] += step;
+    counts[i] -= step;
+  }
+  return 1;
+}
+
+void syncpay_sha256_update_each(
+    int kind, struct syncpay_sha256 *messages, const void *bytes, const size_t *ends, size_t count) {
+  if (bytes == NULL) return;
+  compress_each *each = implementation(kind).each;
+  const uint8_t *rests[SYNCPAY_SHA256_EACH_MAX];
+  size_t counts[SYNCPAY_SHA256_EACH_MAX];
+  for (size_t i = 0, start = 0; i < count; start = ends[i], i++) {
+    // First the bytes that fill the block that the message has begun.
+    size_t filling = (BLOCK - messages[i].byte_count % BLOCK) % BLOCK;
+    if (filling > ends[i] - start) filling = ends[i] - start;
+    syncpay_sha256_update(kind, &messages[i], (const uint8_t *)bytes + start, filling);
+    rests[i] = (const uint8_t *)bytes + start + filling;
+    counts[i] = ends[i] - start - filling;
+  }
+  while (each && advance_each(each, messages, rests, counts, count)) {}
+  for (size_t i = 0; i < count; i++) syncpay_sha256_update(kind, &messages[i], rests[i], counts[i]);
 }
 
 // MARK: - Many messages
@@ -235,8 +291,9 @@ void syncpay_sha256_many(
   for (int i = 0; i < STAGED_BLOCKS_MAX; i++) stages[i].used = 0;
   uint8_t *all = digests;
   // The list gets whole blocks of digests, after those that fill the block that it has begun.
-  size_t filling = (BLOCK - list->byte_count % BLOCK) % BLOCK;
-  struct listed listed = {list, all, 0};
+  size_t filling = list ? (BLOCK - list->byte_count % BLOCK) % BLOCK : 0;
+  struct syncpay_sha256 unused = syncpay_sha256_begin();
+  struct listed listed = {list ? list : &unused, all, 0};
   int is_filled = 0;
   uint32_t start = 0;
   for (size_t i = 0; i < count; start = ends[i], i++) {
@@ -253,7 +310,7 @@ void syncpay_sha256_many(
     stage_message(blocks, block_count, prefix, message, length);
     stage->digests[stage->used++] = digest;
     if (stage->used < with.lane_count) continue;
-    if (with.pairs) {
+    if (with.pairs && list) {
       // All digests before that of the first message that still waits are complete.
       const uint8_t *complete = digest;
       for (size_t j = 0; j < STAGED_BLOCKS_MAX; j++)
@@ -270,6 +327,7 @@ void syncpay_sha256_many(
   listed.block_count = 0;
   for (size_t i = 0; i < STAGED_BLOCKS_MAX; i++)
     if (stages[i].used > 0) run(&with, &stages[i], i + 1, &listed);
+  if (list == NULL) return;
   syncpay_sha256_update(kind, list, listed.blocks, (size_t)(all + 32 * count - listed.blocks));
 }
 

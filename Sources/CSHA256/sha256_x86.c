@@ -114,14 +114,13 @@ typedef uint32_t words8 __attribute__((vector_size(32)));
 typedef uint32_t words16 __attribute__((vector_size(64)));
 
 /// Reads 32 bytes of each of eight messages: `words[t]` gets word `t` of all messages.
-__attribute__((target("avx2"), always_inline)) static inline void read_eight(
-    words8 words[8], const uint8_t *bytes, size_t stride) {
+__attribute__((target("avx2"), always_inline)) static inline void read_rows(
+    words8 words[8], const uint8_t *const *rows, size_t offset) {
   const __m256i swap = _mm256_broadcastsi128_si256(
       _mm_set_epi64x(0x0c0d0e0f08090a0b, 0x0405060700010203));
   __m256i a[8], b[8];
   for (int i = 0; i < 8; i++)
-    a[i] = _mm256_shuffle_epi8(
-        _mm256_loadu_si256((const __m256i *)(bytes + (size_t)i * stride)), swap);
+    a[i] = _mm256_shuffle_epi8(_mm256_loadu_si256((const __m256i *)(rows[i] + offset)), swap);
   // Transposes the matrix of eight messages by eight words.
   for (int i = 0; i < 8; i += 2) {
     b[i] = _mm256_unpacklo_epi32(a[i], a[i + 1]);
@@ -137,6 +136,14 @@ __attribute__((target("avx2"), always_inline)) static inline void read_eight(
     words[i] = (words8)_mm256_permute2x128_si256(a[i], a[i + 4], 0x20);
     words[i + 4] = (words8)_mm256_permute2x128_si256(a[i], a[i + 4], 0x31);
   }
+}
+
+/// As `read_rows`, for messages that are `stride` bytes apart.
+__attribute__((target("avx2"), always_inline)) static inline void read_eight(
+    words8 words[8], const uint8_t *bytes, size_t stride) {
+  const uint8_t *rows[8];
+  for (int i = 0; i < 8; i++) rows[i] = bytes + (size_t)i * stride;
+  read_rows(words, rows, 0);
 }
 
 /// The reverse of `read_eight`: writes the digests of eight states. `state[t]` has word `t` of all.
@@ -182,6 +189,32 @@ __attribute__((target("avx512f"), always_inline)) static inline void write_sixte
 #define READ read_sixteen
 #define WRITE write_sixteen
 #include "lanes.h"
+
+__attribute__((target("avx2"), always_inline)) static inline void add_to_each(
+    uint32_t *const *states, const uint8_t *const *blocks, size_t count) {
+  words8 state[8];
+  for (int i = 0; i < 8; i++)
+    for (int lane = 0; lane < 8; lane++) state[i][lane] = states[lane][i];
+  for (size_t offset = 0; offset < count * BLOCK; offset += BLOCK) {
+    words8 w[16];
+    read_rows(w, blocks, offset);
+    read_rows(w + 8, blocks, offset + BLOCK / 2);
+    COMPRESS(words8, state, w);
+  }
+  for (int i = 0; i < 8; i++)
+    for (int lane = 0; lane < 8; lane++) states[lane][i] = state[i][lane];
+}
+
+__attribute__((target("avx2"))) void syncpay_sha256_avx2_each(
+    uint32_t *const *states, const uint8_t *const *blocks, size_t count) {
+  add_to_each(states, blocks, count);
+}
+
+/// The same registers as with AVX2, but a rotation is one instruction.
+__attribute__((target("avx512f,avx512vl"))) void syncpay_sha256_avx512_each(
+    uint32_t *const *states, const uint8_t *const *blocks, size_t count) {
+  add_to_each(states, blocks, count);
+}
 
 // MARK: - One message without SHA instructions
 

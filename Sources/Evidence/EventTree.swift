@@ -79,12 +79,12 @@ package struct EventLeaves: Sendable {
   /// No leaves.
   package init() {}
 
-  /// Hashes the records of a batch, and appends the hashes to `list`. False if `records` does not
-  /// contain exactly `count` records.
+  /// Hashes the records of a batch, and appends the hashes to `list`, if there is one. False if
+  /// `records` does not contain exactly `count` records.
   ///
   /// Precondition: `records` has at most `UInt32.max` bytes.
   package mutating func hash(
-    _ records: borrowing RawSpan, count: Int, into list: inout Digest256Hasher
+    _ records: borrowing RawSpan, count: Int, into list: inout Digest256Hasher?
   ) -> Bool {
     ends.removeAll(keepingCapacity: true)
     var offset = 0

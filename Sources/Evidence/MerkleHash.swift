@@ -24,7 +24,7 @@ package enum MerkleHash {
   /// `list`. `ends`: the offset after each leaf; the first one begins at 0.
   static func leaves(
     _ bytes: borrowing RawSpan, ends: [UInt32], into leaves: inout [Digest256],
-    _ list: inout Digest256Hasher
+    _ list: inout Digest256Hasher?
   ) { leaves.hash(bytes, ends: ends, prefix: leafPrefix, into: &list) }
 
   /// SHA-256(0x01 ‖ left ‖ right).

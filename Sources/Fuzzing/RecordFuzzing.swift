@@ -27,7 +27,7 @@ enum RecordFuzzing {
     }
     let isWalked = end == bytes.count
     var leaves = EventLeaves()
-    var list = Digest256Hasher()
+    var list: Digest256Hasher? = Digest256Hasher()
     let areLeaves = leaves.hash(span, count: count, into: &list)
     precondition(areLeaves == isWalked, "the tree has the same leaves as the cursor has records")
     var ledger = LedgerState()

@@ -55,6 +55,37 @@ import Testing
       var listed = [UInt8](repeating: 0, count: 32)
       syncpay_sha256_finish(kind, &list, &listed)
       #expect(listed == Self.expected(opening + digests), "list of \(count) digests")
+      var unlisted = [UInt8](repeating: 0, count: 32 * count)
+      syncpay_sha256_many(kind, 7, bytes, ends, count, &unlisted, nil)
+      #expect(unlisted == digests, "\(count) messages without a list")
+    }
+  }
+
+  @Test(arguments: kinds)
+  func `long messages that grow together have the digests of the single ones`(kind: Int32) {
+    var random = SeededGenerator(seed: 6)
+    for round in 0..<90 {
+      let count = round % (Int(SYNCPAY_SHA256_EACH_MAX) + 1)
+      let parts = (0..<count).map { _ in
+        let length = [0, 40, 1024, .random(in: 0...2000, using: &random)]
+        return (
+          opening: Self.noise(.random(in: 0...130, using: &random), &random),
+          rest: Self.noise(length[.random(in: length.indices, using: &random)], &random)
+        )
+      }
+      var messages = parts.map { part in
+        var message = syncpay_sha256_begin()
+        syncpay_sha256_update(kind, &message, part.opening, part.opening.count)
+        return message
+      }
+      var ends: [Int] = []
+      for part in parts { ends.append((ends.last ?? 0) + part.rest.count) }
+      syncpay_sha256_update_each(kind, &messages, parts.flatMap(\.rest), ends, count)
+      for (place, part) in parts.enumerated() {
+        var digest = [UInt8](repeating: 0, count: 32)
+        syncpay_sha256_finish(kind, &messages[place], &digest)
+        #expect(digest == Self.expected(part.opening + part.rest), "round \(round), \(place)")
+      }
     }
   }
 

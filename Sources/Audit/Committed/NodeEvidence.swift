@@ -49,7 +49,7 @@ extension LogSurvey {
       guard let header = try? BatchHeader.decode(at: place.offset, in: span),
         header.hash == place.hash
       else { return nil }
-      let batch = span.extracting(place.offset..<place.offset + header.batchByteCount)
+      let batch = span.extracting(droppingFirst: place.offset)
       do throws(BatchError) {
         try opener.openRecords(header, batch: batch, into: &records)
         return header

@@ -61,7 +61,7 @@ final class SegmentChecker {
     marking: Set<LogIndex>
   ) {
     (self.directory, self.marking) = (directory, marking)
-    iterator = SegmentIterator(segment)
+    iterator = SegmentIterator(segment, aheadCountMax: BatchOpener.aheadCountPreferred)
     check = SegmentCheck(
       segment: segment, summary: SegmentSummary(header: segment.header, lastTerm: .zero))
     if let before, before.size == segment.header.firstSequence.rawValue &- 1 {

@@ -46,6 +46,18 @@ struct syncpay_sha256 syncpay_sha256_begin(void);
 void syncpay_sha256_update(
     int kind, struct syncpay_sha256 *_Nonnull message, const void *_Nullable bytes, size_t count);
 
+/// Most messages of `syncpay_sha256_update_each`.
+#define SYNCPAY_SHA256_EACH_MAX 8
+
+/// Whether `syncpay_sha256_update_each` is faster than one update after the other.
+int syncpay_sha256_prefers_each(int kind);
+
+/// Appends to each of `count` messages. Message `i` gets the bytes from `ends[i - 1]` (0 for the
+/// first message) to `ends[i]`.
+void syncpay_sha256_update_each(
+    int kind, struct syncpay_sha256 *_Nonnull messages, const void *_Nullable bytes,
+    const size_t *_Nonnull ends, size_t count);
+
 /// Writes the digest of the message so far, 32 bytes.
 void syncpay_sha256_finish(
     int kind, const struct syncpay_sha256 *_Nonnull message, void *_Nonnull digest);
@@ -53,11 +65,11 @@ void syncpay_sha256_finish(
 /// Writes the digests of `count` messages, 32 bytes each. Message `i` is the byte `prefix`, followed
 /// by the bytes from `ends[i - 1]` (0 for the first message) to `ends[i]`.
 ///
-/// Also appends the digests to the message `list`, in order. Where the processor can, it does so
-/// while it hashes further messages.
+/// Also appends the digests to the message `list`, if there is one, in order. Where the processor
+/// can, it does so while it hashes further messages.
 void syncpay_sha256_many(
     int kind, uint8_t prefix, const void *_Nonnull bytes, const uint32_t *_Nonnull ends,
-    size_t count, void *_Nonnull digests, struct syncpay_sha256 *_Nonnull list);
+    size_t count, void *_Nonnull digests, struct syncpay_sha256 *_Nullable list);
 
 /// Writes the digests of `count` messages, 32 bytes each. Message `i` is the byte `prefix`, followed
 /// by the 64 bytes at `64 * i`. `digests` may begin where `bytes` begins.

@@ -127,10 +127,17 @@ extension EventLeaves {
   fileprivate mutating func hash(
     _ records: borrowing RawSpan, count: Int, header: borrowing RawSpan
   ) throws(BatchError) -> Digest256 {
-    var hasher = Digest256Hasher()
-    hasher.update(header.extracting(BatchHeader.hashedRange))
-    guard hash(records, count: count, into: &hasher) else { throw .invalidRecords }
+    var hasher: Optional = Digest256Hasher(batchHeader: header)
+    guard hash(records, count: count, into: &hasher), let hasher else { throw .invalidRecords }
     return hasher.finalize()
+  }
+}
+
+extension Digest256Hasher {
+  /// Begins the hash of a batch with its encoded header. The leaf hashes of its records follow.
+  init(batchHeader: borrowing RawSpan) {
+    self.init()
+    update(batchHeader.extracting(BatchHeader.hashedRange))
   }
 }
 
@@ -140,9 +147,18 @@ extension EventLeaves {
 package struct BatchOpener: ~Copyable {
   private var decompressor = FrameDecompressor()
   private var verifiedLeaves = EventLeaves()
+  private var ahead: BatchesAhead
+  /// The last batch, if it was opened ahead and is not in the buffers.
+  private var taken: BatchesAhead.Opened?
 
   /// Creates an opener with its own buffers.
-  package init() {}
+  ///
+  /// `aheadCountMax`: most batches that it opens together. With more than one it allocates, and is
+  /// only for a reader of all batches of one log in order.
+  package init(aheadCountMax: Int = 1) { ahead = BatchesAhead(countMax: aheadCountMax) }
+
+  /// The best `aheadCountMax` on this processor.
+  package static var aheadCountPreferred: Int { [Digest256Hasher].preferredCount }
 
   /// Opens bytes that contain exactly one batch.
   package mutating func open(_ bytes: [UInt8]) throws(BatchError) -> Batch {
@@ -169,10 +185,13 @@ package struct BatchOpener: ~Copyable {
   }
 
   /// Decodes the records and verifies their hash. They stay in the opener until the next call.
+  /// `batch` may continue with the batches that follow in its file.
   mutating func decode(_ header: BatchHeader, batch: borrowing RawSpan) throws(BatchError) {
     guard batch.byteCount >= header.batchByteCount else {
       throw .truncated(byteCount: batch.byteCount, expected: header.batchByteCount)
     }
+    taken = ahead.take(header, from: batch, &decompressor, &verifiedLeaves)
+    guard taken == nil else { return }
     let frame = batch.extracting(BatchHeader.byteCount..<header.batchByteCount)
     guard decompressor.decompress(frame, byteCount: header.recordsByteCount) else {
       throw .invalidFrame
@@ -183,17 +202,22 @@ package struct BatchOpener: ~Copyable {
   }
 
   /// The leaf hashes of the last batch that was verified.
-  var leaves: [Digest256] { verifiedLeaves.hashes }
+  var leaves: [Digest256] { taken.map(ahead.leaves) ?? verifiedLeaves.hashes }
 
   /// Copies the records of the last ``decode(_:batch:)``. Does not allocate if `records`
   /// has enough capacity.
   func copyRecords(into records: inout [UInt8]) {
-    records.removeAll(keepingCapacity: true)
-    records.append(contentsOf: decompressor.output)
+    if let taken {
+      records = taken.records
+    } else {
+      records.removeAll(keepingCapacity: true)
+      records.append(contentsOf: decompressor.output)
+    }
   }
 
   /// Calls `body` with the records of the last ``decode(_:batch:)``.
   func withRecords<R, E: Error>(_ body: (borrowing RawSpan) throws(E) -> R) throws(E) -> R {
-    try body(decompressor.output.bytes)
+    guard let records = taken?.records else { return try body(decompressor.output.bytes) }
+    return try body(records.span.bytes)
   }
 }

@@ -207,14 +207,16 @@ package struct SegmentIterator: ~Copyable {
 
   /// Creates an iterator over all batches, or over those after `summary`, the final summary of an
   /// earlier iterator over the same segment. `lastTerm` is the term before the segment, if it is
-  /// known.
+  /// known. `aheadCountMax`: see ``BatchOpener/init(aheadCountMax:)``.
   package init(
-    _ segment: ScannedSegment, after summary: SegmentSummary? = nil, lastTerm: Term = .zero
+    _ segment: ScannedSegment, after summary: SegmentSummary? = nil, lastTerm: Term = .zero,
+    aheadCountMax: Int = 1
   ) {
     self.segment = segment
     footerOffset = segment.footerOffset
     walker = SegmentWalker(
-      after: summary ?? SegmentSummary(header: segment.header, lastTerm: lastTerm))
+      after: summary ?? SegmentSummary(header: segment.header, lastTerm: lastTerm),
+      aheadCountMax: aheadCountMax)
   }
 
   /// The summary of the batches read so far. A later iterator can continue from it.

@@ -31,11 +31,13 @@ enum RecordReading {
 struct SegmentWalker: ~Copyable {
   /// The summary of the batches read so far.
   private(set) var summary: SegmentSummary
-  private var opener = BatchOpener()
+  private var opener: BatchOpener
   private let reading: RecordReading
 
   /// Creates a walker that begins after the batches of `summary`.
-  init(after summary: SegmentSummary, reading: RecordReading = .verified) {
+  /// `aheadCountMax`: see ``BatchOpener/init(aheadCountMax:)``.
+  init(after summary: SegmentSummary, reading: RecordReading = .verified, aheadCountMax: Int = 1) {
+    opener = BatchOpener(aheadCountMax: aheadCountMax)
     self.summary = summary
     self.reading = reading
   }
@@ -86,7 +88,7 @@ struct SegmentWalker: ~Copyable {
     guard end <= bytes.byteCount else { throw .truncated }
     if reading != .skipped {
       do {
-        try opener.decode(header, batch: bytes.extracting(start..<end))
+        try opener.decode(header, batch: bytes.extracting(droppingFirst: start))
       } catch {
         throw Damage(error)
       }

@@ -105,7 +105,8 @@ struct Recovery<FS: LogFileSystem> {
     _ bytes: MappedBytes, _ start: SegmentSummary, _ evaluate: TornWriteClassifier,
     _ visit: (RecoveredItem) throws -> Void
   ) throws(LogError) {
-    let steps = RecoverySteps(bytes, SegmentWalker(after: start), options)
+    let walker = SegmentWalker(after: start, aheadCountMax: BatchOpener.aheadCountPreferred)
+    let steps = RecoverySteps(bytes, walker, options)
     let fileSystem = fileSystem
     try PreparedAhead(in: fileSystem) { steps.next() }.forEach { step throws(LogError) in
       switch step {

@@ -1,0 +1,110 @@
+import Bytes
+import Testing
+
+@testable import SegmentLog
+
+/// Batches that are opened together, against the same batches opened alone.
+@Suite struct BatchesAheadTests {
+  private struct Walk: Equatable {
+    var records: [[UInt8]] = []
+    var leaves: [[Digest256]] = []
+    var fault: String?
+  }
+
+  /// Large, small and empty batches, some of them equally long.
+  private static func batches(seed: UInt64) -> [Batch] {
+    var random = SeededGenerator(seed: seed)
+    var leader = SampleLeader()
+    return (0..<20).map { number in
+      let counts = [300, 300, 300, .random(in: 128...400, using: &random), 5, 0]
+      let count = counts[number == 0 ? 0 : .random(in: counts.indices, using: &random)]
+      let content = (0..<9 * count).map { _ in UInt8.random(in: 1...4, using: &random) }
+      return leader.batch(content, count: count)
+    }
+  }
+
+  private static func file(_ batches: [Batch]) throws -> [UInt8] {
+    let system = try MemoryFileSystem.log(batches)
+    let count = SegmentHeader.byteCount + batches.reduce(0) { $0 + $1.bytes.count }
+    return try system.open(system.path(1), .read).read(at: 0, count: count)
+  }
+
+  private static func walk(_ file: [UInt8], aheadCountMax: Int) throws -> Walk {
+    let start = SegmentSummary(header: try SegmentHeader.decode(file.span.bytes), lastTerm: .zero)
+    var walker = SegmentWalker(after: start, aheadCountMax: aheadCountMax)
+    var walk = Walk()
+    do throws(SegmentFault) {
+      while case .batch = try walker.next(in: file.span.bytes) {
+        var records: [UInt8] = [1]
+        walker.copyRecords(into: &records)
+        let lent = walker.withRecords { $0.withUnsafeBytes { Array($0) } }
+        #expect(lent == records)
+        walk.records.append(records)
+        walk.leaves.append(walker.leaves)
+      }
+    } catch {
+      walk.fault = "\(error)"
+    }
+    return walk
+  }
+
+  @Test(arguments: [2, 3, 8], [1, 2, 3] as [UInt64])
+  func `the records and leaves are those that were written`(count: Int, seed: UInt64) throws {
+    let batches = Self.batches(seed: seed)
+    let walk = try Self.walk(Self.file(batches), aheadCountMax: count)
+    #expect(walk == Walk(records: batches.map(\.records), leaves: batches.map(\.leaves)))
+  }
+
+  @Test func `a changed or cut file gives the same batches and the same fault`() throws {
+    let whole = try Self.file(Self.batches(seed: 4))
+    var random = SeededGenerator(seed: 4)
+    for round in 0..<40 {
+      var file = whole
+      let place = Int.random(in: SegmentHeader.byteCount..<file.count, using: &random)
+      if round.isMultiple(of: 5) { file.removeLast(file.count - place) } else { file[place] ^= 1 }
+      let alone = try Self.walk(file, aheadCountMax: 1)
+      #expect(try Self.walk(file, aheadCountMax: 8) == alone, "byte \(place)")
+    }
+  }
+
+  /// A changed byte fails the checksum of its frame. These frames are valid.
+  @Test(arguments: 0..<10)
+  func `other records under a batch's hash are refused, wherever it is in a group`(
+    place: Int
+  ) throws {
+    var leader = SampleLeader()
+    var forger = SampleLeader()
+    let batches = (0..<10).map { leader.batch([UInt8](repeating: $0, count: 900), count: 300) }
+    let other = forger.batch([UInt8](repeating: 99, count: 900), count: 300)
+    let frame = other.bytes.dropFirst(BatchHeader.byteCount)
+    let real = batches[place].header
+    var forged = ByteWriter(capacity: other.bytes.count)
+    BatchHeader.encodeHashed(real.fields, recordsByteCount: real.recordsByteCount, into: &forged)
+    BatchHeader(
+      fields: real.fields, recordsByteCount: real.recordsByteCount, hash: real.hash,
+      frameByteCount: frame.count
+    ).encodeRest(into: &forged)
+    var parts = batches.map(\.bytes)
+    parts[place] = forged.bytes + frame
+    let file = try Array(Self.file(batches).prefix(SegmentHeader.byteCount)) + parts.joined()
+    let walk = try Self.walk(file, aheadCountMax: 8)
+    #expect(walk.records == batches[..<place].map(\.records))
+    #expect(walk.fault?.contains("hashMismatch") == true)
+  }
+
+  @Test func `a damaged copy of a batch that was opened ahead is refused`() throws {
+    let batches = Self.batches(seed: 5)
+    let file = batches.flatMap(\.bytes)
+    var opener = BatchOpener(aheadCountMax: 8)
+    try opener.decode(batches[0].header, batch: file.span.bytes)
+    let second = batches[1]
+    try #require(second.header.count > 0)
+    var copy = second.bytes
+    copy[BatchHeader.byteCount] ^= 1
+    var found: BatchError?
+    do throws(BatchError) { try opener.decode(second.header, batch: copy.span.bytes) } catch {
+      found = error
+    }
+    #expect(found == .invalidFrame)
+  }
+}
