@@ -34,14 +34,13 @@ extension PeerFrame {
   /// frame does not show it, because batches are compressed. Reads only their headers.
   package static func hasRecords(above byteCount: Int, _ bytes: borrowing RawSpan) -> Bool {
     var reader = ByteReader(bytes)
-    do throws(DecodeError) {
+    do {
       let kind = Kind(rawValue: try reader.integer(UInt8.self, in: bytes))
       // Answers to repairs are rare.
       guard kind == .append else {
         return kind == .batches || (kind == .forward && bytes.byteCount > byteCount)
       }
-      // Term, previous entry, commit index and number of batches.
-      _ = try reader.skip(8 + 16 + 8 + 4)
+      _ = try decodeAppendHead(&reader, bytes)
       var sum = 0
       while !reader.isAtEnd, sum <= byteCount {
         let batch = try reader.skip(Int(try reader.integer(UInt32.self, in: bytes)))
@@ -174,13 +173,20 @@ extension PeerFrame {
     }
   }
 
-  private static func decodeAppend(
-    _ reader: inout ByteReader, _ bytes: borrowing RawSpan, _ opener: inout BatchOpener
-  ) throws -> PeerMessage {
+  /// What precedes the `count` batches of an append.
+  private static func decodeAppendHead(
+    _ reader: inout ByteReader, _ bytes: borrowing RawSpan
+  ) throws -> (term: Term, previous: EntryID, commit: LogIndex, count: Int) {
     let term = Term(try reader.integer(UInt64.self, in: bytes))
     let previous = try decodeEntry(&reader, bytes)
     let commit = LogIndex(try reader.integer(UInt64.self, in: bytes))
-    let count = Int(try reader.integer(UInt32.self, in: bytes))
+    return (term, previous, commit, Int(try reader.integer(UInt32.self, in: bytes)))
+  }
+
+  private static func decodeAppend(
+    _ reader: inout ByteReader, _ bytes: borrowing RawSpan, _ opener: inout BatchOpener
+  ) throws -> PeerMessage {
+    let (term, previous, commit, count) = try decodeAppendHead(&reader, bytes)
     guard count <= entryCountMax, previous.index.rawValue <= indexMax else {
       throw PeerFrameError.entryCountInvalid(count)
     }
