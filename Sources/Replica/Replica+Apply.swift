@@ -80,12 +80,21 @@ extension Replica {
     case .pastUnreadable(let segment)?:
       // Applying is tried again with each tick.
       unreadableTick = tick
+      // If that lasts, the node refuses payments, also as the leader.
+      commitWatch.record(raft.commit)
       effects.append(.suspect(segment))
+    case .idFileUnreadable?: effects.append(.halt(reason: Self.idFileAdvice))
     case let error?:
       let index = state.last.index.next
       effects.append(.halt(reason: "batch \(index.rawValue) cannot be applied: \(error)"))
     }
     return false
+  }
+
+  /// What the operator reads when a file of old ids cannot be used.
+  static var idFileAdvice: String {
+    "a file of old transaction ids is damaged or cannot be read: check the disk, and start the"
+      + " node again; it makes the files in ids/ anew from the log, and no payment is lost"
   }
 
   private mutating func finish(_ applied: AppliedBatch, into effects: inout [ReplicaEffect]) {

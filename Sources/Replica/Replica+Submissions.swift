@@ -76,7 +76,7 @@ extension Replica {
   func report(_ error: TransactionHistoryError, into effects: inout [ReplicaEffect]) {
     switch error {
     case .segment(let segment): effects.append(.suspect(segment))
-    case .idFile: effects.append(.halt(reason: "\(LedgerError.idFileUnreadable)"))
+    case .idFile: effects.append(.halt(reason: Self.idFileAdvice))
     }
   }
 

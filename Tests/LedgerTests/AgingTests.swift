@@ -327,6 +327,28 @@ private final class Past: TransactionHistory {
     #expect(!ids.ranges().contains(range))
   }
 
+  /// Without an end, every later merge or filter would fail, and the ledger's memory would grow.
+  @Test func `damage that only a merge or a new filter meets stops the ledger`() throws {
+    let (past, ids) = (Past(), IDFilesInMemory())
+    var ledger = LedgerState(seed: 4)
+    let isKept = ledger.keep(newest: 10, past: past, ids: ids)
+    #expect(isKept)
+    var damaged: [ClosedRange<EventSequence>] = []
+    // Ids that ascend with time are never searched for.
+    let error = #expect(throws: LedgerError.self) {
+      for number in 1...1000 {
+        let id = TransactionID(high: UInt64(number) << 16, low: 1)
+        _ = try ledger.apply([try draft(id.text, "1.00", "a", "b")])
+        past.state.withLock { $0.searchable = ledger.lastSequence }
+        guard number == 100 else { continue }
+        damaged = ids.ranges()
+        for range in damaged { ids.change(range) { $0[3] ^= 1 } }
+      }
+    }
+    #expect(error == .idFileUnreadable && !damaged.isEmpty)
+    #expect(!ids.ranges().contains(where: damaged.contains))
+  }
+
   /// Many ids in large files, which are merged several times, with and without a snapshot between
   /// them.
   @Test(arguments: [0, 40_000])

@@ -29,6 +29,9 @@ struct OldTransactions: ~Copyable, Sendable {
   private var merging: (task: IDFileTask<IDFile>, files: Range<Int>)?
   /// After a failure, files are merged only when there are more than this.
   private var fileCountToRest = 0
+  /// Whether a merge or a new filter has met damage in a file. No later one could succeed, and
+  /// memory would grow, so the ledger must be rebuilt. The files are removed.
+  private(set) var isDamaged = false
 
   /// Most files before some are merged. A search reads a page of each at most.
   static let fileCountMax = 10
@@ -181,7 +184,7 @@ struct OldTransactions: ~Copyable, Sendable {
         files.append(written.file)
         set(written.filter)
       case .failure(let problem):
-        storage.failed(problem)
+        fail(problem, in: storage)
         isSound = false
       }
     }
@@ -190,16 +193,22 @@ struct OldTransactions: ~Copyable, Sendable {
       switch result {
       case .success(let file): files.replaceSubrange(merged, with: CollectionOfOne(file))
       case .failure(let problem):
-        storage.failed(problem)
+        fail(problem, in: storage)
         fileCountToRest = files.count + Self.fileCountMax / 2
       }
     }
-    if merging == nil, files.count > fileCountToRest,
+    if merging == nil, !isDamaged, files.count > fileCountToRest,
       let range = dueForMerging(storage.savedThrough)
     {
       merge(range, in: storage)
     }
     return isSound
+  }
+
+  private mutating func fail(_ problem: IDFileProblem, in storage: any IDFileStorage) {
+    guard problem == .damaged else { return storage.failed(problem) }
+    isDamaged = true
+    for file in files { storage.remove(file.shape.events) }
   }
 
   private mutating func merge(_ range: Range<Int>, in storage: any IDFileStorage) {

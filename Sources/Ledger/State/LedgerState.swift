@@ -107,6 +107,7 @@ package struct LedgerState: ~Copyable, Sendable {
     readsFiles: Bool = true
   ) throws(LedgerError) {
     guard !isBroken else { throw .broken }
+    guard !old.isDamaged else { throw .idFileUnreadable }
     guard firstSequence == lastSequence.next else {
       throw .sequenceGap(expected: lastSequence.next, found: firstSequence)
     }

@@ -5,7 +5,7 @@ import Bytes
 struct CommitStallDetector {
   /// The commit index, and the last tick at which it changed or at which nothing was uncommitted.
   private var moved = (tick: 0, index: LogIndex.zero)
-  /// Highest commit index that a leader has reported.
+  /// Highest commit index that a leader has reported, or that this node has failed to apply.
   private var announced = LogIndex.zero
   /// The index that must be applied now, and the one that must be applied after the next check.
   private var (due, dueNext) = (LogIndex.zero, LogIndex.zero)
@@ -17,7 +17,7 @@ struct CommitStallDetector {
   /// applied here.
   private static let dueTicks = 100
 
-  /// Records the commit index that a leader reported.
+  /// Records a commit index that this node must soon have applied.
   mutating func record(_ commit: LogIndex) { announced = max(announced, commit) }
 
   /// Processes one tick. `commit` is this log's commit index and `last` its last index.
