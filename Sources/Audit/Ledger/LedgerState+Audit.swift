@@ -64,15 +64,18 @@ extension SealedTransactions {
   ) {
     let scanner = SegmentScanner(files, directory: directory)
     let end = max(1, last.rawValue) - 1
-    // The first event of each segment, when it is first needed.
-    let firsts = Mutex<[EventSequence]>([])
+    // The readable segments with their first events, when they are first needed.
+    let firsts = Mutex<[(id: SegmentID, first: EventSequence)]>([])
     self.init(through: { EventSequence(end) }) { sequence throws(TransactionHistoryError) in
       let firsts = firsts.withLock { known in
-        if known.isEmpty { known = ids.map { scanner.firstSequence(of: $0) ?? .zero } }
+        if known.isEmpty {
+          known = ids.compactMap { id in scanner.firstSequence(of: id).map { (id, $0) } }
+        }
         return known
       }
-      guard let place = firsts.lastIndex(where: { $0 <= sequence }) else { throw .segment(.zero) }
-      let id = ids[place]
+      let count = partition(firsts.count) { firsts[$0].first <= sequence }
+      guard count > 0 else { throw .segment(.zero) }
+      let id = firsts[count - 1].id
       var found: LoggedBatch?
       do {
         var lookup = try SegmentLookup(id, files.open("\(directory)/\(id.fileName)", .read))

@@ -57,6 +57,15 @@ struct RetainedBatches {
   }
 }
 
+/// The events received by one node, or one journal. Not nested in the generic ``TimelinePass``,
+/// where each access would look up its type.
+private struct Source {
+  var isJournal = false
+  var reorderer: Reorderer<TimelineEntry<HeldEvent>>
+  /// Corrected − raw time of its last event, nanoseconds.
+  var correction: Int64 = 0
+}
+
 /// Splits the log by the receiving node, sorts each node's events by time, and merges them with the
 /// nodes' journals.
 ///
@@ -64,14 +73,6 @@ struct RetainedBatches {
 /// each batch shows how far time has advanced.
 struct TimelinePass<Files: LogFileSystem> {
   private typealias Entry = TimelineEntry<HeldEvent>
-
-  /// The events received by one node, or one journal.
-  private struct Source {
-    var isJournal = false
-    var reorderer: Reorderer<Entry>
-    /// Corrected − raw time of its last event, nanoseconds.
-    var correction: Int64 = 0
-  }
 
   /// Up to this limit, events that are certainly behind it are not held.
   private static var sortedLimitMax: Int { 10_000 }
