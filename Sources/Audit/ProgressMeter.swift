@@ -8,6 +8,8 @@ package final class ProgressMeter: Sendable {
     package var done: UInt64 = 0
     /// Number of bytes to process; nil if it is not known.
     package var total: UInt64?
+    /// What is done with the bytes, if it is not what the meter was made for.
+    package var verb: String?
 
     /// The beginning of an operation of unknown length.
     package init() {}
@@ -19,11 +21,11 @@ package final class ProgressMeter: Sendable {
   /// `show` is called after each step, by one thread at a time.
   package init(_ show: @escaping @Sendable (Progress) -> Void = { _ in }) { self.show = show }
 
-  /// Starts to count again, for an operation on `total` bytes.
-  func begin(total: UInt64) {
+  /// Starts to count again, for an operation on `total` bytes; nil if that is not known.
+  func begin(total: UInt64?, verb: String? = nil) {
     progress.withLock { progress in
       progress = Progress()
-      progress.total = total
+      (progress.total, progress.verb) = (total, verb)
     }
   }
 

@@ -1,5 +1,6 @@
 import Bytes
 import HostFiles
+import Synchronization
 import Testing
 
 @testable import Audit
@@ -15,6 +16,18 @@ import Testing
     static func < (one: Entry, other: Entry) -> Bool {
       (one.time, one.place) < (other.time, other.place)
     }
+  }
+
+  @Test func `progress counts what is written to temporary files and read from them`() throws {
+    let shown = Mutex<UInt64>(0)
+    let meter = ProgressMeter { progress in shown.withLock { $0 = progress.done } }
+    var array = SpilledArray<Int64>(TemporaryFiles(PosixFileSystem(), meter: meter))
+    // Two mebibytes, and three elements that stay in memory.
+    for number in 0..<(2 << 17) + 3 { try array.append(Int64(number)) }
+    #expect(shown.withLock { $0 } == 2 << 20)
+    var reader = array.reader()
+    while try reader.next() != nil {}
+    #expect(shown.withLock { $0 } == 4 << 20)
   }
 
   /// From ascending order to complete disorder, with one run and with many.

@@ -16,5 +16,7 @@ import Testing
     progress.done = 1_000_000_000
     #expect(
       Terminal.line("read", progress, after: .seconds(4)) == "read 1000 of 1000 MB, 250 MB/s")
+    (progress.total, progress.verb) = (nil, "sorted")
+    #expect(Terminal.line("read", progress, after: .seconds(4)) == "sorted 1000 MB, 250 MB/s")
   }
 }

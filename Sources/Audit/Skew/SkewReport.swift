@@ -112,11 +112,13 @@ extension AgreedLog {
     var causality = stamps.causality
     let known = Dictionary(
       uniqueKeysWithValues: journals.map { ($0.node, $0.knownMoments(options.limits)) })
+    // How much must be sorted depends on what is in order already.
+    meter.begin(total: nil, verb: "the log is read; sorted")
     let clocks = try nodeClocks(&stamps, known.mapValues(\.moments), starts, options)
     for skew in options.whatIf where !clocks.contains(where: { $0.node == skew.node }) {
       throw .unknownNode(skew.node, known: clocks.map(\.node))
     }
-    let payments = PaymentOrders(clocks: clocks, files: TemporaryFiles(files))
+    let payments = PaymentOrders(clocks: clocks, files: TemporaryFiles(files, meter: meter))
     let applied = try clocks.map { clock throws(AuditError) -> KnownPayments? in
       guard let journal = journals.first(where: { $0.node == clock.node }) else { return nil }
       return try KnownPayments(journal, first: base.firstIndex, batchCounts: stamps.paymentCounts)
@@ -163,7 +165,7 @@ extension AgreedLog {
     _ stamps: inout StampPass, _ known: [NodeID: [KnownMoment]], _ starts: [Int64],
     _ options: SkewOptions
   ) throws(AuditError) -> [NodeClock] {
-    let temporary = TemporaryFiles(files)
+    let temporary = TemporaryFiles(files, meter: meter)
     var passes: [NodeClockPass] = []
     for number in 0...Int(NodeID.countMax) {
       guard let own = try stamps.stamps(of: number) else { continue }

@@ -3,9 +3,14 @@ import SegmentLog
 /// Creates the files for data that does not fit into memory.
 struct TemporaryFiles: Sendable {
   private let create: @Sendable () -> (any LogFile)?
+  /// Counts the bytes that are written to the files and read from them.
+  fileprivate let meter: ProgressMeter?
 
   /// Unnamed files of `files`.
-  init(_ files: some LogFileSystem) { create = { try? files.temporaryFile() } }
+  init(_ files: some LogFileSystem, meter: ProgressMeter? = nil) {
+    create = { try? files.temporaryFile() }
+    self.meter = meter
+  }
 
   /// A new file. Nil if there is none: the data must stay in memory.
   func next() -> (any LogFile)? { create() }
@@ -55,6 +60,7 @@ struct SpilledArray<Element: BitwiseCopyable & Sendable>: Sendable {
       return nil
     }
     if let failure { throw .file(failure) }
+    files.meter?.advance(by: UInt64(newest.count * MemoryLayout<Element>.stride))
     writtenCount += newest.count
     newest.removeAll(keepingCapacity: true)
   }
@@ -123,6 +129,7 @@ struct SpilledArray<Element: BitwiseCopyable & Sendable>: Sendable {
     guard early.count == written.count else {
       throw .file(FileError(operation: .read, path: "a temporary file", errno: 5))
     }
+    files.meter?.advance(by: UInt64(early.count * stride))
     return late.isEmpty ? early : early + late
   }
 }
