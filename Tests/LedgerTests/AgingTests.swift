@@ -388,6 +388,7 @@ private final class Past: TransactionHistory {
     }
     // With the read of the log, these are 4 as a rule.
     #expect(pageCounts.sorted()[sample.count / 2] <= 3, "seed \(seed): \(ids.ranges())")
+    #expect(pageCounts.allSatisfy { $0 < 16 }, "seed \(seed): \(ids.ranges())")
     var searchCount = 0
     for _ in 0..<20_000 {
       let id = TransactionID(high: random.next(), low: random.next())
