@@ -142,7 +142,7 @@ extension EndToEnd {
       }
     }
 
-    @Test func `a damaged file of ids stops the node with advice, and a start mends it`()
+    @Test func `a damaged file of ids stops the node with advice, and a start repairs it`()
       async throws
     {
       try await withCluster(nodes: 1, ["ledger.payments_in_memory": 1000]) { cluster in
