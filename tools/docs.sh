@@ -52,6 +52,7 @@ fragment() {
 site_link() {
   local file anchor='' name
   file=$(realpath -m --relative-to=. -- "$(dirname "$1")/${2%%#*}")
+  if [[ $2 == '#'* ]]; then file=$1; fi
   [ -e "$file" ] || return 1
   if [[ $2 == *'#'* ]]; then anchor=$(fragment "$file" "${2#*#}") || return 1; fi
   case $file in
