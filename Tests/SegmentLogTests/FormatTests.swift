@@ -2,8 +2,9 @@ import Bytes
 import Glibc
 import HostFiles
 import HybridTime
-import SegmentLog
 import Testing
+
+@testable import SegmentLog
 
 /// The output and exit status of a shell command.
 private func shell(_ command: String) -> (output: [UInt8], status: Int32) {
@@ -156,5 +157,30 @@ private let hasLZ4 = shell("command -v lz4").status == 0
     expectRecords()
     try store.sealAll()
     expectRecords()
+  }
+
+  /// `byteValueCount` determines how well the records compress.
+  @Test(
+    .enabled(if: hasLZ4, "the lz4 command is not installed: apt install lz4"),
+    arguments: [60 << 10, (60 << 10) + 1, 64 << 10, 300_000, SegmentFormat.recordsByteCountMax],
+    [4, 256] as [UInt64])
+  func `lz4 prints the batches after a long one`(byteCount: Int, byteValueCount: UInt64) throws {
+    let path = "/tmp/segment-log-\(getpid())-lz4-\(byteCount)-\(byteValueCount)"
+    defer { unlink(path) }
+    var state: UInt64 = 1
+    let records = (0..<byteCount).map { _ in
+      state = state &* 6_364_136_223_846_793_005 &+ 1
+      return UInt8((state >> 56) % byteValueCount)
+    }
+    var compressor = FrameCompressor(level: 0)
+    let frame = Array(compressor.compress(records.span.bytes))
+    var decompressor = FrameDecompressor()
+    let isDecoded = decompressor.decompress(frame.span.bytes, byteCount: byteCount)
+    #expect(isDecoded && frame.count <= SegmentFormat.frameByteCountMax)
+    let frames = frame + frame
+    try PosixFileSystem().open(path, .create).write(frames.span.bytes, at: 0)
+    let result = shell("lz4 -dc \(path)")
+    let isSame = result.output == records + records
+    #expect(result.status == 0 && isSame)
   }
 }

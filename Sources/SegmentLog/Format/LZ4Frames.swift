@@ -1,6 +1,14 @@
 import CLZ4
 
-/// The LZ4 frame parameters of a batch: one independent block with a checksum, the content size, no
+/// Number of bytes at the end of `byteCount` bytes of records that get a block of their own.
+///
+/// The `lz4` command 1.9.4 reads four bytes too many after a block with a checksum, if the block is
+/// longer than its buffer of 64 KiB. After a frame's last block, these are the next frame's magic
+/// number, and the command stops. So a long block is never the last one. A content checksum would
+/// also prevent it, but every reader would hash the records once more.
+private func lastBlockByteCount(of byteCount: Int) -> Int { byteCount > 60 << 10 ? 16 : 0 }
+
+/// The LZ4 frame parameters of a batch: independent blocks with checksums, the content size, no
 /// content checksum, and the smallest block size that fits the records.
 private func framePreferences(byteCount: Int, level: Int) -> LZ4F_preferences_t {
   var preferences = LZ4F_preferences_t()
@@ -44,22 +52,23 @@ struct FrameCompressor: ~Copyable, @unchecked Sendable {
   mutating func compress(_ records: borrowing RawSpan) -> UnsafeRawBufferPointer {
     precondition((1...SegmentFormat.recordsByteCountMax).contains(records.byteCount))
     var preferences = framePreferences(byteCount: records.byteCount, level: level)
-    let bound = LZ4F_compressFrameBound(records.byteCount, &preferences)
-    precondition(bound <= SegmentFormat.frameByteCountMax)
+    let bound = records.byteCount + SegmentFormat.frameOverheadByteCountMax
     reserve(bound)
     let output = output
     let context = context
-    let count = records.withUnsafeBytes { source in
-      let start = step(LZ4F_compressBegin(context, output.baseAddress, bound, &preferences))
-      let middle = step(
-        LZ4F_compressUpdate(
-          context, output.baseAddress.map { $0 + start }, bound - start, source.baseAddress,
-          source.count, nil))
-      let end = step(
-        LZ4F_compressEnd(
-          context, output.baseAddress.map { $0 + start + middle }, bound - start - middle, nil))
-      return start + middle + end
+    let split = records.byteCount - lastBlockByteCount(of: records.byteCount)
+    var count = step(LZ4F_compressBegin(context, output.baseAddress, bound, &preferences))
+    // With `autoFlush`, each update writes one block.
+    for block in [0..<split, split..<records.byteCount] where !block.isEmpty {
+      count += records.extracting(block).withUnsafeBytes { [count] source in
+        step(
+          LZ4F_compressUpdate(
+            context, output.baseAddress.map { $0 + count }, bound - count, source.baseAddress,
+            source.count, nil))
+      }
     }
+    count += step(
+      LZ4F_compressEnd(context, output.baseAddress.map { $0 + count }, bound - count, nil))
     return UnsafeRawBufferPointer(rebasing: output[..<count])
   }
 

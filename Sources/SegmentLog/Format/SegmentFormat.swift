@@ -10,8 +10,8 @@ package enum SegmentFormat {
   package static let framePrefixByteCount = 8
   /// Maximum length of a batch's uncompressed records in bytes.
   package static let recordsByteCountMax = 1 << 20
-  /// Maximum number of bytes that an LZ4 frame adds to incompressible records: header (19), block
-  /// size and checksum (8), end mark (4), and a reserve.
+  /// Maximum number of bytes that an LZ4 frame adds to incompressible records: header (19), size
+  /// and checksum of two blocks (16), end mark (4), and a reserve.
   package static let frameOverheadByteCountMax = 64
   /// Maximum length of a batch's LZ4 frame in bytes.
   package static let frameByteCountMax = recordsByteCountMax + frameOverheadByteCountMax
