@@ -1,4 +1,6 @@
 package import Bytes
+import Glibc
+import HostFiles
 import NIOCore
 package import SegmentLog
 
@@ -8,6 +10,8 @@ package enum StartProblem: Error, CustomStringConvertible {
   case directoryTaken(String)
   /// The log cannot be opened in its present state.
   case log(LogError)
+  /// A segment of the log is a link into the archive, and the file there does not exist.
+  case archiveMissing(link: String, target: String)
   /// This batch is damaged here, and no other node has an intact copy.
   case everyCopyDamaged(LogIndex)
   /// This batch is damaged, and the node has no other members to ask.
@@ -31,12 +35,28 @@ package enum StartProblem: Error, CustomStringConvertible {
   /// An address cannot be bound.
   case bind(address: String, reason: String)
 
+  /// The problem of a log that could not be opened.
+  init(opening error: LogError) {
+    if case .file(let file) = error, file.errno == ENOENT,
+      let target = try? PosixFileSystem().linkTarget(file.path)
+    {
+      self = .archiveMissing(link: file.path, target: target)
+    } else {
+      self = .log(error)
+    }
+  }
+
   /// The error message for the operator.
   package var description: String {
     switch self {
     case .directoryTaken(let directory):
       "another syncpayd runs on the data directory \(directory)"
     case .log(let error): "the log cannot be opened: \(error.sentence)"
+    case .archiveMissing(let link, let target):
+      "the archived segment \(target) does not exist. The node needs every segment, also those in"
+        + " expired/. Mount the archive, or restore the file. If it is lost and another node has"
+        + " it, remove the link \(link) and the other broken links beside it: the node then fetches"
+        + " these segments"
     case .everyCopyDamaged(let index):
       "batch \(index.rawValue) of the log is damaged on this node, and no other node has an intact"
         + " copy: all nodes were asked. The cluster cannot continue without this batch. Nothing was"

@@ -51,6 +51,11 @@ extension EndToEnd {
         }
         node.kill()
         #expect(try run("syncpay-audit", ["verify", node.data]).status == 0)
+        try FileManager.default.moveItem(atPath: archive, toPath: archive + ".away")
+        try node.start(today)
+        #expect(try node.wait() == 1)
+        #expect(node.logText.contains("Mount the archive"), "\(node.logText)")
+        try FileManager.default.moveItem(atPath: archive + ".away", toPath: archive)
         try node.start(today)
         try cluster.waitUntilReady(node)
         try requireOnceEverywhere(record, cluster)

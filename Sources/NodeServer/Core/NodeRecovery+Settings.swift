@@ -27,7 +27,7 @@ extension NodeRecovery<PosixFileSystem> {
           metadata: ["reason": "\(problem)"])
       }
     } catch {
-      throw .log(error)
+      throw StartProblem(opening: error)
     }
     for note in snapshotNotes { logger.snapshotPassedOver(note) }
     for cut in report.cuts {

@@ -15,8 +15,9 @@ package struct MovedSegment: Hashable, Sendable {
 /// segment. The original is replaced only after its copy is durable and was compared with it byte
 /// by byte. Segments are only moved, never deleted.
 ///
-/// HAZARD: if the archive is not mounted, its segments are missing from the log. A node that starts
-/// then fetches them from the other nodes.
+/// HAZARD: if the archive is not mounted, its segments are missing from the log. A running node
+/// fetches those that it needs from the other nodes. A stopped node does not start, because the
+/// whole archive may not fit on the log's disk.
 package final class SegmentMover<FS: LogFileSystem>: Sendable {
   /// Subdirectory of the archive for segments whose retention time has passed.
   package static var expiredName: String { "expired" }
