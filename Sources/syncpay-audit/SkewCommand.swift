@@ -132,8 +132,8 @@ struct SkewCommand: ParsableCommand {
     let report = try syncpay_audit.run { () throws(AuditError) in try log.skew(options) }
     if let html {
       do {
-        let page = Data(report.page.utf8)
-        try Interruption.deferred { try page.write(to: URL(fileURLWithPath: html)) }
+        let page = Array(report.page.utf8)
+        try Interruption.deferred { try Files.replace(html, with: page) }
       } catch {
         Terminal.complain("\(html) cannot be written: \(error.localizedDescription)")
         throw ExitCode(AuditStatus.unreadable)

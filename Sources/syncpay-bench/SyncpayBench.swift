@@ -29,7 +29,7 @@ struct SyncpayBench: AsyncParsableCommand {
         syncpay-bench budget
         syncpay-bench replay --events 2000000 --format json
         syncpay-bench verify --events 2000000
-      syncpay-bench audit --events 100000000
+        syncpay-bench audit --events 100000000
         syncpay-bench lookup --directory /var/lib/syncpay
         syncpay-bench tamper --samples 100
         syncpay-bench all

@@ -39,6 +39,16 @@ package enum Files {
     }
   }
 
+  /// Replaces a file that a user named. After an error, a regular file is as it was. Symbolic links
+  /// are followed. A pipe or a device, such as `/dev/stdout`, is written directly.
+  package static func replace(_ path: String, with bytes: [UInt8]) throws {
+    var status = stat()
+    let isRegular = stat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG
+    let file = URL(filePath: path)
+    guard isRegular, !path.hasPrefix("/dev/std") else { return try Data(bytes).write(to: file) }
+    try Data(bytes).write(to: file.resolvingSymlinksInPath(), options: .atomic)
+  }
+
   /// Creates a directory and its missing parents.
   package static func makeDirectory(_ path: String) throws(CommandFailure) {
     do {
