@@ -10,11 +10,17 @@ package struct GivenFiles: LogFileSystem {
   /// Maximum number of bytes read from a pipe.
   package static let pipeByteCountMax = 64 << 20
 
-  private let base = PosixFileSystem()
+  private let base: PosixFileSystem
   private let kept = KeptPipes()
 
-  /// Creates access to the host's files.
-  package init() {}
+  /// Creates access to the host's files. `base` opens all that are not pipes.
+  package init(_ base: PosixFileSystem = PosixFileSystem()) { self.base = base }
+
+  /// A random number, like ``PosixFileSystem``.
+  package var hashSeed: UInt64 { base.hashSeed }
+
+  /// Reports the failure, like ``PosixFileSystem``.
+  package func temporaryFileFailed(reason: String) { base.temporaryFileFailed(reason: reason) }
 
   /// Bytes to open ahead, like ``PosixFileSystem``.
   package var aheadByteCount: Int { base.aheadByteCount }

@@ -4,10 +4,22 @@ package import SegmentLog
 /// The host's files, accessed through POSIX calls.
 package struct PosixFileSystem: LogFileSystem {
   private let isAlone: Bool
+  private let onTemporaryFileFailure: (@Sendable (String) -> Void)?
 
   /// Creates access to the host's file system. `isAlone`: opens batches on the caller's thread, not
-  /// ahead of it.
-  package init(isAlone: Bool = false) { self.isAlone = isAlone }
+  /// ahead of it. `onTemporaryFileFailure` gets the reason whenever data must stay in memory.
+  package init(
+    isAlone: Bool = false, onTemporaryFileFailure: (@Sendable (String) -> Void)? = nil
+  ) {
+    self.isAlone = isAlone
+    self.onTemporaryFileFailure = onTemporaryFileFailure
+  }
+
+  /// A new random number each time.
+  package var hashSeed: UInt64 { UInt64.random(in: 0 ... .max) }
+
+  /// Passes the reason on to the creator of this value.
+  package func temporaryFileFailed(reason: String) { onTemporaryFileFailure?(reason) }
 
   /// Some milliseconds of work for another thread, and little memory.
   package var aheadByteCount: Int { isAlone ? 0 : 1 << 20 }

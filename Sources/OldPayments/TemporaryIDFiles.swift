@@ -46,8 +46,16 @@ package final class TemporaryIDFiles<FileSystem: LogFileSystem>: IDFileStorage {
   /// A file that does not fit cannot be written. Its payments then stay in memory.
   package func hasRoom(for byteCount: UInt64) -> Bool { true }
 
-  /// Does nothing: the payments stay in memory.
-  package func failed(_ problem: IDFileProblem) {}
+  /// Reports that the payments stay in memory.
+  package func failed(_ problem: IDFileProblem) {
+    let reason =
+      switch problem {
+      case .file(let reason): reason
+      case .damaged: "a temporary file has changed since it was written"
+      case .crowded: "too many transaction ids have almost the same hash"
+      }
+    fileSystem.temporaryFileFailed(reason: reason)
+  }
 
   /// Zero: no file outlives the ledger.
   package var savedThrough: EventSequence { .zero }

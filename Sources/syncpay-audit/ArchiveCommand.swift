@@ -43,12 +43,13 @@ struct ArchiveCommand: ParsableCommand {
 
   func run() throws {
     let token = Interruption.onEnd { [archive] in
-      ArchiveReport.abandon(archive, in: PosixFileSystem())
+      ArchiveReport.abandon(archive, in: hostFiles)
     }
-    defer { Interruption.forget(token) }
+    // An error leaves an unfinished segment, as a signal does.
+    defer { Interruption.perform(token) }
     let report = try syncpay_audit.run { () throws(AuditError) in
       try ArchiveReport(
-        directory, into: archive, level: level, in: PosixFileSystem(), meter: Terminal.meter())
+        directory, into: archive, level: level, in: hostFiles, meter: Terminal.meter())
     }
     Terminal.endProgress()
     try syncpay_audit.run { () throws(AuditError) in

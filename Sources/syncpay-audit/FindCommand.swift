@@ -79,7 +79,7 @@ struct FindCommand: ParsableCommand {
     let subject = try subject()
     let report = try syncpay_audit.run { () throws(AuditError) in
       try SearchReport(
-        directory, for: subject, limit: limit, newestFirst: newestFirst, in: PosixFileSystem(),
+        directory, for: subject, limit: limit, newestFirst: newestFirst, in: hostFiles,
         isInUse: DirectoryLock.isHeld)
     }
     try syncpay_audit.run { () throws(AuditError) in

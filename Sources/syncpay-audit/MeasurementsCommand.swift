@@ -31,9 +31,9 @@ struct MeasurementsCommand: ParsableCommand {
 
   func run() throws {
     try syncpay_audit.run { () throws(AuditError) in
-      let source = try LogSource(directory, in: PosixFileSystem())
+      let source = try LogSource(directory, in: hostFiles)
       // If the directory contains no journal/, it is taken as the journal itself.
-      let log = try AgreedLog([source.journal ?? source.log], in: PosixFileSystem())
+      let log = try AgreedLog([source.journal ?? source.log], in: hostFiles)
       _ = try log.writeMeasurements(
         format.report, to: Terminal.writer(), showsProvenance: provenance || format == .table)
     }

@@ -2,6 +2,7 @@ import ArgumentParser
 import Audit
 import CommandKit
 import HostFiles
+import Synchronization
 
 /// Reads nodes' data directories and verifies what happened.
 @main
@@ -55,7 +56,7 @@ struct LogArguments: ParsableArguments {
   func open(showsProgress: Bool = true) throws -> AgreedLog<PosixFileSystem> {
     let log = try run { () throws(AuditError) in
       try AgreedLog(
-        directories, in: PosixFileSystem(), isInUse: DirectoryLock.isHeld,
+        directories, in: hostFiles, isInUse: DirectoryLock.isHeld,
         meter: Terminal.meter("surveyed"))
     }
     Terminal.endProgress()
@@ -112,6 +113,17 @@ func run<T>(_ body: () throws(AuditError) -> T) throws -> T {
 extension ExitCode {
   /// The exit code of a status.
   init(_ status: AuditStatus) { self.init(status.rawValue) }
+}
+
+private let wasMemoryNoted = Atomic(false)
+
+/// The files of all reports. Says once if data must stay in memory: at once, because the kernel may
+/// end the process before the report is complete.
+let hostFiles = PosixFileSystem { reason in
+  guard !wasMemoryNoted.exchange(true, ordering: .relaxed) else { return }
+  Terminal.complain(
+    "note: temporary files cannot be used (\(reason)). The report stays correct, but its memory"
+      + " grows with the log. Set TMPDIR to a directory with free space.")
 }
 
 /// Prints the notes about an opened log.

@@ -73,7 +73,7 @@ struct VerifyCommand: ParsableCommand {
       options.requiresSignatures = requireSignatures
       options.sincePath = since
       return try VerifyReport(
-        shared.directories, options, in: GivenFiles(), meter: Terminal.meter())
+        shared.directories, options, in: GivenFiles(hostFiles), meter: Terminal.meter())
     }
     Terminal.endProgress()
     report.elapsed = ContinuousClock.now - start

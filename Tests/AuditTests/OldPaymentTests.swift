@@ -1,12 +1,12 @@
 import Bytes
 import Glibc
 import HostFiles
-import Ledger
 import OldPayments
 import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import Ledger
 
 @Suite struct OldPaymentTests {
   @Test(arguments: [false, true])
@@ -75,6 +75,29 @@ import Testing
       meter: ProgressMeter(),
       recentIDCount: recentIDCount)
     #expect(verified.fault == nil && verified.ledgerDigest == digest)
+  }
+
+  /// With a known seed, ids can be chosen that fit into no file, so that all stay in memory.
+  @Test(arguments: [1, 5000])
+  func `no client can know the seed of a report's tables`(recentIDCount: Int) throws {
+    var cluster = TestCluster(nodeCount: 1, clocks: TestCluster.plainClocks)
+    try cluster.build(batchCount: 200, eventsPerBatch: 5, segmentBatchCount: 20)
+    try cluster.writeAll()
+    let log = try openLog(cluster.all)
+    log.recentIDCount = recentIDCount
+    let first = try log.replay(through: log.lastIndex).state.transactions.seed
+    let second = try log.replay(through: log.lastIndex).state.transactions.seed
+    #expect(first != second)
+  }
+
+  @Test func `the user is told if temporary files cannot be created or written`() async {
+    await #expect(processExitsWith: .exitCode(7)) {
+      setenv("TMPDIR", "/nonexistent", 1)
+      _ = TemporaryFiles(PosixFileSystem { exit($0.contains("/nonexistent") ? 7 : 1) }).next()
+    }
+    await #expect(processExitsWith: .exitCode(7)) {
+      TemporaryIDFiles(PosixFileSystem { exit($0 == "full" ? 7 : 1) }).failed(.file("full"))
+    }
   }
 
   @Test func `old payments are found in archived segments, by a ledger that waits for its files`()

@@ -41,6 +41,23 @@ extension EndToEnd {
       #expect(page.status == 2, "\(page)")
     }
 
+    @Test func `a file that cannot be written completely is not left half-written`() throws {
+      let directory = NSTemporaryDirectory() + "syncpay-status-\(UUID().uuidString)"
+      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+      defer { try? FileManager.default.removeItem(atPath: directory) }
+      // No file can grow beyond 1 KiB.
+      let limited = [
+        "-c", "trap '' XFSZ; ulimit -f 2; exec \"$@\"", "-", try Binaries.path("syncpay-audit"),
+      ]
+      #expect(try run("/bin/sh", limited + ["archive", sample, directory]).status == 2)
+      #expect(try FileManager.default.contentsOfDirectory(atPath: directory) == [])
+      let page = URL(filePath: directory + "/skew.html")
+      try Data("earlier".utf8).write(to: page)
+      #expect(try run("/bin/sh", limited + ["skew", sample, "--html", page.path]).status == 2)
+      #expect(try String(contentsOf: page, encoding: .utf8) == "earlier")
+      #expect(try FileManager.default.contentsOfDirectory(atPath: directory) == ["skew.html"])
+    }
+
     @Test func `a time outside the log is answered, and an event after its end is refused`()
       throws
     {

@@ -48,7 +48,8 @@ extension AgreedLog {
   ) throws(AuditError) -> ReplayedLedger {
     try requireBeginning()
     let eventCount = base.lastSequence.rawValue
-    var ledger = ReplayedLedger(LedgerState(for: eventCount, recentIDCount: recentIDCount))
+    var ledger = ReplayedLedger(
+      LedgerState(for: eventCount, recentIDCount: recentIDCount, seed: files.hashSeed))
     var outcomes: [Outcome] = []
     var visited = LogIndex.zero
     let repairedBefore = repairedCount

@@ -24,8 +24,8 @@ extension LedgerState {
 
   /// Creates the empty ledger with which a report on about `eventCount` events begins. It keeps
   /// only the newest ids (<doc:0003-reports-begin-with-the-newest-ids-only>).
-  init(for eventCount: UInt64, recentIDCount: Int) {
-    self.init()
+  init(for eventCount: UInt64, recentIDCount: Int, seed: UInt64) {
+    self.init(seed: seed)
     keep(onlyNewest: recentIDCount)
     reserve(eventCount)
   }
@@ -41,10 +41,10 @@ extension LedgerState {
     for eventCount: UInt64, of past: SealedTransactions, in files: some LogFileSystem,
     holding heldCount: Int? = nil, isPartial: Bool = false, besides byteCount: Int = 0
   ) {
-    self.init()
+    self.init(seed: files.hashSeed)
     let roomCount = max(0, Self.wholeByteCountMax - byteCount) / Self.heldByteCount
     let isLong = heldCount != nil || isPartial || eventCount > roomCount
-    if isLong, (try? files.temporaryFile()) != nil {
+    if isLong, files.temporaryFileIfPossible() != nil {
       if heldCount == nil { awaitFiles(of: isPartial ? Self.fileIDCountOfPart : Self.fileIDCount) }
       let isKept = keep(
         newest: heldCount ?? Self.heldCountMin,

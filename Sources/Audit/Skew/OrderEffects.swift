@@ -66,9 +66,9 @@ private struct RecordedPayments {
   /// Applies the events in an order. Returns the effect of each payment by its position in the log,
   /// and the final balances.
   func effects(
-    inOrder order: [Int]
+    inOrder order: [Int], seed: UInt64
   ) throws(AuditError) -> (effects: [OrderEffects.Effect?], balances: [AccountBalance]) {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: seed)
     var effects = [OrderEffects.Effect?](repeating: nil, count: ranges.count)
     var outcomes: [Outcome] = []
     for (number, place) in order.enumerated() {
@@ -142,8 +142,9 @@ extension AgreedLog {
       return .proceed
     }
     let other = recorded.orderByTime
-    let logged = try recorded.effects(inOrder: Array(recorded.ranges.indices))
-    let reordered = try recorded.effects(inOrder: other)
+    let logged = try recorded.effects(
+      inOrder: Array(recorded.ranges.indices), seed: files.hashSeed)
+    let reordered = try recorded.effects(inOrder: other, seed: files.hashSeed)
     effects.movedCount = other.enumerated().count { $0.offset != $0.element }
     effects.finalBalanceCount = differences(logged.balances, reordered.balances)
     var found: [Int] = []

@@ -8,7 +8,7 @@ struct TemporaryFiles: Sendable {
 
   /// Unnamed files of `files`.
   init(_ files: some LogFileSystem, meter: ProgressMeter? = nil) {
-    create = { try? files.temporaryFile() }
+    create = { files.temporaryFileIfPossible() }
     self.meter = meter
   }
 

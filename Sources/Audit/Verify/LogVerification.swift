@@ -153,8 +153,9 @@ package struct LogVerification: Sendable {
     let ledger =
       isRebuilding
       ? LedgerCheck(
-        LedgerState(for: eventCount, recentIDCount: recentIDCount), directory: directory,
-        marking: marking, complete: { LedgerState(for: eventCount, of: past, in: files) }) : nil
+        LedgerState(for: eventCount, recentIDCount: recentIDCount, seed: files.hashSeed),
+        directory: directory, marking: marking,
+        complete: { LedgerState(for: eventCount, of: past, in: files) }) : nil
     self = VerificationPipeline(self, in: files, scanner, isLedger: isLedger, rebuilding: ledger)
       .run(CheckedParts(ids, after: self, scanner, marking: marking, meter))
   }

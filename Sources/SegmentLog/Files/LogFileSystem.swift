@@ -119,6 +119,11 @@ package protocol LogFileSystem: Sendable {
   /// Creates a file without a name for data that does not fit into memory. It is gone when it is
   /// closed. Nil if there is none: the data must stay in memory.
   func temporaryFile() throws(FileError) -> File?
+  /// Reports that data stays in memory, because a temporary file cannot be created or written.
+  func temporaryFileFailed(reason: String)
+  /// A seed for hash tables of what is read from the files. It changes no result. On a real host it
+  /// is random, so that no client can have chosen ids or names that collide.
+  var hashSeed: UInt64 { get }
   /// Returns the number of bytes that can still be written to the directory's disk, or nil if it is
   /// unknown.
   func freeByteCount(_ directory: String) -> UInt64?
@@ -141,6 +146,18 @@ extension LogFileSystem {
 
   /// Default: there is none.
   package func temporaryFile() throws(FileError) -> File? { nil }
+
+  /// Default: nobody is told.
+  package func temporaryFileFailed(reason: String) {}
+
+  /// Default: always the same.
+  package var hashSeed: UInt64 { 0x5eed }
+
+  /// Like ``temporaryFile()``, but reports an error and returns nil.
+  package func temporaryFileIfPossible() -> File? {
+    do { return try temporaryFile() } catch { temporaryFileFailed(reason: "\(error)") }
+    return nil
+  }
 
   /// Default: unknown.
   package func freeByteCount(_ directory: String) -> UInt64? { nil }
