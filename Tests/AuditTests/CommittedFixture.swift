@@ -100,6 +100,14 @@ struct KilledCluster {
     return data
   }
 
+  /// Changes bytes in the header of the batch that follows `earlier` in a node's log.
+  func damage(_ node: UInt16, after earlier: TestLog) throws {
+    let path = "\(data(node))/log/\(SegmentID(LogIndex(1)).fileName)"
+    let offset = earlier.batches.reduce(SegmentHeader.byteCount) { $0 + $1.header.batchByteCount }
+    let bytes = [UInt8](repeating: 0xa5, count: 8)
+    try PosixFileSystem().open(path, .update).write(bytes.span.bytes, at: UInt64(offset + 100))
+  }
+
   /// As ``write(_:_:_:to:cluster:)``, for a node whose hard state contains only a term.
   @discardableResult
   func write(_ node: UInt16, _ log: TestLog, term: UInt64) throws -> String {

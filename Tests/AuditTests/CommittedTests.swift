@@ -91,6 +91,44 @@ private func open(
     #expect(running.finding.reason?.election == .running(cluster.data(3)))
   }
 
+  /// The third node led term 1, and has a damaged batch among those that nobody else received.
+  @Test(arguments: [1, 2, 3])
+  func `a damaged log that contradicts the committed one does not prevent a proof`(
+    laterCount: Int
+  ) throws {
+    let common = try TestLog.begun()
+    let log = try common.empty(2, commit: 2).empty(2, commit: 3).payment(2, commit: 4)
+    var lost = try common.payment(1, "damaged", commit: 2)
+    for number in 0..<laterCount { lost = try lost.payment(1, "lost-\(number)", commit: 2) }
+    try cluster.write(1, log, term: 4)
+    try cluster.write(2, log, term: 4)
+    try cluster.write(3, lost, term: 4)
+    try cluster.damage(3, after: common)
+    let all = [1, 2, 3].map { cluster.data($0) }
+    let audit = try open(all)
+    #expect(audit.committed == LogIndex(5) && audit.finding.rule == .everyWinner)
+    // If only the first node has the payment, the second can win with the third's vote.
+    var shorter = common
+    for commit in 2...3 as ClosedRange<UInt64> { shorter = try shorter.empty(2, commit: commit) }
+    let second = try cluster.write(2, shorter, HardState(term: Term(4)), to: "shorter")
+    let other = try open([all[0], second, all[2]])
+    #expect(other.committed == LogIndex(4) && other.finding.reason?.election == .winnerWithout)
+  }
+
+  @Test func `a damaged change of members in a contradicted log does not prevent a proof`() throws {
+    let common = try TestLog.begun()
+    let log = try common.empty(2, commit: 2).empty(2, commit: 3).payment(2, commit: 4)
+      .members(2, [1, 2, 3], commit: 4)
+    var lost = common
+    for number in 3...5 { lost = try lost.payment(1, "lost-\(number)", commit: 2) }
+    try cluster.write(1, log, term: 4)
+    try cluster.write(2, log, term: 4)
+    try cluster.write(3, lost.members(1, [3], commit: 2).empty(1, commit: 2), term: 4)
+    try cluster.damage(3, after: lost)
+    let audit = try open([1, 2, 3].map { cluster.data($0) })
+    #expect(audit.committed == LogIndex(6) && audit.finding.rule == .everyWinner)
+  }
+
   @Test func `a voter with an empty log counts as given`() throws {
     let log = try TestLog.begun().payment(1, commit: 2)
     try cluster.write(1, log, term: 2)

@@ -59,6 +59,14 @@ extension CommittedSearch {
       return .unclear
     }
     let recency = ElectionRule.Recency(term: end.entry.term, index: last)
+    // A repair drops batches that committed ones contradict, and maybe the batches around them. So
+    // the node may vote for any candidate. That costs no proof: it has acknowledged no batch after
+    // the committed ones.
+    let contradicted = NodeEvidence.Standing.repaired([
+      ElectionRule.Log(
+        member: member, recency: recency, floor: ElectionRule.Recency(term: .zero, index: .zero))
+    ])
+    if try contradictsCommitted(node, repair, last: last) { return contradicted }
     guard last > committed else {
       // The node gets the rest of the committed part from the other nodes.
       return .repaired([ElectionRule.Log(member: member, recency: recency, floor: recency)])
@@ -87,7 +95,7 @@ extension CommittedSearch {
       }
       index = index.previous
     }
-    guard wanted == nil || wanted == committedHash else { return .unclear }
+    guard wanted == nil || wanted == committedHash else { return contradicted }
     entries.reverse()
     configurations.reverse()
     let whole = ElectionRule.Log(
@@ -102,6 +110,23 @@ extension CommittedSearch {
       ElectionRule.Log(
         member: member, recency: kept, entries: entries, configurations: configurations),
     ])
+  }
+
+  /// Whether a node's whole batches show that its log differs from the committed one. `last`: the
+  /// last of them.
+  private mutating func contradictsCommitted(
+    _ node: NodeEvidence, _ repair: borrowing LogRepair<Files>, last: LogIndex
+  ) throws(LogError) -> Bool {
+    if let next = try batch(committed.next, of: node, repair), let previous = next.previousHash {
+      return previous != committedHash
+    }
+    // Hashes are chained, so the last whole batch in the committed part decides.
+    var index = min(last, committed)
+    while let place = log.place(index) {
+      if let found = try batch(index, of: node, repair) { return found.entry.hash != place.hash }
+      index = index.previous
+    }
+    return false
   }
 
   /// A batch as the election rule needs it, and the hash of the previous batch. `change` is nil if

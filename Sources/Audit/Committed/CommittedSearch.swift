@@ -171,7 +171,10 @@ struct CommittedSearch<Files: LogFileSystem>: ~Copyable {
   /// Evaluates the damaged logs again, because more batches are known to be committed by now.
   mutating func judgeDamaged() {
     for place in nodes.indices {
-      if case .repaired = nodes[place].standing { evaluate(place) }
+      switch nodes[place].standing {
+      case .repaired, .unclear: evaluate(place)
+      case .votes, .abstains: break
+      }
     }
   }
 
