@@ -30,7 +30,7 @@ enum RecordFuzzing {
     var list: Digest256Hasher? = Digest256Hasher()
     let areLeaves = leaves.hash(span, count: count, into: &list)
     precondition(areLeaves == isWalked, "the tree has the same leaves as the cursor has records")
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     let isApplied = apply(bytes, count, to: &ledger)
     precondition(
       isApplied == (isWalked && isCanonical), "the ledger accepts exactly what the decoders accept")

@@ -8,6 +8,7 @@ import Synchronization
 package final class IDFileDirectory<FileSystem: LogFileSystem>: IDFileStorage {
   private let files: FileSystem
   private let path: String
+  private let reserveByteCount: UInt64
   private let report: @Sendable (IDFileProblem) -> Void
   private let saved = Mutex(EventSequence.zero)
   private let tasks = BackgroundTasks()
@@ -16,12 +17,14 @@ package final class IDFileDirectory<FileSystem: LogFileSystem>: IDFileStorage {
   private static var partialSuffix: String { ".partial" }
 
   /// The files in the data directory `dataDirectory`. `report` is called if one cannot be written.
+  /// `reserveByteCount`: free space that merges must leave to the log.
   package init(
-    _ files: FileSystem, dataDirectory: String,
+    _ files: FileSystem, dataDirectory: String, reserveByteCount: UInt64 = 0,
     report: @escaping @Sendable (IDFileProblem) -> Void = { _ in }
   ) {
     self.files = files
     path = dataDirectory + "/ids"
+    self.reserveByteCount = reserveByteCount
     self.report = report
   }
 
@@ -94,9 +97,9 @@ package final class IDFileDirectory<FileSystem: LogFileSystem>: IDFileStorage {
   /// Starts work on a thread of its own.
   package func beside(_ work: @escaping @Sendable () -> Void) { tasks.start(in: files, work) }
 
-  /// Whether twice as much is free, and a gigabyte more.
-  package func hasRoom(for byteCount: UInt64) -> Bool {
-    files.freeByteCount(path).map { $0 / 2 >= byteCount + 1 << 29 } ?? true
+  /// Free space on the directory's disk beyond the reserve, bytes.
+  package var freeByteCount: UInt64? {
+    files.freeByteCount(path).map { $0 - min($0, reserveByteCount) }
   }
 
   /// Removes all files of a data directory, because its log was cut.

@@ -43,8 +43,8 @@ package final class TemporaryIDFiles<FileSystem: LogFileSystem>: IDFileStorage {
   /// Starts work on a thread of its own.
   package func beside(_ work: @escaping @Sendable () -> Void) { tasks.start(in: fileSystem, work) }
 
-  /// A file that does not fit cannot be written. Its payments then stay in memory.
-  package func hasRoom(for byteCount: UInt64) -> Bool { true }
+  /// Not known. If a file does not fit, its payments stay in memory.
+  package var freeByteCount: UInt64? { nil }
 
   /// Reports that the payments stay in memory.
   package func failed(_ problem: IDFileProblem) {

@@ -94,7 +94,7 @@ struct TestCluster {
   /// another.
   mutating func build(batchCount: Int, eventsPerBatch: Int, segmentBatchCount: Int = 8) throws {
     var builder = BatchBuilder()
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     var time = Self.start
     var sequence = (batches.last?.header.lastSequence.rawValue ?? 0) + 1
     var hash = batches.last?.header.hash ?? .zero

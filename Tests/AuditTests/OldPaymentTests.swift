@@ -31,7 +31,7 @@ import Testing
         before: try #require(ids.last.flatMap(scanner.firstSequence)))
     }
     var small = LedgerState(for: 2000, of: past, in: files, holding: 100)
-    var whole = LedgerState()
+    var whole = LedgerState(seed: 1)
     var outcomes: (small: [Outcome], whole: [Outcome]) = ([], [])
     for batch in cluster.batches {
       let (header, records) = (batch.header, batch.records)

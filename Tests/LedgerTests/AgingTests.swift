@@ -1,4 +1,5 @@
 import Bytes
+import Dispatch
 import Ledger
 import Synchronization
 import Testing
@@ -419,6 +420,45 @@ private final class Past: TransactionHistory {
       if number == 50 { #expect(ledger.heldTransactionCount == 51 && ids.failureCount > 0) }
     }
     #expect(ids.failureCount == 3 && ledger.heldTransactionCount < 60)
+  }
+
+  /// Applies payments with the given numbers, one at a time. Returns the most that were in memory.
+  @discardableResult
+  private func pay(_ numbers: Range<Int>, _ ledger: inout LedgerState, _ past: Past) throws -> Int {
+    var heldCountMax = 0
+    for number in numbers {
+      _ = try ledger.apply([try draft("p-\(number)", "1.00", "a", "b")])
+      past.state.withLock { $0.searchable = ledger.lastSequence }
+      heldCountMax = max(heldCountMax, ledger.heldTransactionCount)
+    }
+    return heldCountMax
+  }
+
+  @Test func `files stay few on a disk with little room, and become few again after none`() throws {
+    let (past, ids) = (Past(), IDFilesInMemory())
+    var ledger = LedgerState(seed: 4)
+    let isKept = ledger.keep(newest: 20, past: past, ids: ids)
+    ids.freeByteCount = 1 << 20
+    try pay(0..<1000, &ledger, past)
+    #expect(isKept && ids.ranges().count <= 11)
+    ids.freeByteCount = 0
+    try pay(1000..<1300, &ledger, past)
+    #expect(ids.ranges().count > 20)
+    ids.freeByteCount = 1 << 40
+    try pay(1300..<1400, &ledger, past)
+    #expect(ids.ranges().count <= 11)
+  }
+
+  @Test func `a replay waits for a slow disk instead of using more memory`() throws {
+    let ids = IDFilesInMemory { work in
+      DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(50), execute: work)
+    }
+    let past = Past()
+    var ledger = LedgerState(seed: 4)
+    let isKept = ledger.keep(newest: 20, past: past, ids: ids)
+    ledger.waitsForFiles = true
+    let heldCountMax = try pay(0..<300, &ledger, past)
+    #expect(isKept && heldCountMax <= 60)
   }
 }
 

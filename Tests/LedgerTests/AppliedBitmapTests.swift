@@ -7,7 +7,7 @@ import Testing
   /// Every 16th event is the most that a list holds.
   @Test(arguments: [1, 15, 16, 1000] as [UInt64])
   func `events that moved no money are known, also from a snapshot`(distance: UInt64) throws {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     let emptyByteCount = ledger.pieces().joined().count
     let count: UInt64 = 140_000
     for event in 1...count { ledger.bitmap.append(!event.isMultiple(of: distance)) }

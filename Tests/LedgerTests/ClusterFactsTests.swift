@@ -26,7 +26,7 @@ import Testing
   @Test func `without overdraft a payment above the balance is rejected and moves no money`()
     throws
   {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     #expect(try apply([pay("p1", "10", "bank", "alice")], to: &ledger) == [.applied])
     #expect(try apply([set(.overdraft, 0)], to: &ledger) == [.noted])
     let codes = try apply(
@@ -42,7 +42,7 @@ import Testing
   }
 
   @Test func `payments do not open accounts if the policy forbids it`() throws {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     _ = try apply([pay("p1", "1", "a", "b"), set(.accountsOpen, 0)], to: &ledger)
     let codes = try apply(
       [pay("p2", "1", "a", "new"), pay("p3", "1", "new", "a"), pay("p4", "1", "b", "a")],
@@ -52,7 +52,7 @@ import Testing
   }
 
   @Test func `a policy change takes effect from the next batch on`() throws {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     let codes = try apply([set(.overdraft, 0), pay("p1", "1", "a", "b")], to: &ledger)
     #expect(codes == [.noted, .applied])
     #expect(ledger.cluster.policy[.overdraft] == 0)

@@ -37,9 +37,16 @@ final class IDFilesInMemory: IDFileStorage {
     var saved = EventSequence.zero
     var failuresLeft = 0
     var failureCount = 0
+    var freeByteCount: UInt64?
   }
 
   private let state = Mutex(State())
+  private let start: @Sendable (@escaping @Sendable () -> Void) -> Void
+
+  /// `start` runs the work that writes a file; by default at once.
+  init(start: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void = { $0() }) {
+    self.start = start
+  }
 
   func copy() -> IDFilesInMemory {
     let copy = IDFilesInMemory()
@@ -94,9 +101,12 @@ final class IDFilesInMemory: IDFileStorage {
     state.withLock { $0.complete[range] = nil }
   }
 
-  func beside(_ work: @escaping @Sendable () -> Void) { work() }
+  func beside(_ work: @escaping @Sendable () -> Void) { start(work) }
 
-  func hasRoom(for byteCount: UInt64) -> Bool { true }
+  var freeByteCount: UInt64? {
+    get { state.withLock { $0.freeByteCount } }
+    set { state.withLock { $0.freeByteCount = newValue } }
+  }
 
   func failed(_ problem: IDFileProblem) { state.withLock { $0.failureCount += 1 } }
 

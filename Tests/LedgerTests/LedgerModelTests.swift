@@ -117,7 +117,7 @@ private struct ModelLedger {
   @Test func `the digest covers the outcomes, even if the batch hash is the same`() throws {
     // Two ledgers apply different payments under the same batch hash.
     func lastDigest(_ amount: String) throws -> Digest256 {
-      var ledger = LedgerState()
+      var ledger = LedgerState(seed: 1)
       let bytes = records([try draft("p1", amount, "alice", "bob")])
       var outcomes: [Outcome] = []
       try ledger.apply(

@@ -8,7 +8,7 @@ import Testing
   private let bob = Array("bob".utf8)
 
   @Test func `a payment debits the sender and credits the receiver`() throws {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     let outcomes = try ledger.apply([try draft("p1", "150.75", "alice", "bob")])
     #expect(outcomes.map(\.code) == [.applied])
     #expect(ledger.balance(of: alice, .usd) == -15075)
@@ -20,7 +20,7 @@ import Testing
   }
 
   @Test func `six identical retries are recorded once`() throws {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     let payment = try draft("p1", "10", "alice", "bob", reference: "rent")
     var outcomes = try ledger.apply([payment, payment, payment])
     outcomes += try ledger.apply([payment])
@@ -38,7 +38,7 @@ import Testing
 
   @Test func `a reused id is rejected, whichever field of the payload differs`() throws {
     for id in ["p1", TransactionID(high: 5, low: 6).text] {
-      var ledger = LedgerState()
+      var ledger = LedgerState(seed: 1)
       let payment = try draft(id, "10", "alice", "bob", reference: "rent")
       let others = [
         try draft(id, "10.01", "alice", "bob", reference: "rent"),
@@ -71,7 +71,7 @@ import Testing
         UInt64(bigEndian: $0.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
       )
     }
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     let outcomes = try ledger.apply([
       try draft("p1", "1", "alice", "bob"),
       try draft(TransactionID(high: high, low: low).text, "2", "alice", "bob"),
@@ -81,7 +81,7 @@ import Testing
   }
 
   @Test func `a payment from an account to itself is rejected, and its id stays used`() throws {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     // A draft cannot have equal names, so change one name in a valid record.
     var bytes = records([try draft("p1", "1", "alice", "alicf")])
     bytes[bytes.count - 1] = UInt8(ascii: "e")
@@ -96,7 +96,7 @@ import Testing
   }
 
   @Test func `a currency keeps the decimals of its first payment`() throws {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     _ = try ledger.apply([try draft("p1", "1", "alice", "bob")])
     // As from another edition of the currency table: USD with three decimals (flags, bits 2–4).
     var bytes = records([try draft("p2", "1", "alice", "bob")])
@@ -106,7 +106,7 @@ import Testing
   }
 
   @Test func `clock reports and beacons are noted and move no money`() throws {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     let report = ClockReport(stamp: stamp(), driftPartsPerBillion: 7, sources: [])
     let outcomes = try ledger.apply(
       bytes: records([.beacon(stamp()), .clockReport(report)]), count: 2)
@@ -117,7 +117,7 @@ import Testing
   }
 
   @Test func `the ledger knows for each event whether it was applied`() throws {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     let payment = try draft("p1", "1", "alice", "bob")
     _ = try ledger.apply([payment, payment, try draft("p2", "1", "bob", "alice")])
     _ = try ledger.apply(bytes: records([.beacon(stamp())]), count: 1)
@@ -128,7 +128,7 @@ import Testing
   // MARK: - Batches that must not be applied
 
   @Test func `a batch that does not follow the last is refused without a change`() throws {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     _ = try ledger.apply([try draft("p1", "1", "alice", "bob")])
     let before = ledger.digest
     let bytes = records([try draft("p2", "1", "alice", "bob")])
@@ -150,7 +150,7 @@ import Testing
 
   /// The error of applying `bytes`, and the error of applying a valid batch afterwards.
   private func failure(_ bytes: [UInt8], count: Int) throws -> (LedgerError?, LedgerError?) {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     func attempt(_ ledger: inout LedgerState, _ bytes: [UInt8], _ count: Int) -> LedgerError? {
       var outcomes: [Outcome] = []
       do {

@@ -77,7 +77,7 @@ import Trust
         id: ids[0], initial: Membership(voters: ids), heartbeatTicks: 5, electionTicksMin: 30,
         electionTicksMax: 60, inFlightMessagesMax: 16, entriesPerMessageMax: 64))
     let recovery = ReplicaRecovery(
-      configuration: configuration, knownCommitted: .zero, ledger: LedgerState())
+      configuration: configuration, knownCommitted: .zero, ledger: LedgerState(seed: 1))
     return ReplicaDriver(
       replica: Replica(
         configuration: configuration, recovery: recovery, votingState: .initial, seed: 1),

@@ -34,7 +34,7 @@ import Testing
   }
 
   private func seal(_ batches: [Batch]) throws -> SegmentSeal? {
-    var state = AppliedState(ledger: LedgerState(), collectsKeys: true)
+    var state = AppliedState(ledger: LedgerState(seed: 1), collectsKeys: true)
     _ = try state.apply(batches[0])
     return try state.apply(batches[1])
   }

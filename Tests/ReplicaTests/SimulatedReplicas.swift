@@ -112,7 +112,8 @@ final class SimulatedReplicas {
     let disk = disks[id]!
     let committed = Int(disk.committed.rawValue)
     var recovery = ReplicaRecovery(
-      configuration: configuration(id), knownCommitted: disk.committed, ledger: LedgerState())
+      configuration: configuration(id), knownCommitted: disk.committed, ledger: LedgerState(seed: 1)
+    )
     for batch in disk.written.prefix(committed) { try! recovery.restore(batch) }
     // Half of the restarts start from a snapshot that was encoded and decoded.
     if committed > 0, Bool.random(using: &generator) {

@@ -24,8 +24,8 @@ package protocol IDFileStorage: AnyObject, Sendable {
   func remove(_ range: ClosedRange<EventSequence>)
   /// Starts work beside the caller. An implementation may also do it at once.
   func beside(_ work: @escaping @Sendable () -> Void)
-  /// Whether the disk has ample room for a file of that length.
-  func hasRoom(for byteCount: UInt64) -> Bool
+  /// Free space on the disk, bytes; nil if it is not known.
+  var freeByteCount: UInt64? { get }
   /// Reports that a file could not be written.
   func failed(_ problem: IDFileProblem)
   /// The last event in the newest snapshot of the ledger. After a restart, the events after it are

@@ -37,6 +37,8 @@ struct OldTransactions: ~Copyable, Sendable {
   static let fileCountMax = 10
   /// If the newest snapshot covers more files, these are merged; otherwise the later ones.
   private static let savedFileCountMax = 7
+  /// A usual merge needs twice its size on the disk, and this much more.
+  private static let spareByteCount: UInt64 = 1 << 30
 
   /// Opens the files that cover the events from the first one on, and removes all others. Returns
   /// false if they do not reach to ``evictedThrough``: then the ledger cannot be used.
@@ -191,16 +193,20 @@ struct OldTransactions: ~Copyable, Sendable {
     if let (task, merged) = merging, let result = task.takeResult() {
       merging = nil
       switch result {
-      case .success(let file): files.replaceSubrange(merged, with: CollectionOfOne(file))
+      case .success(let file):
+        files.replaceSubrange(merged, with: CollectionOfOne(file))
+        fileCountToRest = 0
       case .failure(let problem):
         fail(problem, in: storage)
         fileCountToRest = files.count + Self.fileCountMax / 2
       }
     }
-    if merging == nil, !isDamaged, files.count > fileCountToRest,
-      let range = dueForMerging(storage.savedThrough)
-    {
-      merge(range, in: storage)
+    if merging == nil, !isDamaged, files.count > max(Self.fileCountMax, fileCountToRest) {
+      if let range = dueForMerging(in: storage) {
+        merge(range, in: storage)
+      } else {
+        fileCountToRest = files.count
+      }
     }
     return isSound
   }
@@ -214,10 +220,6 @@ struct OldTransactions: ~Copyable, Sendable {
   private mutating func merge(_ range: Range<Int>, in storage: any IDFileStorage) {
     let merged = Array(files[range])
     guard let first = merged.first, let last = merged.last else { return }
-    guard storage.hasRoom(for: merged.reduce(0) { $0 + $1.byteCount }) else {
-      fileCountToRest = files.count + Self.fileCountMax / 2
-      return
-    }
     let shape = IDFileShape(
       seed: first.shape.seed,
       events: first.shape.events.lowerBound...last.shape.events.upperBound,
@@ -232,7 +234,7 @@ struct OldTransactions: ~Copyable, Sendable {
     merging = (task, range)
   }
 
-  /// The files to merge next; nil if there are few enough.
+  /// The files to merge next; nil if the disk has no room. Precondition: there are too many.
   ///
   /// These are the newest ones of a group: at least two, and so many that the file before them has
   /// more ids than they have together. So each id is written again a few times only (3 times for a
@@ -240,8 +242,10 @@ struct OldTransactions: ~Copyable, Sendable {
   ///
   /// Files that the newest snapshot covers are not merged with later ones. After a restart, all ids
   /// of such a file that are applied again would have to be searched for in it.
-  private func dueForMerging(_ saved: EventSequence) -> Range<Int>? {
-    guard files.count > Self.fileCountMax else { return nil }
+  ///
+  /// If that would leave little room for the log, they are the two smallest neighbours instead.
+  private func dueForMerging(in storage: any IDFileStorage) -> Range<Int>? {
+    let saved = storage.savedThrough
     let start = files.firstIndex { $0.shape.events.upperBound > saved } ?? files.count
     let group = start > Self.savedFileCountMax ? 0..<start : start..<files.count
     var first = group.upperBound - 2
@@ -250,7 +254,15 @@ struct OldTransactions: ~Copyable, Sendable {
       first -= 1
       count += files[first].shape.count
     }
-    return first..<group.upperBound
+    let usual = first..<group.upperBound
+    guard let free = storage.freeByteCount, free < 2 * byteCount(usual) + Self.spareByteCount
+    else { return usual }
+    return group.dropLast().map { $0..<$0 + 2 }.filter { 2 * byteCount($0) <= free }
+      .min { byteCount($0) < byteCount($1) }
+  }
+
+  private func byteCount(_ range: Range<Int>) -> UInt64 {
+    files[range].reduce(0) { $0 + $1.byteCount }
   }
 }
 

@@ -14,7 +14,7 @@ package struct LedgerLoader: ~Copyable {
   /// A loader for pieces with a total size of `byteCount` bytes.
   package init(byteCount: UInt64) {
     self.byteCount = byteCount
-    ledger = LedgerState()
+    ledger = LedgerState(seed: 1)
   }
 
   /// Loads the next piece. After an error, discard the loader.

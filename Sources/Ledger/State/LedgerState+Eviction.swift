@@ -48,7 +48,10 @@ extension LedgerState {
 
   /// From now on, writes files of `count` ids, and waits for one when the next one is due. So the
   /// memory is bounded also with a slow disk. For reports: a node must not wait.
-  package mutating func awaitFiles(of count: Int) { reportFileCount = count }
+  package mutating func awaitFiles(of count: Int) {
+    reportFileCount = count
+    waitsForFiles = true
+  }
 
   /// Bytes of a payment of the usual size in a log file, which is compressed.
   package static let eventByteCount: UInt64 = 40
@@ -91,9 +94,7 @@ extension LedgerState {
     guard transactions.count > heldCount else { return }
     if forgets { return evict(transactions.count - heldCount, through: lastSequence) }
     guard let past else { return }
-    if let reportFileCount, transactions.count - heldCount > 2 * reportFileCount {
-      old.awaitWriting()
-    }
+    if waitsForFiles, transactions.count - heldCount > 2 * minimumForFile { old.awaitWriting() }
     if !old.continueWriting() { eventsToRest = minimumForFile }
     eventsToRest = max(0, eventsToRest - eventCount)
     let covered = old.coveredThrough

@@ -28,6 +28,9 @@ package struct LedgerState: ~Copyable, Sendable {
   var forgets = false
   /// In a report: number of transactions in a new file of ids. Nil in a node.
   var reportFileCount: Int?
+  /// Whether applying waits if files of ids are not written fast enough. That bounds the memory.
+  /// It must be false while clients wait for payments.
+  package var waitsForFiles = false
   /// Events until a file of old ids is written again after a failure.
   var eventsToRest = 0
   var accounts: AccountTable
@@ -63,7 +66,7 @@ package struct LedgerState: ~Copyable, Sendable {
   ///
   /// `seed` determines positions in the hash tables and affects no result. If clients choose names
   /// and ids, use a random seed, so that no client can force collisions.
-  package init(seed: UInt64 = 0x5eed, canary: LedgerCanary = []) {
+  package init(seed: UInt64, canary: LedgerCanary = []) {
     self.canary = canary
     transactions = TransactionTable(seed: seed)
     accounts = AccountTable(seed: seed ^ HashMixer.multiplier2)

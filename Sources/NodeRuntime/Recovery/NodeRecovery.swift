@@ -59,6 +59,7 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
   ///   although the disk lost part of it. The node then votes normally.
   /// - `signedThrough`: the batch of a checkpoint that this node has signed. A log that ends before
   ///   it has lost durable entries.
+  /// - `reserveByteCount`: free disk space below which the node refuses payments.
   /// - `idFileFailed`: called if a file of old transaction ids cannot be written.
   ///
   /// Errors: file errors; damage; a log that the ledger cannot apply (`stopped`); a log that ends
@@ -66,7 +67,7 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
   package init(
     _ files: FileSystem, directory: String, configuration: ReplicaConfiguration,
     ledgerSeed: UInt64, seed: UInt64, isVouchedFor: Bool = false,
-    signedThrough: LogIndex = .zero,
+    signedThrough: LogIndex = .zero, reserveByteCount: UInt64 = 0,
     idFileFailed: @escaping @Sendable (IDFileProblem) -> Void = { _ in }
   ) throws(LogError) {
     let logDirectory = directory + "/log"
@@ -82,7 +83,8 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
     let opening = LogOpener(
       files: files, logDirectory: logDirectory, configuration: configuration,
       knownDurable: hardStateFile.state.knownDurable, ledgerSeed: ledgerSeed,
-      ids: IDFileDirectory(files, dataDirectory: directory, report: idFileFailed))
+      ids: IDFileDirectory(
+        files, dataDirectory: directory, reserveByteCount: reserveByteCount, report: idFileFailed))
     let snapshots = SnapshotDirectory(
       files, dataDirectory: directory, clusterID: configuration.cluster)
     // Leftover files use disk space, and a node without free space makes no snapshot that would

@@ -20,7 +20,8 @@ extension NodeRecovery<PosixFileSystem> {
         PosixFileSystem(), directory: settings.dataDirectory, configuration: configuration,
         ledgerSeed: UInt64.random(in: 0 ... .max),
         seed: UInt64.random(in: 0 ... .max), isVouchedFor: settings.isLogVouchedFor,
-        signedThrough: startupEvidence.signedThrough
+        signedThrough: startupEvidence.signedThrough,
+        reserveByteCount: UInt64(settings[.storageReserve])
       ) { problem in
         logger.warning(
           "a file of old transaction ids could not be written",

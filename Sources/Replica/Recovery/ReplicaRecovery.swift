@@ -55,6 +55,7 @@ package struct ReplicaRecovery: ~Copyable {
     terms = RaftLogTerms()
     memberships = MembershipLog(initial: configuration.raft.initial)
     changes = MemberChanges(initial: configuration.members)
+    state.ledger.waitsForFiles = true
   }
 
   /// Starts from a snapshot with the ledger as it was at `point`.
@@ -87,6 +88,7 @@ package struct ReplicaRecovery: ~Copyable {
       point: point, ledger: ledger,
       collectsKeys: configuration.collectsKeys)
     began = point.lastBatch.header
+    state.ledger.waitsForFiles = true
   }
 
   /// Starts a segment with a file of `byteCount` bytes. If it is sealed, its footer says what it
@@ -150,5 +152,8 @@ package struct ReplicaRecovery: ~Copyable {
 
 extension ReplicaRecovery {
   /// Returns the applied state and ends the recovery.
-  consuming func takeState() -> AppliedState { state }
+  consuming func takeState() -> AppliedState {
+    state.ledger.waitsForFiles = false
+    return state
+  }
 }

@@ -102,7 +102,7 @@ private struct BudgetPass: ~Copyable {
   private var requests: BatchRequests
   private var builder = BatchBuilder()
   private var opener = BatchOpener()
-  private var ledger = LedgerState()
+  private var ledger = LedgerState(seed: 1)
   private var tree = EventTree()
   private var store: SegmentStore<PosixFileSystem>
   private var outcomes: [Outcome] = []

@@ -78,7 +78,7 @@ struct ReplayBenchmark: Sendable {
 
   /// Replays like a starting node: verifies and applies the whole log.
   private func recover(_ log: ReplayLog, _ files: PosixFileSystem) throws -> Digest256 {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     var outcomes: [Outcome] = []
     let store = try SegmentStore.openItemwise(
       files, directory: log.directory, clusterID: BatchMaker.cluster, recovery: RecoveryOptions()
@@ -109,7 +109,7 @@ struct ReplayBenchmark: Sendable {
 
   /// Measures applying, hashing and decoding separately over the same batches.
   private func parts(_ log: ReplayLog) throws -> PartTimes {
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     var outcomes: [Outcome] = []
     var times = PartTimes()
     let decoder = try FrameDecoder(byteCountMax: SegmentFormat.recordsByteCountMax)

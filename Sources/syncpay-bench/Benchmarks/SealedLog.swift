@@ -56,7 +56,7 @@ struct SealedLog {
       recovery: RecoveryOptions(keys: .payments), visiting: { _ in })
     var maker = BatchMaker(
       accounts: settings.accounts, seed: settings.seed, hasRandomIDs: settings.hasRandomIDs)
-    var ledger = LedgerState()
+    var ledger = LedgerState(seed: 1)
     var outcomes: [Outcome] = []
     var first: (index: LogIndex, digest: Digest256)?
     var left = settings.events
