@@ -429,7 +429,7 @@ private struct NodePools: Sendable {
   let lookups = started(1)
   /// Reads single payments for clients. Also resolves names and checks free disk space.
   let readers = started(2)
-  /// Reads the log for lists of payments and for backups.
+  /// Reads the log for lists of payments and for backups, and writes the text of pages.
   let scans = started(2)
   /// Reads the log for followers that are behind.
   let catchUp = started(1)

@@ -148,6 +148,8 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
       estimateAgeNanoseconds: 1, voidAfterNanoseconds: 3_599_000_000_000, sources: [node2])
   }
 
+  func belowPayments(_ write: @escaping @Sendable () -> [UInt8]) async -> [UInt8] { write() }
+
   func balances(_ query: BalanceQuery) async -> BalancePage {
     let eur = (try? Currency(iso4217: Array("EUR".utf8).span.bytes)) ?? .usd
     return BalancePage(

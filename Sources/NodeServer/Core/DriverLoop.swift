@@ -188,7 +188,7 @@ final class DriverLoop: @unchecked Sendable {
   ) -> EventLoopFuture<R> {
     if !isLong, let result = driver.withLedger(body) { return loop.makeSucceededFuture(result) }
     let promise = loop.makePromise(of: R.self)
-    environment.stages.read { work in promise.succeed(work.withLedger(body)) }
+    environment.stages.read(isLong: isLong) { work in promise.succeed(work.withLedger(body)) }
     lendLedger()
     return promise.futureResult
   }

@@ -19,6 +19,8 @@ final class NodeGateway: PaymentResource, LedgerResource {
   private let libraryMetrics: LibraryMetrics
   private let electionMilliseconds: Int
   private let answerMilliseconds: Int
+  /// Limits the pages of balances that wait for the ledger.
+  private let pageLimit = WorkLimit(256)
 
   init(
     identity: NodeIdentity, core: DriverLoop, environment: ServerEnvironment,
@@ -115,40 +117,54 @@ final class NodeGateway: PaymentResource, LedgerResource {
 
   /// Arranges all accounts by name, in steps. A step also takes as many as payments have opened
   /// since the last one, so the steps come to an end.
-  private func arrangeAccounts() async {
+  private func arrangeAccounts() async throws {
     var known: Int?
-    // Without a result the node is stopping.
-    while let step = try? await core.withLedger(
-      isLong: true,
-      { [known] ledger in
+    while true {
+      let step = try await core.withLedger(isLong: true) { [known] ledger in
         let count = ledger.accountCount
         let isDone = ledger.arrangeAccounts(atMost: Self.arrangedCount + count - (known ?? count))
         return (count: count, isDone: isDone)
-      }), !step.isDone
-    {
+      }
+      if step.isDone { return }
       known = step.count
     }
   }
 
-  func balances(_ query: BalanceQuery) async -> BalancePage {
-    if query.account == nil { await arrangeAccounts() }
-    let page = try? await core.withLedger(isLong: query.account == nil) { ledger -> BalancePage in
-      if let account = query.account {
+  func balances(_ query: BalanceQuery) async throws(ReadProblem) -> BalancePage {
+    do {
+      guard let account = query.account else {
+        return try await pageLimit.run {
+          try await arrangeAccounts()
+          return try await core.withLedger(isLong: true) { BalancePage(&$0, query) }
+        }
+      }
+      return try await core.withLedger { ledger in
         let balances = Currency.allActive.sorted().compactMap { currency in
           ledger.balance(of: account, currency).map {
             AccountBalance(name: account, currency: currency, minorUnits: $0)
           }
         }
-        return BalancePage(
-          balances: balances, nextCursor: nil, totalAccounts: ledger.accountCount)
+        return BalancePage(balances: balances, nextCursor: nil, totalAccounts: ledger.accountCount)
       }
-      return BalancePage(&ledger, query)
+    } catch {
+      throw error as? ReadProblem ?? .stopping
     }
-    return page ?? BalancePage(balances: [], nextCursor: nil, totalAccounts: 0)
   }
 
-  func lookup(_ id: TransactionID) async -> (known: TransactionLookup, isPending: Bool)? {
-    try? await core.lookup(id)
+  func belowPayments(
+    _ write: @escaping @Sendable () -> [UInt8]
+  ) async throws(ReadProblem) -> [UInt8] {
+    do { return try await environment.scans.runBelowPayments(write) } catch { throw .stopping }
+  }
+
+  func lookup(
+    _ id: TransactionID
+  ) async throws(ReadProblem) -> (known: TransactionLookup, isPending: Bool)? {
+    do { return try await core.lookup(id) } catch let problem as ReadProblem {
+      throw problem
+    } catch {
+      return nil
+    }
   }
 
   func transactions(_ query: TransactionQuery) async throws(ReadProblem) -> TransactionPage {

@@ -14,6 +14,10 @@ import Synchronization
 final class NodeStages: @unchecked Sendable {
   /// Payments of a list that are searched for before other lists have their turn.
   private static let searchStepCount = 64
+  /// Most lists that are being searched for.
+  static let listCountMax = 64
+  /// Most searches for readers that wait or run.
+  static let lookupCountMax = 256
 
   private let loop: any EventLoop
   private let batches: NIOThreadPool
@@ -21,8 +25,9 @@ final class NodeStages: @unchecked Sendable {
   private let searches: NIOThreadPool
   private let lists: NIOThreadPool
   private let lookups: NIOThreadPool
-  /// Functions that wait for the ledger, to read it on the ledger stage.
-  private let readings = Mutex<[@Sendable (LedgerWork) -> Void]>([])
+  private let listLimit = WorkLimit(listCountMax)
+  private let lookupLimit = WorkLimit(lookupCountMax)
+  private let readings = Mutex(WaitingReads<@Sendable (LedgerWork) -> Void>())
   /// Called on `loop` with each batch.
   var built: ((BatchWork) -> Void)?
   /// Called on `loop` when the ledger is back.
@@ -55,31 +60,34 @@ final class NodeStages: @unchecked Sendable {
   }
 
   /// Runs a search for a reader. It has a thread of its own, so that no payment waits for it.
+  /// Throws ``ReadProblem/busy(retryAfterSeconds:)`` if too many wait.
   func lookup<R: Sendable>(_ search: @escaping @Sendable () throws -> R) async throws -> R {
-    try await lookups.runBelowPayments(search)
+    try await lookupLimit.run { try await lookups.runBelowPayments(search) }
   }
 
   /// Searches for the payments of a submission that may be old, until a file cannot be read or the
   /// deadline has passed. It has a thread of its own: a new single payment that the filter suspects
-  /// by mistake must not wait for lists.
+  /// by mistake must not wait for lists. Searches for none if too many lists wait.
   func search(
     for records: SubmittedRecords, in files: OldTransactionFiles,
     until deadline: ContinuousClock.Instant
   ) async -> ListSearch {
     var search = ListSearch()
     do {
-      let payments = try await lists.runBelowPayments { records.identities }
-      for first in stride(from: 0, to: payments.count, by: Self.searchStepCount) {
-        let step = payments[first...].prefix(Self.searchStepCount)
-        let found = try await lists.runBelowPayments {
-          ContinuousClock.now < deadline ? try files.search(for: step) : nil
+      try await listLimit.run {
+        let payments = try await lists.runBelowPayments { records.identities }
+        for first in stride(from: 0, to: payments.count, by: Self.searchStepCount) {
+          let step = payments[first...].prefix(Self.searchStepCount)
+          let found = try await lists.runBelowPayments {
+            ContinuousClock.now < deadline ? try files.search(for: step) : nil
+          }
+          guard let found else { return }
+          search.found += found
+          search.count += step.count
         }
-        guard let found else { return search }
-        search.found += found
-        search.count += step.count
       }
     } catch {
-      // Otherwise the node is stopping.
+      // Otherwise the node is busy or stopping.
       search.failure = error as? TransactionHistoryError
     }
     return search
@@ -100,26 +108,37 @@ final class NodeStages: @unchecked Sendable {
       guard case .active = state else { return }
       var work = work
       work.run()
-      for reading in takeReadings() { reading(work) }
+      for reading in readings.withLock({ $0.take() }) { reading(work) }
       let applied = work
       loop.execute { self.applied?(applied) }
     }
   }
 
-  /// Lets `body` read the ledger with the next work of the ledger stage.
-  func read(_ body: @escaping @Sendable (LedgerWork) -> Void) {
-    readings.withLock { $0.append(body) }
+  /// Lets `body` read the ledger after a work of the ledger stage. `isLong`: it takes milliseconds.
+  func read(isLong: Bool = false, _ body: @escaping @Sendable (LedgerWork) -> Void) {
+    readings.withLock { $0.add(body, isLong: isLong) }
   }
 
   /// Whether a function still waits for the ledger.
   var hasReadings: Bool { readings.withLock { !$0.isEmpty } }
+}
 
-  private func takeReadings() -> [@Sendable (LedgerWork) -> Void] {
-    readings.withLock { readings in
-      let taken = readings
-      readings.removeAll()
-      return taken
-    }
+/// Reads that wait for the ledger. Payments wait while they run, so only one long read runs between
+/// two works of the ledger stage.
+struct WaitingReads<Read> {
+  private var short: [Read] = []
+  private var long: [Read] = []
+
+  var isEmpty: Bool { short.isEmpty && long.isEmpty }
+
+  mutating func add(_ read: Read, isLong: Bool) {
+    if isLong { long.append(read) } else { short.append(read) }
+  }
+
+  /// Removes and returns the reads that run next: all short ones, and the oldest long one.
+  mutating func take() -> [Read] {
+    defer { short = [] }
+    return long.isEmpty ? short : short + [long.removeFirst()]
   }
 }
 

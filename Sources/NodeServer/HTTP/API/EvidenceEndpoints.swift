@@ -71,11 +71,11 @@ extension Endpoint {
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let id = try TransactionID(given: request.name)
-    var found = await node.ledger.lookup(id)
+    var found = try await node.lookup(id)
     if let first = found, first.known == .unknown, !first.isPending {
       // Another node may have received this payment a moment ago.
       try await node.confirm(.linearizable)
-      found = await node.ledger.lookup(id)
+      found = try await node.lookup(id)
     }
     guard let found else { throw HTTPProblem(ReadProblem.stopping) }
     switch found.known {

@@ -14,7 +14,8 @@ extension Endpoint {
       do throws(ReadProblem) {
         var page = try await node.ledger.transactions(query)
         if request.party.isLimited { page.totalCount = nil }
-        return HTTPAnswer(200, node.text.page(page, query))
+        return HTTPAnswer(
+          200, try await node.ledger.belowPayments { [page] in node.text.page(page, query) })
       } catch {
         throw HTTPProblem(error)
       }
@@ -29,9 +30,16 @@ extension Endpoint {
       let query = try BalanceQuery(request.query)
       try request.party.require(query.account, field: "account")
       try await node.confirm(query.consistency)
-      var page = await node.ledger.balances(query)
-      if request.party.isLimited { page.totalAccounts = nil }
-      return HTTPAnswer(200, node.text.balances(page, query.consistency))
+      do throws(ReadProblem) {
+        var page = try await node.ledger.balances(query)
+        if request.party.isLimited { page.totalAccounts = nil }
+        let write = { @Sendable [page] in node.text.balances(page, query.consistency) }
+        // The balances of one account must not wait for long pages.
+        return HTTPAnswer(
+          200, query.account == nil ? try await node.ledger.belowPayments(write) : write())
+      } catch {
+        throw HTTPProblem(error)
+      }
     },
   ]
 
@@ -44,7 +52,7 @@ extension Endpoint {
     // If the node cannot look the payment up, the payment is in doubt: the answer must not say that
     // sending it again is safe.
     let pending = HTTPAnswer(200, node.text.pending(id, consistency))
-    guard let found = await node.ledger.lookup(id) else { return pending }
+    guard let found = try await node.lookup(id) else { return pending }
     switch found.known {
     case .applied(let sequence):
       guard let record = await node.ledger.record(at: sequence) else {
@@ -77,6 +85,13 @@ extension TransactionID {
 }
 
 extension NodeResources {
+  /// Looks up an id; nil if the node cannot.
+  func lookup(
+    _ id: TransactionID
+  ) async throws(HTTPProblem) -> (known: TransactionLookup, isPending: Bool)? {
+    do throws(ReadProblem) { return try await ledger.lookup(id) } catch { throw HTTPProblem(error) }
+  }
+
   /// Answers as for an unknown payment unless the party's rules cover the one at `sequence`.
   func require(
     _ party: RequestParty, mayRead sequence: EventSequence, _ id: TransactionID,

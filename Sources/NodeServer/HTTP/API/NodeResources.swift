@@ -129,8 +129,10 @@ protocol LedgerResource: Sendable {
   func confirmReads() async throws(ReadProblem)
 
   /// Looks up an id in the ledger and among the payments that wait on this node, both at the same
-  /// instant. Nil if the node cannot look it up.
-  func lookup(_ id: TransactionID) async -> (known: TransactionLookup, isPending: Bool)?
+  /// instant. Nil if the node cannot look it up. Throws if too many look-ups wait for files.
+  func lookup(
+    _ id: TransactionID
+  ) async throws(ReadProblem) -> (known: TransactionLookup, isPending: Bool)?
 
   /// The payment with this sequence; nil if the log cannot be read, or if the event is not a
   /// payment.
@@ -140,7 +142,12 @@ protocol LedgerResource: Sendable {
   func transactions(_ query: TransactionQuery) async throws(ReadProblem) -> TransactionPage
 
   /// A page of balances, sorted by account name (byte order), then currency.
-  func balances(_ query: BalanceQuery) async -> BalancePage
+  func balances(_ query: BalanceQuery) async throws(ReadProblem) -> BalancePage
+
+  /// Writes a long answer on a thread whose priority is below that of payments.
+  func belowPayments(
+    _ write: @escaping @Sendable () -> [UInt8]
+  ) async throws(ReadProblem) -> [UInt8]
 }
 
 /// Reports the state of the node.

@@ -1,0 +1,48 @@
+import Dispatch
+import NIOPosix
+import Testing
+
+@testable import NodeServer
+
+/// Readers cannot pile up work, or keep the ledger from payments.
+@Suite struct ReadLimitTests {
+  @Test func `only one long read runs between two works of the ledger stage`() {
+    var reads = WaitingReads<String>()
+    for name in ["page 1", "page 2"] { reads.add(name, isLong: true) }
+    for name in ["id 1", "id 2"] { reads.add(name, isLong: false) }
+    #expect(reads.take() == ["id 1", "id 2", "page 1"])
+    reads.add("page 3", isLong: true)
+    #expect(reads.take() == ["page 2"])
+    #expect(reads.take() == ["page 3"])
+    #expect(reads.isEmpty)
+  }
+
+  @Test func `look-ups above the limit are refused while the disk is slow`() async throws {
+    let pool = NIOThreadPool(numberOfThreads: 1)
+    pool.start()
+    let stages = NodeStages(
+      loop: MultiThreadedEventLoopGroup.singleton.next(), batches: pool, ledger: pool,
+      searches: pool, lists: pool, lookups: pool)
+    let disk = DispatchSemaphore(value: 0)
+    let limit = NodeStages.lookupCountMax
+    let problems = await withTaskGroup(of: ReadProblem?.self) { group in
+      for _ in 0..<limit + 3 {
+        group.addTask {
+          do { try await stages.lookup { disk.wait() } } catch { return error as? ReadProblem }
+          return nil
+        }
+      }
+      var problems: [ReadProblem?] = []
+      for await problem in group {
+        problems.append(problem)
+        // No search has ended so far.
+        if problems.count == 3 { for _ in 0..<limit { disk.signal() } }
+      }
+      return problems
+    }
+    let busy = [ReadProblem?](repeating: .busy(retryAfterSeconds: 1), count: 3)
+    #expect(problems == busy + repeatElement(nil, count: limit))
+    #expect(try await stages.lookup { 7 } == 7)
+    try await pool.shutdownGracefully()
+  }
+}
