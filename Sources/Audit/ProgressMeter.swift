@@ -8,6 +8,8 @@ package final class ProgressMeter: Sendable {
     package var done: UInt64 = 0
     /// Number of bytes to process; nil if it is not known.
     package var total: UInt64?
+    /// Whether the total is only an estimate.
+    package var isEstimated = false
     /// What is done with the bytes, if it is not what the meter was made for.
     package var verb: String?
 
@@ -22,10 +24,10 @@ package final class ProgressMeter: Sendable {
   package init(_ show: @escaping @Sendable (Progress) -> Void = { _ in }) { self.show = show }
 
   /// Starts to count again, for an operation on `total` bytes; nil if that is not known.
-  func begin(total: UInt64?, verb: String? = nil) {
+  func begin(total: UInt64?, isEstimated: Bool = false, verb: String? = nil) {
     progress.withLock { progress in
       progress = Progress()
-      (progress.total, progress.verb) = (total, verb)
+      (progress.total, progress.isEstimated, progress.verb) = (total, isEstimated, verb)
     }
   }
 

@@ -16,7 +16,12 @@ import Testing
     progress.done = 1_000_000_000
     #expect(
       Terminal.line("read", progress, after: .seconds(4)) == "read 1000 of 1000 MB, 250 MB/s")
-    (progress.total, progress.verb) = (nil, "sorted")
+    (progress.total, progress.isEstimated, progress.verb) = (1_500_000_000, true, "sorted")
+    #expect(
+      Terminal.line("read", progress, after: .seconds(4))
+        == "sorted 1000 of about 1500 MB, 250 MB/s, 2 s left")
+    // The estimate was too low.
+    progress.total = 900_000_000
     #expect(Terminal.line("read", progress, after: .seconds(4)) == "sorted 1000 MB, 250 MB/s")
   }
 }

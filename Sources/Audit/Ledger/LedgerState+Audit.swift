@@ -11,11 +11,10 @@ extension LedgerState {
   /// A payment in memory takes about as many bytes.
   private static var heldByteCount: Int { 46 }
   /// Payments of a longer log in one file of ids. The newest ones stay in memory: up to twice as
-  /// many, and ``heldCountMin``.
+  /// many, and an eighth more.
   private static var fileIDCount: Int { 1 << 20 }
   /// The same if a report needs only a part of the log.
-  private static var fileIDCountOfPart: Int { 1 << 17 }
-  private static var heldCountMin: Int { 1 << 17 }
+  private static var fileIDCountOfPart: Int { 1 << 16 }
   /// The filter of the ids that are in files takes at most as many bytes: enough for 110 million.
   private static var filterByteCountMax: Int { 192 << 20 }
 
@@ -45,9 +44,10 @@ extension LedgerState {
     let roomCount = max(0, Self.wholeByteCountMax - byteCount) / Self.heldByteCount
     let isLong = heldCount != nil || isPartial || eventCount > roomCount
     if isLong, files.temporaryFileIfPossible() != nil {
-      if heldCount == nil { awaitFiles(of: isPartial ? Self.fileIDCountOfPart : Self.fileIDCount) }
+      let fileIDCount = isPartial ? Self.fileIDCountOfPart : Self.fileIDCount
+      if heldCount == nil { awaitFiles(of: fileIDCount) }
       let isKept = keep(
-        newest: heldCount ?? Self.heldCountMin,
+        newest: heldCount ?? fileIDCount / 8,
         past: past, ids: TemporaryIDFiles(files), filterByteCountMax: Self.filterByteCountMax,
         expectedCount: isPartial ? 0 : eventCount)
       precondition(isKept, "an empty ledger needs no files")

@@ -112,8 +112,7 @@ extension AgreedLog {
     var causality = stamps.causality
     let known = Dictionary(
       uniqueKeysWithValues: journals.map { ($0.node, $0.knownMoments(options.limits)) })
-    // How much must be sorted depends on what is in order already.
-    meter.begin(total: nil, verb: "the log is read; sorted")
+    meter.begin(total: stamps.sortedByteCount, isEstimated: true, verb: "the log is read; sorted")
     let clocks = try nodeClocks(&stamps, known.mapValues(\.moments), starts, options)
     for skew in options.whatIf where !clocks.contains(where: { $0.node == skew.node }) {
       throw .unknownNode(skew.node, known: clocks.map(\.node))
@@ -168,7 +167,7 @@ extension AgreedLog {
     let temporary = TemporaryFiles(files, meter: meter)
     var passes: [NodeClockPass] = []
     for number in 0...Int(NodeID.countMax) {
-      guard let own = try stamps.stamps(of: number) else { continue }
+      guard let own = try stamps.stamps(of: number, in: temporary) else { continue }
       let (moments, drift) = (known[NodeID(UInt16(number))] ?? [], stamps.drifts[number])
       passes.append(
         NodeClockPass(
@@ -228,4 +227,21 @@ private func contradictions(
     let beyond = moments.lazy.map(\.beyondBound).max() ?? 0
     return beyond > 0 ? (node, beyond) : nil
   }.sorted { $0.node < $1.node }
+}
+
+extension StampPass {
+  /// About how many bytes the report writes to temporary files and reads from them after this pass.
+  /// It is not known in advance how many readings the medians need.
+  fileprivate var sortedByteCount: UInt64 {
+    // Each step reads the stamps of 64 bytes. It writes what it sorts, and reads that again.
+    func step(sorting byteCount: Int = 0) -> Int { MemoryLayout<SkewSample>.stride + 2 * byteCount }
+    let clocks = 4 * step()
+    let bounds = 2 * step(sorting: 4)
+    let pairs = step(sorting: 48)
+    let rawAgainstCorrected = step(sorting: 40)
+    let againstLog =
+      (raw.isInOrder ? 0 : step(sorting: 16)) + (corrected.isInOrder ? 0 : step(sorting: 16))
+      + (hybrid.isInOrder ? 0 : step(sorting: 24))
+    return UInt64(paymentCount * (clocks + bounds + pairs + rawAgainstCorrected + againstLog))
+  }
 }

@@ -179,7 +179,9 @@ struct StampPass: Sendable {
   }
 
   /// The stamps of one node in the order in which the node made them; nil if there are none.
-  mutating func stamps(of number: Int) throws(AuditError) -> SpilledArray<SkewSample>? {
+  mutating func stamps(
+    of number: Int, in files: TemporaryFiles
+  ) throws(AuditError) -> SpilledArray<SkewSample>? {
     defer { nodes[number] = nil }
     return try nodes[number]?.sortedArray(files)
   }

@@ -47,8 +47,10 @@ struct SortedRuns<Element: BitwiseCopyable & Comparable & Sendable>: Sendable {
     return try Merged(zip(starts, ends).map { array.reader($0..<$1) })
   }
 
-  /// All elements in one array, in ascending order. Nothing can be added any more.
+  /// All elements in one array, in ascending order. Nothing can be added any more. `files` is used
+  /// from now on.
   mutating func sortedArray(_ files: TemporaryFiles) throws(AuditError) -> SpilledArray<Element> {
+    array.files = files
     var merged = try sorted()
     guard starts.count > 1 else { return array }
     var result = SpilledArray<Element>(files)

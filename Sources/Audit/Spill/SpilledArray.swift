@@ -24,7 +24,8 @@ struct SpilledArray<Element: BitwiseCopyable & Sendable>: Sendable {
   /// Number of elements that are written together: 1 MiB.
   private static var heldCountMax: Int { pieceCount * 16 }
 
-  private let files: TemporaryFiles
+  /// Creates the file, and counts what is written and read.
+  var files: TemporaryFiles
   private var file: (any LogFile)?
   /// Number of elements in the file.
   private var writtenCount = 0

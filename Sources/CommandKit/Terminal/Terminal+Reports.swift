@@ -52,7 +52,9 @@ extension Terminal {
     let seconds = Double(elapsed.components.seconds) + Double(elapsed.components.attoseconds) / 1e18
     let megabytes = { (count: UInt64) in "\(count / 1_000_000)" }
     var text = "\(progress.verb ?? verb) \(megabytes(progress.done))"
-    if let total = progress.total { text += " of \(megabytes(total))" }
+    if let total = progress.total, total >= progress.done {
+      text += " of \(progress.isEstimated ? "about " : "")\(megabytes(total))"
+    }
     text += " MB"
     guard seconds > 0.5, progress.done > 0 else { return text }
     let rate = Double(progress.done) / seconds
