@@ -45,8 +45,7 @@ struct ArchiveCommand: ParsableCommand {
     let token = Interruption.onEnd { [archive] in
       ArchiveReport.abandon(archive, in: hostFiles)
     }
-    // An error leaves an unfinished segment, as a signal does.
-    defer { Interruption.perform(token) }
+    defer { Interruption.forget(token) }
     let report = try syncpay_audit.run { () throws(AuditError) in
       try ArchiveReport(
         directory, into: archive, level: level, in: hostFiles, meter: Terminal.meter())

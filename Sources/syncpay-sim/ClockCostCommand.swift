@@ -1,6 +1,6 @@
 import ArgumentParser
 import CommandKit
-import Foundation
+import Glibc
 import PlainText
 import Simulation
 
@@ -61,7 +61,7 @@ struct ClockCostCommand: ParsableCommand {
     case .json: for row in rows { Terminal.data(row.json.description) }
     case .table: Terminal.show(ClockCostRow.table(rows))
     }
-    if let plot { try Data(ClockCostPlot(rows).svg.utf8).write(to: URL(fileURLWithPath: plot)) }
+    if let plot { try Files.write(ClockCostPlot(rows).svg, to: plot) }
   }
 
   private func row(_ network: ClockCostNetwork, interval: Int, samples: Int) -> ClockCostRow {

@@ -167,11 +167,8 @@ private let hasLZ4 = shell("command -v lz4").status == 0
   func `lz4 prints the batches after a long one`(byteCount: Int, byteValueCount: UInt64) throws {
     let path = "/tmp/segment-log-\(getpid())-lz4-\(byteCount)-\(byteValueCount)"
     defer { unlink(path) }
-    var state: UInt64 = 1
-    let records = (0..<byteCount).map { _ in
-      state = state &* 6_364_136_223_846_793_005 &+ 1
-      return UInt8((state >> 56) % byteValueCount)
-    }
+    var random = SeededGenerator(seed: 1)
+    let records = (0..<byteCount).map { _ in UInt8(random.next() % byteValueCount) }
     var compressor = FrameCompressor(level: 0)
     let frame = Array(compressor.compress(records.span.bytes))
     var decompressor = FrameDecompressor()

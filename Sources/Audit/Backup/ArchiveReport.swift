@@ -35,6 +35,7 @@ package struct ArchiveReport: Sendable {
     do throws(ArchiveProblem) {
       try archive(level: level, in: files, meter)
     } catch {
+      try? files.removeUnfinished(target)
       switch error {
       case .source(let problem): throw AuditError(problem, directory: source)
       case .archive(let problem): throw AuditError(problem, directory: target)

@@ -33,7 +33,7 @@ package enum Files {
   /// Writes a file atomically: readers never see a part of the text.
   package static func write(_ text: String, to path: String) throws(CommandFailure) {
     do {
-      try Data(text.utf8).write(to: URL(filePath: path), options: .atomic)
+      try replace(path, with: Array(text.utf8))
     } catch {
       throw CommandFailure(.refused, "\(path) cannot be written.")
     }

@@ -59,13 +59,17 @@ struct FrameCompressor: ~Copyable, @unchecked Sendable {
     let split = records.byteCount - lastBlockByteCount(of: records.byteCount)
     var count = step(LZ4F_compressBegin(context, output.baseAddress, bound, &preferences))
     // With `autoFlush`, each update writes one block.
-    for block in [0..<split, split..<records.byteCount] where !block.isEmpty {
-      count += records.extracting(block).withUnsafeBytes { [count] source in
+    func update(_ block: borrowing RawSpan, at offset: Int) -> Int {
+      block.withUnsafeBytes { source in
         step(
           LZ4F_compressUpdate(
-            context, output.baseAddress.map { $0 + count }, bound - count, source.baseAddress,
+            context, output.baseAddress.map { $0 + offset }, bound - offset, source.baseAddress,
             source.count, nil))
       }
+    }
+    count += update(records.extracting(first: split), at: count)
+    if split < records.byteCount {
+      count += update(records.extracting(droppingFirst: split), at: count)
     }
     count += step(
       LZ4F_compressEnd(context, output.baseAddress.map { $0 + count }, bound - count, nil))
