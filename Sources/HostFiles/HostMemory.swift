@@ -12,6 +12,10 @@ package enum HostMemory {
     _ = mallopt(M_MMAP_THRESHOLD, mappedByteCountMin)
   }
 
+  /// Lets all threads use one heap, so that each can use what the others have freed. It needs less
+  /// memory, but threads that allocate much wait for each other. Call it before threads are started.
+  package static func useOneHeap() { _ = mallopt(M_ARENA_MAX, 1) }
+
   /// Returns free memory to the system. Call it after a large allocation that will not be repeated
   /// soon, for example the frames of a faulty peer.
   package static func giveBack() { _ = malloc_trim(0) }
