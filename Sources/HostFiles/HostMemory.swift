@@ -13,7 +13,7 @@ package enum HostMemory {
   }
 
   /// Lets all threads use one heap, so that each can use what the others have freed. It needs less
-  /// memory, but threads that allocate much wait for each other. Call it before threads are started.
+  /// memory, but threads that allocate much wait for each other. Call it before threads start.
   package static func useOneHeap() { _ = mallopt(M_ARENA_MAX, 1) }
 
   /// Returns free memory to the system. Call it after a large allocation that will not be repeated

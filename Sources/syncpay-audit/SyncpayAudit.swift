@@ -40,7 +40,11 @@ struct SyncpayAudit: AsyncParsableCommand {
 }
 
 extension SyncpayAudit {
-  static func main() async { await CommandLineTool.main(Self.self) }
+  static func main() async {
+    // A timeline has the lowest limit of memory. After parsing it is too late to set this.
+    if CommandLine.arguments.dropFirst().first == "timeline" { HostMemory.useOneHeap() }
+    await CommandLineTool.main(Self.self)
+  }
 }
 
 /// The logs that most commands read.

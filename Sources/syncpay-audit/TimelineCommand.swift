@@ -2,7 +2,6 @@ import ArgumentParser
 import Audit
 import Bytes
 import CommandKit
-import HostFiles
 import HybridTime
 
 /// `syncpay-audit timeline`.
@@ -90,8 +89,6 @@ struct TimelineCommand: ParsableCommand {
   }
 
   func run() throws {
-    // This report has the lowest limit of memory, and allocates little.
-    HostMemory.useOneHeap()
     var options = TimelineOptions()
     options.order = certain ? .earliest : order
     options.groupsUncertain = certain
