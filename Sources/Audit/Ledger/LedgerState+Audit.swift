@@ -93,14 +93,8 @@ extension SealedTransactions {
 
   /// Reads the payments of `log`. Batches that are damaged there are read from `copies`.
   convenience init(_ log: LogSurvey, copies: [LogSurvey]) {
-    let readCount = Mutex(0)
+    let mappedByteCount = Mutex(0)
     self.init(through: { log.lastSequence }) { sequence throws(TransactionHistoryError) in
-      // Each old batch brings pages of its file back into memory.
-      let isDue = readCount.withLock { count in
-        count += 1
-        return count.isMultiple(of: 32)
-      }
-      if isDue { for segment in log.segments { segment.bytes.putAside() } }
       guard let index = log.index(containing: sequence), let expected = log.place(index) else {
         throw .segment(.zero)
       }
@@ -110,6 +104,13 @@ extension SealedTransactions {
         guard let place = survey.place(index), place.hash == expected.hash,
           let header = survey.open(place, with: &opener, into: &records)
         else { continue }
+        // Each old batch brings its pages back into memory, and the kernel adds up to 64 KiB.
+        mappedByteCount.withLock { byteCount in
+          byteCount += header.batchByteCount + (64 << 10)
+          guard byteCount > 2 << 20 else { return }
+          byteCount = 0
+          for segment in log.segments { segment.bytes.putAside() }
+        }
         return LoggedBatch(header, records: records, segment: index)
       }
       throw .segment(index)
