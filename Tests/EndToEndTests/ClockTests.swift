@@ -144,7 +144,8 @@ extension EndToEnd {
         let byCorrected = try inversions(directories, order: "corrected", truth: ids)
         print(
           "inversions against true order: \(byRaw) by raw clocks, \(byCorrected) by corrected time")
-        try #require(byRaw > 10_000, "the clocks were not wrong enough: \(byRaw) inversions")
+        // At any speed, the 200 payments at the first node seem later than the next two each.
+        try #require(byRaw >= 400, "the clocks were not wrong enough: \(byRaw) inversions")
         try #require(
           byCorrected * 100 <= byRaw, "\(byCorrected) by corrected time, \(byRaw) by raw")
         let verified = try run("syncpay-audit", ["verify"] + directories)
