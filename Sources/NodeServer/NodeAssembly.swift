@@ -67,7 +67,7 @@ struct NodeAssembly: Sendable {
         loop: loop, pool: pools.background, log: recovered.logDirectory,
         archive: settings.archiveDirectory, environment: environment, logger: logger),
       certificates: CertificateWatch(
-        peer: tls, http: httpTLS, loop: loop, pool: pools.host, clock: corrected,
+        peer: tls, http: httpTLS, loop: loop, pool: pools.readers, clock: corrected,
         counters: counters, logger: logger),
       httpTLS: httpTLS, tokens: tokens, lock: lock)
     try await running.connect(newerStart: startupEvidence.newerStart)
@@ -89,7 +89,7 @@ struct NodeAssembly: Sendable {
       starts: PeerStartCounters(settings.dataDirectory, pool: pools.evidence, logger: logger),
       clock: clock, logger: logger, counters: counters, openers: pools.batches)
     let timeServers = NTPClient(
-      settings, loop: loop, resolvers: pools.host, clock: clock, logger: logger)
+      settings, loop: loop, resolvers: pools.readers, clock: clock, logger: logger)
     let reader = recovered.reader
     let storage = StorageQueue(
       loop: loop, pool: pools.storage, indexer: pools.indexer, worker: recovered.takeWorker(),
@@ -100,7 +100,7 @@ struct NodeAssembly: Sendable {
     let catchUp = CatchUpReader(
       loop: loop, pool: pools.catchUp, reader: reader, transport: transport, logger: logger,
       met: { scrub.met($0) })
-    let disk = DiskWatch(settings, loop: loop, pool: pools.host, logger: logger)
+    let disk = DiskWatch(settings, loop: loop, pool: pools.readers, logger: logger)
     let evidence = ReceiptService(
       startupEvidence, reader: reader, pool: pools.evidence, proofs: pools.proofs, logger: logger,
       met: { scrub.met($0) })
@@ -427,10 +427,8 @@ private struct NodePools: Sendable {
   let lists = started(1)
   /// Looks up ids for readers.
   let lookups = started(1)
-  /// Reads single payments for clients.
+  /// Reads single payments for clients. Also resolves names and checks free disk space.
   let readers = started(2)
-  /// Resolves names, reads certificates, and checks free disk space.
-  let host = started(2)
   /// Reads the log for lists of payments and for backups, and writes the text of pages.
   let scans = started(2)
   /// Reads the log for followers that are behind.
@@ -458,7 +456,7 @@ private struct NodePools: Sendable {
   func stop() async {
     for pool in [
       evidence, background, batches, ledger, searches, lists, lookups, indexer, storage, readers,
-      host, scans, catchUp, proofs,
+      scans, catchUp, proofs,
     ] {
       try? await pool.shutdownGracefully()
     }

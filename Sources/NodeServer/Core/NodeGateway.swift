@@ -204,7 +204,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
 
   func record(at sequence: EventSequence) async -> PaymentRecord? {
     do {
-      return try await environment.readers.runBelowPayments { [environment] in
+      return try await environment.readers.runIfActive { [environment] in
         try TransactionScan.read(
           TransactionScan.Window(first: sequence, last: sequence), filter: .init(),
           from: environment.reader
