@@ -20,7 +20,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
   private let electionMilliseconds: Int
   private let answerMilliseconds: Int
   /// Limits the pages of balances that wait for the ledger.
-  private let pageLimit = WorkLimit(256)
+  private let pageLimit = RequestLimit(256)
 
   init(
     identity: NodeIdentity, core: DriverLoop, environment: ServerEnvironment,

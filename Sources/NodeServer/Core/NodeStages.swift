@@ -25,8 +25,8 @@ final class NodeStages: @unchecked Sendable {
   private let searches: NIOThreadPool
   private let lists: NIOThreadPool
   private let lookups: NIOThreadPool
-  private let listLimit = WorkLimit(listCountMax)
-  private let lookupLimit = WorkLimit(lookupCountMax)
+  private let listLimit = RequestLimit(listCountMax)
+  private let lookupLimit = RequestLimit(lookupCountMax)
   private let readings = Mutex(WaitingReads<@Sendable (LedgerWork) -> Void>())
   /// Called on `loop` with each batch.
   var built: ((BatchWork) -> Void)?

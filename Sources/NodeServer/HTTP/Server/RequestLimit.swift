@@ -16,4 +16,12 @@ final class RequestLimit: Sendable {
   }
 
   func leave() { count.subtract(1, ordering: .relaxed) }
+
+  /// Runs `body` as one request, or throws ``ReadProblem/busy(retryAfterSeconds:)`` at once if the
+  /// limit is reached.
+  func run<R>(_ body: () async throws -> R) async throws -> R {
+    guard enter() else { throw ReadProblem.busy(retryAfterSeconds: 1) }
+    defer { leave() }
+    return try await body()
+  }
 }
