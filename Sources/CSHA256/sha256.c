@@ -38,8 +38,8 @@ void syncpay_sha256_portable(uint32_t state[8], const uint8_t *blocks, size_t co
 
 // MARK: - Kinds
 
-/// An implementation: for one message, for `lane_count` short messages by `lanes` or by `pairs`, and
-/// for several long ones by `each` (null if it has none).
+/// An implementation: for one message, for `lane_count` short messages by `lanes` or else by `pairs`,
+/// and for several long ones by `each` (null if it has none).
 struct implementation {
   compress_one *one;
   compress_lanes *lanes;
@@ -55,6 +55,9 @@ static struct implementation implementation(int kind) {
     // Many are staged first: reading a block right after it was written in pieces stalls.
     return (struct implementation){
         syncpay_sha256_x86_one, NULL, LANES_MAX, syncpay_sha256_x86_pairs};
+  case SYNCPAY_SHA256_X86_AVX512:
+    return (struct implementation){
+        syncpay_sha256_x86_one, syncpay_sha256_avx512_sixteen, 16, syncpay_sha256_x86_pairs};
   case SYNCPAY_SHA256_AVX2:
     return (struct implementation){
         syncpay_sha256_avx2_one, syncpay_sha256_avx2_eight, 8, NULL, syncpay_sha256_avx2_each};
@@ -73,6 +76,9 @@ static struct implementation implementation(int kind) {
 int syncpay_sha256_is_available(int kind) {
   if (kind == SYNCPAY_SHA256_PORTABLE) return 1;
 #if defined(__x86_64__)
+  if (kind == SYNCPAY_SHA256_X86_AVX512)
+    return syncpay_sha256_is_available(SYNCPAY_SHA256_X86)
+           && syncpay_sha256_is_available(SYNCPAY_SHA256_AVX512);
   __builtin_cpu_init();
   const int has_avx2 = __builtin_cpu_supports("avx2") && __builtin_cpu_supports("bmi")
                        && __builtin_cpu_supports("bmi2");
@@ -92,6 +98,12 @@ int syncpay_sha256_is_available(int kind) {
 }
 
 int syncpay_sha256_best(void) {
+#if defined(__x86_64__)
+  // On Intel's Ice Lake, sixteen lanes are twice as fast as the SHA instructions. AMD's SHA
+  // instructions are faster than Intel's, and the lanes have not been measured against them.
+  if (syncpay_sha256_is_available(SYNCPAY_SHA256_X86_AVX512) && __builtin_cpu_is("intel"))
+    return SYNCPAY_SHA256_X86_AVX512;
+#endif
   static const int order[] = {
       SYNCPAY_SHA256_X86, SYNCPAY_SHA256_ARM, SYNCPAY_SHA256_AVX512, SYNCPAY_SHA256_AVX2};
   for (int i = 0; i < 4; i++)
@@ -231,7 +243,11 @@ static void run(
     const struct implementation *with, struct stage *stage, size_t block_count,
     struct listed *listed) {
   size_t done = 0;
-  if (with->pairs) {
+  // Few messages in many lanes would cost more than in pairs, or one after the other.
+  if (with->lanes && (with->pairs ? 2 : 4) * stage->used >= with->lane_count) {
+    with->lanes(stage->digests, stage->used, stage->blocks, STRIDE, block_count);
+    done = stage->used;
+  } else if (with->pairs) {
     done = stage->used / 2 * 2;
     size_t added = with->pairs(
         stage->digests, done / 2, stage->blocks, STRIDE, block_count, listed->message->state,
@@ -239,10 +255,6 @@ static void run(
     listed->message->byte_count += added * BLOCK;
     listed->blocks += added * BLOCK;
     listed->block_count -= added;
-  } else if (with->lanes && 4 * stage->used >= with->lane_count) {
-    // Fewer messages in many lanes would cost more than one after the other.
-    with->lanes(stage->digests, stage->used, stage->blocks, STRIDE, block_count);
-    done = stage->used;
   }
   for (; done < stage->used; done++) {
     uint32_t state[8];
@@ -310,7 +322,7 @@ void syncpay_sha256_many(
     stage_message(blocks, block_count, prefix, message, length);
     stage->digests[stage->used++] = digest;
     if (stage->used < with.lane_count) continue;
-    if (with.pairs && list) {
+    if (with.pairs && !with.lanes && list) {
       // All digests before that of the first message that still waits are complete.
       const uint8_t *complete = digest;
       for (size_t j = 0; j < STAGED_BLOCKS_MAX; j++)

@@ -20,10 +20,12 @@ enum syncpay_sha256_kind {
   SYNCPAY_SHA256_AVX512 = 3,
   /// The SHA instructions of ARMv8 processors; two messages at once.
   SYNCPAY_SHA256_ARM = 4,
+  /// AVX-512 for sixteen messages at once, and the SHA instructions of x86-64 for few.
+  SYNCPAY_SHA256_X86_AVX512 = 5,
 };
 
 /// Number of kinds.
-#define SYNCPAY_SHA256_KIND_COUNT 5
+#define SYNCPAY_SHA256_KIND_COUNT 6
 
 /// Whether this processor can run a kind.
 int syncpay_sha256_is_available(int kind);
