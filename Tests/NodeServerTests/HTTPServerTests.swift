@@ -199,6 +199,45 @@ private let good = #"{"amount":150.75,"sender":"alice","receiver":"bob"}"#
     }
   }
 
+  @Test(arguments: [false, true])
+  func `a request counts in the limits after its client has reset the connection`(isLong: Bool)
+    async throws
+  {
+    let (arrivals, arrived) = AsyncStream.makeStream(of: Void.self)
+    let (release, releasing) = AsyncStream.makeStream(of: Void.self)
+    let held = HeldPayments(arrived: arrived, release: release)
+    let padding = String(repeating: " ", count: isLong ? 70_000 : 0)
+    let payment = request("POST", "/v1/payments", [json], body: "[\(padding)\(good)]")
+    try await withServer(
+      held.node.resources(payments: held),
+      configure: { ($0.connectionsMax, $0.batchRequestsMax) = (16, 2) }
+    ) { port, _ in
+      try await blocking {
+        for _ in 0..<100 {
+          let connection = try #require(RawConnection(port: port))
+          connection.resetWhenClosed()
+          connection.send(payment)
+          withExtendedLifetime(connection) { _ = usleep(10_000) }
+        }
+      }
+      arrived.finish()
+      let count = await arrivals.reduce(0) { count, _ in count + 1 }
+      // A new connection may be accepted at the moment when an old one is closed.
+      #expect(count <= (isLong ? 2 : 2 * 16))
+
+      releasing.finish()
+      let isServedAgain = try await blocking {
+        try (0..<3000).contains { _ in
+          usleep(10_000)
+          let connection = try #require(RawConnection(port: port))
+          connection.send(payment)
+          return connection.answer()?.status == 200
+        }
+      }
+      #expect(isServedAgain)
+    }
+  }
+
   @Test func `a client that never reads its answers is disconnected`() async throws {
     var node = ScriptedNode()
     node.identity.settings = [UInt8](repeating: 0x20, count: 8 << 20)

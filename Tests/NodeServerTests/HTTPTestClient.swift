@@ -70,6 +70,12 @@ final class RawConnection {
   /// Ends the direction in which requests are sent.
   func endOutput() { shutdown(descriptor, Int32(SHUT_WR)) }
 
+  /// Makes the connection end with a reset (RST) when it is closed.
+  func resetWhenClosed() {
+    var option = linger(l_onoff: 1, l_linger: 0)
+    setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &option, socklen_t(MemoryLayout<linger>.size))
+  }
+
   /// Reads the next answer; nil if the connection ends first.
   func answer(hasBody: Bool = true) -> Answer? {
     let mark = Array("\r\n\r\n".utf8)

@@ -17,6 +17,24 @@ import Testing
     #expect(reads.isEmpty)
   }
 
+  @Test func `pages above the limit are refused, and the balances of one account are not`()
+    async throws
+  {
+    let node = ScriptedNode().resources
+    func statuses() async throws -> [Int] {
+      var statuses: [Int] = []
+      for target in ["/transactions", "/get_ledger", "/get_ledger?account=alice"] {
+        statuses.append(
+          await node.answer(try EndpointTable.find(method: "GET", target: target)).status)
+      }
+      return statuses
+    }
+    for _ in 1..<NodeResources.pageCountMax { #expect(node.pages.enter()) }
+    #expect(try await statuses() == [200, 200, 200])
+    #expect(node.pages.enter())
+    #expect(try await statuses() == [503, 503, 200])
+  }
+
   @Test func `look-ups above the limit are refused while the disk is slow`() async throws {
     let pool = NIOThreadPool(numberOfThreads: 1)
     pool.start()

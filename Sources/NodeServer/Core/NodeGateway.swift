@@ -19,8 +19,6 @@ final class NodeGateway: PaymentResource, LedgerResource {
   private let libraryMetrics: LibraryMetrics
   private let electionMilliseconds: Int
   private let answerMilliseconds: Int
-  /// Limits the pages of balances that wait for the ledger.
-  private let pageLimit = RequestLimit(256)
 
   init(
     identity: NodeIdentity, core: DriverLoop, environment: ServerEnvironment,
@@ -133,10 +131,8 @@ final class NodeGateway: PaymentResource, LedgerResource {
   func balances(_ query: BalanceQuery) async throws(ReadProblem) -> BalancePage {
     do {
       guard let account = query.account else {
-        return try await pageLimit.run {
-          try await arrangeAccounts()
-          return try await core.withLedger(isLong: true) { BalancePage(&$0, query) }
-        }
+        try await arrangeAccounts()
+        return try await core.withLedger(isLong: true) { BalancePage(&$0, query) }
       }
       return try await core.withLedger { ledger in
         let balances = Currency.allActive.sorted().compactMap { currency in
@@ -147,7 +143,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
         return BalancePage(balances: balances, nextCursor: nil, totalAccounts: ledger.accountCount)
       }
     } catch {
-      throw error as? ReadProblem ?? .stopping
+      throw .stopping
     }
   }
 

@@ -1,6 +1,9 @@
 import Bytes
 import Ledger
 
+/// Writes the text of a page that was read.
+private typealias PageText = @Sendable () -> [UInt8]
+
 extension Endpoint {
   /// Endpoints for payments and balances.
   static let lists = [
@@ -11,13 +14,10 @@ extension Endpoint {
       let query = try TransactionQuery(request.query)
       try request.party.require(query.account, field: "account")
       try await node.confirm(query.consistency)
-      do throws(ReadProblem) {
+      return try await node.page { () async throws(ReadProblem) in
         var page = try await node.ledger.transactions(query)
         if request.party.isLimited { page.totalCount = nil }
-        return HTTPAnswer(
-          200, try await node.ledger.belowPayments { [page] in node.text.page(page, query) })
-      } catch {
-        throw HTTPProblem(error)
+        return { [page] in node.text.page(page, query) }
       }
     },
     Endpoint(
@@ -30,14 +30,14 @@ extension Endpoint {
       let query = try BalanceQuery(request.query)
       try request.party.require(query.account, field: "account")
       try await node.confirm(query.consistency)
-      do throws(ReadProblem) {
+      func read() async throws(ReadProblem) -> PageText {
         var page = try await node.ledger.balances(query)
         if request.party.isLimited { page.totalAccounts = nil }
-        let write = { @Sendable [page] in node.text.balances(page, query.consistency) }
-        // The balances of one account must not wait for long pages.
-        return HTTPAnswer(
-          200, query.account == nil ? try await node.ledger.belowPayments(write) : write())
-      } catch {
+        return { [page] in node.text.balances(page, query.consistency) }
+      }
+      guard query.account != nil else { return try await node.page(read) }
+      // The balances of one account must not wait for long pages.
+      do throws(ReadProblem) { return HTTPAnswer(200, try await read()()) } catch {
         throw HTTPProblem(error)
       }
     },
@@ -85,6 +85,20 @@ extension TransactionID {
 }
 
 extension NodeResources {
+  /// Answers with the page that `read` returns, or with 503 if too many pages are in progress. Its
+  /// text is written below payments.
+  fileprivate func page(
+    _ read: () async throws(ReadProblem) -> PageText
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    guard pages.enter() else { throw HTTPProblem(ReadProblem.busy(retryAfterSeconds: 1)) }
+    defer { pages.leave() }
+    do throws(ReadProblem) {
+      return HTTPAnswer(200, try await ledger.belowPayments(try await read()))
+    } catch {
+      throw HTTPProblem(error)
+    }
+  }
+
   /// Looks up an id; nil if the node cannot.
   func lookup(
     _ id: TransactionID

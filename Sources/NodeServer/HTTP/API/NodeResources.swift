@@ -12,6 +12,9 @@ import Trust
 /// Many tasks may call them at the same time. No call may block a thread, and each must end within
 /// a bounded time.
 final class NodeResources: Sendable {
+  /// Most pages of payments or balances that are being read or written. Each is kept in memory.
+  static let pageCountMax = 256
+
   /// Identity of this node.
   let identity: NodeIdentity
   let payments: any PaymentResource
@@ -25,6 +28,8 @@ final class NodeResources: Sendable {
   let counters: NodeCounters
   /// System clock, nanoseconds since 1970. Used for the Date field and for new transaction ids.
   let wallNanoseconds: @Sendable () -> Int64
+  /// Limits the pages of all listeners to ``pageCountMax``.
+  let pages = RequestLimit(pageCountMax)
 
   /// Takes all resources from `node`, except `payments`.
   init(

@@ -5,7 +5,8 @@ import Synchronization
 /// The open connections of clients.
 ///
 /// At the limit, new connections replace those that have been idle the longest. Clients that do not
-/// read their answers are limited too, because each keeps an answer in memory.
+/// read their answers are limited too, because each keeps an answer in memory. A request that is
+/// still in progress after its connection was closed counts as a busy connection.
 final class ConnectionRegistry: Sendable {
   /// State of a connection that other threads may read. Times are nanoseconds of a monotonic clock,
   /// 0 for none.
@@ -27,6 +28,7 @@ final class ConnectionRegistry: Sendable {
 
   private let connectionCountMax: Int
   private let entries = Mutex<[ObjectIdentifier: Entry]>([:])
+  private let abandonedCount = Atomic(0)
 
   /// A registry for at most this many connections.
   init(connectionsMax: Int) { connectionCountMax = connectionsMax }
@@ -38,7 +40,8 @@ final class ConnectionRegistry: Sendable {
   func add(_ entry: Entry) {
     let idle = entries.withLock { entries -> [Entry] in
       entries[ObjectIdentifier(entry)] = entry
-      guard entries.count > connectionCountMax else { return [] }
+      let count = entries.count + abandonedCount.load(ordering: .relaxed)
+      guard count > connectionCountMax else { return [] }
       // Closes more than necessary, because each search examines all connections.
       let idle = Self.longest(entries.values, count: 1 + connectionCountMax / 64) {
         // A client that does not read its answer counts as idle.
@@ -51,6 +54,11 @@ final class ConnectionRegistry: Sendable {
   }
 
   func remove(_ entry: Entry) { entries.withLock { $0[ObjectIdentifier(entry)] = nil } }
+
+  /// Called when a connection is closed while the node works on its request.
+  func requestAbandoned() { abandonedCount.add(1, ordering: .relaxed) }
+
+  func abandonedRequestEnded() { abandonedCount.subtract(1, ordering: .relaxed) }
 
   /// Called when an answer waits for its client to read. Above the limit, closes the connections
   /// that have waited the longest.

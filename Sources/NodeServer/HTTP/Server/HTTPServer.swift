@@ -75,7 +75,7 @@ private struct HTTPConnections: ServerChildChannel {
         withOutboundHeaderValidation: false,
         withEncoderConfiguration: .init(), withDecoderLimitConfiguration: limits)
       let limit = TimeAmount.nanoseconds(configuration.requestNanosecondsMax)
-      let handler = RequestHandler(responder, on: channel.eventLoop)
+      let handler = RequestHandler(responder, registry, on: channel.eventLoop)
       try pipeline.addHandlers([
         RequestDeadlineHandler(limit: limit),
         ConnectionHandler(

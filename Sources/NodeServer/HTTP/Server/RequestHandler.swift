@@ -63,6 +63,7 @@ final class RequestHandler: ChannelDuplexHandler {
   private static let pieceByteCountMax = 64 << 10
 
   private let responder: HTTPResponder
+  private let registry: ConnectionRegistry
   private let executor: LoopExecutor
   private var context: ChannelHandlerContext?
   /// The present request; nil between requests.
@@ -78,8 +79,9 @@ final class RequestHandler: ChannelDuplexHandler {
   /// Works on the present request; nil if none does.
   private(set) var task: Task<Void, Never>?
 
-  init(_ responder: HTTPResponder, on loop: any EventLoop) {
+  init(_ responder: HTTPResponder, _ registry: ConnectionRegistry, on loop: any EventLoop) {
     self.responder = responder
+    self.registry = registry
     executor = LoopExecutor(loop)
   }
 
@@ -87,8 +89,9 @@ final class RequestHandler: ChannelDuplexHandler {
 
   func handlerRemoved(context: ChannelHandlerContext) {
     self.context = nil
-    leaveLimit()
-    exchange = nil
+    // A request counts in the limits until its task ends. Otherwise a client that resets its
+    // connections could leave any number of requests behind.
+    if task == nil { dropExchange() } else { registry.requestAbandoned() }
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -159,8 +162,7 @@ final class RequestHandler: ChannelDuplexHandler {
     switch exchange?.step {
     case nil, .admission, .body, .refusal:
       guard !closes || exchange != nil else { return }
-      leaveLimit()
-      exchange = nil
+      dropExchange()
       closes = true
       write(HTTPAnswer(.malformed))
     case .answer, .rest: endInput()
@@ -287,6 +289,11 @@ extension RequestHandler {
     if exchange?.isLong == true { responder.batches.leave() }
     exchange?.isLong = false
   }
+
+  private func dropExchange() {
+    leaveLimit()
+    exchange = nil
+  }
 }
 
 /// Answers.
@@ -322,6 +329,10 @@ extension RequestHandler {
       let result = await body()
       let handler = bound.value
       handler.task = nil
+      guard handler.context != nil else {
+        handler.dropExchange()
+        return handler.registry.abandonedRequestEnded()
+      }
       switch result {
       case .admission(let facts, let party): handler.admitted(party, facts)
       case .answer(let answer): handler.write(answer)
