@@ -6,7 +6,7 @@ package enum HostMemory {
   ///
   /// Batches allocate and free tens of kilobytes each. By default glibc returns the top of the heap
   /// after each one, and the kernel clears the same pages again for the next. The cost is at most
-  /// the peak of the memory in use; the gain was measured as 10 % of a replay's time.
+  /// 8 MiB for each heap; the gain was measured as 10 % of a replay's time.
   package static func keepFreed() {
     _ = mallopt(M_TRIM_THRESHOLD, keptByteCountMax)
     _ = mallopt(M_MMAP_THRESHOLD, mappedByteCountMin)
@@ -20,7 +20,9 @@ package enum HostMemory {
   /// soon, for example the frames of a faulty peer.
   package static func giveBack() { _ = malloc_trim(0) }
 
-  private static let keptByteCountMax: Int32 = 256 << 20
+  /// Most free bytes at the top of a heap. It must be small: there are up to eight heaps for each
+  /// core, and ``giveBack()`` frees the top of the first one only.
+  private static let keptByteCountMax: Int32 = 8 << 20
   /// Longer allocations are rare, and go back to the system as soon as they are freed.
   private static let mappedByteCountMin: Int32 = 4 << 20
 }

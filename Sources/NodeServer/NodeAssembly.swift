@@ -208,6 +208,13 @@ extension NodeAssembly {
     _ settings: NodeSettings, _ startupEvidence: inout StartupEvidence, loop: any EventLoop,
     tls: PeerTLS?, clock: HostClock, logger: Logger
   ) async throws -> NodeRecovery<PosixFileSystem> {
+    // A replay starts many short threads. The C library gives them its heaps in turn, and each heap
+    // keeps what is freed between blocks that are still in use.
+    let interval = TimeAmount.milliseconds(250)
+    let trimming = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
+      HostMemory.giveBack()
+    }
+    defer { trimming.cancel() }
     if settings.isForced { try await force(settings, &startupEvidence, loop, clock, logger) }
     do {
       let recovery = try NodeRecovery(settings, startupEvidence, logger: logger)
