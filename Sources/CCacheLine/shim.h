@@ -42,6 +42,15 @@ static inline uint32_t syncpay_bytes_in_range(const void *bytes, uint8_t first, 
 #endif
 }
 
+// Reads eight bytes, and replaces those from number `count` on by zeros. `count` is from -8 to 16.
+static inline uint64_t syncpay_word_within(const void *bytes, int64_t count) {
+  static const uint64_t masks[4] = {~0ull, ~0ull, 0, 0};
+  uint64_t word, mask;
+  __builtin_memcpy(&word, bytes, 8);
+  __builtin_memcpy(&mask, (const char *)masks + 16 - count, 8);
+  return word & mask;
+}
+
 // Reads a word that another thread may be changing.
 static inline uint64_t syncpay_load_word(const uint64_t *word) {
   return __atomic_load_n(word, __ATOMIC_RELAXED);

@@ -51,11 +51,21 @@ __attribute__((target("avx2"))) static void hash_all_avx2(
     uint64_t key0, uint64_t key1, uint64_t *first, const uint64_t *second, size_t count) {
   hash_all(key0, key1, first, second, count);
 }
+
+/// A rotation is one instruction instead of three.
+__attribute__((target("avx512f"))) static void hash_all_avx512(
+    uint64_t key0, uint64_t key1, uint64_t *first, const uint64_t *second, size_t count) {
+  hash_all(key0, key1, first, second, count);
+}
 #endif
 
 void syncpay_siphash_many(
     uint64_t key0, uint64_t key1, uint64_t *first, const uint64_t *second, size_t count) {
 #if defined(__x86_64__)
+  if (count >= 8 * LANES && __builtin_cpu_supports("avx512f")) {
+    hash_all_avx512(key0, key1, first, second, count);
+    return;
+  }
   if (__builtin_cpu_supports("avx2")) {
     hash_all_avx2(key0, key1, first, second, count);
     return;

@@ -304,16 +304,16 @@ extension Batch {
     let records = records
     let span = records.span.bytes
     var cursor = RecordCursor(span)
-    var count = 0
+    var count = cursor.skipUsualPayments(in: span)
     var changeCount = 0
     do throws(DecodeError) {
       while let record = try cursor.next(in: span) {
         if record.kind?.isTransfer ?? false {
-          try TransferView.check(record, in: span)
+          _ = try TransferView(record, in: span)
         } else if case .membership = try LogEvent(record, in: span) {
           changeCount += 1
         }
-        count += 1
+        count += 1 + cursor.skipUsualPayments(in: span)
       }
     } catch {
       return false

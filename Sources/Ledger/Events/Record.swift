@@ -52,6 +52,11 @@ public struct RecordCursor: Sendable {
   /// A cursor at the start of `records`.
   @inlinable public init(_ records: borrowing RawSpan) { reader = ByteReader(records) }
 
+  /// A cursor at the record that begins at `offset`.
+  init(_ records: borrowing RawSpan, from offset: Int) {
+    reader = ByteReader(offset..<records.byteCount)
+  }
+
   /// The offset of the next record.
   @inlinable public var offset: Int { reader.offset }
 

@@ -30,6 +30,12 @@ package struct SubmittedRecords: Hashable, Sendable {
   /// No records yet.
   package init() { identity = nil }
 
+  /// No records yet, but memory for `count` with `byteCount` bytes of payloads together.
+  init(reserving count: Int, byteCount: Int) {
+    self.init()
+    bytes.reserveCapacity(min(count * Self.headByteCount + byteCount, Self.byteCountMax))
+  }
+
   /// One payment.
   init(_ identity: Identity, flags: UInt8, payload: [UInt8]) {
     self.identity = identity
@@ -51,15 +57,23 @@ package struct SubmittedRecords: Hashable, Sendable {
   }
 
   /// Adds a payment. Precondition: there is room for it.
+  @inline(__always)
   mutating func append(
     flags: UInt8, _ payload: borrowing RawSpan, principal: borrowing RawSpan = RawSpan()
   ) {
     let byteCount = payload.byteCount + principal.byteCount
     precondition(hasRoom(for: byteCount))
     let header = UInt32(byteCount) | UInt32(EventKind.payment.rawValue) << 24
-    withUnsafeBytes(of: (header.littleEndian, flags)) { bytes.append(contentsOf: $0) }
-    payload.withUnsafeBytes { bytes.append(contentsOf: $0) }
-    if !principal.isEmpty { principal.withUnsafeBytes { bytes.append(contentsOf: $0) } }
+    bytes.append(addingCapacity: Self.headByteCount + byteCount) { free in
+      free.withUnsafeMutableBufferPointer { target, writtenCount in
+        var output = RecordOutput(target)
+        output.append(header)
+        output.append(flags)
+        output.append(payload)
+        if !principal.isEmpty { output.append(principal) }
+        writtenCount = output.count
+      }
+    }
     count += 1
   }
 
@@ -101,17 +115,9 @@ package struct SubmittedRecords: Hashable, Sendable {
 extension [SubmittedRecords] {
   /// Adds a payment to the last submission, or to a new one if that is full.
   package mutating func append(_ draft: PaymentDraft) {
-    append(flags: draft.flags, draft.payload.span.bytes)
-  }
-
-  /// Adds a payment to the last submission, or to a new one if that is full.
-  mutating func append(
-    flags: UInt8, _ payload: borrowing RawSpan, principal: borrowing RawSpan = RawSpan()
-  ) {
-    if last?.hasRoom(for: payload.byteCount + principal.byteCount) != true {
-      append(SubmittedRecords())
-    }
-    self[count - 1].append(flags: flags, payload, principal: principal)
+    let payload = draft.payload
+    if last?.hasRoom(for: payload.count) != true { append(SubmittedRecords()) }
+    self[count - 1].append(flags: draft.flags, payload.span.bytes)
   }
 }
 

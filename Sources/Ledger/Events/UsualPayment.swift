@@ -10,24 +10,47 @@ struct UsualPayment {
   /// Minor units.
   let amount: Int64
   let currency: Currency
-  /// The 128 bits of the id.
-  let idHigh, idLow: UInt64
-  let sender, receiver: Range<Int>
-  let senderWords, receiverWords: TextWords
+  /// Offset of the next record.
+  let end: Int
+  private let window: RecordWindow
+  /// Offset of the sender's name in the window.
+  private let senderStart: Int
+  private let senderCount, receiverCount: Int
 
-  /// Range of the names with their lengths.
-  @inline(__always) var texts: Range<Int> {
-    Range(uncheckedBounds: (sender.lowerBound &- 1, receiver.upperBound))
+  @inline(__always) private var receiverStart: Int { senderStart &+ senderCount &+ 1 }
+  @inline(__always) var sender: Range<Int> { window.range(at: senderStart, count: senderCount) }
+  @inline(__always) var senderHead: NameHead { window.head(at: senderStart, count: senderCount) }
+
+  @inline(__always) var receiver: Range<Int> {
+    window.range(at: receiverStart, count: receiverCount)
+  }
+
+  @inline(__always) var receiverHead: NameHead {
+    window.head(at: receiverStart, count: receiverCount)
+  }
+
+  /// The key of the id, which precedes the sender's length.
+  @inline(__always) var key: TransactionKey {
+    TransactionKey(
+      high: window.word(at: senderStart &- 17).byteSwapped,
+      low: window.word(at: senderStart &- 9).byteSwapped, isText: false)
+  }
+
+  /// The same as ``TransferView/fingerprint(in:)``.
+  @inline(__always) var fingerprint: UInt64 {
+    HashMixer.hash(
+      Range(uncheckedBounds: (senderStart &- 1, receiverStart &+ receiverCount)),
+      seed: HashMixer.fingerprintSeed(amount: amount, currency: currency), window.word)
   }
 
   /// Offset of the clock's epoch, after flags, clock and node.
   private static let epochOffset = 3
 
-  /// Reads the record whose body is `body`; nil if it is not a usual payment, or damaged.
+  /// Reads the record at `offset`; nil if it is not a usual payment, or damaged.
   @inline(__always)
-  init?(_ body: Range<Int>, in bytes: borrowing RawSpan) {
-    let start = body.lowerBound
-    guard let window = RecordWindow(at: start, in: bytes) else { return nil }
+  init?(at offset: Int, in bytes: borrowing RawSpan) {
+    guard let window = RecordWindow(ofRecordAt: offset, in: bytes) else { return nil }
+    self.window = window
     // Flags, clock and node, one byte each; neither a text id, a reference nor an era.
     let opening = UInt32(truncatingIfNeeded: window.word(at: 0))
     let exponent = opening >> UInt32(TransferView.exponentShift) & 7
@@ -48,19 +71,21 @@ struct UsualPayment {
       return nil
     }
     self.currency = currency
-    idHigh = window.word(at: code &+ 3).byteSwapped
-    idLow = window.word(at: code &+ 11).byteSwapped
-    guard let sender = Self.text(at: code &+ 19, lowest: 0x20, in: window),
-      let receiver = Self.text(at: sender.upperBound, lowest: 0x20, in: window)
+    senderStart = code &+ 20
+    guard let sender = Self.textCount(at: senderStart, lowest: 0x20, in: window),
+      let receiver = Self.textCount(at: senderStart &+ sender &+ 1, lowest: 0x20, in: window)
     else { return nil }
-    var end = receiver.upperBound
+    (senderCount, receiverCount) = (sender, receiver)
+    var bodyCount = senderStart &+ sender &+ 1 &+ receiver
     if opening & UInt32(TransferView.flagPrincipal) != 0 {
-      guard let principal = Self.text(at: end, lowest: 0x21, in: window) else { return nil }
-      end = principal.upperBound
+      guard let principal = Self.textCount(at: bodyCount &+ 1, lowest: 0x21, in: window)
+      else { return nil }
+      bodyCount &+= 1 &+ principal
     }
-    guard start &+ end == body.upperBound else { return nil }
-    (self.sender, senderWords) = (sender.moved(by: start), TextWords(sender, window.word))
-    (self.receiver, receiverWords) = (receiver.moved(by: start), TextWords(receiver, window.word))
+    let header = window.header
+    guard Int(header) == Int(EventKind.payment.rawValue) << 24 &+ bodyCount else { return nil }
+    // From the header, so that the processor can begin the next record before this one is read.
+    end = window.offset &+ Int(header & 0xff_ffff)
   }
 
   /// Length of a LEB128 integer of at most four bytes in its shortest form; nil if it is another.
@@ -74,14 +99,12 @@ struct UsualPayment {
     return Int(truncatingIfNeeded: top >> 3) + 1
   }
 
-  /// A text of 1 to 16 ASCII characters from `lowest` to 0x7E, after its length.
+  /// Length of the text at `start`, if it has 1 to 16 ASCII characters from `lowest` to 0x7E.
   @inline(__always)
-  private static func text(at offset: Int, lowest: UInt8, in window: RecordWindow) -> Range<Int>? {
-    let count = Int(window.word(at: offset) & 0xff)
-    let start = offset &+ 1
+  private static func textCount(at start: Int, lowest: UInt8, in window: RecordWindow) -> Int? {
+    let count = Int(window.word(at: start &- 1) & 0xff)
     let validCount = (~window.bits(at: start, from: lowest, to: 0x7e)).trailingZeroBitCount
-    guard count >= 1, count <= validCount else { return nil }
-    return Range(uncheckedBounds: (start, start &+ count))
+    return count >= 1 && count <= validCount ? count : nil
   }
 }
 
@@ -94,13 +117,34 @@ private struct RecordWindow {
   private static let byteCount = 15 + 16 + 19 + 3 * 17
 
   private let start: UnsafeRawPointer
+  /// Offset of the body in the records.
+  let offset: Int
 
   @inline(__always)
-  init?(at offset: Int, in bytes: borrowing RawSpan) {
-    guard offset >= 0, bytes.byteCount &- offset >= Self.byteCount,
+  init?(ofRecordAt offset: Int, in bytes: borrowing RawSpan) {
+    guard offset >= 0, bytes.byteCount &- offset >= Record.headerByteCount + Self.byteCount,
       let base = bytes.withUnsafeBytes({ $0.baseAddress })
     else { return nil }
-    start = base + offset
+    self.offset = offset &+ Record.headerByteCount
+    start = base + self.offset
+  }
+
+  /// The record's length and kind.
+  @inline(__always) var header: UInt32 {
+    UInt32(littleEndian: (start - Record.headerByteCount).loadUnaligned(as: UInt32.self))
+  }
+
+  /// The range in the records of some bytes of the window.
+  @inline(__always)
+  func range(at offset: Int, count: Int) -> Range<Int> {
+    Range(uncheckedBounds: (self.offset &+ offset, self.offset &+ offset &+ count))
+  }
+
+  /// The head of a name of at most 16 bytes.
+  @inline(__always)
+  func head(at offset: Int, count: Int) -> NameHead {
+    assert(offset >= 0 && offset + NameHead.byteCount <= Self.byteCount)
+    return NameHead(at: start + offset, count: count)
   }
 
   /// Eight bytes as a little-endian word.
@@ -115,13 +159,6 @@ private struct RecordWindow {
   func bits(at offset: Int, from first: UInt8, to last: UInt8) -> UInt32 {
     assert(offset >= 0 && offset + 16 <= Self.byteCount)
     return syncpay_bytes_in_range(start + offset, first, last)
-  }
-}
-
-extension Range<Int> {
-  @inline(__always)
-  fileprivate func moved(by distance: Int) -> Range<Int> {
-    Range(uncheckedBounds: (lowerBound &+ distance, upperBound &+ distance))
   }
 }
 
@@ -170,7 +207,20 @@ extension Currency {
 extension TransferView {
   /// Throws what ``init(_:in:)`` would throw; otherwise costs less.
   package static func check(_ record: Record, in bytes: borrowing RawSpan) throws(DecodeError) {
-    if record.kind == .payment, UsualPayment(record.body, in: bytes) != nil { return }
+    let usual = UsualPayment(at: record.bytes.lowerBound, in: bytes)
+    if record.kind == .payment, usual?.end == record.body.upperBound { return }
     _ = try TransferView(record, in: bytes)
+  }
+}
+
+extension RecordCursor {
+  /// Skips the valid payments in their usual form that follow, and returns their number.
+  package mutating func skipUsualPayments(in records: borrowing RawSpan) -> Int {
+    var (next, count) = (offset, 0)
+    while let payment = UsualPayment(at: next, in: records) {
+      (next, count) = (payment.end, count &+ 1)
+    }
+    self = RecordCursor(records, from: next)
+    return count
   }
 }

@@ -36,16 +36,28 @@ public enum NameText {
   /// Whether the bytes at `range` are an account name as ``accountName(_:)`` returns it.
   @inline(__always)
   static func isAccountName(_ range: Range<Int>, in bytes: borrowing RawSpan) -> Bool {
-    guard !range.isEmpty, range.count <= TextWords.byteCountMax,
-      TextWords(range, in: bytes).areASCII(from: 0x20, count: range.count)
-    else { return isLongAccountName(range, in: bytes) }
+    guard (1...nameScalarCountMax).contains(range.count), isPlain(range, in: bytes) else {
+      return isOtherAccountName(range, in: bytes)
+    }
     let first = bytes.unsafeLoad(fromByteOffset: range.lowerBound, as: UInt8.self)
     let last = bytes.unsafeLoad(fromByteOffset: range.upperBound - 1, as: UInt8.self)
     return first != 0x20 && last != 0x20
   }
 
+  /// Whether a text that is not empty has only ASCII from 0x20 to 0x7E.
+  @inline(__always)
+  private static func isPlain(_ range: Range<Int>, in bytes: borrowing RawSpan) -> Bool {
+    var start = range.lowerBound
+    while range.upperBound - start > TextWords.byteCountMax {
+      guard TextWords.isPlain(TextWords.word(at: start, in: bytes)) else { return false }
+      start += 8
+    }
+    let rest = start..<range.upperBound
+    return TextWords(rest, in: bytes).areASCII(from: 0x20, count: rest.count)
+  }
+
   @inline(never)
-  private static func isLongAccountName(
+  private static func isOtherAccountName(
     _ range: Range<Int>, in bytes: borrowing RawSpan
   ) -> Bool {
     guard !range.isEmpty, let trimmed = try? trimmedRange(bytes.extracting(range)),
@@ -56,7 +68,8 @@ public enum NameText {
 
   /// Whether the bytes at `range` are a reference as ``reference(_:)`` returns it.
   static func isReference(_ range: Range<Int>, in bytes: borrowing RawSpan) -> Bool {
-    (try? check(range, in: bytes, scalarCountMax: referenceScalarCountMax)) != nil
+    (1...referenceScalarCountMax).contains(range.count) && isPlain(range, in: bytes)
+      || (try? check(range, in: bytes, scalarCountMax: referenceScalarCountMax)) != nil
   }
 
   /// A reference, unchanged: at most 200 scalars, none forbidden. Nil if it is empty.

@@ -1,4 +1,5 @@
 package import Bytes
+import CCacheLine
 import HybridTime
 
 /// Many payments in the packed form of a request (`application/vnd.syncpay.batch`), checked.
@@ -38,6 +39,12 @@ package struct PackedPayments: Sendable {
   /// For each payment of the request, its problem; nil if it is among ``submissions``.
   package private(set) var problems: [Problem?] = []
 
+  /// The submission that is being filled.
+  private var open = SubmittedRecords()
+  /// The currency of the last valid payment: its code as in the request, its bits of a record's
+  /// flags, and its greatest amount in minor units.
+  private var last: (code: UInt32, flags: UInt8, amountMax: Int64)?
+
   /// Reads a request. `principal`: who sent it. `mayPay`: whether that client may pay from an
   /// account.
   ///
@@ -59,17 +66,87 @@ package struct PackedPayments: Sendable {
     problems.reserveCapacity(count)
     var name = ByteWriter()
     if let principal { ClusterMember.encode(principal, into: &name) }
+    let principal = name.bytes.span.bytes
+    open = SubmittedRecords(
+      reserving: count, byteCount: bytes.byteCount + count * principal.byteCount)
     for _ in 0..<count {
       let length = Int(try reader.integer(UInt16.self, in: bytes))
       let payment = try reader.skip(length)
-      problems.append(take(payment, in: bytes, rules, name.bytes, mayPay))
+      if let (flags, sender) = usual(payment, in: bytes), mayPay(bytes.extracting(sender)) {
+        append(flags: flags, bytes.extracting(payment.dropFirst()), principal)
+        problems.append(nil)
+      } else {
+        problems.append(take(payment, in: bytes, rules, principal, mayPay))
+      }
     }
     guard reader.isAtEnd else { throw .invalidField("end", offset: reader.offset) }
+    if open.count > 0 { submissions.append(open) }
+    open = SubmittedRecords()
   }
 
+  /// No read of a usual payment ends later: flags, amount, currency, id and two names of 16 bytes.
+  private static let usualByteCountMax = 1 + 8 + 3 + 16 + 2 * 17
+
+  /// The flags of the record and the range of the sender, if a payment is valid and usual: it has
+  /// the currency of the last one, a compact id, short ASCII names and no reference. ``take`` gives
+  /// the same result for it in five times the instructions.
+  @inline(__always)
+  private func usual(
+    _ payment: Range<Int>, in bytes: borrowing RawSpan
+  ) -> (flags: UInt8, sender: Range<Int>)? {
+    guard let last, bytes.byteCount - payment.lowerBound >= Self.usualByteCountMax,
+      let start = bytes.withUnsafeBytes({ $0.baseAddress })?.advanced(by: payment.lowerBound),
+      start.load(as: UInt8.self) == 0
+    else { return nil }
+    let word = UInt64(littleEndian: start.loadUnaligned(fromByteOffset: 1, as: UInt64.self))
+    // The first byte without a top bit is the last one of the amount. It must not be zero.
+    let stops = ~word & 0x8080_8080_8080_8080
+    let top = stops.trailingZeroBitCount
+    guard stops != 0, word &>> (top &- 7) & 0x7f != 0,
+      ByteReader.joined(word & (stops ^ (stops &- 1))) <= last.amountMax
+    else { return nil }
+    let code = start + (2 &+ top >> 3)
+    let sender = code + (Currency.codeByteCount + 16 + 1)
+    guard UInt32(littleEndian: code.loadUnaligned(as: UInt32.self)) & 0xff_ffff == last.code,
+      let senderCount = Self.usualNameCount(at: sender)
+    else { return nil }
+    let receiver = sender + (senderCount &+ 1)
+    guard let receiverCount = Self.usualNameCount(at: receiver),
+      receiver + receiverCount == start + payment.count,
+      NameHead(at: sender, count: senderCount) != NameHead(at: receiver, count: receiverCount)
+    else { return nil }
+    let offset = payment.lowerBound &+ (sender - start)
+    return (last.flags, Range(uncheckedBounds: (offset, offset &+ senderCount)))
+  }
+
+  /// Length of a name of 1 to 16 printable ASCII characters without a space at either end.
+  @inline(__always)
+  private static func usualNameCount(at name: UnsafeRawPointer) -> Int? {
+    let count = Int((name - 1).load(as: UInt8.self))
+    guard count >= 1, count <= (~syncpay_bytes_in_range(name, 0x20, 0x7e)).trailingZeroBitCount,
+      name.load(as: UInt8.self) != 0x20, (name + (count &- 1)).load(as: UInt8.self) != 0x20
+    else { return nil }
+    return count
+  }
+
+  @inline(__always)
+  private mutating func append(
+    flags: UInt8, _ payload: borrowing RawSpan, _ principal: borrowing RawSpan
+  ) {
+    if !open.hasRoom(for: payload.byteCount + principal.byteCount) {
+      submissions.append(open)
+      open = SubmittedRecords()
+    }
+    open.append(
+      flags: principal.isEmpty ? flags : flags | TransferView.flagPrincipal, payload,
+      principal: principal)
+  }
+
+  /// Checks any payment, and adds it if it has no problem.
+  @inline(never)
   private mutating func take(
     _ payment: Range<Int>, in bytes: borrowing RawSpan, _ rules: PaymentRules,
-    _ principal: [UInt8], _ mayPay: (borrowing RawSpan) -> Bool
+    _ principal: borrowing RawSpan, _ mayPay: (borrowing RawSpan) -> Bool
   ) -> Problem? {
     guard !payment.isEmpty else { return .malformed }
     var flags = bytes.unsafeLoad(fromByteOffset: payment.lowerBound, as: UInt8.self)
@@ -77,7 +154,8 @@ package struct PackedPayments: Sendable {
     guard flags & ~(TransferView.flagTextID | TransferView.flagReference) == 0,
       let currency = Self.currency(payload, in: bytes)
     else { return .malformed }
-    flags |= UInt8(truncatingIfNeeded: currency.exponent) << TransferView.exponentShift
+    let exponent = UInt8(truncatingIfNeeded: currency.exponent) << TransferView.exponentShift
+    flags |= exponent
     guard
       let view = try? TransferView(
         payload: ByteReader(payload), flags: flags, .unset, in: bytes)
@@ -92,8 +170,8 @@ package struct PackedPayments: Sendable {
     guard view.amountMinorUnits <= rules.amountLimit(currency) else { return .amountTooLarge }
     guard !bytes.hasEqual(view.sender, view.receiver) else { return .sameAccount }
     guard mayPay(bytes.extracting(view.sender)) else { return .accountNotAllowed }
-    if !principal.isEmpty { flags |= TransferView.flagPrincipal }
-    submissions.append(flags: flags, bytes.extracting(payload), principal: principal.span.bytes)
+    append(flags: flags, bytes.extracting(payload), principal)
+    last = (currency.packed.byteSwapped & 0xff_ffff, exponent, rules.amountLimit(currency))
     return nil
   }
 

@@ -115,7 +115,7 @@ extension AccountTable {
       let account = accounts[number]
       let bytes = names.extracting(
         account.nameOffset..<account.nameOffset + Int(account.nameByteCount))
-      let name = name(0..<bytes.byteCount, in: bytes, account.currency)
+      let name = hasher.name(0..<bytes.byteCount, in: bytes, account.currency)
       let place = locate(name, in: bytes, account.currency)
       guard place.number == nil else {
         throw .invalidField("ledger.account.repeated", offset: number)

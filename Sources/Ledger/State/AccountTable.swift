@@ -1,3 +1,5 @@
+import Bytes
+
 /// All accounts. A name and a currency together identify an account. The first payment opens it;
 /// accounts are never closed.
 struct AccountTable: ~Copyable {
@@ -8,7 +10,7 @@ struct AccountTable: ~Copyable {
   struct Account: BitwiseCopyable {
     /// Received − sent, minor units.
     var balance: Int128
-    var nameWords: TextWords
+    var nameHead: NameHead
     var currency: Currency
     var nameByteCount: UInt32
     /// The last value set by ``mark(_:_:)``.
@@ -21,6 +23,9 @@ struct AccountTable: ~Copyable {
     var nameKey: UInt64 = 0
   }
 
+  /// The balances of a payment's accounts, minor units.
+  typealias Balances = (sender: Int128, receiver: Int128)
+
   var accounts: FlatStorage<Account>
   var names: FlatStorage<UInt8>
   /// Hash table: hash in the high half, account number + 1 in the low half. Zero marks an empty
@@ -29,10 +34,10 @@ struct AccountTable: ~Copyable {
   var mask: UInt32
   /// The accounts in the order of their names. New ones follow with ``arrange(atMost:)``.
   private var order = AccountOrder()
-  private let seed: UInt64
+  let hasher: NameHasher
 
-  init(seed: UInt64) {
-    self.seed = seed
+  init(_ hasher: NameHasher) {
+    self.hasher = hasher
     accounts = FlatStorage(capacity: 64)
     names = FlatStorage(capacity: 1024)
     positions = FlatStorage(repeating: 0, count: 128)
@@ -41,7 +46,7 @@ struct AccountTable: ~Copyable {
 
   /// A table with the same accounts. They can be listed, but not found by name.
   func copy() -> AccountTable {
-    var copy = AccountTable(seed: seed)
+    var copy = AccountTable(hasher)
     copy.accounts = accounts.copy()
     copy.names = names.copy()
     return copy
@@ -56,30 +61,14 @@ struct AccountTable: ~Copyable {
   /// mispredicted branch.
   func isCrowded(_ slotCount: Int) -> Bool { accounts.count * (isLarge ? 2 : 4) >= slotCount }
 
-  /// A name in a batch's records, prepared for ``findOrOpen(_:in:_:)``.
-  func name(
-    _ range: Range<Int>, in records: borrowing RawSpan, _ currency: Currency
-  ) -> AccountName {
-    let full = HashMixer.hash(range, in: records, seed: seed ^ UInt64(currency.packed))
-    return AccountName(
-      range, TextWords(range, in: records), hash: UInt32(truncatingIfNeeded: full >> 32))
-  }
-
-  /// The same for a name of at most ``TextWords/byteCountMax`` bytes.
-  @inline(__always)
-  func name(_ range: Range<Int>, _ words: TextWords, _ currency: Currency) -> AccountName {
-    let full = HashMixer.hash(
-      words, count: range.count, seed: seed ^ UInt64(currency.packed))
-    return AccountName(range, words, hash: UInt32(truncatingIfNeeded: full >> 32))
-  }
-
   /// The account's number, or nil if it does not exist.
   func find(_ name: [UInt8], _ currency: Currency) -> Int? {
     let bytes = name.span.bytes
-    return find(self.name(0..<name.count, in: bytes, currency), in: bytes, currency)
+    return find(hasher.name(0..<name.count, in: bytes, currency), in: bytes, currency)
   }
 
   /// The same for a name in a batch's records.
+  @inline(__always)
   func find(_ name: AccountName, in records: borrowing RawSpan, _ currency: Currency) -> Int? {
     locate(name, in: records, currency).number
   }
@@ -95,8 +84,11 @@ struct AccountTable: ~Copyable {
     if position != 0 { accounts.prefetch(Int(truncatingIfNeeded: position & 0xffff_ffff) - 1) }
   }
 
-  /// The account's number. Opens the account if it is new; nil if the table is full.
+  /// Requests an account.
   @inline(__always)
+  func prefetch(_ number: Int) { accounts.prefetch(number) }
+
+  /// The account's number. Opens the account if it is new; nil if the table is full.
   mutating func findOrOpen(
     _ name: AccountName, in records: borrowing RawSpan, _ currency: Currency
   ) -> Int? {
@@ -125,11 +117,10 @@ struct AccountTable: ~Copyable {
   private func isName(
     _ name: AccountName, of account: Account, in records: borrowing RawSpan, _ currency: Currency
   ) -> Bool {
-    let range = name.range
-    return account.nameWords == name.words && account.currency.packed == currency.packed
-      && Int(account.nameByteCount) == range.count
-      && (range.count <= TextWords.byteCountMax
-        || names.equals(account.nameOffset, range, of: records))
+    account.nameHead == name.head && account.currency.packed == currency.packed
+      && Int(account.nameByteCount) == name.place.count
+      && (name.place.count <= NameHead.byteCount
+        || names.equals(account.nameOffset, name.range, of: records))
   }
 
   @inline(never)
@@ -149,7 +140,7 @@ struct AccountTable: ~Copyable {
   ) {
     accounts.append(
       Account(
-        balance: balance, nameWords: TextWords(name, in: bytes), currency: currency,
+        balance: balance, nameHead: NameHead(name, in: bytes), currency: currency,
         nameByteCount: UInt32(name.count), nameOffset: names.count))
     names.append(name, of: bytes)
   }
@@ -173,24 +164,38 @@ struct AccountTable: ~Copyable {
     return accounts[number].mark != mark
   }
 
-  /// The hash of an account's name in a collection of lookup keys. `compute` is called once for
-  /// each collection.
+  /// The hash of an account's name in a collection of lookup keys. It is computed once for each
+  /// collection.
   @inline(__always)
-  mutating func nameKey(
-    _ number: Int, in collection: UInt32, _ compute: () -> UInt64
-  ) -> UInt64 {
-    if accounts[number].collection != collection {
-      accounts[number].nameKey = compute()
-      accounts[number].collection = collection
-    }
+  mutating func nameKey(_ number: Int, in collection: UInt32, under hash: SipHash) -> UInt64 {
+    if accounts[number].collection != collection { hashName(number, in: collection, under: hash) }
     return accounts[number].nameKey
+  }
+
+  @inline(never)
+  private mutating func hashName(_ number: Int, in collection: UInt32, under hash: SipHash) {
+    let account = accounts[number]
+    accounts[number].nameKey = hash.hash(
+      account.nameOffset..<account.nameOffset + Int(account.nameByteCount),
+      in: UnsafeRawBufferPointer(names.elements).bytes)
+    accounts[number].collection = collection
   }
 
   @inline(__always)
   func balance(_ number: Int) -> Int128 { accounts[number].balance }
 
+  /// Moves `amount` minor units between two different accounts, and returns their new balances.
+  /// Nil, and nothing changes, if a balance would overflow.
   @inline(__always)
-  mutating func setBalance(_ number: Int, _ balance: Int128) { accounts[number].balance = balance }
+  mutating func move(_ amount: Int64, from sender: Int, to receiver: Int) -> Balances? {
+    let (debited, isTooLow) = balance(sender).subtractingReportingOverflow(Int128(amount))
+    guard !isTooLow else { return nil }
+    let (credited, isTooHigh) = balance(receiver).addingReportingOverflow(Int128(amount))
+    guard !isTooHigh else { return nil }
+    accounts[sender].balance = debited
+    accounts[receiver].balance = credited
+    return (debited, credited)
+  }
 
   /// The account's name, currency and balance.
   func account(_ number: Int) -> AccountBalance {
@@ -206,7 +211,7 @@ struct AccountTable: ~Copyable {
   private func isBefore(_ left: Int, _ right: Int) -> Bool {
     let (first, second) = (accounts[left], accounts[right])
     // Their first eight bytes decide it for most names. Shorter names have zeros after them.
-    let words = (first.nameWords.first.byteSwapped, second.nameWords.first.byteSwapped)
+    let words = (first.nameHead.first.byteSwapped, second.nameHead.first.byteSwapped)
     if words.0 != words.1 { return words.0 < words.1 }
     return names.withElements { names in
       let firstName = names[first.nameOffset..<first.nameOffset + Int(first.nameByteCount)]

@@ -53,6 +53,12 @@ struct AppliedBitmap: Sendable {
     count += 1
   }
 
+  /// Records that the next `eventCount` events moved money.
+  mutating func append(applied eventCount: Int) {
+    count += UInt64(eventCount)
+    while UInt64(chunks.count) * Self.chunkEventCount < count { chunks.append(Chunk()) }
+  }
+
   @inline(never)
   private mutating func change(_ isApplied: Bool) {
     let offset = UInt16(count % Self.chunkEventCount)

@@ -21,6 +21,8 @@ package struct ClusterFacts: Hashable, Sendable {
   package private(set) var access = AccessTable()
   /// Whether the policy restricts payments (`accountsOpen` or `overdraft` is 0).
   package private(set) var hasAccountRules = false
+  /// Whether the policy forbids overdrafts.
+  private(set) var needsFunds = false
 
   /// The facts before the first event.
   package init() {}
@@ -41,7 +43,8 @@ package struct ClusterFacts: Hashable, Sendable {
 
   mutating func setPolicy(_ key: PolicyKey, to value: Int64) {
     policy.set(key, to: value)
-    hasAccountRules = policy[.accountsOpen] == 0 || policy[.overdraft] == 0
+    needsFunds = policy[.overdraft] == 0
+    hasAccountRules = policy[.accountsOpen] == 0 || needsFunds
   }
 
   mutating func changeAccess(_ action: AccessAction) { access.apply(action) }

@@ -1,6 +1,8 @@
+import CCacheLine
+
 /// A decoded event with everything that can be computed before earlier events have been applied.
 ///
-/// Not more than 128 bytes, which are copied without a call.
+/// 64 bytes: the events of a batch should stay in the processor's second-level cache.
 struct DecodedEvent: BitwiseCopyable {
   /// The key's position in the transaction table.
   var position: UInt64
@@ -9,48 +11,145 @@ struct DecodedEvent: BitwiseCopyable {
   var amount: Int64
   var key: TransactionKey
   var isTransfer: Bool
-  var currency: Currency
-  /// Range of a text id in the records; empty for a compact id.
-  var id = RecordRange(0..<0)
   /// For an evicted id: 1 + the index of its entry in ``LedgerState/pastAnswers``. 0 if there
   /// is none.
   var answer: Int32 = 0
-  var sender, receiver: AccountName
+  var parties = Parties.none
+  /// Range of a text id in the records; empty for a compact id.
+  var id = RecordRange(0..<0)
 
   /// An event that moves no money.
-  static let noted = DecodedEvent(
-    position: 0, fingerprint: 0, amount: 0, key: TransactionKey(high: 0, low: 0, isText: false),
-    isTransfer: false, currency: .usd, sender: .none, receiver: .none)
+  static var noted: DecodedEvent {
+    DecodedEvent(
+      position: 0, fingerprint: 0, amount: 0, key: TransactionKey(high: 0, low: 0, isText: false),
+      isTransfer: false)
+  }
+}
+
+/// The accounts of a payment: the numbers of two different ones that were open before its batch, or
+/// else where their names are.
+struct Parties: BitwiseCopyable {
+  private let first, second: Int32
+
+  @inline(__always) init(sender: Int, receiver: Int) {
+    (first, second) = (Int32(truncatingIfNeeded: sender), Int32(truncatingIfNeeded: receiver))
+  }
+
+  /// `index`: in ``LedgerState/names``.
+  init(namesAt index: Int) { self.init(sender: -1, receiver: index) }
+
+  /// Those of an event that is not a payment, or whose accounts have not been searched for.
+  static var none: Parties { Parties(namesAt: -1) }
+
+  /// The account numbers; nil if there are only names.
+  @inline(__always) var numbers: (sender: Int, receiver: Int)? {
+    first >= 0 ? (Int(first), Int(second)) : nil
+  }
+
+  /// Index of the names. Precondition: there are no numbers.
+  var namesIndex: Int { Int(second) }
+}
+
+/// The names of a payment's accounts.
+struct PartyNames: BitwiseCopyable {
+  var sender: AccountName
+  var currency: Currency
+  var receiver: AccountName
+  /// The payment's index in its batch.
+  var event: UInt32
 }
 
 /// A range of a batch's records, which are shorter than 2^32 bytes. `Range` itself is not bitwise
 /// copyable.
 struct RecordRange: BitwiseCopyable {
-  private let start, end: UInt32
+  private let start, byteCount: UInt32
 
   @inline(__always) init(_ range: Range<Int>) {
     start = UInt32(truncatingIfNeeded: range.lowerBound)
-    end = UInt32(truncatingIfNeeded: range.upperBound)
+    byteCount = UInt32(truncatingIfNeeded: range.upperBound &- range.lowerBound)
   }
 
-  @inline(__always) var range: Range<Int> { Range(uncheckedBounds: (Int(start), Int(end))) }
+  @inline(__always) var count: Int { Int(byteCount) }
+
+  @inline(__always) var range: Range<Int> {
+    Range(uncheckedBounds: (Int(start), Int(start) &+ count))
+  }
+}
+
+/// The first 16 bytes of a name as little-endian words, with zeros after a shorter one.
+///
+/// So they and the length determine most names, which are hashed and compared without a loop.
+struct NameHead: BitwiseCopyable, Equatable {
+  static let byteCount = 16
+
+  let first, second: UInt64
+
+  /// Precondition: `count` is from 0 to 16, and 16 bytes can be read at `start`.
+  @inline(__always) init(at start: UnsafeRawPointer, count: Int) {
+    first = UInt64(littleEndian: syncpay_word_within(start, Int64(count)))
+    second = UInt64(littleEndian: syncpay_word_within(start + 8, Int64(count &- 8)))
+  }
+
+  /// The head of the name at `range`.
+  @inline(__always) init(_ range: Range<Int>, in bytes: borrowing RawSpan) {
+    let count = min(range.count, Self.byteCount)
+    self = bytes.extracting(droppingFirst: range.lowerBound).withUnsafeBytes { rest in
+      guard rest.count >= Self.byteCount, let start = rest.baseAddress else {
+        return NameHead(copying: rest.prefix(count))
+      }
+      return NameHead(at: start, count: count)
+    }
+  }
+
+  @inline(never)
+  private init(copying name: Slice<UnsafeRawBufferPointer>) {
+    var words: (UInt64, UInt64) = (0, 0)
+    withUnsafeMutableBytes(of: &words) { $0.copyBytes(from: name) }
+    (first, second) = (UInt64(littleEndian: words.0), UInt64(littleEndian: words.1))
+  }
 }
 
 /// An account's name in a batch's records, with what the account table needs to find it.
 struct AccountName: BitwiseCopyable {
-  let words: TextWords
-  private let place: RecordRange
-  /// Hash of the name and a currency, see ``AccountTable/name(_:in:_:)``.
+  let head: NameHead
+  let place: RecordRange
+  /// Hash of the name and a currency, see ``NameHasher``.
   let hash: UInt32
-
-  @inline(__always) init(_ range: Range<Int>, _ words: TextWords, hash: UInt32) {
-    self.words = words
-    place = RecordRange(range)
-    self.hash = hash
-  }
-
-  static let none = AccountName(0..<0, TextWords(), hash: 0)
 
   /// Its range in the records.
   @inline(__always) var range: Range<Int> { place.range }
+}
+
+/// Hashes account names with their currencies, under a secret of the account table.
+struct NameHasher {
+  private let first, second: UInt64
+
+  init(seed: UInt64) {
+    first = HashMixer.fold(seed ^ HashMixer.multiplier1, HashMixer.multiplier0) | 1
+    second = HashMixer.fold(first ^ HashMixer.multiplier2, HashMixer.multiplier1)
+  }
+
+  /// The name at `range` of a batch's records.
+  @inline(__always)
+  func name(
+    _ range: Range<Int>, in records: borrowing RawSpan, _ currency: Currency
+  ) -> AccountName {
+    let head = NameHead(range, in: records)
+    guard range.count > NameHead.byteCount else { return name(range, head, currency) }
+    let hash = HashMixer.hash(range, in: records, seed: secret(currency))
+    return AccountName(
+      head: head, place: RecordRange(range), hash: UInt32(truncatingIfNeeded: hash >> 32))
+  }
+
+  /// The same for a name that has no more than its head. Both factors of the product are secret.
+  @inline(__always)
+  func name(_ range: Range<Int>, _ head: NameHead, _ currency: Currency) -> AccountName {
+    let hash =
+      HashMixer.fold(head.first ^ secret(currency), head.second ^ second) &* HashMixer.multiplier0
+    return AccountName(
+      head: head, place: RecordRange(range), hash: UInt32(truncatingIfNeeded: hash >> 32))
+  }
+
+  @inline(__always)
+  private func secret(_ currency: Currency) -> UInt64 { first &* UInt64(currency.packed) }
 }

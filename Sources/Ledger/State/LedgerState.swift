@@ -14,6 +14,9 @@ package struct LedgerState: ~Copyable, Sendable {
   /// How many events before it is applied an event's memory is requested: early enough for the
   /// memory to answer, late enough for the first-level cache to keep it.
   static let lookahead = 16
+  /// Number of events that go through each step together. What a step has read is still in the
+  /// first-level cache for the next one.
+  static let roundEventCount = 32
 
   var transactions: TransactionTable
   /// The transactions that are no longer in ``transactions``.
@@ -41,16 +44,14 @@ package struct LedgerState: ~Copyable, Sendable {
   /// The cluster's members and policy, as set by the events so far.
   package internal(set) var cluster = ClusterFacts()
   /// Changes to ``cluster`` by the current batch. They take effect from the next batch on.
-  private var changes: [(offset: Int, event: any EventContent)] = []
+  var changes: [(offset: Int, event: any EventContent)] = []
   /// The decoded events of the current or last batch.
   var group = FlatStorage<DecodedEvent>(capacity: 64)
-  /// Their outcomes.
-  private var settled = FlatStorage<Outcome>(capacity: 64)
+  /// The account names of those payments among them that have no account numbers.
+  var names = FlatStorage<PartyNames>(capacity: 64)
 
   /// Collects the search keys of payments.
   var collector = SearchKeyCollector()
-  /// Account numbers of the payment that moved money last.
-  private var moved = (sender: 0, receiver: 0)
 
   /// Deliberate faults for the simulator; empty everywhere else.
   let canary: LedgerCanary
@@ -69,7 +70,7 @@ package struct LedgerState: ~Copyable, Sendable {
   package init(seed: UInt64, canary: LedgerCanary = []) {
     self.canary = canary
     transactions = TransactionTable(seed: seed)
-    accounts = AccountTable(seed: seed ^ HashMixer.multiplier2)
+    accounts = AccountTable(NameHasher(seed: seed))
     exponents = FlatStorage(repeating: 0, count: Currency.codeCount)
   }
 
@@ -136,23 +137,24 @@ package struct LedgerState: ~Copyable, Sendable {
     let firstSequence = lastSequence.next
     let count = UInt64(group.count)
     var accumulator = OutcomeAccumulator()
-    settled.removeAll()
-    // Nothing is added to the group meanwhile, so its events stay in their place.
-    let events = group.start
-    prefetchPlaces(0, 2 * Self.lookahead)
-    prefetchAccounts(0, Self.lookahead)
-    for first in stride(from: 0, to: group.count, by: Self.lookahead) {
-      prefetchPlaces(first + 2 * Self.lookahead, Self.lookahead)
-      prefetchAccounts(first + Self.lookahead, Self.lookahead)
-      for index in first..<min(first + Self.lookahead, group.count) {
-        let sequence = EventSequence(firstSequence.rawValue + UInt64(index))
-        settle(events + index, sequence, in: records, &accumulator)
+    let offset = outcomes.count
+    outcomes.append(contentsOf: repeatElement(Outcome(.applied), count: group.count))
+    prefetchRound(from: 0)
+    for first in stride(from: 0, to: group.count, by: Self.roundEventCount) {
+      let end = min(first + Self.roundEventCount, group.count)
+      prefetchRound(from: end)
+      var index = first
+      while index < end {
+        if group[index].parties.numbers != nil { index = settleUsual(index..<end, &accumulator) }
+        guard index < end else { break }
+        outcomes[offset + index] = settle(index, in: records, &accumulator)
+        index += 1
       }
+      if collector.isCollecting { collectNames(first..<end, in: records) }
     }
     if collector.isCollecting {
       collector.endBatch(group.elements, from: firstSequence, in: records)
     }
-    settled.withElements { outcomes.append(contentsOf: $0) }
     for change in changes {
       change.event.change(
         &cluster, at: EventSequence(firstSequence.rawValue + UInt64(change.offset)))
@@ -165,228 +167,150 @@ package struct LedgerState: ~Copyable, Sendable {
     age(group.count)
   }
 
-  /// Decodes the events of a batch into ``group``. Throws unless there are exactly `count` records.
-  private mutating func gather(
-    _ records: borrowing RawSpan, _ first: UInt64, count: UInt64
-  ) throws(LedgerError) {
-    group.removeAll()
-    var cursor = RecordCursor(records)
-    while true {
-      let sequence = EventSequence(first &+ UInt64(group.count))
-      let record: Record?
-      do { record = try cursor.next(in: records) } catch {
-        throw .damagedRecord(sequence: sequence, error: error)
-      }
-      guard let record else { break }
-      guard UInt64(group.count) < count else {
-        throw .countMismatch(expected: count, found: count + 1)
-      }
-      // Most events are usual payments.
-      if record.kindNumber == EventKind.payment.rawValue,
-        let payment = UsualPayment(record.body, in: records)
-      {
-        group.append(gathered(payment, in: records))
-        continue
-      }
-      guard let kind = record.kind else {
-        throw .unknownKind(record.kindNumber, sequence: sequence)
-      }
-      do { group.append(try gathered(record, kind, in: records)) } catch {
-        throw .damagedRecord(sequence: sequence, error: error)
-      }
-    }
-    guard UInt64(group.count) == count else {
-      throw .countMismatch(expected: count, found: UInt64(group.count))
-    }
-  }
-
-  /// Decodes one event and computes everything that does not depend on earlier events.
-  @inline(never)
-  private mutating func gathered(
-    _ record: Record, _ kind: EventKind, in records: borrowing RawSpan
-  ) throws(DecodeError) -> DecodedEvent {
-    guard kind.isTransfer else {
-      let event = try record.content(in: records)
-      if kind.type.changesCluster { changes.append((group.count, event)) }
-      return .noted
-    }
-    let transfer = try TransferView(record, in: records)
-    let key = TransactionKey(transfer, in: records)
-    let currency = transfer.currency
-    return DecodedEvent(
-      position: transactions.position(key), fingerprint: transfer.fingerprint(in: records),
-      amount: transfer.amountMinorUnits, key: key, isTransfer: true, currency: currency,
-      id: RecordRange(transfer.idText),
-      sender: accounts.name(transfer.sender, in: records, currency),
-      receiver: accounts.name(transfer.receiver, in: records, currency))
-  }
-
-  @inline(__always)
-  private func gathered(
-    _ payment: UsualPayment, in records: borrowing RawSpan
-  ) -> DecodedEvent {
-    let key = TransactionKey(high: payment.idHigh, low: payment.idLow, isText: false)
-    let currency = payment.currency
-    return DecodedEvent(
-      position: transactions.position(key),
-      fingerprint: HashMixer.fingerprint(
-        amount: payment.amount, currency: currency, texts: payment.texts, in: records),
-      amount: payment.amount, key: key, isTransfer: true, currency: currency,
-      sender: accounts.name(payment.sender, payment.senderWords, currency),
-      receiver: accounts.name(payment.receiver, payment.receiverWords, currency))
-  }
-
-  /// Requests the places of transactions and accounts in the hash tables, for `count` events from
-  /// `first` on.
+  /// Requests the memory that the round of events from `first` on will need.
   ///
   /// Why many at once: the processor waits for the translation of an address, often to a page that
   /// is not in the TLB, but it translates several at the same time. (`mutating` only because
   /// otherwise the compiler copies the whole ledger's variables for the call.)
-  private mutating func prefetchPlaces(_ first: Int, _ count: Int) {
-    let last = min(first + count, group.count)
-    guard first < last else { return }
-    for index in first..<last { transactions.prefetch(group[index].position) }
+  private mutating func prefetchRound(from first: Int) {
+    let events = UnsafeBufferPointer(
+      rebasing: group.elements[first...].prefix(Self.roundEventCount))
+    for event in events { transactions.prefetch(event.position) }
+    transactions.prefetchInsertions(after: Self.roundEventCount)
     guard accounts.isLarge else { return }
-    for index in first..<last {
-      accounts.prefetchPlace(group[index].sender.hash)
-      accounts.prefetchPlace(group[index].receiver.hash)
+    for event in events {
+      guard let (sender, receiver) = event.parties.numbers else { continue }
+      accounts.prefetch(sender)
+      accounts.prefetch(receiver)
     }
   }
 
-  /// Requests the accounts of `count` events from `first` on, after ``prefetchPlaces(_:_:)``.
-  private mutating func prefetchAccounts(_ first: Int, _ count: Int) {
-    let last = min(first + count, group.count)
-    guard first < last, accounts.isLarge else { return }
-    for index in first..<last {
-      accounts.prefetchAccount(group[index].sender.hash)
-      accounts.prefetchAccount(group[index].receiver.hash)
+  /// Applies new payments between open accounts, as nearly all events are. Stops at the first event
+  /// that is anything else or moves no money, and returns its index.
+  ///
+  /// It has the same effect as ``settle(_:in:_:)`` on each, in half the instructions.
+  @inline(never)
+  private mutating func settleUsual(
+    _ range: Range<Int>, _ accumulator: inout OutcomeAccumulator
+  ) -> Int {
+    // Nothing is added to the group meanwhile, so its events stay in their place.
+    let end = group.start + range.upperBound
+    var event = group.start + range.lowerBound
+    var sequence = lastSequence.next.rawValue + UInt64(range.lowerBound)
+    let needsFunds = cluster.needsFunds
+    while event < end, let (sender, receiver) = event.pointee.parties.numbers,
+      event.pointee.answer == 0
+    {
+      let location = transactions.locate(event.pointee.key, at: event.pointee.position)
+      guard location.entry.isEmpty,
+        !needsFunds || accounts.balance(sender) >= Int128(event.pointee.amount),
+        let balances = accounts.move(event.pointee.amount, from: sender, to: receiver)
+      else { break }
+      accumulator.mix(appliedWithSender: balances.sender, receiver: balances.receiver)
+      transactions.insert(
+        TransactionEntry(
+          key: event.pointee.key, fingerprint: event.pointee.fingerprint,
+          sequence: EventSequence(sequence), code: .applied),
+        at: location)
+      event += 1
+      sequence &+= 1
     }
+    let count = group.start.distance(to: event) - range.lowerBound
+    bitmap.append(applied: count)
+    counts.note(.applied, count: UInt64(count))
+    return range.lowerBound + count
   }
 
-  @inline(__always)
+  /// Applies any event of the batch.
+  @inline(never)
   private mutating func settle(
-    _ event: UnsafePointer<DecodedEvent>, _ sequence: EventSequence, in records: borrowing RawSpan,
-    _ accumulator: inout OutcomeAccumulator
-  ) {
-    var sender: Int128 = 0
-    var receiver: Int128 = 0
+    _ index: Int, in records: borrowing RawSpan, _ accumulator: inout OutcomeAccumulator
+  ) -> Outcome {
+    let event = group[index]
+    let sequence = EventSequence(lastSequence.next.rawValue + UInt64(index))
+    var balances: AccountTable.Balances = (0, 0)
     let outcome =
-      event.pointee.isTransfer
-      ? settleTransfer(event, sequence, in: records, &sender, &receiver) : Outcome(.noted)
+      event.isTransfer ? settleTransfer(event, sequence, in: records, &balances) : Outcome(.noted)
     let isApplied = outcome.code == .applied
     if isApplied {
-      accumulator.mix(appliedWithSender: sender, receiver: receiver)
+      accumulator.mix(appliedWithSender: balances.sender, receiver: balances.receiver)
     } else {
       accumulator.mix(outcome)
     }
     bitmap.append(isApplied)
     counts.note(outcome.code)
-    settled.append(outcome)
-    if collector.isCollecting, event.pointee.isTransfer {
-      collect(event, sequence, in: records, isMoved: isApplied)
-    }
-  }
-
-  /// Records the keys of a payment's names. If it moved money, its account numbers are known: each
-  /// account's name is then noted only once per stretch of events, and hashed only once.
-  @inline(__always)
-  private mutating func collect(
-    _ payment: UnsafePointer<DecodedEvent>, _ sequence: EventSequence,
-    in records: borrowing RawSpan, isMoved: Bool
-  ) {
-    let event = collector.begin(sequence)
-    guard isMoved else {
-      collector.noteName(collector.hash(payment.pointee.sender.range, in: records), event)
-      collector.noteName(collector.hash(payment.pointee.receiver.range, in: records), event)
-      return
-    }
-    noteName(of: moved.sender, payment.pointee.sender, in: records, event)
-    noteName(of: moved.receiver, payment.pointee.receiver, in: records, event)
-  }
-
-  @inline(__always)
-  private mutating func noteName(
-    of account: Int, _ name: AccountName, in records: borrowing RawSpan, _ event: UInt32
-  ) {
-    let key = accounts.nameKey(account, in: collector.collection) {
-      collector.hash(name.range, in: records)
-    }
-    collector.noteName(key, event, if: accounts.mark(account, collector.mark))
+    return outcome
   }
 
   @inline(__always)
   private mutating func settleTransfer(
-    _ payment: UnsafePointer<DecodedEvent>, _ sequence: EventSequence,
-    in records: borrowing RawSpan,
-    _ senderBalance: inout Int128, _ receiverBalance: inout Int128
+    _ payment: DecodedEvent, _ sequence: EventSequence, in records: borrowing RawSpan,
+    _ balances: inout AccountTable.Balances
   ) -> Outcome {
-    let location = transactions.locate(payment.pointee.key, at: payment.pointee.position)
-    let answer = payment.pointee.answer
-    let earlier = answer > 0 ? pastAnswers[Int(answer) - 1] : location.entry
+    let location = transactions.locate(payment.key, at: payment.position)
+    let earlier = payment.answer > 0 ? pastAnswers[Int(payment.answer) - 1] : location.entry
     guard earlier.isEmpty else {
-      if canary.contains(.appliesAgain) {
-        return Outcome(move(payment, in: records, &senderBalance, &receiverBalance))
-      }
-      return earlier.fingerprint == payment.pointee.fingerprint
+      if canary.contains(.appliesAgain) { return Outcome(move(payment, in: records, &balances)) }
+      return earlier.fingerprint == payment.fingerprint
         ? Outcome(.duplicate, originalCode: earlier.code, original: earlier.sequence)
         : Outcome(.idReused, originalCode: .idReused, original: earlier.sequence)
     }
-    let code = move(payment, in: records, &senderBalance, &receiverBalance)
+    let code = move(payment, in: records, &balances)
     transactions.insert(
       TransactionEntry(
-        key: payment.pointee.key, fingerprint: payment.pointee.fingerprint, sequence: sequence,
-        code: code),
+        key: payment.key, fingerprint: payment.fingerprint, sequence: sequence, code: code),
       at: location)
     return Outcome(code)
   }
 
   /// Debits the sender and credits the receiver; changes no balance if the payment is rejected.
-  @inline(__always)
   private mutating func move(
-    _ payment: UnsafePointer<DecodedEvent>, in records: borrowing RawSpan,
-    _ senderBalance: inout Int128, _ receiverBalance: inout Int128
+    _ payment: DecodedEvent, in records: borrowing RawSpan, _ balances: inout AccountTable.Balances
   ) -> OutcomeCode {
-    // Equal names have equal hashes, so the names themselves are rarely compared.
-    guard
-      payment.pointee.sender.hash != payment.pointee.receiver.hash
-        || !records.hasEqual(payment.pointee.sender.range, payment.pointee.receiver.range)
-    else { return .sameAccount }
-    let currency = payment.pointee.currency
+    // Two open accounts of a currency have the exponent of its first payment.
+    if let (sender, receiver) = payment.parties.numbers {
+      return move(payment.amount, from: sender, to: receiver, &balances)
+    }
+    let names = names[payment.parties.namesIndex]
+    guard !records.hasEqual(names.sender.range, names.receiver.range) else { return .sameAccount }
+    let currency = names.currency
     let exponentMark = UInt8(truncatingIfNeeded: currency.exponent + 1)
     let fixed = exponents[currency.codeIndex]
     guard fixed == 0 || fixed == exponentMark else { return .exponentMismatch }
-    if cluster.hasAccountRules {
-      if let refusal = refusal(of: payment.pointee, in: records) { return refusal }
+    if cluster.hasAccountRules, let refusal = refusal(of: payment.amount, names, in: records) {
+      return refusal
     }
-    guard
-      let sender = accounts.findOrOpen(payment.pointee.sender, in: records, currency),
-      let receiver = accounts.findOrOpen(payment.pointee.receiver, in: records, currency)
+    guard let sender = accounts.findOrOpen(names.sender, in: records, currency),
+      let receiver = accounts.findOrOpen(names.receiver, in: records, currency)
     else { return .accountsFull }
-    let amount = Int128(payment.pointee.amount)
-    let (debited, isTooLow) = accounts.balance(sender).subtractingReportingOverflow(amount)
-    let (credited, isTooHigh) = accounts.balance(receiver).addingReportingOverflow(amount)
-    guard !isTooLow, !isTooHigh else { return .balanceOverflow }
-    if fixed == 0 { exponents[currency.codeIndex] = exponentMark }
-    accounts.setBalance(sender, debited)
-    accounts.setBalance(receiver, credited)
-    senderBalance = debited
-    receiverBalance = credited
-    moved = (sender, receiver)
+    let code = move(payment.amount, from: sender, to: receiver, &balances)
+    if code == .applied { exponents[currency.codeIndex] = exponentMark }
+    return code
+  }
+
+  private mutating func move(
+    _ amount: Int64, from sender: Int, to receiver: Int, _ balances: inout AccountTable.Balances
+  ) -> OutcomeCode {
+    if cluster.needsFunds, accounts.balance(sender) < Int128(amount) { return .insufficientFunds }
+    guard let moved = accounts.move(amount, from: sender, to: receiver) else {
+      return .balanceOverflow
+    }
+    balances = moved
     return .applied
   }
 
-  /// The reason why the cluster's policy rejects a payment; nil if it allows it.
+  /// The reason why the cluster's policy rejects a payment before it opens an account; nil if it
+  /// allows it.
   private mutating func refusal(
-    of payment: DecodedEvent, in records: borrowing RawSpan
+    of amount: Int64, _ names: PartyNames, in records: borrowing RawSpan
   ) -> OutcomeCode? {
-    let sender = accounts.find(payment.sender, in: records, payment.currency)
+    let sender = accounts.find(names.sender, in: records, names.currency)
     if cluster.policy[.accountsOpen] == 0 {
-      guard sender != nil,
-        accounts.find(payment.receiver, in: records, payment.currency) != nil
+      guard sender != nil, accounts.find(names.receiver, in: records, names.currency) != nil
       else { return .unknownAccount }
     }
-    if cluster.policy[.overdraft] == 0 {
-      guard let sender, accounts.balance(sender) >= Int128(payment.amount) else {
+    if cluster.needsFunds {
+      guard let sender, accounts.balance(sender) >= Int128(amount) else {
         return .insufficientFunds
       }
     }

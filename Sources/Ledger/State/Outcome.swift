@@ -152,15 +152,15 @@ public struct LedgerCounts: Hashable, Sendable {
   public init() {}
 
   @inline(__always)
-  mutating func note(_ code: OutcomeCode) {
-    events += 1
+  mutating func note(_ code: OutcomeCode, count: UInt64 = 1) {
+    events += count
     switch code {
-    case .applied: applied += 1
-    case .duplicate: duplicates += 1
-    case .noted: noted += 1
+    case .applied: applied += count
+    case .duplicate: duplicates += count
+    case .noted: noted += count
     case .idReused, .balanceOverflow, .sameAccount, .exponentMismatch, .accountsFull,
       .insufficientFunds, .unknownAccount:
-      rejected += 1
+      rejected += count
     }
   }
 }

@@ -61,11 +61,17 @@ struct SearchKeyCollector: ~Copyable {
     keys.hash.hash(text, in: records)
   }
 
-  /// Notes the key of a name in the current batch.
+  /// Makes room for the names of so many further payments.
+  mutating func reserve(paymentCount: Int) {
+    hashes.grow(toHold: hashes.count + 2 * paymentCount)
+    events.grow(toHold: events.count + 2 * paymentCount)
+  }
+
+  /// Notes the key of a name in the current batch. Precondition: there is room for it.
   @inline(__always)
   mutating func noteName(_ hash: UInt64, _ event: UInt32, if isNew: Bool = true) {
-    hashes.append(hash, if: isNew)
-    events.append(event, if: isNew)
+    hashes.appendWithinCapacity(hash, if: isNew)
+    events.appendWithinCapacity(event, if: isNew)
   }
 
   /// Adds the names that were noted, and the ids of the batch's events, to ``keys``.
@@ -78,11 +84,14 @@ struct SearchKeyCollector: ~Copyable {
     let first = number(sequence)
     var hasTexts = false
     halves.removeAll()
+    halves.grow(toHold: batch.count)
+    hashes.grow(toHold: batch.count)
+    events.grow(toHold: batch.count)
     for index in batch.indices where batch[index].isTransfer {
       let key = batch[index].key
-      hashes.append(key.high.byteSwapped)
-      halves.append(key.low.byteSwapped)
-      events.append(first &+ UInt32(truncatingIfNeeded: index))
+      hashes.appendWithinCapacity(key.high.byteSwapped)
+      halves.appendWithinCapacity(key.low.byteSwapped)
+      events.appendWithinCapacity(first &+ UInt32(truncatingIfNeeded: index))
       hasTexts = hasTexts || key.isText
     }
     keys.hash.hash(UnsafeMutableBufferPointer(mutating: hashes.elements), halves.elements)
@@ -108,6 +117,35 @@ struct SearchKeyCollector: ~Copyable {
 }
 
 extension LedgerState {
+  /// Notes the keys of the names in some events of the current batch. An account whose number is
+  /// known is noted only once for each stretch of events, and its name is hashed only once.
+  @inline(never)
+  mutating func collectNames(_ range: Range<Int>, in records: borrowing RawSpan) {
+    collector.reserve(paymentCount: range.count)
+    let first = lastSequence.next.rawValue
+    for index in range {
+      let event = collector.begin(EventSequence(first &+ UInt64(truncatingIfNeeded: index)))
+      if let (sender, receiver) = group[index].parties.numbers {
+        noteName(of: sender, event)
+        noteName(of: receiver, event)
+      } else if group[index].isTransfer {
+        noteNames(at: group[index].parties.namesIndex, in: records, event)
+      }
+    }
+  }
+
+  @inline(__always)
+  private mutating func noteName(of account: Int, _ event: UInt32) {
+    let key = accounts.nameKey(account, in: collector.collection, under: collector.keys.hash)
+    collector.noteName(key, event, if: accounts.mark(account, collector.mark))
+  }
+
+  @inline(never)
+  private mutating func noteNames(at index: Int, in records: borrowing RawSpan, _ event: UInt32) {
+    collector.noteName(collector.hash(names[index].sender.range, in: records), event)
+    collector.noteName(collector.hash(names[index].receiver.range, in: records), event)
+  }
+
   /// Starts to collect the search keys of applied payments. Events are numbered from `first`: the
   /// next event or, with ``collectKeys(of:from:)``, an earlier one. `expectedCount`: the number of
   /// payments, if it is known.

@@ -26,6 +26,8 @@ struct BlockAllocator: ~Copyable {
     }
     if usedByteCount == LargePages.byteCount {
       pages.append(LargePages.map())
+      // After a read, the first write would replace the kernel's shared page of zeros: two faults.
+      pages[pages.count - 1].storeBytes(of: 0, as: UInt8.self)
       usedByteCount = 0
     }
     defer { usedByteCount += blockByteCount }

@@ -12,7 +12,12 @@ import CCacheLine
 /// grows. This type grows by `realloc`, which for large blocks moves pages instead of bytes. Every
 /// access is bounds-checked.
 struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
+  /// The first element begins a cache line, so that no element of that size lies in two.
+  private static var lineByteCount: Int { 64 }
+
   private var base: UnsafeMutablePointer<Element>
+  /// Bytes of the allocation before ``base``.
+  private var gap = 0
   private var capacity: Int
   /// Number of elements in use. Invariant: `0 <= count <= capacity`.
   private(set) var count: Int
@@ -21,7 +26,7 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
   init(capacity: Int = 16) {
     self.capacity = max(capacity, 1)
     count = 0
-    base = Self.allocate(nil, self.capacity)
+    (base, gap) = Self.allocate(nil, self.capacity)
   }
 
   /// A buffer of `count` elements that all equal `value`.
@@ -31,19 +36,18 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
     self.count = count
   }
 
-  deinit { free(base) }
+  deinit { free(UnsafeMutableRawPointer(base) - gap) }
 
   private static func allocate(
-    _ old: UnsafeMutablePointer<Element>?, _ capacity: Int
-  ) -> UnsafeMutablePointer<Element> {
-    // malloc aligns to 16 bytes, enough for 128-bit integers.
-    precondition(MemoryLayout<Element>.alignment <= 16)
+    _ old: UnsafeMutableRawPointer?, _ capacity: Int
+  ) -> (base: UnsafeMutablePointer<Element>, gap: Int) {
     let (byteCount, isTooLarge) = capacity.multipliedReportingOverflow(
       by: MemoryLayout<Element>.stride)
-    guard !isTooLarge, let raw = realloc(old, byteCount) else {
+    guard !isTooLarge, let raw = realloc(old, byteCount + lineByteCount) else {
       preconditionFailure("out of memory")
     }
-    return raw.bindMemory(to: Element.self, capacity: capacity)
+    let gap = -Int(bitPattern: raw) & (lineByteCount - 1)
+    return ((raw + gap).bindMemory(to: Element.self, capacity: capacity), gap)
   }
 
   @inline(__always)
@@ -70,10 +74,18 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
   @inline(__always)
   func prefetch(_ index: Int) { syncpay_prefetch(base + index) }
 
-  /// Appends an element, without a branch on `condition`.
   @inline(__always)
-  mutating func append(_ element: Element, if condition: Bool = true) {
+  mutating func append(_ element: Element) {
     if count == capacity { grow(toHold: count + 1) }
+    base[count] = element
+    count &+= 1
+  }
+
+  /// Appends an element, without a branch on `condition`. Precondition: there is room for it.
+  /// Without a call that could grow the buffer, the compiler keeps more values in registers.
+  @inline(__always)
+  mutating func appendWithinCapacity(_ element: Element, if condition: Bool = true) {
+    precondition(count < capacity)
     base[count] = element
     count &+= condition ? 1 : 0
   }
@@ -81,8 +93,17 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
   /// Makes room for at least `count` elements.
   mutating func grow(toHold needed: Int) {
     guard needed > capacity else { return }
-    capacity = max(needed, capacity * 2)
-    base = Self.allocate(base, capacity)
+    reallocate(max(needed, capacity * 2))
+  }
+
+  @inline(never)
+  private mutating func reallocate(_ newCapacity: Int) {
+    let oldGap = gap
+    capacity = newCapacity
+    (base, gap) = Self.allocate(UnsafeMutableRawPointer(base) - gap, capacity)
+    guard gap != oldGap else { return }
+    memmove(
+      base, UnsafeRawPointer(base) - gap + oldGap, count * MemoryLayout<Element>.stride)
   }
 
   /// Removes and returns the last element; nil if there is none.

@@ -15,20 +15,23 @@ enum HashMixer {
   /// 64-bit hash of a range of bytes, read as little-endian words on every platform.
   @inline(__always)
   static func hash(_ range: Range<Int>, in bytes: borrowing RawSpan, seed: UInt64) -> UInt64 {
-    var state = seed ^ (UInt64(truncatingIfNeeded: range.count) &* multiplier0)
-    var offset = range.lowerBound
-    while range.upperBound - offset > TextWords.byteCountMax {
-      state = mix(
-        state, TextWords.word(at: offset, in: bytes), TextWords.word(at: offset + 8, in: bytes))
-      offset += 16
+    guard range.upperBound >= 8 else {
+      return hash(seed ^ (UInt64(range.count) &* multiplier0), TextWords(range, in: bytes))
     }
-    return hash(state, TextWords(offset..<range.upperBound, in: bytes))
+    return hash(range, seed: seed) { TextWords.word(at: $0, in: bytes) }
   }
 
-  /// The same as ``hash(_:in:seed:)`` for a text of at most ``TextWords/byteCountMax`` bytes.
+  /// The same from a function that reads the word at an offset. Precondition: `range` does not end
+  /// before offset 8.
   @inline(__always)
-  static func hash(_ words: TextWords, count: Int, seed: UInt64) -> UInt64 {
-    hash(seed ^ (UInt64(truncatingIfNeeded: count) &* multiplier0), words)
+  static func hash(_ range: Range<Int>, seed: UInt64, _ word: (Int) -> UInt64) -> UInt64 {
+    var offset = range.lowerBound
+    var state = seed ^ (UInt64(truncatingIfNeeded: range.upperBound &- offset) &* multiplier0)
+    while range.upperBound &- offset > TextWords.byteCountMax {
+      state = mix(state, word(offset), word(offset &+ 8))
+      offset &+= 16
+    }
+    return hash(state, TextWords(Range(uncheckedBounds: (offset, range.upperBound)), word))
   }
 
   @inline(__always)
@@ -52,8 +55,13 @@ enum HashMixer {
   static func fingerprint(
     amount: Int64, currency: Currency, texts: Range<Int>, in bytes: borrowing RawSpan
   ) -> UInt64 {
-    let seed = fold(
-      UInt64(bitPattern: amount) ^ multiplier2, UInt64(currency.packed) ^ multiplier1)
-    return hash(texts, in: bytes, seed: seed &+ UInt64(bitPattern: amount))
+    hash(texts, in: bytes, seed: fingerprintSeed(amount: amount, currency: currency))
+  }
+
+  /// The seed with which a fingerprint hashes the texts.
+  @inline(__always)
+  static func fingerprintSeed(amount: Int64, currency: Currency) -> UInt64 {
+    fold(UInt64(bitPattern: amount) ^ multiplier2, UInt64(currency.packed) ^ multiplier1)
+      &+ UInt64(bitPattern: amount)
   }
 }

@@ -1,4 +1,5 @@
 import Bytes
+import CCacheLine
 
 /// The transactions that a ledger holds in memory: the newest ones, in the order of their events.
 ///
@@ -65,16 +66,32 @@ struct HeldTransactions: ~Copyable {
     return shared
   }
 
-  /// Whether an entry with these lowest bits of its number is still held.
+  /// The lowest bits of successive numbers of entries.
+  struct Numbers {
+    fileprivate let first, count: UInt32
+
+    @inline(__always)
+    func contains(_ number: UInt32) -> Bool { number &- first < count }
+  }
+
+  /// The numbers of the entries that are held.
+  @inline(__always) var numbers: Numbers {
+    Numbers(first: UInt32(truncatingIfNeeded: first), count: UInt32(truncatingIfNeeded: count))
+  }
+
+  /// Requests the memory of `count` entries that will be appended after the next `count`.
   @inline(__always)
-  func contains(_ number: UInt32) -> Bool {
-    Int(number &- UInt32(truncatingIfNeeded: first)) < count
+  func prefetch(after count: Int) {
+    guard let last else { return }
+    for offset in stride(from: count, to: 2 * count, by: 2) {
+      syncpay_prefetch(last + lastCount + offset)
+    }
   }
 
   /// The entry with these lowest bits of its number. Precondition: it is held.
   @inline(__always)
   subscript(number: UInt32) -> TransactionEntry {
-    precondition(contains(number))
+    precondition(numbers.contains(number))
     let chunk = Int(number >> Self.chunkShift) & (places.count - 1)
     guard let entries = places[chunk] else { preconditionFailure("a held entry has a chunk") }
     return entries[Int(number) & (Self.chunkEntryCount - 1)]

@@ -164,26 +164,6 @@ struct TransactionTable: ~Copyable {
       memory + Int(line) * TransactionTable.lineByteCount
     }
 
-    /// Adds a transaction that is not in the segment yet.
-    @inline(__always)
-    mutating func add(_ check: UInt32, _ number: UInt32) {
-      Self.add(check, number, to: memory, lineMask: lineMask)
-      usedCount += 1
-    }
-
-    @inline(__always)
-    static func add(
-      _ check: UInt32, _ number: UInt32, to memory: UnsafeMutableRawPointer, lineMask: UInt32
-    ) {
-      var line = TransactionTable.firstLine(check, lineMask)
-      while true {
-        let start = memory + Int(line) * TransactionTable.lineByteCount
-        let free = syncpay_equal_words(start, 0)
-        if free != 0 { return put(check, number, in: start, lane: free.trailingZeroBitCount) }
-        line = (line + 1) & lineMask
-      }
-    }
-
     /// Writes a slot of the line at `start`.
     @inline(__always)
     static func put(
@@ -199,11 +179,19 @@ struct TransactionTable: ~Copyable {
     var line, lane: UInt32
   }
 
+  /// The content of a slot.
+  private struct Reference: BitwiseCopyable {
+    var check, number: UInt32
+  }
+
   /// The transactions, in the order of their events.
   private(set) var held = HeldTransactions()
   private var directory = FlatStorage<UInt32>(repeating: 0, count: 1)
   private var segments = FlatStorage<Segment>(capacity: 16)
   private var blocks = BlockAllocator(blockByteCount: segmentSlotCount * 8)
+  /// While a segment is renewed: the slots that it keeps, and how many are in each new line.
+  private var kept = FlatStorage<Reference>()
+  private var lineCounts = FlatStorage<UInt8>()
   /// Number of directory bits. Invariant: `directory.count == 1 << depth`.
   private var depth = 0
   let seed: UInt64
@@ -258,6 +246,11 @@ struct TransactionTable: ~Copyable {
     Int(truncatingIfNeeded: (position >> 1) &>> (63 &- depth))
   }
 
+  /// Requests the memory of `count` transactions that will be inserted after the next `count`.
+  /// Otherwise their writes would wait for it, and hold up all later ones.
+  @inline(__always)
+  func prefetchInsertions(after count: Int) { held.prefetch(after: count) }
+
   /// Requests the line where the search for a position begins.
   @inline(__always)
   func prefetch(_ position: UInt64) {
@@ -304,7 +297,7 @@ struct TransactionTable: ~Copyable {
         let lane = UInt32(equal.trailingZeroBitCount)
         let number = start.load(
           fromByteOffset: Self.lineByteCount / 2 + 4 * Int(lane), as: UInt32.self)
-        if held.contains(number) {
+        if held.numbers.contains(number) {
           let entry = held[number]
           if entry.key == key {
             return Location(
@@ -349,20 +342,16 @@ struct TransactionTable: ~Copyable {
   @inline(never)
   private mutating func renew(_ index: Int, at position: UInt64) {
     let old = segments[index]
-    var heldCount = 0
-    forEachHeld(in: old) { _, _ in heldCount += 1 }
-    if heldCount * 2 < old.slotCount {
-      var renewed = makeSegment(old.slotCount, depth: old.depth)
-      forEachHeld(in: old) { renewed.add($0, $1) }
-      segments[index] = renewed
-    } else if old.slotCount == Self.segmentSlotCount, old.depth < UInt32(Self.depthMax) {
-      split(index, at: position)
-    } else {
-      var larger = makeSegment(old.slotCount * 2, depth: old.depth)
-      forEachHeld(in: old) { larger.add($0, $1) }
-      segments[index] = larger
-    }
+    findKept(in: old)
     free(old)
+    let isCrowded = kept.count * 2 >= old.slotCount
+    if isCrowded, old.slotCount == Self.segmentSlotCount, old.depth < UInt32(Self.depthMax) {
+      return split(index, at: position)
+    }
+    var renewed = makeSegment(isCrowded ? old.slotCount * 2 : old.slotCount, depth: old.depth)
+    _ = placeKept(renewed, renewed, sideBit: 0)
+    renewed.usedCount = UInt32(kept.count)
+    segments[index] = renewed
   }
 
   private mutating func split(_ index: Int, at position: UInt64) {
@@ -370,14 +359,8 @@ struct TransactionTable: ~Copyable {
     if Int(old.depth) == depth { doubleDirectory() }
     var low = makeSegment(Self.segmentSlotCount, depth: old.depth + 1)
     var high = makeSegment(Self.segmentSlotCount, depth: old.depth + 1)
-    let sideShift = 31 - old.depth
-    forEachHeld(in: old) { check, number in
-      // Half of the transactions go to each side at random: a branch would often be mispredicted.
-      let isHigh = check >> sideShift & 1
-      Segment.add(check, number, to: isHigh == 0 ? low.memory : high.memory, lineMask: low.lineMask)
-      high.usedCount += isHigh
-      low.usedCount += 1 - isHigh
-    }
+    high.usedCount = placeKept(low, high, sideBit: 1 << (31 - old.depth))
+    low.usedCount = UInt32(kept.count) - high.usedCount
     let highIndex = UInt32(segments.count)
     segments[index] = low
     segments.append(high)
@@ -398,24 +381,43 @@ struct TransactionTable: ~Copyable {
     depth += 1
   }
 
-  /// Calls `body` with the check and the number of each transaction of a segment that is held.
-  @inline(__always)
-  private func forEachHeld(in segment: Segment, _ body: (UInt32, UInt32) -> Void) {
+  /// Fills ``kept`` with the slots of a segment whose transactions are held.
+  private mutating func findKept(in segment: Segment) {
+    kept.reset(count: segment.slotCount, filledWith: Reference(check: 0, number: 0))
+    let slots = UnsafeMutableBufferPointer(mutating: kept.elements)
+    let numbers = held.numbers
+    var count = 0
     for line in 0...segment.lineMask {
-      let start = segment.line(line)
-      let checks = start.assumingMemoryBound(to: UInt32.self)
-      // A branch for each slot would often be mispredicted.
-      var lanes = 0
+      let words = segment.line(line).assumingMemoryBound(to: UInt32.self)
       for lane in 0..<Self.lineSlotCount {
-        lanes |= (held.contains(checks[Self.lineSlotCount + lane]) ? 1 : 0) &<< lane
-      }
-      lanes &= ~Int(syncpay_equal_words(start, 0))
-      while lanes != 0 {
-        let lane = lanes.trailingZeroBitCount
-        body(checks[lane], checks[Self.lineSlotCount + lane])
-        lanes &= lanes - 1
+        let slot = Reference(check: words[lane], number: words[Self.lineSlotCount + lane])
+        // A branch for each slot would often be mispredicted. A check is odd, a free slot zero.
+        slots[count] = slot
+        count &+= Int(slot.check & (numbers.contains(slot.number) ? 1 : 0))
       }
     }
+    kept.shrink(to: count)
+  }
+
+  /// Writes ``kept`` into empty segments of one size: into `high` if a check has `sideBit`, else
+  /// into `low`. Returns the number in `high`.
+  ///
+  /// The slots of each line are counted: reading a line just after a write to it would stall.
+  private mutating func placeKept(_ low: Segment, _ high: Segment, sideBit: UInt32) -> UInt32 {
+    lineCounts.reset(count: 2 * (Int(low.lineMask) + 1), filledWith: 0)
+    let counts = UnsafeMutableBufferPointer(mutating: lineCounts.elements)
+    var highCount: UInt32 = 0
+    for slot in kept.elements {
+      let side = slot.check & sideBit == 0 ? 0 : 1
+      var line = low.firstLine(slot.check)
+      while counts[2 * Int(line) + side] == Self.lineSlotCount { line = (line &+ 1) & low.lineMask }
+      let lane = counts[2 * Int(line) + side]
+      counts[2 * Int(line) + side] = lane &+ 1
+      let start = low.line(line) + side &* (high.memory - low.memory)
+      Segment.put(slot.check, slot.number, in: start, lane: Int(lane))
+      highCount &+= UInt32(side)
+    }
+    return highCount
   }
 
   /// A segment without transactions.

@@ -1,0 +1,127 @@
+import Bytes
+
+/// Decoding a batch: everything that does not depend on the outcomes of its events.
+extension LedgerState {
+  /// Decodes the events of a batch into ``group``. Throws unless there are exactly `count` records.
+  mutating func gather(
+    _ records: borrowing RawSpan, _ first: UInt64, count: UInt64
+  ) throws(LedgerError) {
+    group.removeAll()
+    names.removeAll()
+    var offset = 0
+    while offset < records.byteCount {
+      let firstNames = names.count
+      // One more than `count` shows that there are too many.
+      let end = Int(min(UInt64(group.count + Self.roundEventCount), count + 1))
+      while true {
+        gatherUsual(at: &offset, in: records, upTo: end)
+        guard group.count < end, offset < records.byteCount else { break }
+        try gatherAny(at: &offset, in: records, EventSequence(first &+ UInt64(group.count)))
+      }
+      guard UInt64(group.count) <= count else { break }
+      findAccounts(namedFrom: firstNames, in: records)
+    }
+    guard UInt64(group.count) == count else {
+      throw .countMismatch(expected: count, found: UInt64(group.count))
+    }
+  }
+
+  /// Decodes usual payments until another record follows, or ``group`` has `end` events.
+  @inline(never)
+  private mutating func gatherUsual(
+    at offset: inout Int, in records: borrowing RawSpan, upTo end: Int
+  ) {
+    var next = offset
+    group.grow(toHold: end)
+    names.grow(toHold: names.count + end - group.count)
+    while group.count < end, let payment = UsualPayment(at: next, in: records) {
+      let currency = payment.currency
+      names.appendWithinCapacity(
+        PartyNames(
+          sender: accounts.hasher.name(payment.sender, payment.senderHead, currency),
+          currency: currency,
+          receiver: accounts.hasher.name(payment.receiver, payment.receiverHead, currency),
+          event: UInt32(truncatingIfNeeded: group.count)))
+      let key = payment.key
+      group.appendWithinCapacity(
+        DecodedEvent(
+          position: transactions.position(key), fingerprint: payment.fingerprint,
+          amount: payment.amount, key: key, isTransfer: true))
+      next = payment.end
+    }
+    offset = next
+  }
+
+  /// Decodes one record of any kind.
+  @inline(never)
+  private mutating func gatherAny(
+    at offset: inout Int, in records: borrowing RawSpan, _ sequence: EventSequence
+  ) throws(LedgerError) {
+    var cursor = RecordCursor(records, from: offset)
+    let record: Record?
+    do { record = try cursor.next(in: records) } catch {
+      throw .damagedRecord(sequence: sequence, error: error)
+    }
+    guard let record else { return }
+    guard let kind = record.kind else { throw .unknownKind(record.kindNumber, sequence: sequence) }
+    do { group.append(try gathered(record, kind, in: records)) } catch {
+      throw .damagedRecord(sequence: sequence, error: error)
+    }
+    offset = cursor.offset
+  }
+
+  @inline(__always)
+  private mutating func gathered(
+    _ record: Record, _ kind: EventKind, in records: borrowing RawSpan
+  ) throws(DecodeError) -> DecodedEvent {
+    guard kind.isTransfer else {
+      let event = try record.content(in: records)
+      if kind.type.changesCluster { changes.append((group.count, event)) }
+      return .noted
+    }
+    let transfer = try TransferView(record, in: records)
+    let key = TransactionKey(transfer, in: records)
+    let currency = transfer.currency
+    names.append(
+      PartyNames(
+        sender: accounts.hasher.name(transfer.sender, in: records, currency), currency: currency,
+        receiver: accounts.hasher.name(transfer.receiver, in: records, currency),
+        event: UInt32(truncatingIfNeeded: group.count)))
+    return DecodedEvent(
+      position: transactions.position(key), fingerprint: transfer.fingerprint(in: records),
+      amount: transfer.amountMinorUnits, key: key, isTransfer: true,
+      id: RecordRange(transfer.idText))
+  }
+
+  /// Replaces the ``names`` from `first` on by account numbers, where both accounts are open. An
+  /// account is never closed, so no event of the batch can make a number wrong.
+  @inline(never)
+  private mutating func findAccounts(namedFrom first: Int, in records: borrowing RawSpan) {
+    let round = UnsafeBufferPointer(rebasing: names.elements[first...])
+    if accounts.isLarge {
+      for payment in round {
+        accounts.prefetchPlace(payment.sender.hash)
+        accounts.prefetchPlace(payment.receiver.hash)
+      }
+      for payment in round {
+        accounts.prefetchAccount(payment.sender.hash)
+        accounts.prefetchAccount(payment.receiver.hash)
+      }
+    }
+    var kept = first
+    for index in round.indices {
+      let event = Int(round[index].event)
+      if let sender = accounts.find(round[index].sender, in: records, round[index].currency),
+        let receiver = accounts.find(round[index].receiver, in: records, round[index].currency),
+        sender != receiver
+      {
+        group[event].parties = Parties(sender: sender, receiver: receiver)
+      } else {
+        group[event].parties = Parties(namesAt: kept)
+        names[kept] = names[first + index]
+        kept += 1
+      }
+    }
+    names.shrink(to: kept)
+  }
+}
