@@ -118,23 +118,21 @@ extension [Digest256Hasher] {
 }
 
 extension [Digest256] {
-  /// Replaces the content with the digests of consecutive messages in `bytes`, each with `prefix`
-  /// before it, and appends them to the message of `list`, if there is one. This is faster than
-  /// hashing them one by one.
+  /// The digests of consecutive messages in `bytes`, each with `prefix` before it. Also appends them
+  /// to the message of `list`, if there is one. This is faster than hashing them one by one.
   ///
   /// `ends`: the offset after each message; the first one begins at 0. Precondition: ascending, and
   /// not after the end of `bytes`.
-  package mutating func hash(
-    _ bytes: borrowing RawSpan, ends: [UInt32], prefix: UInt8, into list: inout Digest256Hasher?
+  package init(
+    hashing bytes: borrowing RawSpan, ends: [UInt32], prefix: UInt8,
+    into list: inout Digest256Hasher?
   ) {
     precondition(ends.last.map { Int($0) <= bytes.byteCount } ?? true, "a message ends too late")
-    if count > ends.count { removeLast(count - ends.count) }
-    reserveCapacity(ends.count)
-    while count < ends.count { append(.zero) }
-    guard !ends.isEmpty else { return }
-    bytes.withUnsafeBytes { messages in
-      withUnsafeMutableBytes { digests in
-        guard let start = messages.baseAddress, let target = digests.baseAddress else { return }
+    self.init(unsafeUninitializedCapacity: ends.count) { digests, count in
+      guard !ends.isEmpty, let target = digests.baseAddress else { return }
+      bytes.withUnsafeBytes { messages in
+        // Empty messages may have no address. None of their bytes is read.
+        let start = messages.baseAddress ?? UnsafeRawPointer(target)
         let kind = Digest256Hasher.kind
         guard var message = list?.message else {
           return syncpay_sha256_many(kind, prefix, start, ends, ends.count, target, nil)
@@ -142,6 +140,7 @@ extension [Digest256] {
         syncpay_sha256_many(kind, prefix, start, ends, ends.count, target, &message)
         list?.message = message
       }
+      count = ends.count
     }
   }
 

@@ -43,9 +43,11 @@ void syncpay_sha256_portable(uint32_t state[8], const uint8_t *blocks, size_t co
 struct implementation {
   compress_one *one;
   compress_lanes *lanes;
-  size_t lane_count;
   compress_pairs *pairs;
   compress_each *each;
+  size_t lane_count;
+  /// Fewer messages would cost more by `lanes` than in pairs, or one after the other.
+  size_t lanes_min;
 };
 
 static struct implementation implementation(int kind) {
@@ -54,22 +56,26 @@ static struct implementation implementation(int kind) {
   case SYNCPAY_SHA256_X86:
     // Many are staged first: reading a block right after it was written in pieces stalls.
     return (struct implementation){
-        syncpay_sha256_x86_one, NULL, LANES_MAX, syncpay_sha256_x86_pairs};
+        .one = syncpay_sha256_x86_one, .pairs = syncpay_sha256_x86_pairs, .lane_count = LANES_MAX};
   case SYNCPAY_SHA256_X86_AVX512:
+    // `each` would halve the time of the lists, but a replay on one core was a sixth slower with it.
     return (struct implementation){
-        syncpay_sha256_x86_one, syncpay_sha256_avx512_sixteen, 16, syncpay_sha256_x86_pairs};
+        .one = syncpay_sha256_x86_one, .lanes = syncpay_sha256_avx512_sixteen,
+        .pairs = syncpay_sha256_x86_pairs, .lane_count = 16, .lanes_min = 8};
   case SYNCPAY_SHA256_AVX2:
     return (struct implementation){
-        syncpay_sha256_avx2_one, syncpay_sha256_avx2_eight, 8, NULL, syncpay_sha256_avx2_each};
+        .one = syncpay_sha256_avx2_one, .lanes = syncpay_sha256_avx2_eight,
+        .each = syncpay_sha256_avx2_each, .lane_count = 8, .lanes_min = 2};
   case SYNCPAY_SHA256_AVX512:
     return (struct implementation){
-        syncpay_sha256_avx2_one, syncpay_sha256_avx512_sixteen, 16, NULL,
-        syncpay_sha256_avx512_each};
+        .one = syncpay_sha256_avx2_one, .lanes = syncpay_sha256_avx512_sixteen,
+        .each = syncpay_sha256_avx512_each, .lane_count = 16, .lanes_min = 4};
 #elif defined(__aarch64__)
   case SYNCPAY_SHA256_ARM:
-    return (struct implementation){syncpay_sha256_arm_one, syncpay_sha256_arm_two, 2};
+    return (struct implementation){
+        .one = syncpay_sha256_arm_one, .lanes = syncpay_sha256_arm_two, .lane_count = 2};
 #endif
-  default: return (struct implementation){syncpay_sha256_portable, NULL, 1};
+  default: return (struct implementation){.one = syncpay_sha256_portable, .lane_count = 1};
   }
 }
 
@@ -243,8 +249,7 @@ static void run(
     const struct implementation *with, struct stage *stage, size_t block_count,
     struct listed *listed) {
   size_t done = 0;
-  // Few messages in many lanes would cost more than in pairs, or one after the other.
-  if (with->lanes && (with->pairs ? 2 : 4) * stage->used >= with->lane_count) {
+  if (with->lanes && stage->used >= with->lanes_min) {
     with->lanes(stage->digests, stage->used, stage->blocks, STRIDE, block_count);
     done = stage->used;
   } else if (with->pairs) {

@@ -70,9 +70,8 @@ package enum EventLeaf {
   }
 }
 
-/// The leaf hashes of one batch's records. Reuses its memory.
+/// The leaf hashes of one batch's records.
 package struct EventLeaves: Sendable {
-  private var ends: [UInt32] = []
   /// SHA-256(0x00 ‖ record) of each record (RFC 6962 §2.1).
   package private(set) var hashes: [Digest256] = []
 
@@ -86,17 +85,18 @@ package struct EventLeaves: Sendable {
   package mutating func hash(
     _ records: borrowing RawSpan, count: Int, into list: inout Digest256Hasher?
   ) -> Bool {
-    ends.removeAll(keepingCapacity: true)
-    var offset = 0
-    while offset < records.byteCount {
-      guard ends.count < count, let leaf = EventLeaf.range(at: offset, in: records) else {
-        return false
+    guard count >= 0, count <= records.byteCount / EventLeaf.headerByteCount else { return false }
+    let ends = [UInt32](unsafeUninitializedCapacity: count) { ends, endCount in
+      var (offset, number) = (0, 0)
+      while number < count, let leaf = EventLeaf.range(at: offset, in: records) {
+        offset = leaf.upperBound
+        ends[number] = UInt32(truncatingIfNeeded: offset)
+        number += 1
       }
-      offset = leaf.upperBound
-      ends.append(UInt32(offset))
+      endCount = number
     }
-    guard ends.count == count else { return false }
-    MerkleHash.leaves(records, ends: ends, into: &hashes, &list)
+    guard ends.count == count, Int(ends.last ?? 0) == records.byteCount else { return false }
+    hashes = MerkleHash.leaves(records, ends: ends, &list)
     return true
   }
 }

@@ -20,12 +20,11 @@ package enum MerkleHash {
   /// Replaces each two neighbours in `nodes` by their common parent. Precondition: an even count.
   static func join(_ nodes: inout [Digest256]) { nodes.hashPairs(prefix: nodePrefix) }
 
-  /// Replaces `leaves` with the hashes of consecutive leaves in `bytes`, and appends them to
-  /// `list`. `ends`: the offset after each leaf; the first one begins at 0.
+  /// The hashes of consecutive leaves in `bytes`. Also appends them to `list`. `ends`: the offset
+  /// after each leaf; the first one begins at 0.
   static func leaves(
-    _ bytes: borrowing RawSpan, ends: [UInt32], into leaves: inout [Digest256],
-    _ list: inout Digest256Hasher?
-  ) { leaves.hash(bytes, ends: ends, prefix: leafPrefix, into: &list) }
+    _ bytes: borrowing RawSpan, ends: [UInt32], _ list: inout Digest256Hasher?
+  ) -> [Digest256] { [Digest256](hashing: bytes, ends: ends, prefix: leafPrefix, into: &list) }
 
   /// SHA-256(0x01 ‖ left ‖ right).
   package static func node(_ left: Digest256, _ right: Digest256) -> Digest256 {

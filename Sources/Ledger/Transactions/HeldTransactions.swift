@@ -11,6 +11,8 @@ struct HeldTransactions: ~Copyable {
   /// A literal: a value from another module would be loaded for each entry.
   private static let chunkShift: UInt32 = 16
   private static let firstChunkEntryCount = 64
+  /// Entries are evicted faster than new ones come, by default eight chunks at a time.
+  private static let spareCountMax = 8
 
   /// Memory of successive entries. Only the first chunk of a ledger may be smaller than a page.
   ///
@@ -42,8 +44,8 @@ struct HeldTransactions: ~Copyable {
   /// Where the chunks are, by the number of their entries: a ring of 2^n chunks.
   private var places = FlatStorage<UnsafeMutablePointer<TransactionEntry>?>(
     repeating: nil, count: 1)
-  /// A chunk whose entries were all evicted, for reuse: the kernel need not clear a new page.
-  private var spare: Chunk?
+  /// Chunks whose entries were all evicted, for reuse: the kernel need not clear new pages.
+  private var spares: [Chunk] = []
   /// The last chunk, its number of entries, and how many it has room for.
   private var last: UnsafeMutablePointer<TransactionEntry>?
   private var lastCount = 0
@@ -130,7 +132,7 @@ struct HeldTransactions: ~Copyable {
     if chunks.isEmpty || lastCount == Self.chunkEntryCount {
       let isFirst = first + UInt64(count) == 0
       let capacity = isFirst ? Self.firstChunkEntryCount : Self.chunkEntryCount
-      if !isFirst, let spare = spare.take() {
+      if !isFirst, let spare = spares.popLast() {
         chunks.append(spare)
       } else {
         chunks.append(Chunk(capacity: capacity))
@@ -172,6 +174,7 @@ struct HeldTransactions: ~Copyable {
   private mutating func removeOldestChunk() {
     var chunk = chunks.removeFirst()
     // An image may still read it.
-    if isKnownUniquelyReferenced(&chunk), chunk.capacity == Self.chunkEntryCount { spare = chunk }
+    guard isKnownUniquelyReferenced(&chunk), chunk.capacity == Self.chunkEntryCount else { return }
+    if spares.count < Self.spareCountMax { spares.append(chunk) }
   }
 }

@@ -43,6 +43,8 @@ struct SnapshotWriter<FileSystem: LogFileSystem>: ~Copyable {
       offset += UInt64(bytes.byteCount)
       if offset - syncedOffset >= UInt64(SnapshotFormat.syncByteCount) {
         try file.sync()
+        // Only a start reads it. Its pages would displace those of the log and the ids.
+        file.dropCache()
         syncedOffset = offset
       }
     } catch {

@@ -36,7 +36,7 @@ struct IndexLayout: Sendable {
   /// The hash bits that an entry stores: those after the bits that select the bucket.
   @inline(__always)
   func print(_ hash: UInt64, bucketBits: UInt64) -> UInt32 {
-    UInt32(truncatingIfNeeded: (hash << bucketBits) >> (64 - printBits))
+    UInt32(truncatingIfNeeded: (hash &<< bucketBits) &>> (32 &+ stretchBits))
   }
 }
 
@@ -131,26 +131,28 @@ struct IndexSection: Hashable, Sendable {
   /// The bucket directory, the entries, and the checks of their pages.
   let body: [UInt8]
 
-  /// Creates a section from hashes and the stretch of each hash.
-  init(_ hashes: [UInt64], _ stretches: [UInt16], _ layout: IndexLayout, shift: UInt64) {
+  /// Creates a section from hashes and the event of each hash.
+  fileprivate init(_ hashes: [UInt64], _ events: [UInt32], _ stretches: Stretches) {
+    precondition(hashes.count == events.count)
     let bits = IndexHead.bucketBits(hashes.count)
-    let places = BucketPlaces(hashes, bits: bits)
-    var entries = [UInt32](repeating: 0, count: hashes.count)
-    var next = places.starts
-    for (hash, stretch) in zip(hashes, stretches) {
-      let bucket = Int(hash >> (64 - bits))
-      entries[Int(next[bucket])] =
-        UInt32(stretch) << UInt32(layout.printBits) | layout.print(hash, bucketBits: bits)
-      next[bucket] += 1
-    }
-    entries.withUnsafeMutableBufferPointer { entries in
-      for bucket in 0..<places.starts.count - 1 {
-        let range = Int(places.starts[bucket])..<Int(places.starts[bucket + 1])
-        sort(UnsafeMutableBufferPointer(rebasing: entries[range]))
+    let contentByteCount = 4 * (1 << Int(bits) + 1 + hashes.count)
+    body = [UInt8](unsafeUninitializedCapacity: IndexHead.bodyByteCount(contentByteCount)) {
+      bytes, byteCount in
+      let raw = UnsafeMutableRawBufferPointer(bytes)
+      // The format is little-endian, as are all processors that this code supports.
+      let content = UnsafeMutableRawBufferPointer(rebasing: raw[..<contentByteCount])
+      content.withMemoryRebound(to: UInt32.self) {
+        Self.fill($0, hashes.span, events.span, stretches, bucketBits: bits)
+      }
+      byteCount = contentByteCount
+      for start in stride(from: 0, to: contentByteCount, by: IndexHead.pageByteCount) {
+        let page = start..<min(start + IndexHead.pageByteCount, contentByteCount)
+        let check = Digest256Hasher.digest(content.bytes.extracting(page)).check
+        raw.storeBytes(of: check.littleEndian, toByteOffset: byteCount, as: UInt64.self)
+        byteCount += IndexHead.checkByteCount
       }
     }
-    body = Self.body(places.starts, entries)
-    head = IndexHead(count: hashes.count, bucketBits: bits, shift: shift, body: body)
+    head = IndexHead(count: hashes.count, bucketBits: bits, shift: stretches.shift, body: body)
   }
 
   /// Creates a section from a footer, which has verified the body's hash.
@@ -159,31 +161,53 @@ struct IndexSection: Hashable, Sendable {
     self.body = body
   }
 
-  private static func body(_ starts: [UInt32], _ entries: [UInt32]) -> [UInt8] {
-    let contentByteCount = 4 * (starts.count + entries.count)
-    var writer = ByteWriter(capacity: IndexHead.bodyByteCount(contentByteCount))
-    for words in [starts, entries] {
-      // The format is little-endian, as are all processors that this code supports.
-      words.withUnsafeBytes { writer.append(contentsOf: $0) }
+  /// Writes the directory, which has the first entry of each bucket and the end of the last one, and
+  /// after it the entries.
+  private static func fill(
+    _ words: UnsafeMutableBufferPointer<UInt32>, _ hashes: Span<UInt64>, _ events: Span<UInt32>,
+    _ stretches: Stretches, bucketBits: UInt64
+  ) {
+    func bucket(_ hash: UInt64) -> Int {
+      Int(truncatingIfNeeded: (hash >> 1) &>> (63 &- bucketBits))
     }
-    for start in stride(from: 0, to: contentByteCount, by: IndexHead.pageByteCount) {
-      let page = start..<min(start + IndexHead.pageByteCount, contentByteCount)
-      let check = Digest256Hasher.digest(writer.bytes.span.bytes.extracting(page)).check
-      writer.integer(check)
+    let bucketCount = 1 << Int(bucketBits)
+    let entries = words.extracting((bucketCount + 1)...)
+    // First the size of each bucket, then its next free entry, and so at last its end.
+    let next = words.extracting(1..<bucketCount + 1)
+    words.extracting(...bucketCount).initialize(repeating: 0)
+    for place in hashes.indices { next[bucket(hashes[place])] += 1 }
+    var start: UInt32 = 0
+    for bucket in next.indices { (next[bucket], start) = (start, start + next[bucket]) }
+    let layout = stretches.layout
+    for place in hashes.indices {
+      let hash = hashes[place]
+      entries[Int(next[bucket(hash)])] =
+        stretches.number(of: events[place]) &<< UInt32(truncatingIfNeeded: layout.printBits)
+        | layout.print(hash, bucketBits: bucketBits)
+      next[bucket(hash)] &+= 1
     }
-    return writer.bytes
+    for bucket in next.indices { sort(entries.extracting(Int(words[bucket])..<Int(next[bucket]))) }
   }
 }
 
-/// The start of each bucket, for hashes grouped by their top bits.
-private struct BucketPlaces {
-  /// The first entry of each bucket, and the end of the last bucket.
-  var starts: [UInt32]
+/// How one section divides the events of a segment.
+private struct Stretches {
+  let layout: IndexLayout
+  /// Number of events in a stretch, as a power of two.
+  let shift: UInt64
+  /// Number of events of the first stretch that are before the segment.
+  private let offset: UInt64
 
-  init(_ hashes: [UInt64], bits: UInt64) {
-    starts = [UInt32](repeating: 0, count: 1 << Int(bits) + 1)
-    for hash in hashes { starts[Int(hash >> (64 - bits)) + 1] += 1 }
-    for bucket in 1..<starts.count { starts[bucket] += starts[bucket - 1] }
+  init(_ layout: IndexLayout, _ first: EventSequence, _ last: EventSequence) {
+    self.layout = layout
+    shift = layout.shift(first, last)
+    offset = (first.rawValue &- 1) & (1 << shift - 1)
+  }
+
+  /// The stretch of an event, which counts from the segment's first.
+  @inline(__always)
+  func number(of event: UInt32) -> UInt32 {
+    UInt32(truncatingIfNeeded: (offset &+ UInt64(event)) &>> shift)
   }
 }
 
@@ -196,16 +220,14 @@ package struct SegmentIndex: Hashable, Sendable {
   /// Creates the index of the events from `first` to `last`. The event numbers in `keys` count from
   /// `first`.
   package init(_ keys: consuming LookupKeys, _ first: EventSequence, _ last: EventSequence) {
-    let idShift = IndexLayout.ids.shift(first, last)
-    let idStretches = Self.stretches(keys.idEvents, first, .ids, idShift)
-    // The lists of a large segment take much memory, so each is released when it is not needed.
-    keys.idEvents = []
-    ids = IndexSection(keys.ids, idStretches, .ids, shift: idShift)
-    keys.ids = []
-    let nameShift = IndexLayout.names.shift(first, last)
-    let (hashes, stretches) = Self.distinct(
-      keys.names, Self.stretches(keys.nameEvents, first, .names, nameShift))
-    names = IndexSection(hashes, stretches, .names, shift: nameShift)
+    ids = IndexSection(keys.ids, keys.idEvents, Stretches(.ids, first, last))
+    // The lists of a large segment take much memory, so they are released when they are not needed.
+    (keys.ids, keys.idEvents) = ([], [])
+    let stretches = Stretches(.names, first, last)
+    var (hashes, events) = (keys.names, keys.nameEvents)
+    (keys.names, keys.nameEvents) = ([], [])
+    Self.removeRepeated(&hashes, &events, stretches)
+    names = IndexSection(hashes, events, stretches)
   }
 
   init(ids: IndexSection, names: IndexSection) {
@@ -213,74 +235,68 @@ package struct SegmentIndex: Hashable, Sendable {
     self.names = names
   }
 
-  private static func stretches(
-    _ events: [UInt32], _ first: EventSequence, _ layout: IndexLayout, _ shift: UInt64
-  ) -> [UInt16] {
-    let base = first.rawValue &- 1
-    return events.map { UInt16(truncatingIfNeeded: (base &+ UInt64($0)) >> shift - base >> shift) }
-  }
-
-  /// Removes duplicate pairs of hash and stretch. `stretches` must ascend.
-  private static func distinct(
-    _ hashes: [UInt64], _ stretches: [UInt16]
-  ) -> (hashes: [UInt64], stretches: [UInt16]) {
-    var seen = StretchHashes(hashCountMax: longestRun(stretches))
-    var result: (hashes: [UInt64], stretches: [UInt16]) = ([], [])
-    result.hashes.reserveCapacity(hashes.count)
-    result.stretches.reserveCapacity(hashes.count)
-    for (hash, stretch) in zip(hashes, stretches) {
-      if result.stretches.last != stretch { seen.begin(at: result.hashes.count) }
-      guard seen.insert(hash, at: result.hashes.count, in: result.hashes.span) else { continue }
-      result.hashes.append(hash)
-      result.stretches.append(stretch)
+  /// Removes the hashes that their stretch has already, and their events. `events` must ascend.
+  private static func removeRepeated(
+    _ hashes: inout [UInt64], _ events: inout [UInt32], _ stretches: Stretches
+  ) {
+    var seen = StretchHashes()
+    var (start, kept) = (0, 0)
+    while start < hashes.count {
+      let stretch = stretches.number(of: events[start])
+      let end =
+        start
+        + partition(events.count - start) { stretches.number(of: events[start + $0]) == stretch }
+      seen.begin(hashCountMax: end - start)
+      for place in start..<end where seen.insert(hashes[place]) {
+        // Most are not repeated, and a list that others still have need not be copied.
+        if kept < place { (hashes[kept], events[kept]) = (hashes[place], events[place]) }
+        kept += 1
+      }
+      start = end
     }
-    return result
-  }
-
-  /// The largest number of adjacent equal elements.
-  private static func longestRun(_ stretches: [UInt16]) -> Int {
-    var (start, longest) = (0, 0)
-    for place in stretches.indices {
-      if stretches[place] != stretches[start] { start = place }
-      longest = max(longest, place - start + 1)
-    }
-    return longest
+    guard kept < hashes.count else { return }
+    hashes.removeLast(hashes.count - kept)
+    events.removeLast(events.count - kept)
   }
 }
 
-/// The different hashes of one stretch: a hash table of their places in a list.
-private struct StretchHashes {
-  /// Places in the list. Those before ``start`` belong to earlier stretches and count as empty.
-  private var places: [UInt32]
-  /// The place of the stretch's first hash.
-  private var start = 0
-  private let bits: UInt64
+/// The different hashes of one stretch: a hash table.
+private struct StretchHashes: ~Copyable {
+  /// Zero is an empty slot.
+  private var slots = UnsafeMutableBufferPointer<UInt64>.allocate(capacity: 2)
+  private var hasZero = false
+  /// Number of slots in use, as a power of two.
+  private var bits = 1
   /// Random, so that nobody can choose names whose hashes collide here.
   private let multiplier = UInt64.random(in: .min ... .max) | 1
 
-  init(hashCountMax: Int) {
-    var bits: UInt64 = 1
-    while 1 << bits < 2 * hashCountMax { bits += 1 }
-    self.bits = bits
-    places = [UInt32](repeating: 0, count: 1 << Int(bits))
+  deinit { slots.deallocate() }
+
+  /// Begins a stretch. At most a quarter of the slots are filled: a collision is a mispredicted
+  /// branch.
+  mutating func begin(hashCountMax: Int) {
+    bits = Int.bitWidth - (4 * hashCountMax - 1).leadingZeroBitCount
+    if slots.count < 1 << bits {
+      slots.deallocate()
+      slots = .allocate(capacity: 1 << bits)
+    }
+    slots.extracting(..<(1 << bits)).initialize(repeating: 0)
+    hasZero = false
   }
 
-  /// Begins a stretch whose first hash will be at `start`.
-  mutating func begin(at start: Int) { self.start = start }
-
-  /// Notes that `hash` will be at the place `next` of the list. Returns false if the stretch has it
-  /// already.
+  /// Returns false if the stretch has the hash already.
   @inline(__always)
-  mutating func insert(_ hash: UInt64, at next: Int, in list: Span<UInt64>) -> Bool {
-    var slot = Int((hash &* multiplier) >> (64 - bits))
-    while true {
-      // Zero is an empty slot.
-      let place = Int(places[slot]) - 1
-      guard place >= start else { break }
-      if list[place] == hash { return false }
-      slot = (slot + 1) & (places.count - 1)
+  mutating func insert(_ hash: UInt64) -> Bool {
+    guard hash != 0 else {
+      defer { hasZero = true }
+      return !hasZero
     }
-    places[slot] = UInt32(next + 1)
+    var slot = Int(truncatingIfNeeded: (hash &* multiplier) &>> (64 &- bits))
+    while slots[slot] != 0 {
+      if slots[slot] == hash { return false }
+      slot = (slot &+ 1) & (1 &<< bits &- 1)
+    }
+    slots[slot] = hash
     return true
   }
 }

@@ -1,0 +1,101 @@
+import Bytes
+import Testing
+
+@testable import Ledger
+
+/// Payments between accounts that were open before their batch are applied and indexed by account
+/// numbers, all others by names. Nothing may depend on it.
+@Suite struct OpenAccountsTests {
+  /// Names that differ only in their length, after their sixteenth byte, or not at all.
+  private static let names =
+    (1...20).map { String(repeating: "a", count: $0) }
+    + ["sixteen letters.x", "sixteen letters.y", "é"]
+
+  /// New payments, retries and reused ids.
+  private func payments(_ count: Int, _ random: inout SeededGenerator) -> [PaymentDraft] {
+    func name() -> [UInt8] { Array((Self.names.randomElement(using: &random) ?? "a").utf8) }
+    var drafts: [PaymentDraft] = []
+    for _ in 0..<count {
+      let earlier = drafts.randomElement(using: &random)
+      let kind = Int.random(in: 0..<20, using: &random)
+      let new = PaymentDraft(
+        id: (kind == 0 ? earlier?.id : nil) ?? TransactionID(high: random.next(), low: 1),
+        amountMinorUnits: .random(in: 1...1_000, using: &random), currency: .usd, sender: name(),
+        receiver: name(), reference: kind == 2 ? [0x72] : nil)
+      drafts.append(kind == 1 ? earlier ?? new : new)
+    }
+    return drafts
+  }
+
+  @Test func `outcomes and balances are those of a model, with and without overdraft`() throws {
+    let seed = UInt64.random(in: 0 ... .max)
+    var random = SeededGenerator(seed: seed)
+    var rest = payments(20_000, &random)[...]
+    var ledger = LedgerState(seed: seed)
+    var balances: [[UInt8]: Int128] = [:]
+    var known: [TransactionID: PaymentDraft] = [:]
+    var mayOverdraw = true
+    var seen: Set<OutcomeCode> = []
+    func model(_ draft: PaymentDraft) -> OutcomeCode {
+      if let earlier = known[draft.id] { return earlier == draft ? .duplicate : .idReused }
+      known[draft.id] = draft
+      let amount = Int128(draft.amountMinorUnits)
+      guard draft.sender != draft.receiver else { return .sameAccount }
+      guard mayOverdraw || balances[draft.sender] ?? 0 >= amount else { return .insufficientFunds }
+      balances[draft.sender, default: 0] -= amount
+      balances[draft.receiver, default: 0] += amount
+      return .applied
+    }
+    while !rest.isEmpty {
+      let batch = Array(rest.prefix(.random(in: 1...150, using: &random)))
+      rest = rest.dropFirst(batch.count)
+      let first = ledger.lastSequence.next.rawValue
+      let codes = batch.map(model)
+      try #require(try ledger.apply(batch).map(\.code) == codes, "seed \(seed)")
+      let moved = codes.indices.map { ledger.wasApplied(EventSequence(first + UInt64($0))) }
+      try #require(moved == codes.map { $0 == .applied }, "seed \(seed)")
+      seen.formUnion(codes)
+      mayOverdraw = .random(using: &random)
+      let change = PolicyChange(stamp: stamp(), key: .overdraft, value: mayOverdraw ? 1 : 0)
+      _ = try ledger.apply(bytes: records([.policy(change)]), count: 1)
+    }
+    let found = Dictionary(uniqueKeysWithValues: ledger.balances().map { ($0.name, $0.minorUnits) })
+    #expect(found == balances, "seed \(seed)")
+    #expect(seen.count == 5, "seed \(seed)")
+  }
+
+  @Test func `the collected keys are those of the records`() throws {
+    func names(_ keys: LookupKeys) -> Set<[UInt64]> {
+      Set(zip(keys.names, keys.nameEvents).map { [$0, UInt64($1) >> LookupKeys.nameStretchShift] })
+    }
+    let seed = UInt64.random(in: 0 ... .max)
+    var random = SeededGenerator(seed: seed)
+    let drafts = payments(17_000, &random)
+    var read = LookupKeys(SipHash(keyOf: .zero))
+    var ledger = LedgerState(seed: seed)
+    ledger.collectKeys(from: EventSequence(1), under: read.hash)
+    for first in stride(from: 0, to: drafts.count, by: 100) {
+      let bytes = records(Array(drafts[first..<first + 100]))
+      _ = try ledger.apply(bytes: bytes, count: 100)
+      let isRead = read.appendPayments(of: bytes.span.bytes, from: UInt32(first))
+      try #require(isRead)
+    }
+    let taken = ledger.takeKeys()
+    let collected = try #require(taken)
+    #expect(collected.ids == read.ids && collected.idEvents == read.idEvents, "seed \(seed)")
+    #expect(names(collected) == names(read), "seed \(seed)")
+    #expect(collected.names.count < read.names.count / 4, "seed \(seed)")
+  }
+
+  /// Random hashes would use 1 − e^−¼ of the slots: 7,248.
+  @Test(
+    arguments: [0, 1, 2, .max] as [UInt64], ["", "a", "account-", "account-10", "longer-account-"])
+  func `numbered names spread over the table`(seed: UInt64, prefix: String) {
+    let hasher = NameHasher(seed: seed)
+    let slots = (0..<8_192).map { number in
+      let name = Array("\(prefix)\(number)".utf8)
+      return hasher.name(0..<name.count, in: name.span.bytes, .usd).hash % 32_768
+    }
+    #expect(Set(slots).count > 7_000)
+  }
+}
