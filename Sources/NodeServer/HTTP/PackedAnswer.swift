@@ -14,33 +14,43 @@ enum PackedAnswer {
     static let inDoubt: UInt8 = 145
   }
 
+  private static let itemByteCount = 9
+
   /// `results` has one element for each payment without a problem.
   static func bytes(
     _ problems: [PackedPayments.Problem?], _ results: [SubmissionResult]
   ) -> [UInt8] {
-    var writer = ByteWriter(capacity: 8 + 9 * problems.count)
-    writer.append(contentsOf: PackedPayments.magic)
-    writer.integer(UInt32(problems.count))
-    var rest = results[...]
-    for problem in problems {
-      guard problem == nil, let result = rest.popFirst() else {
-        writer.integer(problem?.rawValue ?? Code.inDoubt)
-        writer.integer(UInt64(0))
-        continue
-      }
-      let (code, event): (UInt8, EventSequence) =
-        switch result {
-        case .applied(let sequence, _, _): (OutcomeCode.applied.rawValue, sequence)
-        case .duplicate(let sequence): (OutcomeCode.duplicate.rawValue, sequence)
-        case .rejected(let code, let sequence): (code.rawValue, sequence)
-        case .refused(.idReused): (OutcomeCode.idReused.rawValue, .zero)
-        case .refused(.inDoubt): (Code.inDoubt, .zero)
-        case .refused(.unavailable): (Code.notRecorded, .zero)
+    var head = ByteWriter()
+    head.append(contentsOf: PackedPayments.magic)
+    head.integer(UInt32(problems.count))
+    var bytes = head.bytes + [UInt8](repeating: 0, count: itemByteCount * problems.count)
+    bytes.withUnsafeMutableBytes { bytes in
+      var (offset, next) = (head.count, 0)
+      for problem in problems {
+        var item = (code: problem?.rawValue ?? Code.inDoubt, event: EventSequence.zero)
+        if problem == nil, next < results.count {
+          item = Self.item(results[next])
+          next += 1
         }
-      writer.integer(code)
-      writer.integer(event.rawValue)
+        bytes[offset] = item.code
+        bytes.storeBytes(
+          of: item.event.rawValue.littleEndian, toByteOffset: offset + 1, as: UInt64.self)
+        offset += itemByteCount
+      }
     }
-    return writer.bytes
+    return bytes
+  }
+
+  @inline(__always)
+  private static func item(_ result: SubmissionResult) -> (code: UInt8, event: EventSequence) {
+    switch result {
+    case .applied(let sequence, _, _): (OutcomeCode.applied.rawValue, sequence)
+    case .duplicate(let sequence): (OutcomeCode.duplicate.rawValue, sequence)
+    case .rejected(let code, let sequence): (code.rawValue, sequence)
+    case .refused(.idReused): (OutcomeCode.idReused.rawValue, .zero)
+    case .refused(.inDoubt): (Code.inDoubt, .zero)
+    case .refused(.unavailable): (Code.notRecorded, .zero)
+    }
   }
 }
 

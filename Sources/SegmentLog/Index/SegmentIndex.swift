@@ -131,18 +131,20 @@ struct IndexSection: Hashable, Sendable {
   /// The bucket directory, the entries, and the checks of their pages.
   let body: [UInt8]
 
-  /// Creates a section from hashes and the event of each hash.
-  fileprivate init(_ hashes: [UInt64], _ events: [UInt32], _ stretches: Stretches) {
-    precondition(hashes.count == events.count)
-    let bits = IndexHead.bucketBits(hashes.count)
-    let contentByteCount = 4 * (1 << Int(bits) + 1 + hashes.count)
+  /// Creates a section from the hashes in the ranges `used`, and the event of each hash.
+  fileprivate init(
+    _ hashes: [UInt64], _ events: [UInt32], used: [Range<Int>], _ stretches: Stretches
+  ) {
+    let count = used.reduce(0) { $0 + $1.count }
+    let bits = IndexHead.bucketBits(count)
+    let contentByteCount = 4 * (1 << Int(bits) + 1 + count)
     body = [UInt8](unsafeUninitializedCapacity: IndexHead.bodyByteCount(contentByteCount)) {
       bytes, byteCount in
       let raw = UnsafeMutableRawBufferPointer(bytes)
       // The format is little-endian, as are all processors that this code supports.
       let content = UnsafeMutableRawBufferPointer(rebasing: raw[..<contentByteCount])
       content.withMemoryRebound(to: UInt32.self) {
-        Self.fill($0, hashes.span, events.span, stretches, bucketBits: bits)
+        Self.fill($0, hashes.span, events.span, used, stretches, bucketBits: bits)
       }
       byteCount = contentByteCount
       for start in stride(from: 0, to: contentByteCount, by: IndexHead.pageByteCount) {
@@ -152,7 +154,7 @@ struct IndexSection: Hashable, Sendable {
         byteCount += IndexHead.checkByteCount
       }
     }
-    head = IndexHead(count: hashes.count, bucketBits: bits, shift: stretches.shift, body: body)
+    head = IndexHead(count: count, bucketBits: bits, shift: stretches.shift, body: body)
   }
 
   /// Creates a section from a footer, which has verified the body's hash.
@@ -165,7 +167,7 @@ struct IndexSection: Hashable, Sendable {
   /// after it the entries.
   private static func fill(
     _ words: UnsafeMutableBufferPointer<UInt32>, _ hashes: Span<UInt64>, _ events: Span<UInt32>,
-    _ stretches: Stretches, bucketBits: UInt64
+    _ used: [Range<Int>], _ stretches: Stretches, bucketBits: UInt64
   ) {
     func bucket(_ hash: UInt64) -> Int {
       Int(truncatingIfNeeded: (hash >> 1) &>> (63 &- bucketBits))
@@ -175,16 +177,20 @@ struct IndexSection: Hashable, Sendable {
     // First the size of each bucket, then its next free entry, and so at last its end.
     let next = words.extracting(1..<bucketCount + 1)
     words.extracting(...bucketCount).initialize(repeating: 0)
-    for place in hashes.indices { next[bucket(hashes[place])] += 1 }
+    for range in used {
+      for place in range { next[bucket(hashes[place])] += 1 }
+    }
     var start: UInt32 = 0
     for bucket in next.indices { (next[bucket], start) = (start, start + next[bucket]) }
     let layout = stretches.layout
-    for place in hashes.indices {
-      let hash = hashes[place]
-      entries[Int(next[bucket(hash)])] =
-        stretches.number(of: events[place]) &<< UInt32(truncatingIfNeeded: layout.printBits)
-        | layout.print(hash, bucketBits: bucketBits)
-      next[bucket(hash)] &+= 1
+    for range in used {
+      for place in range {
+        let hash = hashes[place]
+        entries[Int(next[bucket(hash)])] =
+          stretches.number(of: events[place]) &<< UInt32(truncatingIfNeeded: layout.printBits)
+          | layout.print(hash, bucketBits: bucketBits)
+        next[bucket(hash)] &+= 1
+      }
     }
     for bucket in next.indices { sort(entries.extracting(Int(words[bucket])..<Int(next[bucket]))) }
   }
@@ -220,14 +226,13 @@ package struct SegmentIndex: Hashable, Sendable {
   /// Creates the index of the events from `first` to `last`. The event numbers in `keys` count from
   /// `first`.
   package init(_ keys: consuming LookupKeys, _ first: EventSequence, _ last: EventSequence) {
-    ids = IndexSection(keys.ids, keys.idEvents, Stretches(.ids, first, last))
+    ids = IndexSection(
+      keys.ids, keys.idEvents, used: [keys.ids.indices], Stretches(.ids, first, last))
     // The lists of a large segment take much memory, so they are released when they are not needed.
     (keys.ids, keys.idEvents) = ([], [])
     let stretches = Stretches(.names, first, last)
-    var (hashes, events) = (keys.names, keys.nameEvents)
-    (keys.names, keys.nameEvents) = ([], [])
-    Self.removeRepeated(&hashes, &events, stretches)
-    names = IndexSection(hashes, events, stretches)
+    let used = Self.distinct(keys.names, keys.nameEvents, stretches)
+    names = IndexSection(keys.names, keys.nameEvents, used: used, stretches)
   }
 
   init(ids: IndexSection, names: IndexSection) {
@@ -235,28 +240,26 @@ package struct SegmentIndex: Hashable, Sendable {
     self.names = names
   }
 
-  /// Removes the hashes that their stretch has already, and their events. `events` must ascend.
-  private static func removeRepeated(
-    _ hashes: inout [UInt64], _ events: inout [UInt32], _ stretches: Stretches
-  ) {
+  /// The ranges of the hashes that are the first of their value in their stretch; usually nearly
+  /// all are. `events` must ascend.
+  private static func distinct(
+    _ hashes: [UInt64], _ events: [UInt32], _ stretches: Stretches
+  ) -> [Range<Int>] {
     var seen = StretchHashes()
-    var (start, kept) = (0, 0)
+    var ranges: [Range<Int>] = []
+    var (start, rangeStart) = (0, 0)
     while start < hashes.count {
       let stretch = stretches.number(of: events[start])
-      let end =
-        start
-        + partition(events.count - start) { stretches.number(of: events[start + $0]) == stretch }
+      let end = partition(events.count) { stretches.number(of: events[$0]) <= stretch }
       seen.begin(hashCountMax: end - start)
-      for place in start..<end where seen.insert(hashes[place]) {
-        // Most are not repeated, and a list that others still have need not be copied.
-        if kept < place { (hashes[kept], events[kept]) = (hashes[place], events[place]) }
-        kept += 1
+      for place in start..<end where !seen.insert(hashes[place]) {
+        if rangeStart < place { ranges.append(rangeStart..<place) }
+        rangeStart = place + 1
       }
       start = end
     }
-    guard kept < hashes.count else { return }
-    hashes.removeLast(hashes.count - kept)
-    events.removeLast(events.count - kept)
+    ranges.append(rangeStart..<hashes.count)
+    return ranges
   }
 }
 
