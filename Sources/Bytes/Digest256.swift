@@ -118,8 +118,8 @@ extension [Digest256Hasher] {
 }
 
 extension [Digest256] {
-  /// The digests of consecutive messages in `bytes`, each with `prefix` before it. Also appends them
-  /// to the message of `list`, if there is one. This is faster than hashing them one by one.
+  /// The digests of consecutive messages in `bytes`, each with `prefix` before it. Also appends
+  /// them to the message of `list`, if there is one. This is faster than hashing them one by one.
   ///
   /// `ends`: the offset after each message; the first one begins at 0. Precondition: ascending, and
   /// not after the end of `bytes`.

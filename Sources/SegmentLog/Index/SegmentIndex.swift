@@ -163,8 +163,8 @@ struct IndexSection: Hashable, Sendable {
     self.body = body
   }
 
-  /// Writes the directory, which has the first entry of each bucket and the end of the last one, and
-  /// after it the entries.
+  /// Writes the directory, which has the first entry of each bucket and the end of the last one,
+  /// and after it the entries.
   private static func fill(
     _ words: UnsafeMutableBufferPointer<UInt32>, _ hashes: Span<UInt64>, _ events: Span<UInt32>,
     _ used: [Range<Int>], _ stretches: Stretches, bucketBits: UInt64
