@@ -11,9 +11,6 @@ struct TextWords: BitwiseCopyable, Equatable {
 
   let first, last: UInt64
 
-  /// Those of no text.
-  init() { self.init(first: 0, last: 0) }
-
   /// The words of the text at `range`.
   @inline(__always)
   init(_ range: Range<Int>, in bytes: borrowing RawSpan) {

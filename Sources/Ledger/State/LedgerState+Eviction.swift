@@ -139,7 +139,7 @@ extension LedgerState {
     var place: Int?
     for index in 0..<group.count {
       if index.isMultiple(of: Self.lookahead) {
-        // Several at a time, for the same reason as in `prefetchPlaces`.
+        // Several at a time, for the same reason as in `prefetchRound`.
         for next in index..<min(index + Self.lookahead, group.count) {
           old.prefetch(group[next].key, at: group[next].position)
         }

@@ -11,8 +11,8 @@ package import Bytes
 package struct LedgerState: ~Copyable, Sendable {
   /// Highest event number: a transaction entry has 55 bits for it.
   package static let sequenceMax = EventSequence(1 << 55 - 1)
-  /// How many events before it is applied an event's memory is requested: early enough for the
-  /// memory to answer, late enough for the first-level cache to keep it.
+  /// How many ids before its turn an id's memory is requested, in a snapshot or a filter: early
+  /// enough for the memory to answer, late enough for the first-level cache to keep it.
   static let lookahead = 16
   /// Number of events that go through each step together. What a step has read is still in the
   /// first-level cache for the next one.

@@ -250,7 +250,9 @@ package struct SegmentIndex: Hashable, Sendable {
     var (start, rangeStart) = (0, 0)
     while start < hashes.count {
       let stretch = stretches.number(of: events[start])
-      let end = partition(events.count) { stretches.number(of: events[$0]) <= stretch }
+      let next = start + 1
+      let end =
+        next + partition(events.count - next) { stretches.number(of: events[next + $0]) == stretch }
       seen.begin(hashCountMax: end - start)
       for place in start..<end where !seen.insert(hashes[place]) {
         if rangeStart < place { ranges.append(rangeStart..<place) }
