@@ -38,6 +38,8 @@ extension EndToEnd {
       try await withCluster(["segment.bytes_max": 65_536]) { cluster in
         let folder = try Folder()
         let record = try await load(cluster, label: "receipt", total: 900, clients: 30)
+        // A follower may learn of the last commit a tick later.
+        try cluster.waitForAgreement()
         try requireOnceEverywhere(record, cluster)
         let policy = try folder.write(try text(cluster.nodes[0], "/v1/trust-policy"), "policy")
         for node in cluster.nodes {
