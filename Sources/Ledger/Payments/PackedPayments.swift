@@ -89,7 +89,7 @@ package struct PackedPayments: Sendable {
 
   /// The flags of the record and the range of the sender, if a payment is valid and usual: it has
   /// the currency of the last one, a compact id, short ASCII names and no reference. ``take`` gives
-  /// the same result for it in five times the instructions.
+  /// the same result for it, but slowly.
   @inline(__always)
   private func usual(
     _ payment: Range<Int>, in bytes: borrowing RawSpan

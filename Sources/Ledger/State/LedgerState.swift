@@ -188,7 +188,7 @@ package struct LedgerState: ~Copyable, Sendable {
   /// Applies new payments between open accounts, as nearly all events are. Stops at the first event
   /// that is anything else or moves no money, and returns its index.
   ///
-  /// It has the same effect as ``settle(_:in:_:)`` on each, in half the instructions.
+  /// It has the same effect as ``settle(_:in:_:)`` on each, in fewer instructions.
   @inline(never)
   private mutating func settleUsual(
     _ range: Range<Int>, _ accumulator: inout OutcomeAccumulator
