@@ -166,6 +166,13 @@ struct ClockSourceState: Hashable, Sendable {
     burstLeft = polling.burstCount
   }
 
+  /// Starts a new burst after at most one of its intervals: servers limit the rate of requests.
+  mutating func beginBurst(monotonic now: Int64) {
+    guard slowdown == 1 else { return }
+    nextPollMonotonic = min(nextPollMonotonic, now + polling.burstIntervalNanoseconds)
+    burstLeft = polling.burstCount
+  }
+
   /// Moves the next request forward if it is more than one interval after `now`.
   private mutating func hurry(after now: Int64) {
     nextPollMonotonic = min(nextPollMonotonic, now + intervalNanoseconds)

@@ -43,6 +43,8 @@ package struct NodeClock: Sendable {
   private var lastPollMonotonic: Int64
   /// Since when corrected time has been too far from the sources to be slewed to them.
   private var outMonotonic: Int64?
+  /// Since when the agreeing sources have been so few that the silent servers could outvote them.
+  private var minorityMonotonic: Int64?
 
   /// Creates a clock without samples: corrected time starts at raw time and advances with the
   /// monotonic clock. `epoch` continues the numbering of an earlier run.
@@ -121,7 +123,9 @@ package struct NodeClock: Sendable {
 
   /// Whether the node has just started and has not yet compared its clock with the sources.
   package func isSettling(monotonicNanoseconds now: Int64) -> Bool {
-    !discipline.hasSynchronized && now < beganMonotonic
+    // A wait for silent servers prolongs the start if it begins early, so the start always ends.
+    let isWaiting = minorityMonotonic.map { $0 < beganMonotonic + minorityNanoseconds } ?? false
+    return !discipline.hasSynchronized && (now < beganMonotonic || isWaiting)
       && sources.contains { $0.source != .kernel }
   }
 
@@ -240,6 +244,7 @@ extension NodeClock {
   private mutating func disrupt(monotonic now: Int64) {
     disruptedMonotonic = now
     vouchedMonotonic = now
+    minorityMonotonic = nil
     settleMonotonic = now + configuration.settleNanoseconds
     for index in sources.indices { sources[index].restart(monotonic: now) }
     host.removeAll()
@@ -318,8 +323,15 @@ extension NodeClock {
     _ externals: [ClockCandidate], _ members: [ClockCandidate], _ remembered: [ClockCandidate],
     raw: Int64, monotonic now: Int64
   ) -> Estimate {
-    let outcome = ClockEnsemble.intersect(externals)
-    if !externals.isEmpty, let agreement = outcome.agreement {
+    var outcome = ClockEnsemble.intersect(externals)
+    if waitsForSilentServers(outcome.agreement, heardCount: externals.count, monotonic: now) {
+      outcome = ClockEnsemble.Outcome(agreement: nil, verdicts: externals.map { _ in .settling })
+      guard isSettled else {
+        for candidate in externals + members { setVerdict(.settling, of: candidate.source) }
+        return .none
+      }
+    }
+    if let agreement = outcome.agreement {
       apply(outcome.verdicts, to: externals)
       return .agreed(agreement)
     }
@@ -339,6 +351,41 @@ extension NodeClock {
     guard let agreement = median.agreement else { return .none }
     guard agreement.apartNanoseconds > 0 else { return .agreed(agreement) }
     return choose(agreement, members, raw: raw, monotonic: now)
+  }
+
+  /// Whether `agreement` must wait, because the silent servers could outvote its sources and the
+  /// clock did not follow these before. A false server may just be the first whose response
+  /// arrives. The wait lasts for one new burst of requests to the silent servers. A peer or the
+  /// kernel is not doubted: it has compared its own servers.
+  private mutating func waitsForSilentServers(
+    _ agreement: ClockAgreement?, heardCount: Int, monotonic now: Int64
+  ) -> Bool {
+    let silent = sources.indices.filter { index in
+      guard sources[index].source.isServer else { return false }
+      switch sources[index].verdict {
+      case .unheard, .stale: return true
+      default: return false
+      }
+    }
+    guard let agreement, agreement.chosen.count * 2 <= heardCount + silent.count,
+      agreement.chosen.allSatisfy(\.isServer),
+      discipline.reference != .external || !agreement.chosen.contains(where: chosen.contains)
+    else {
+      minorityMonotonic = nil
+      return false
+    }
+    if minorityMonotonic == nil {
+      for index in silent { sources[index].beginBurst(monotonic: now) }
+    }
+    let since = minorityMonotonic ?? now
+    minorityMonotonic = since
+    return now - since < minorityNanoseconds
+  }
+
+  /// Length of the wait for silent servers, nanoseconds.
+  private var minorityNanoseconds: Int64 {
+    let polling = configuration.serverPolling
+    return Int64(polling.burstCount + 1) * polling.burstIntervalNanoseconds
   }
 
   /// Decides how to use a median that lies between two clocks. A node that already has a better
@@ -462,6 +509,8 @@ extension NodeClock {
 }
 
 extension ClockSource {
+  fileprivate var isServer: Bool { if case .server = self { true } else { false } }
+
   /// Whether the source provides true time itself: a time server or the kernel.
   var isReference: Bool {
     switch self {

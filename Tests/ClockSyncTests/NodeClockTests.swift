@@ -263,6 +263,70 @@ private let node4 = ClockSource.peer(NodeID(4))
     #expect(next - bench.now <= 16 * second)
   }
 
+  @Test(arguments: [false, true])
+  func `a false server that responds first does not set the clock`(afterOutage: Bool) throws {
+    var bench = Bench(servers: 3)
+    if afterOutage {
+      bench.poll(after: second / 2)
+      for server in 0..<3 {
+        try bench.hear(.server(UInt16(server)), offset: server == 0 ? 900 * second : 0)
+      }
+      for _ in 0..<600 { bench.poll(after: second / 2) }
+      #expect(bench.reading.status == .holdover)
+    }
+    for _ in 0..<16 {
+      bench.poll(after: second / 2)
+      try bench.hear(.server(0), offset: 900 * second)
+      #expect(bench.reading.status != .synchronized)
+    }
+    #expect(bench.verdict(.server(0)) == .settling)
+    for server: UInt16 in [1, 2] { try bench.hear(.server(server), offset: 0) }
+    bench.poll(after: millisecond)
+    #expect(bench.reading.status == .synchronized)
+    #expect(abs(bench.reading.correctedNanoseconds - base - bench.now) < 2 * millisecond)
+  }
+
+  @Test func `a single server of three is followed after the others were asked again`() throws {
+    var bench = Bench(servers: 3)
+    var requestCount = 0
+    while bench.reading.status != .synchronized {
+      try #require(bench.now < 14 * second)
+      #expect(bench.clock.isSettling(monotonicNanoseconds: bench.now))
+      requestCount += bench.clock.nextPolls(monotonicNanoseconds: bench.now).count {
+        $0 == .server(1)
+      }
+      bench.poll(after: second / 2)
+      try bench.hear(.server(0), offset: 5 * second)
+    }
+    #expect(requestCount == 7)
+    #expect(
+      abs(bench.reading.correctedNanoseconds - base - bench.now - 5 * second) < 2 * millisecond)
+  }
+
+  @Test func `after a pause the wait for silent servers starts again`() throws {
+    var bench = Bench(servers: 3)
+    for pause in [0, 30 * second] {
+      bench.poll(after: pause)
+      for _ in 0..<16 {
+        bench.poll(after: second / 2)
+        try bench.hear(.server(0), offset: 900 * second)
+        #expect(bench.reading.status != .synchronized)
+      }
+    }
+  }
+
+  @Test func `the last of the agreeing servers is followed without a break`() throws {
+    var bench = Bench(servers: 3)
+    bench.poll(after: second / 2)
+    for server: UInt16 in [0, 1, 2] { try bench.hear(.server(server), offset: 0) }
+    for _ in 0..<600 {
+      bench.poll(after: second / 2)
+      try bench.hear(.server(0), offset: 0)
+      #expect(bench.reading.status == .synchronized)
+    }
+    #expect(bench.verdict(.server(1)) != .selected)
+  }
+
   @Test func `the kernel's estimate is a time source if it is enabled`() throws {
     var configuration = ClockConfiguration(node: NodeID(1))
     configuration.usesKernel = true
