@@ -51,10 +51,11 @@ import Testing
     return .payment(Payment(draft: payment, stamp: randomStamp(&random)))
   }
 
-  @Test func `a payment is accepted or refused the same anywhere in a batch`() throws {
+  @Test func `only valid payments are skipped as usual ones, anywhere in a batch`() throws {
     let seed = UInt64.random(in: 0 ... .max)
     var random = SeededGenerator(seed: seed)
     var counts = [true: 0, false: 0]
+    var skipCount = 0
     for _ in 0..<20_000 {
       var bytes = records([try randomPayment(&random)])
       let body = Record.headerByteCount..<bytes.count
@@ -63,14 +64,17 @@ import Testing
       }
       let following = (0..<200).map { _ in UInt8.random(in: 0...255, using: &random) }
       let record = Record(kindNumber: EventKind.payment.rawValue, body: body)
-      let isAccepted = (try? TransferView.check(record, in: bytes.span.bytes)) != nil
-      let padded = bytes + following
-      if isAccepted != ((try? TransferView.check(record, in: padded.span.bytes)) != nil) {
-        Issue.record("seed \(seed): \(bytes)")
+      let isAccepted = (try? TransferView(record, in: bytes.span.bytes).stamp) != nil
+      for records in [bytes, bytes + following] {
+        var cursor = RecordCursor(records.span.bytes)
+        if cursor.skipUsualPayments(in: records.span.bytes) > 0 {
+          #expect(isAccepted && cursor.offset == bytes.count, "seed \(seed): \(bytes)")
+          skipCount += 1
+        }
       }
       counts[isAccepted, default: 0] += 1
     }
-    #expect(counts.values.allSatisfy { $0 > 300 }, "seed \(seed)")
+    #expect(counts.values.allSatisfy { $0 > 300 } && skipCount > 300, "seed \(seed)")
   }
 
   @Test func `payments have the same result together and alone`() throws {

@@ -1,4 +1,4 @@
-package import Bytes
+import Bytes
 import CCacheLine
 
 /// A payment record in its usual form, read with few branches: every node reads each payment twice,
@@ -201,15 +201,6 @@ extension Currency {
     let isAboveZ = letters &+ 0x25_2525
     guard isFromA & ~isAboveZ & ~letters & 0x80_8080 == 0x80_8080 else { return nil }
     self.init(valid: letters.byteSwapped & 0xffff_ff00 | exponent)
-  }
-}
-
-extension TransferView {
-  /// Throws what ``init(_:in:)`` would throw; otherwise costs less.
-  package static func check(_ record: Record, in bytes: borrowing RawSpan) throws(DecodeError) {
-    let usual = UsualPayment(at: record.bytes.lowerBound, in: bytes)
-    if record.kind == .payment, usual?.end == record.body.upperBound { return }
-    _ = try TransferView(record, in: bytes)
   }
 }
 

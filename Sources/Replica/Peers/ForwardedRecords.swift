@@ -23,16 +23,16 @@ struct ForwardedSummary: Hashable, Sendable {
   init(_ events: ForwardedEvents) throws(DecodeError) {
     let span = events.records.span.bytes
     var cursor = RecordCursor(span)
-    var count = 0
+    var count = cursor.skipUsualPayments(in: span)
     var times: EventTimes?
     func add(_ next: EventTimes) { if times == nil { times = next } else { times?.add(next) } }
     while let record = try cursor.next(in: span) {
-      count += 1
       if record.kind?.isTransfer ?? false {
-        try TransferView.check(record, in: span)
+        _ = try TransferView(record, in: span)
       } else {
         add(EventTimes(try record.forwardedStamp(in: span)))
       }
+      count += 1 + cursor.skipUsualPayments(in: span)
     }
     let runs = try StampRun.all(in: span)
     for run in runs { add(EventTimes(run.first, count: run.places.count)) }
