@@ -207,27 +207,21 @@ extension Replica {
   ) -> Bool {
     // If the log does not contain the previous entry, or has another term there, consensus accepts
     // none of the batches and reports to the leader where to start.
-    guard request.previous.index <= raft.last.index,
+    guard raft.term(at: request.previous.index) == request.previous.term,
       request.differsFrom.map({ $0 > request.previous.index }) ?? true
     else { return true }
-    let before = entries[request.previous.index]?.header
-    guard before == nil || before?.term == request.previous.term else { return true }
-    var due =
-      request.previous.index == .zero
-      ? EventSequence(1) : before?.sequenceAfter
-    var membership = raft.memberships.entries.last { $0.index <= request.previous.index }?
-      .membership
-    var members = changes.members(through: request.previous.index)
+    // Consensus stores no batch that is committed or present here. The others must follow what
+    // this log holds, whatever the peer's copies of those say.
+    let held = batches.prefix {
+      $0.index <= raft.commit || entries[$0.index]?.header.hash == $0.header.hash
+    }
+    let start = held.last?.index ?? request.previous.index
+    let before = entries[start]?.header
+    var due = start == .zero ? EventSequence(1) : before?.sequenceAfter
+    var membership = raft.memberships.entries.last { $0.index <= start }?.membership
+    var members = changes.members(through: start)
     var era = before?.stamp.hybrid.era
-    for batch in batches {
-      guard entries[batch.index]?.header.hash != batch.header.hash else {
-        due = batch.header.sequenceAfter
-        era = batch.header.stamp.hybrid.era
-        if let change = batch.membershipChange {
-          (membership, members) = (change.membership, change.members)
-        }
-        continue
-      }
+    for batch in batches.dropFirst(held.count) {
       guard due == nil || batch.header.firstSequence == due, batch.hasSoundRecords else {
         effects.append(
           .note(
