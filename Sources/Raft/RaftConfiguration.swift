@@ -28,6 +28,9 @@ package struct RaftConfiguration: Sendable {
   /// HAZARD: leases are safe only if no node's clock runs so much faster than another's that the
   /// difference exceeds `electionTicksMin - leaseTicks`. Otherwise a read may return old data.
   package let leaseTicks: Int
+  /// For how many ticks after a leader's message this node helps nobody else to be elected, so that
+  /// the leader can hold a lease. 0 if leases are disabled.
+  var promisedTicks: Int { leaseTicks > 0 ? electionTicksMin : 0 }
   /// Faults injected by the simulator; empty everywhere else.
   package var canary: RaftCanary = []
 

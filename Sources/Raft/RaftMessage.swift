@@ -20,8 +20,10 @@ package enum RaftMessage: Hashable, Sendable {
   /// A leader's heartbeat. `commit` is at most the highest index that the leader knows this
   /// follower holds. `round` counts the leader's heartbeats in its term; the answer repeats it.
   case heartbeatRequest(term: Term, commit: LogIndex, round: UInt64)
-  /// The answer to a heartbeat, with the answering node's term.
-  case heartbeatResponse(term: Term, round: UInt64)
+  /// The answer to a heartbeat, with the answering node's term. `round` is 0 if the heartbeat was
+  /// of an earlier term. `promisedTicks`: for how long the sender helps nobody else to be elected,
+  /// even if it loses the leader's connection; 0 if it gives no leases.
+  case heartbeatResponse(term: Term, round: UInt64, promisedTicks: Int = 0)
   /// The leader transfers leadership to the receiver, which campaigns at once (thesis §3.10).
   case timeoutNow(term: Term)
   /// Asks the leader for a read index: the index up to which the sender must have applied the log
@@ -36,8 +38,8 @@ package enum RaftMessage: Hashable, Sendable {
     switch self {
     case .preVoteRequest(let term, _), .preVoteResponse(let term, _),
       .voteRequest(let term, _, _), .voteResponse(let term, _),
-      .heartbeatRequest(let term, _, _), .heartbeatResponse(let term, _), .timeoutNow(let term),
-      .readRequest(let term, _), .readResponse(let term, _, _):
+      .heartbeatRequest(let term, _, _), .heartbeatResponse(let term, _, _),
+      .timeoutNow(let term), .readRequest(let term, _), .readResponse(let term, _, _):
       term
     case .appendRequest(let request): request.term
     case .appendResponse(let response): response.term

@@ -44,12 +44,15 @@ extension RaftNode {
     guard leaderTerm >= term else {
       // An answer with this node's term informs a leader that was cut off about the later term. It
       // also starts a new election if this node is ahead of all others in term; without it the node
-      // would refuse the leader forever.
-      answer(.heartbeatResponse(term: term, round: round), to: sender, into: &effects)
+      // would refuse the leader forever. It names no round: the sender may lead this node's term by
+      // now, and would take the old round for one of that term.
+      answer(.heartbeatResponse(term: term, round: 0), to: sender, into: &effects)
       return
     }
     guard follow(sender, term: leaderTerm, into: &effects) else { return }
-    answer(.heartbeatResponse(term: term, round: round), to: sender, into: &effects)
+    answer(
+      .heartbeatResponse(term: term, round: round, promisedTicks: configuration.promisedTicks),
+      to: sender, into: &effects)
     guard leaderCommit <= last.index else {
       faults.beyondLog += 1
       return
@@ -84,7 +87,7 @@ extension RaftNode {
     } else {
       becomeFollower(term: leaderTerm, leader: sender, into: &effects)
     }
-    ticksSinceLeader = 0
+    boundTicks = max(boundTicks, configuration.promisedTicks)
     return true
   }
 

@@ -60,15 +60,17 @@ extension RaftNode {
       state = .follower(follower)
       if let place = voterSet.voters.filter({ $0 != peer }).firstIndex(of: id) {
         // This node votes for itself too, so it waits until the lease that it gave has ended.
-        let leaseTicksLeft = isBoundByLease ? configuration.electionTicksMin - ticksSinceLeader : 0
-        timer.hasten(ticksLeft: max(leaseTicksLeft, 1) + place * configuration.heartbeatTicks)
+        timer.hasten(ticksLeft: max(boundTicks, 1) + place * configuration.heartbeatTicks)
       }
     }
     guard let position = voterSet.position(of: peer), position != voterSet.ownPosition else {
       return
     }
     guard var leader = takeLeader() else { return }
-    leader.progress[position].probe(from: leader.progress[position].match.next)
+    // A probe goes on where it was. `match` may still be 0, and the whole log would be sent again.
+    let progress = leader.progress[position]
+    leader.progress[position].probe(
+      from: progress.flow == .replicate ? progress.match.next : progress.next)
     state = .leader(leader)
   }
 
@@ -92,7 +94,8 @@ extension RaftNode {
   /// Processes the answer to a heartbeat. Entries that the follower should have acknowledged by now
   /// were lost and are sent again.
   mutating func receiveHeartbeatResponse(
-    term answered: Term, round: UInt64, from position: Int, into effects: inout [RaftEffect]
+    term answered: Term, round: UInt64, promisedTicks: Int, from position: Int,
+    into effects: inout [RaftEffect]
   ) {
     guard isCurrentResponse(term: answered, into: &effects) else { return }
     guard var leader = takeLeader() else { return }
@@ -102,7 +105,7 @@ extension RaftNode {
       return
     }
     guard round > leader.progress[position].roundHeard else { return }
-    noteAnswer(&leader, round: round, by: position)
+    noteAnswer(&leader, round: round, promisedTicks: promisedTicks, by: position)
     leader.progress[position].ticksSilent = 0
     leader.progress[position].resume()
     if leader.progress[position].flow != .replicate

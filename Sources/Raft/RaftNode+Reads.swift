@@ -113,9 +113,12 @@ extension RaftNode {
     leader.rounds.append(SentRound(round: leader.round, tick: now))
   }
 
-  /// Records that the follower at `position` answered `round`.
-  func noteAnswer(_ leader: inout LeaderState, round: UInt64, by position: Int) {
+  /// Records that the follower at `position` answered `round`. The answer counts for the lease only
+  /// if the follower promises as much as this node would, because their settings may differ.
+  func noteAnswer(_ leader: inout LeaderState, round: UInt64, promisedTicks: Int, by position: Int)
+  {
     leader.progress[position].roundHeard = round
+    guard promisedTicks >= configuration.promisedTicks else { return }
     if let sent = leader.rounds.first(where: { $0.round == round }) {
       leader.progress[position].roundSent = UInt64(sent.tick) + 1
     }

@@ -46,8 +46,9 @@ extension RaftNode {
       receiveVoteResponse(term: term, isGranted: granted, from: position, into: &effects)
     case .appendResponse(let response):
       receiveAppendResponse(response, from: position, into: &effects)
-    case .heartbeatResponse(let term, let round):
-      receiveHeartbeatResponse(term: term, round: round, from: position, into: &effects)
+    case .heartbeatResponse(let term, let round, let promisedTicks):
+      receiveHeartbeatResponse(
+        term: term, round: round, promisedTicks: promisedTicks, from: position, into: &effects)
     case .preVoteRequest, .voteRequest, .appendRequest, .heartbeatRequest, .timeoutNow,
       .readRequest, .readResponse:
       preconditionFailure("not an answer")

@@ -3,7 +3,7 @@ import Bytes
 extension RaftNode {
   /// Processes one tick.
   mutating func tick(into effects: inout [RaftEffect]) {
-    ticksSinceLeader = min(ticksSinceLeader + 1, configuration.electionTicksMin)
+    boundTicks = max(boundTicks - 1, 0)
     guard var leader = takeLeader() else {
       // A single voter campaigns without waiting for the timeout, unless a leader that was just
       // removed may still hold a lease.
@@ -63,9 +63,7 @@ extension RaftNode {
   /// Whether a leader may rely on this node for its lease (thesis §6.4.1). This includes a leader
   /// of an earlier term, because a leader that holds a lease may not know of the later term yet,
   /// and a leader that this node followed before a restart.
-  var isBoundByLease: Bool {
-    configuration.leaseTicks > 0 && ticksSinceLeader < configuration.electionTicksMin
-  }
+  var isBoundByLease: Bool { boundTicks > 0 }
 
   /// Whether this node may campaign: it has a vote, or it had one before the latest configuration,
   /// which is not known to be committed. In the second case it may be the only live node that holds

@@ -55,9 +55,9 @@ package struct RaftNode: Sendable {
   /// lost entries that it may have acknowledged: it votes as if its log ended at least here
   /// (``init``). ``EntryID/zero`` if there is no such limit.
   package internal(set) var voteFloor: EntryID
-  /// Ticks since the later of the start and the last message from a followed leader. Stops at
-  /// `electionTicksMin`.
-  var ticksSinceLeader = 0
+  /// Ticks for which this node still helps nobody to be elected, because a leader may rely on that
+  /// for its lease (thesis §6.4.1).
+  var boundTicks = 0
   /// Whether the storage may lack entries that this node acknowledged in the term of the next
   /// leader that sends it a message.
   var restrictsVoteByNextLeader = false
@@ -103,12 +103,15 @@ package struct RaftNode: Sendable {
   /// and so does every log that is at least as up to date as that member's (Raft §5.4.3). The node
   /// can therefore vote at once, for such logs only, until its own log is one of them.
   ///
+  /// `mayHaveGivenLease`: the node may have run with leases until just now. It then waits for the
+  /// end of such a lease even if its configuration has none.
+  ///
   /// Preconditions: `commit` is within `log`; `votingState.term` is not before the log's last term
   /// and, if there is a `voteRestriction`, is after it.
   package init(
     configuration: RaftConfiguration, votingState: VotingState, log: RaftLogTerms, commit: LogIndex,
     memberships: MembershipLog? = nil, voteRestriction: Term? = nil, voteFloor: EntryID = .zero,
-    random seed: UInt64
+    mayHaveGivenLease: Bool = false, random seed: UInt64
   ) {
     precondition(commit <= log.last.index, "commit is within the log")
     precondition(votingState.term >= log.last.term, "the term must not be before the last entry's")
@@ -122,8 +125,12 @@ package struct RaftNode: Sendable {
     voterSet = VoterSet(memberships.current.membership, own: configuration.id)
     // If this node is still the cluster's only member since the start, there never was another
     // leader, so there is no lease to wait for.
-    if voterSet.isAlone && memberships.current.index == .zero {
-      ticksSinceLeader = configuration.electionTicksMin
+    if !voterSet.isAlone || memberships.current.index > .zero {
+      boundTicks = configuration.promisedTicks
+    }
+    // A leader that removed itself has stepped down when that change is committed.
+    if mayHaveGivenLease && (!voterSet.isAlone || memberships.current.index > commit) {
+      boundTicks = configuration.electionTicksMin
     }
     self.voteRestriction = voteRestriction.flatMap { $0 < log.last.term ? nil : $0 }
     self.voteFloor = log.last.isAtLeastAsUpToDate(as: voteFloor) ? .zero : voteFloor

@@ -130,7 +130,8 @@ package struct Replica: ~Copyable {
     raft = RaftNode(
       configuration: configuration.raft, votingState: votingState, log: recovery.terms,
       commit: recovery.applied.index, memberships: recovery.memberships,
-      voteRestriction: voteRestriction, voteFloor: voteFloor, random: seed)
+      voteRestriction: voteRestriction, voteFloor: voteFloor,
+      mayHaveGivenLease: votingState.term > .zero, random: seed)
     changes = recovery.changes
     var generator = SeededGenerator(seed: seed)
     reads = LinearizableReads(firstContext: generator.next())

@@ -12,13 +12,61 @@ import Testing
   private func holder() -> RaftNode {
     var node = RaftNode.member(nodeA, of: voters, leaseTicks: 6)
     node.winAndSettle()
-    node.take(.heartbeatResponse(term: node.term, round: 1), from: nodeB)
+    node.take(.heartbeatResponse(term: node.term, round: 1, promisedTicks: 10), from: nodeB)
     return node
   }
 
   @Test func `a leader with a lease answers reads without a heartbeat round`() {
     var node = holder()
     #expect(node.take(read) == [.readReady(context: 1, index: node.commit)])
+  }
+
+  @Test(arguments: [0, 9]) func `an answer that promises too little gives no lease`(ticks: Int) {
+    var node = RaftNode.member(nodeA, of: voters, leaseTicks: 6)
+    node.winAndSettle()
+    node.take(.heartbeatResponse(term: node.term, round: 1, promisedTicks: ticks), from: nodeB)
+    #expect(node.take(read).messages(to: nodeB).count == 1)
+    // It still confirms a read.
+    #expect(
+      node.take(.heartbeatResponse(term: node.term, round: 2, promisedTicks: ticks), from: nodeB)
+        .contains(.readReady(context: 1, index: node.commit)))
+  }
+
+  @Test(arguments: [(0, 0), (6, 10)])
+  func `a node says for how long it refuses votes`(lease: Int, promised: Int) {
+    var node = RaftNode.member(nodeB, of: voters, leaseTicks: lease)
+    #expect(
+      node.takeHeartbeat(1, from: nodeA).messages(to: nodeA)
+        == [.heartbeatResponse(term: Term(1), round: 1, promisedTicks: promised)])
+  }
+
+  @Test func `a node that restarts without leases waits for the one that it may have given`() {
+    var node = RaftNode(
+      configuration: .test(nodeB), votingState: VotingState(term: Term(1), vote: nil),
+      log: RaftLogTerms([1]), commit: .zero, mayHaveGivenLease: true, random: 7)
+    let vote = RaftMessage.voteRequest(term: Term(7), last: EntryID(9, 6), transfer: false)
+    node.takeTicks(9)
+    #expect(node.take(vote, from: nodeC).isEmpty)
+    node.take(.tick)
+    #expect(
+      node.take(vote, from: nodeC).messages(to: nodeC)
+        == [.voteResponse(term: Term(7), granted: true)])
+  }
+
+  @Test(arguments: [(1, 10), (2, 1)] as [(UInt64, Int)])
+  func `the last voter waits after a restart until its leader is known to have left`(
+    commit: UInt64, ticks: Int
+  ) {
+    var memberships = MembershipLog(initial: .voters(2))
+    memberships.append(MembershipEntry(index: LogIndex(2), membership: Membership(voters: [nodeB])))
+    var node = RaftNode(
+      configuration: .test(nodeB, of: 2), votingState: VotingState(term: Term(1), vote: nil),
+      log: RaftLogTerms([1, 1]), commit: LogIndex(commit), memberships: memberships,
+      mayHaveGivenLease: true, random: 7)
+    node.takeTicks(ticks - 1)
+    #expect(node.role == .follower)
+    node.take(.tick)
+    #expect(node.role == .leader)
   }
 
   @Test func `a lease ends after its ticks`() {
@@ -60,7 +108,7 @@ import Testing
     var node = RaftNode.member(nodeA, of: voters, leaseTicks: 6)
     node.winAndSettle()
     node.takeTicks(5)
-    node.take(.heartbeatResponse(term: node.term, round: 1), from: nodeB)
+    node.take(.heartbeatResponse(term: node.term, round: 1, promisedTicks: 10), from: nodeB)
     #expect(node.take(read) == [.readReady(context: 1, index: node.commit)])
     node.take(.tick)
     #expect(node.take(read).messages(to: nodeB).count == 1)
@@ -70,7 +118,7 @@ import Testing
     var node = RaftNode.member(nodeA, of: voters, leaseTicks: 6)
     node.winAndSettle()
     node.takeTicks(6)
-    node.take(.heartbeatResponse(term: node.term, round: 1), from: nodeB)
+    node.take(.heartbeatResponse(term: node.term, round: 1, promisedTicks: 10), from: nodeB)
     #expect(node.take(read).messages(to: nodeB).count == 1)
   }
 
@@ -80,7 +128,7 @@ import Testing
     #expect(node.take(read).messages(to: nodeB).count == 1)
     var other = RaftNode.member(nodeA, of: voters)
     other.winAndSettle()
-    other.take(.heartbeatResponse(term: other.term, round: 1), from: nodeB)
+    other.take(.heartbeatResponse(term: other.term, round: 1, promisedTicks: 10), from: nodeB)
     #expect(other.take(read).messages(to: nodeB).count == 1)
   }
 
@@ -88,7 +136,7 @@ import Testing
     let membership = Membership(voters: [nodeA, nodeB, nodeC], learners: [nodeD])
     var node = RaftNode.member(nodeA, of: membership, leaseTicks: 6)
     node.winAndSettle()
-    node.take(.heartbeatResponse(term: node.term, round: 1), from: nodeD)
+    node.take(.heartbeatResponse(term: node.term, round: 1, promisedTicks: 10), from: nodeD)
     #expect(node.take(read).messages(to: nodeB).count == 1)
   }
 
@@ -104,7 +152,7 @@ import Testing
     #expect(node.role == .leader)
     node.takeTicks(2)
     let round = node.heartbeatRound()
-    node.take(.heartbeatResponse(term: node.term, round: round), from: nodeB)
+    node.take(.heartbeatResponse(term: node.term, round: round, promisedTicks: 10), from: nodeB)
     #expect(node.take(.read(context: 2, ticksOverdue: 0)).messages(to: nodeB).count == 1)
   }
 
@@ -114,9 +162,9 @@ import Testing
     node.winAndSettle()
     for learner in [nodeD, nodeE] { node.takeAck(2, from: learner) }
     try node.change(voters: [nodeA, nodeD, nodeE])
-    node.take(.heartbeatResponse(term: node.term, round: 1), from: nodeB)
+    node.take(.heartbeatResponse(term: node.term, round: 1, promisedTicks: 10), from: nodeB)
     #expect(node.take(read).messages(to: nodeB).count == 1)
-    node.take(.heartbeatResponse(term: node.term, round: 1), from: nodeD)
+    node.take(.heartbeatResponse(term: node.term, round: 1, promisedTicks: 10), from: nodeD)
     #expect(
       node.take(.read(context: 2, ticksOverdue: 0)) == [.readReady(context: 2, index: node.commit)])
   }

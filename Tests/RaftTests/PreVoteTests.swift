@@ -124,10 +124,10 @@ import Testing
     var ahead = RaftNode.test(nodeC, term: 8)
     let effects = ahead.take(
       .heartbeatRequest(term: Term(2), commit: .zero, round: 3), from: nodeA)
-    #expect(effects == [.send(.heartbeatResponse(term: Term(8), round: 3), to: nodeA)])
+    #expect(effects == [.send(.heartbeatResponse(term: Term(8), round: 0), to: nodeA)])
     var leader = RaftNode.test()
     leader.win()
-    leader.take(.heartbeatResponse(term: Term(8), round: 3), from: nodeC)
+    leader.take(.heartbeatResponse(term: Term(8), round: 0), from: nodeC)
     #expect(leader.role == .follower)
     #expect(leader.term == Term(8))
   }

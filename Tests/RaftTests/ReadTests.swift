@@ -24,6 +24,18 @@ import Testing
     #expect(node.take(heard(Term(2), 2), from: nodeD).isEmpty)
   }
 
+  @Test func `the answer to a heartbeat of an earlier term does not confirm a read`() throws {
+    var follower = RaftNode.test(nodeB, term: 2)
+    let late = try #require(
+      follower.takeHeartbeat(1, from: nodeA, round: 2).messages(to: nodeA).first)
+    var node = RaftNode.test()
+    node.winAndSettle()
+    node.take(read(7))
+    #expect(node.take(late, from: nodeB).isEmpty && node.faults == RaftNode.test().faults)
+    #expect(
+      node.take(heard(Term(2), 2), from: nodeB) == [.readReady(context: 7, index: LogIndex(2))])
+  }
+
   @Test func `the answer to an earlier round does not confirm a read`() {
     var node = RaftNode.test()
     node.winAndSettle()

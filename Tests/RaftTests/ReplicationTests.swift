@@ -306,6 +306,15 @@ import Testing
     #expect(node.take(answer, from: nodeB).appends(to: nodeB) == [[2, 4]])
   }
 
+  @Test func `a follower that is unreachable at the election is not sent the whole log`() {
+    var node = RaftNode.test(log: Array(repeating: 1, count: 50))
+    node.win()
+    node.take(.propose(count: 1))
+    node.take(.unreachable(nodeB))
+    let answer = RaftMessage.heartbeatResponse(term: Term(2), round: 1)
+    #expect(node.take(answer, from: nodeB).appends(to: nodeB) == [[50, 1]])
+  }
+
   @Test func `a follower that reconnects is probed even if it lacks nothing`() {
     var node = RaftNode.test()
     node.winAndSettle()

@@ -62,7 +62,7 @@ extension RaftMessage {
     case .appendResponse(let response): response.text
     case .heartbeatRequest(let term, let commit, let round):
       "heartbeat \(round), term \(term.rawValue), commit \(commit.rawValue)"
-    case .heartbeatResponse(let term, let round):
+    case .heartbeatResponse(let term, let round, _):
       "heartbeat \(round) answered, term \(term.rawValue)"
     case .timeoutNow(let term): "campaign now, term \(term.rawValue)"
     case .readRequest(_, let context): "read \(context)?"

@@ -56,7 +56,7 @@ import Testing
             outcome: .rejected(
               hint: AppendHint(previous: LogIndex(4), cause: .logEnd(last: entry)))))),
       .raft(.heartbeatRequest(term: Term(3), commit: LogIndex(2), round: 8)),
-      .raft(.heartbeatResponse(term: Term(3), round: 8)),
+      .raft(.heartbeatResponse(term: Term(3), round: 8, promisedTicks: 30)),
       .raft(.timeoutNow(term: Term(3))),
       .checkpoint(
         SignedCheckpoint(

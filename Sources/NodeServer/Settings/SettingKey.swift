@@ -185,7 +185,7 @@ extension SettingKey {
   static let lease = SettingKey(
     "raft.lease_milliseconds", .integer(default: 0, 0...60_000),
     "How long after a round of heartbeats a leader confirms reads without asking a majority. 0: it"
-      + " always asks. Less than raft.election_milliseconds_min, and the same on all nodes."
+      + " always asks. Less than raft.election_milliseconds_min. It needs a majority that sets it."
       + " HAZARD: see the operator's guide.")
   static let batchEvents = SettingKey(
     "batch.events_max", .integer(default: 8192, 1...65_536),

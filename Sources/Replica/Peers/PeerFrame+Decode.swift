@@ -135,7 +135,9 @@ extension PeerFrame {
       return .heartbeatRequest(
         term: term, commit: commit, round: try reader.integer(UInt64.self, in: bytes))
     case .heartbeatResponse:
-      return .heartbeatResponse(term: term, round: try reader.integer(UInt64.self, in: bytes))
+      let round = try reader.integer(UInt64.self, in: bytes)
+      return .heartbeatResponse(
+        term: term, round: round, promisedTicks: Int(try reader.integer(UInt32.self, in: bytes)))
     case .timeoutNow: return .timeoutNow(term: term)
     case .readRequest:
       return .readRequest(term: term, context: try reader.integer(UInt64.self, in: bytes))

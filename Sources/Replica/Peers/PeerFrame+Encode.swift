@@ -95,10 +95,11 @@ extension PeerFrame {
         writer.integer(commit.rawValue)
         writer.integer(round)
       }
-    case .heartbeatResponse(let term, let round):
+    case .heartbeatResponse(let term, let round, let promisedTicks):
       frame(.heartbeatResponse, into: &writer) { writer in
         writer.integer(term.rawValue)
         writer.integer(round)
+        writer.integer(UInt32(clamping: promisedTicks))
       }
     case .timeoutNow(let term):
       frame(.timeoutNow, into: &writer) { $0.integer(term.rawValue) }

@@ -213,7 +213,7 @@ package struct SignedGreetings: Hashable, Sendable {
 /// The first frame that each side sends, at most ``PeerFrame/greetingByteCountMax`` bytes.
 package struct PeerGreeting: Hashable, Sendable {
   /// The protocol versions that this build supports.
-  package static let versions: ClosedRange<UInt16> = 10...10
+  package static let versions: ClosedRange<UInt16> = 11...11
   /// Length of a nonce, bytes.
   package static let nonceByteCount = 32
 

@@ -76,12 +76,10 @@ package struct NodeOptions: Sendable {
   package var snapshotEventsMin: Int
 
   /// Copies the heartbeat and election timeouts from `other`, because they must suit the network.
-  /// Also copies the lease: a node without one does not wait for another node's to end.
   mutating func keepTimeouts(of other: NodeOptions) {
     heartbeatTicks = other.heartbeatTicks
     electionTicksMin = other.electionTicksMin
     electionTicksMax = other.electionTicksMax
-    hasLease = other.hasLease
   }
 
   init(_ random: inout SeededGenerator) {
