@@ -94,6 +94,7 @@ struct BatchesBenchmark: Sendable {
           "node \(position + 1) has \(added) new payments; \(total) were acknowledged.")
       }
     }
+    try await nodes.waitForIDFiles()
     let stored = Double(nodes.logByteCount) / Double(max(total * settings.replicas, 1))
     let terms = [before, after].map { $0.map(\.term).max() ?? 0 }
     section.totals = [
@@ -105,8 +106,8 @@ struct BatchesBenchmark: Sendable {
       .count("bytes_per_payment_max", 55), .count("elections_max", 0),
     ]
     section.notes.append(
-      "Bytes are those of log and index on one replica. The limits hold for packed batches of "
-        + "8,192 and three replicas on two cores.")
+      "Bytes are those of log and index on one replica; a merge of id files briefly takes up to 8 "
+        + "more. The limits hold for packed batches of 8,192 and three replicas on two cores.")
     return section
   }
 

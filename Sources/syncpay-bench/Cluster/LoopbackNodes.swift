@@ -152,6 +152,18 @@ final class LoopbackNodes: Sendable {
     }
   }
 
+  /// Waits up to a minute until no node writes a file of old ids. During a merge, its ids are on
+  /// the disk twice.
+  func waitForIDFiles() async throws {
+    let deadline = ContinuousClock.now + .seconds(60)
+    let directories = commands.indices.map { "\(directory.path)/node\($0 + 1)/ids" }
+    while ContinuousClock.now < deadline,
+      directories.flatMap(Files.paths(under:)).contains(where: { $0.hasSuffix(".partial") })
+    {
+      try await Task.sleep(for: .milliseconds(50))
+    }
+  }
+
   /// Resident memory of all nodes, bytes (proc(5), `/proc/PID/statm`, field 2).
   var residentByteCount: Int {
     pids.reduce(0) { sum, pid in

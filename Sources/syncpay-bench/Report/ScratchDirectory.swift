@@ -26,10 +26,14 @@ struct ScratchDirectory: Sendable {
 }
 
 extension Files {
+  /// The relative paths of everything under a directory; none if it cannot be read.
+  static func paths(under directory: String) -> [String] {
+    (try? FileManager.default.subpathsOfDirectory(atPath: directory)) ?? []
+  }
+
   /// Total size of all files under a directory, bytes.
   static func byteCount(under directory: String) -> Int {
-    let files = (try? FileManager.default.subpathsOfDirectory(atPath: directory)) ?? []
-    return files.reduce(0) { sum, name in
+    paths(under: directory).reduce(0) { sum, name in
       let facts = try? FileManager.default.attributesOfItem(atPath: "\(directory)/\(name)")
       guard facts?[.type] as? FileAttributeType == .typeRegular else { return sum }
       return sum + (facts?[.size] as? Int ?? 0)
