@@ -45,6 +45,8 @@ package struct NodeClock: Sendable {
   private var outMonotonic: Int64?
   /// Since when the agreeing sources have been so few that the silent servers could outvote them.
   private var minorityMonotonic: Int64?
+  /// The sources that were falsetickers when they were last compared with others.
+  private var outvoted: Set<ClockSource> = []
 
   /// Creates a clock without samples: corrected time starts at raw time and advances with the
   /// monotonic clock. `epoch` continues the numbering of an earlier run.
@@ -324,15 +326,17 @@ extension NodeClock {
     raw: Int64, monotonic now: Int64
   ) -> Estimate {
     var outcome = ClockEnsemble.intersect(externals)
-    if waitsForSilentServers(outcome.agreement, heardCount: externals.count, monotonic: now) {
-      outcome = ClockEnsemble.Outcome(agreement: nil, verdicts: externals.map { _ in .settling })
-      guard isSettled else {
+    if let doubt = doubt(about: outcome.agreement, heardCount: externals.count, monotonic: now) {
+      outcome = ClockEnsemble.Outcome(agreement: nil, verdicts: externals.map { _ in doubt })
+      guard isSettled || doubt != .settling else {
         for candidate in externals + members { setVerdict(.settling, of: candidate.source) }
         return .none
       }
     }
     if let agreement = outcome.agreement {
       apply(outcome.verdicts, to: externals)
+      outvoted.formUnion(externals.map(\.source))
+      outvoted.subtract(agreement.chosen)
       return .agreed(agreement)
     }
     let median = ClockEnsemble.median(
@@ -353,13 +357,15 @@ extension NodeClock {
     return choose(agreement, members, raw: raw, monotonic: now)
   }
 
-  /// Whether `agreement` must wait, because the silent servers could outvote its sources and the
-  /// clock did not follow these before. A false server may just be the first whose response
-  /// arrives. The wait lasts for one new burst of requests to the silent servers. A peer or the
-  /// kernel is not doubted: it has compared its own servers.
-  private mutating func waitsForSilentServers(
-    _ agreement: ClockAgreement?, heardCount: Int, monotonic now: Int64
-  ) -> Bool {
+  /// Why `agreement` is not followed now; nil if it is. This concerns servers that the silent ones
+  /// could outvote and that the clock did not follow before: a false server may just be the first
+  /// to respond, or the last.
+  ///
+  /// Known falsetickers are never followed so. Others are after a new burst of requests to the
+  /// silent servers. A peer or the kernel is not doubted: it has compared its own servers.
+  private mutating func doubt(
+    about agreement: ClockAgreement?, heardCount: Int, monotonic now: Int64
+  ) -> ClockVerdict? {
     let silent = sources.indices.filter { index in
       guard sources[index].source.isServer else { return false }
       switch sources[index].verdict {
@@ -372,14 +378,18 @@ extension NodeClock {
       discipline.reference != .external || !agreement.chosen.contains(where: chosen.contains)
     else {
       minorityMonotonic = nil
-      return false
+      return nil
+    }
+    guard !outvoted.isSuperset(of: agreement.chosen) else {
+      minorityMonotonic = nil
+      return .noMajority(largest: agreement.chosen.count, of: heardCount + silent.count)
     }
     if minorityMonotonic == nil {
       for index in silent { sources[index].beginBurst(monotonic: now) }
     }
     let since = minorityMonotonic ?? now
     minorityMonotonic = since
-    return now - since < minorityNanoseconds
+    return now - since < minorityNanoseconds ? .settling : nil
   }
 
   /// Length of the wait for silent servers, nanoseconds.

@@ -263,17 +263,24 @@ private let node4 = ClockSource.peer(NodeID(4))
     #expect(next - bench.now <= 16 * second)
   }
 
-  @Test(arguments: [false, true])
-  func `a false server that responds first does not set the clock`(afterOutage: Bool) throws {
+  @Test func `a falseticker is not followed when the other servers fall silent`() throws {
     var bench = Bench(servers: 3)
-    if afterOutage {
+    bench.poll(after: second / 2)
+    for server: UInt16 in [1, 2] { try bench.hear(.server(server), offset: 0) }
+    for _ in 0..<1_200 {
+      try bench.hear(.server(0), offset: 900 * second)
       bench.poll(after: second / 2)
-      for server in 0..<3 {
-        try bench.hear(.server(UInt16(server)), offset: server == 0 ? 900 * second : 0)
-      }
-      for _ in 0..<600 { bench.poll(after: second / 2) }
-      #expect(bench.reading.status == .holdover)
     }
+    #expect(bench.reading.status == .holdover && bench.reading.boundNanoseconds < second)
+    #expect(abs(bench.reading.correctedNanoseconds - base - bench.now) < 2 * millisecond)
+    #expect(bench.verdict(.server(0)) == .noMajority(largest: 1, of: 3))
+    for server: UInt16 in [1, 2] { try bench.hear(.server(server), offset: 0) }
+    bench.poll(after: millisecond)
+    #expect(bench.reading.status == .synchronized)
+  }
+
+  @Test func `a false server that responds first does not set the clock`() throws {
+    var bench = Bench(servers: 3)
     for _ in 0..<16 {
       bench.poll(after: second / 2)
       try bench.hear(.server(0), offset: 900 * second)
