@@ -119,7 +119,8 @@ package struct RaftNode: Sendable {
       votingState.term > voteRestriction ?? .zero || voteRestriction == nil,
       "the term must be after the restricted one")
     self.configuration = configuration
-    let memberships = memberships ?? MembershipLog(initial: configuration.initial)
+    var memberships = memberships ?? MembershipLog(initial: configuration.initial)
+    memberships.compact(committed: commit)
     precondition(memberships.current.index <= log.last.index, "configuration beyond the log")
     self.memberships = memberships
     voterSet = VoterSet(memberships.current.membership, own: configuration.id)

@@ -303,7 +303,13 @@ import Testing
     }
     cluster.run(ticks: 100)
     _ = cluster.submit(draft(1), at: leader)
-    cluster.run(ticks: 40)
+    cluster.run(ticks: 200)
+  }
+
+  /// Restarts the follower, half of the time from a snapshot.
+  private func restart() {
+    cluster.crash(follower)
+    cluster.start(follower)
   }
 
   private var log: [Batch] { cluster.disks[follower]!.written }
@@ -330,7 +336,20 @@ import Testing
 
   @Test func `old changes of members are accepted again, wherever the request starts`() throws {
     #expect(log.count { $0.header.changesMembers } >= 5)
-    for first in log.indices { #expect(try takes(from: first), "from \(first)") }
+    for first in log.indices {
+      for _ in 0..<6 {
+        restart()
+        #expect(try takes(from: first), "from \(first)")
+      }
+    }
+  }
+
+  @Test func `a restart does not bring back configurations that were replaced`() {
+    let before = cluster.boxes[follower]!.replica.raft.memberships
+    for _ in 0..<10 {
+      restart()
+      #expect(cluster.boxes[follower]!.replica.raft.memberships == before)
+    }
   }
 
   @Test func `a batch after repeated ones is still checked`() throws {
