@@ -127,3 +127,13 @@ package struct PeerClockAnswer: Hashable, Sendable {
         reference: reference, isDirect: clock & 16 != 0))
   }
 }
+
+extension ClockSource {
+  /// Whether the source provides true time itself: a time server or the kernel.
+  var isReference: Bool {
+    switch self {
+    case .server, .kernel: true
+    case .host, .peer: false
+    }
+  }
+}

@@ -198,3 +198,26 @@ struct ClockSourceState: Hashable, Sendable {
     }
   }
 }
+
+extension ClockSourceState {
+  /// The source's true time, if it can provide it: a reference, or a peer that is synchronized by
+  /// its own references.
+  func externalCandidate(monotonic now: Int64) -> ClockCandidate? {
+    candidate(source.isReference ? .raw : .external, monotonic: now)
+  }
+
+  /// The source's raw clock, if it is a member of the cluster.
+  func memberCandidate(monotonic now: Int64) -> ClockCandidate? {
+    source.isReference ? nil : candidate(.raw, monotonic: now)
+  }
+
+  private func candidate(_ role: ClockFilter.Role, monotonic now: Int64) -> ClockCandidate? {
+    estimate(role, monotonic: now).map {
+      ClockCandidate(
+        source: source, offsetNanoseconds: $0.offsetNanoseconds,
+        errorNanoseconds: $0.errorNanoseconds, ratePartsPerBillion: $0.ratePartsPerBillion,
+        rateErrorPartsPerBillion: $0.rateErrorPartsPerBillion,
+        jitterNanoseconds: filter.fit(role)?.deviation ?? 0)
+    }
+  }
+}

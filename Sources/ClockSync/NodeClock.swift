@@ -30,7 +30,7 @@ package struct NodeClock: Sendable {
   private(set) var stepCount = 0
   private(set) var lastStepNanoseconds: Int64 = 0
   private(set) var pauseCount = 0
-  private var chosen: [ClockSource] = []
+  var chosen: [ClockSource] = []
   /// Monotonic time until which an estimate waits for all references to respond.
   private var settleMonotonic: Int64
   /// End of the start phase, monotonic nanoseconds. Until then corrected time is stepped to a
@@ -44,9 +44,9 @@ package struct NodeClock: Sendable {
   /// Since when corrected time has been too far from the sources to be slewed to them.
   private var outMonotonic: Int64?
   /// Since when the agreeing sources have been so few that the silent servers could outvote them.
-  private var minorityMonotonic: Int64?
+  var minorityMonotonic: Int64?
   /// The sources that were falsetickers when they were last compared with others.
-  private var outvoted: Set<ClockSource> = []
+  var outvoted: Set<ClockSource> = []
 
   /// Creates a clock without samples: corrected time starts at raw time and advances with the
   /// monotonic clock. `epoch` continues the numbering of an earlier run.
@@ -357,47 +357,6 @@ extension NodeClock {
     return choose(agreement, members, raw: raw, monotonic: now)
   }
 
-  /// Why `agreement` is not followed now; nil if it is. This concerns servers that the silent ones
-  /// could outvote and that the clock did not follow before: a false server may just be the first
-  /// to respond, or the last.
-  ///
-  /// Known falsetickers are never followed so. Others are after a new burst of requests to the
-  /// silent servers. A peer or the kernel is not doubted: it has compared its own servers.
-  private mutating func doubt(
-    about agreement: ClockAgreement?, heardCount: Int, monotonic now: Int64
-  ) -> ClockVerdict? {
-    let silent = sources.indices.filter { index in
-      guard sources[index].source.isServer else { return false }
-      switch sources[index].verdict {
-      case .unheard, .stale: return true
-      default: return false
-      }
-    }
-    guard let agreement, agreement.chosen.count * 2 <= heardCount + silent.count,
-      agreement.chosen.allSatisfy(\.isServer),
-      discipline.reference != .external || !agreement.chosen.contains(where: chosen.contains)
-    else {
-      minorityMonotonic = nil
-      return nil
-    }
-    guard !outvoted.isSuperset(of: agreement.chosen) else {
-      minorityMonotonic = nil
-      return .noMajority(largest: agreement.chosen.count, of: heardCount + silent.count)
-    }
-    if minorityMonotonic == nil {
-      for index in silent { sources[index].beginBurst(monotonic: now) }
-    }
-    let since = minorityMonotonic ?? now
-    minorityMonotonic = since
-    return now - since < minorityNanoseconds ? .settling : nil
-  }
-
-  /// Length of the wait for silent servers, nanoseconds.
-  private var minorityNanoseconds: Int64 {
-    let polling = configuration.serverPolling
-    return Int64(polling.burstCount + 1) * polling.burstIntervalNanoseconds
-  }
-
   /// Decides how to use a median that lies between two clocks. A node that already has a better
   /// cluster time keeps it. A node that has just started takes it from a peer that has one.
   private mutating func choose(
@@ -515,40 +474,5 @@ extension NodeClock {
     }
     discipline.status = status
     discipline.reference = reference
-  }
-}
-
-extension ClockSource {
-  fileprivate var isServer: Bool { if case .server = self { true } else { false } }
-
-  /// Whether the source provides true time itself: a time server or the kernel.
-  var isReference: Bool {
-    switch self {
-    case .server, .kernel: true
-    case .host, .peer: false
-    }
-  }
-}
-
-extension ClockSourceState {
-  /// The source's true time, if it can provide it: a reference, or a peer that is synchronized by
-  /// its own references.
-  fileprivate func externalCandidate(monotonic now: Int64) -> ClockCandidate? {
-    candidate(source.isReference ? .raw : .external, monotonic: now)
-  }
-
-  /// The source's raw clock, if it is a member of the cluster.
-  fileprivate func memberCandidate(monotonic now: Int64) -> ClockCandidate? {
-    source.isReference ? nil : candidate(.raw, monotonic: now)
-  }
-
-  private func candidate(_ role: ClockFilter.Role, monotonic now: Int64) -> ClockCandidate? {
-    estimate(role, monotonic: now).map {
-      ClockCandidate(
-        source: source, offsetNanoseconds: $0.offsetNanoseconds,
-        errorNanoseconds: $0.errorNanoseconds, ratePartsPerBillion: $0.ratePartsPerBillion,
-        rateErrorPartsPerBillion: $0.rateErrorPartsPerBillion,
-        jitterNanoseconds: filter.fit(role)?.deviation ?? 0)
-    }
   }
 }
