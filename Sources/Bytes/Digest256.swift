@@ -96,9 +96,11 @@ public struct Digest256Hasher: Sendable {
 
 extension [Digest256Hasher] {
   /// Number of messages with which ``update(_:ends:)`` is fastest on this processor; 1 if it is no
-  /// faster than one update after the other.
-  package static let preferredCount =
-    syncpay_sha256_prefers_each(Digest256Hasher.kind) != 0 ? countMax : 1
+  /// faster than one update after the other. `pauses`: whether the thread may do other work for a
+  /// millisecond or more between its groups of messages.
+  package static func preferredCount(pauses: Bool) -> Int {
+    syncpay_sha256_prefers_each(Digest256Hasher.kind, pauses ? 1 : 0) != 0 ? countMax : 1
+  }
 
   /// Most messages of ``update(_:ends:)``.
   package static let countMax = Int(SYNCPAY_SHA256_EACH_MAX)

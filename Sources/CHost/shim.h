@@ -1,4 +1,7 @@
 #include <malloc.h>
+#include <sched.h>
+#include <stdint.h>
+#include <sys/resource.h>
 #include <sys/timex.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -9,3 +12,19 @@ static inline int chost_memory_file(const char *name) { return (int)syscall(SYS_
 
 // Columns of a character on a terminal (POSIX wcwidth): glibc declares it for _XOPEN_SOURCE alone.
 extern int wcwidth(wchar_t character);
+
+// Changes the calling thread from the default policy to SCHED_BATCH with this time slice, and keeps
+// its niceness (sched_setattr(2), which glibc has only since 2.41). Linux before 6.12 ignores the slice.
+static inline void chost_schedule_as_batch(uint64_t slice_nanoseconds) {
+  if (sched_getscheduler(0) != SCHED_OTHER) return;
+  const struct {
+    uint32_t size, policy;
+    uint64_t flags;
+    int32_t nice;
+    uint32_t priority;
+    uint64_t runtime, deadline, period;
+  } attributes = {
+      .size = sizeof attributes, .policy = 3 /* SCHED_BATCH */,
+      .nice = getpriority(PRIO_PROCESS, 0), .runtime = slice_nanoseconds};
+  syscall(SYS_sched_setattr, 0, &attributes, 0u);
+}

@@ -58,10 +58,10 @@ static struct implementation implementation(int kind) {
     return (struct implementation){
         .one = syncpay_sha256_x86_one, .pairs = syncpay_sha256_x86_pairs, .lane_count = LANES_MAX};
   case SYNCPAY_SHA256_X86_AVX512:
-    // `each` would halve the time of the lists, but a replay on one core was a sixth slower with it.
     return (struct implementation){
         .one = syncpay_sha256_x86_one, .lanes = syncpay_sha256_avx512_sixteen,
-        .pairs = syncpay_sha256_x86_pairs, .lane_count = 16, .lanes_min = 8};
+        .pairs = syncpay_sha256_x86_pairs, .each = syncpay_sha256_avx512_each, .lane_count = 16,
+        .lanes_min = 8};
   case SYNCPAY_SHA256_AVX2:
     return (struct implementation){
         .one = syncpay_sha256_avx2_one, .lanes = syncpay_sha256_avx2_eight,
@@ -177,7 +177,12 @@ void syncpay_sha256_finish(int kind, const struct syncpay_sha256 *message, void 
 /// Fewer messages in the lanes would cost more than one after the other.
 #define EACH_MIN 3
 
-int syncpay_sha256_prefers_each(int kind) { return implementation(kind).each != NULL; }
+int syncpay_sha256_prefers_each(int kind, int pauses) {
+  // After 0.7 ms without AVX-512, Ice Lake runs it at a quarter of its speed for 0.1 to 0.3 ms. That
+  // costs more than the lanes save over the SHA instructions.
+  if (pauses && kind == SYNCPAY_SHA256_X86_AVX512) return 0;
+  return implementation(kind).each != NULL;
+}
 
 /// Adds whole blocks to all messages that lack one, as many as the shortest of them lacks. Returns
 /// false, and adds nothing, if these messages are too few.

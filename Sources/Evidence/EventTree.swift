@@ -136,4 +136,11 @@ package struct EventTree: Hashable, Sendable {
 
   /// Adds the events of a batch by their leaf hashes.
   package mutating func append(_ leaves: [Digest256]) { frontier.append(leaves, tiles: &tiles) }
+
+  /// Adds the events that were added to another tree, which began at this one's frontier.
+  package mutating func append(_ part: SegmentTree) {
+    precondition(part.before == frontier, "the part does not continue this tree")
+    frontier = part.after
+    tiles += part.tiles
+  }
 }

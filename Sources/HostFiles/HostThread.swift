@@ -1,8 +1,11 @@
+import CHost
 import Glibc
 
 /// Thread priorities and parallel work.
 package enum HostThread {
   private static let niceness: Int32 = 10
+  /// Time slice of long work: far longer than any step that a payment waits for.
+  private static let longSliceNanoseconds: UInt64 = 20_000_000
 
   /// Lowers the priority of the calling thread (setpriority(2); on Linux it applies to this thread
   /// only). If the system refuses, nothing changes.
@@ -10,6 +13,12 @@ package enum HostThread {
     // Id 0 is the calling thread.
     _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, niceness)
   }
+
+  /// Marks the calling thread as one with long work that nobody waits for (sched(7),
+  /// `SCHED_BATCH`): a thread that wakes up usually runs before it. Unlike after ``giveWay()`` it
+  /// keeps its share of a busy processor, so it suits work whose delay costs memory. If the system
+  /// refuses, nothing changes.
+  package static func beginLongWork() { chost_schedule_as_batch(longSliceNanoseconds) }
 
   /// Processor time that the calling thread has used, nanoseconds.
   package static var processorNanoseconds: Int64 {

@@ -33,7 +33,10 @@ package struct PosixFileSystem: LogFileSystem {
   package func inBackground(
     _ work: @escaping @Sendable () -> Void
   ) -> @Sendable () -> Void {
-    HostThread.inBackground(work)
+    HostThread.inBackground {
+      HostThread.beginLongWork()
+      work()
+    }
   }
 
   /// Creates a directory and its missing parents with mode 0750, durably.

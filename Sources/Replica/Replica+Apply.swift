@@ -28,6 +28,17 @@ extension Replica {
       effects.append(.apply(work))
       return
     }
+    if !isLedgerAway, state.last.index >= target { prepareNext(into: &effects) }
+  }
+
+  /// Lets the ledger stage prepare the next batch while it waits for the disks, if it is large.
+  private mutating func prepareNext(into effects: inout [ReplicaEffect]) {
+    guard let batch = entries[state.last.index.next],
+      batch.records.count > configuration.inlineByteCountMax, batch.header.hash != preparedHash
+    else { return }
+    preparedHash = batch.header.hash
+    isLedgerAway = true
+    effects.append(.apply(LedgerWork(ledger, cluster: configuration.cluster, preparing: batch)))
   }
 
   /// The next batches to apply: a group that is small enough for the event loop, or one large

@@ -25,6 +25,8 @@ package struct Replica: ~Copyable {
   let ledger: LedgerBox
   /// Whether the ledger stage has the ledger.
   package internal(set) var isLedgerAway = false
+  /// The hash of the last batch that the ledger stage has prepared before it could be applied.
+  var preparedHash: Digest256?
   /// Pending payments of this node's clients.
   var pendingRecords = PendingRecords()
   /// Payments that arrived during an obstacle while the ledger was away. It is back within

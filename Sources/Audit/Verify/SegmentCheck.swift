@@ -61,7 +61,9 @@ final class SegmentChecker {
     marking: Set<LogIndex>
   ) {
     (self.directory, self.marking) = (directory, marking)
-    iterator = SegmentIterator(segment, aheadCountMax: BatchOpener.aheadCountPreferred)
+    // With the tree, this is the slowest stage of a verification.
+    iterator = SegmentIterator(
+      segment, aheadCountMax: BatchOpener.aheadCountPreferred(pauses: false))
     check = SegmentCheck(
       segment: segment, summary: SegmentSummary(header: segment.header, lastTerm: .zero))
     if let before, before.size == segment.header.firstSequence.rawValue &- 1 {

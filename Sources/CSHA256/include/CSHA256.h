@@ -51,8 +51,9 @@ void syncpay_sha256_update(
 /// Most messages of `syncpay_sha256_update_each`.
 #define SYNCPAY_SHA256_EACH_MAX 8
 
-/// Whether `syncpay_sha256_update_each` is faster than one update after the other.
-int syncpay_sha256_prefers_each(int kind);
+/// Whether `syncpay_sha256_update_each` is faster than one update after the other. `pauses`: whether
+/// the thread does other work for a millisecond or more between its groups of messages.
+int syncpay_sha256_prefers_each(int kind, int pauses);
 
 /// Appends to each of `count` messages. Message `i` gets the bytes from `ends[i - 1]` (0 for the
 /// first message) to `ends[i]`.

@@ -8,6 +8,7 @@ extension LedgerState {
   ) throws(LedgerError) {
     group.removeAll()
     names.removeAll()
+    changes.removeAll()
     var offset = 0
     while offset < records.byteCount {
       let firstNames = names.count

@@ -43,12 +43,14 @@ package struct LedgerState: ~Copyable, Sendable {
   private(set) var isBroken = false
   /// The cluster's members and policy, as set by the events so far.
   package internal(set) var cluster = ClusterFacts()
-  /// Changes to ``cluster`` by the current batch. They take effect from the next batch on.
+  /// Changes to ``cluster`` by the current or last batch. They take effect after their batch.
   var changes: [(offset: Int, event: any EventContent)] = []
   /// The decoded events of the current or last batch.
   var group = FlatStorage<DecodedEvent>(capacity: 64)
   /// The account names of those payments among them that have no account numbers.
   var names = FlatStorage<PartyNames>(capacity: 64)
+  /// The hash of the batch in ``group``, if that was decoded ahead and has not been used since.
+  private var decodedAhead: Digest256?
 
   /// Collects the search keys of payments.
   var collector = SearchKeyCollector()
@@ -99,15 +101,26 @@ package struct LedgerState: ~Copyable, Sendable {
     firstSequence: EventSequence, count: UInt64, records: borrowing RawSpan,
     batchHash: Digest256, outcomes: inout [Outcome]
   ) throws(LedgerError) {
-    try prepare(firstSequence: firstSequence, count: count, records: records)
+    try prepare(firstSequence: firstSequence, count: count, records: records, batchHash: batchHash)
     applyPrepared(records: records, batchHash: batchHash, outcomes: &outcomes)
+  }
+
+  /// Decodes a batch that will probably be the next one, so that applying it takes less time. It
+  /// changes no result: any other batch may follow instead, and a fault in this one is reported
+  /// when it is applied.
+  package mutating func decodeAhead(
+    count: UInt64, records: borrowing RawSpan, batchHash: Digest256
+  ) {
+    guard !isBroken else { return }
+    let isDecoded = (try? gather(records, lastSequence.next.rawValue, count: count)) != nil
+    decodedAhead = isDecoded ? batchHash : nil
   }
 
   /// Decodes a batch and checks everything that could prevent applying it; changes nothing in the
   /// ledger. After ``LedgerError/pastUnreadable(segment:)`` and ``LedgerError/mustReadFiles`` the
   /// call may be repeated. `readsFiles`: whether the calling thread may wait for files.
   package mutating func prepare(
-    firstSequence: EventSequence, count: UInt64, records: borrowing RawSpan,
+    firstSequence: EventSequence, count: UInt64, records: borrowing RawSpan, batchHash: Digest256,
     readsFiles: Bool = true
   ) throws(LedgerError) {
     guard !isBroken else { throw .broken }
@@ -120,16 +133,17 @@ package struct LedgerState: ~Copyable, Sendable {
     }
     // Reset at the end: after an error, a partly decoded batch must not be used.
     isBroken = true
-    try gather(records, firstSequence.rawValue, count: count)
+    if decodedAhead.take() != batchHash {
+      try gather(records, firstSequence.rawValue, count: count)
+    }
     do throws(LedgerError) { try resolveOld(in: records, readsFiles: readsFiles) } catch {
       // Nothing has changed yet: the same batch can be applied later.
-      changes.removeAll()
       isBroken = false
       throw error
     }
   }
 
-  /// Applies the batch that ``prepare(firstSequence:count:records:)`` has just decoded.
+  /// Applies the batch that `prepare` has just decoded.
   package mutating func applyPrepared(
     records: borrowing RawSpan, batchHash: Digest256, outcomes: inout [Outcome]
   ) {
@@ -159,7 +173,6 @@ package struct LedgerState: ~Copyable, Sendable {
       change.event.change(
         &cluster, at: EventSequence(firstSequence.rawValue + UInt64(change.offset)))
     }
-    changes.removeAll()
     lastSequence = EventSequence(lastSequence.rawValue + count)
     digest = accumulator.digest(
       after: digest, batchHash: batchHash, firstSequence: firstSequence, count: count)

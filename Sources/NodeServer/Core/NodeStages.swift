@@ -3,6 +3,7 @@ import Ledger
 import NIOCore
 import NIOPosix
 import Replica
+import SegmentLog
 import Synchronization
 
 /// The batch stage and the ledger stage: two threads that do for the event loop what grows with a
@@ -97,7 +98,7 @@ final class NodeStages: @unchecked Sendable {
     batches.submit { [self] state in
       guard case .active = state else { return }
       var work = work
-      work.run()
+      work.run(beside: Beside { HostThread.beside($0) })
       let built = work
       loop.execute { self.built?(built) }
     }

@@ -1,3 +1,4 @@
+import HostFiles
 import NIOCore
 import NIOPosix
 import NodeRuntime
@@ -58,6 +59,7 @@ final class StorageQueue<FileSystem: LogFileSystem>: @unchecked Sendable {
     var seal = ended.removeFirst()
     let (loop, pool, indexer, worker) = (loop, pool, indexer, worker)
     let built = indexer.runIfActive(eventLoop: loop) { [seal] in
+      HostThread.beginLongWork()
       var seal = seal
       seal.buildIndex()
       return seal

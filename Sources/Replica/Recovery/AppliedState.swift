@@ -39,6 +39,8 @@ package struct AppliedState: ~Copyable {
   /// What the current segment adds to the tree, if its footer says so. Its events are then not
   /// hashed again.
   private var knownTree: SegmentTree?
+  /// What the batch with this hash will add to the tree, see ``prepareAhead(_:)``.
+  private var treeAhead: (batch: Digest256, part: SegmentTree)?
   /// Ledger time after the last batch.
   package private(set) var time = LedgerTime()
   /// The time of the last batch's stamp, seconds since 1970 by hybrid time.
@@ -120,6 +122,27 @@ package struct AppliedState: ~Copyable {
     ledger.collectKeys(from: header.firstSequence, under: SipHash(keyOf: header.previousHash))
   }
 
+  /// Decodes the next batch and hashes its nodes of the tree, while it is not committed yet. That
+  /// is half the work of applying it. It changes no result, so another batch may take its place.
+  mutating func prepareAhead(_ batch: Batch) {
+    let (header, records) = (batch.header, batch.records)
+    precondition(header.index == last.index.next, "only the next batch can be prepared")
+    ledger.decodeAhead(
+      count: UInt64(header.count), records: records.span.bytes, batchHash: header.hash)
+    var part = EventTree(tree.frontier)
+    part.append(batch.leaves)
+    treeAhead = (header.hash, part.segment)
+  }
+
+  private mutating func addToTree(_ batch: Batch) {
+    if let (hash, part) = treeAhead.take(), hash == batch.header.hash, part.before == tree.frontier
+    {
+      tree.append(part)
+    } else {
+      tree.append(batch.leaves)
+    }
+  }
+
   /// Applies the next batch. If it starts a segment, returns the seal of the segment before it.
   ///
   /// Throws ``LedgerError/pastUnreadable(segment:)`` if an older segment cannot be read; the caller
@@ -135,7 +158,7 @@ package struct AppliedState: ~Copyable {
     // All steps that can fail come first, so that nothing has changed if this throws.
     try ledger.prepare(
       firstSequence: header.firstSequence, count: UInt64(header.count),
-      records: records.span.bytes, readsFiles: readsFiles)
+      records: records.span.bytes, batchHash: header.hash, readsFiles: readsFiles)
     var seal: SegmentSeal?
     if header.startsSegment && last.index > .zero {
       let segmentTree = knownTree ?? tree.segment
@@ -159,7 +182,7 @@ package struct AppliedState: ~Copyable {
     outcomes.removeAll(keepingCapacity: true)
     ledger.applyPrepared(
       records: records.span.bytes, batchHash: header.hash, outcomes: &outcomes)
-    if knownTree == nil { tree.append(batch.leaves) }
+    if knownTree == nil { addToTree(batch) }
     last = EntryID(index: header.index, term: header.term)
     lastHash = header.hash
     lastBatch = batch

@@ -1,4 +1,4 @@
-import SegmentLog
+package import SegmentLog
 
 /// A batch that a leader closes: its records must be compressed and hashed.
 ///
@@ -24,10 +24,10 @@ package struct BatchWork: Sendable {
   package var eventCount: Int { fields.count }
 
   /// Builds the batch. It is compressed and hashed once; the same bytes go over the network and
-  /// into every node's file.
-  package mutating func run() {
+  /// into every node's file. `beside` does a part of the work for a large batch.
+  package mutating func run(beside: Beside = .never) {
     do throws(BatchError) {
-      result = .success(try builder.builder.build(fields, records: records))
+      result = .success(try builder.builder.build(fields, records: records, beside: beside))
     } catch {
       result = .failure(error)
     }

@@ -85,6 +85,8 @@ package struct LedgerWork: Sendable {
   private let ledger: LedgerBox
   private let cluster: ClusterID
   private let batches: [Batch]
+  /// A batch that is not committed yet and is only prepared (<doc:0013-batches-are-prepared-early>).
+  private var ahead: Batch?
   /// The node whose records' results are collected; nil if none of its records waits for one.
   private let node: NodeID?
   /// The payments whose clients were answered "in doubt".
@@ -105,14 +107,21 @@ package struct LedgerWork: Sendable {
     self.doubts = doubts
   }
 
+  /// Creates work that applies nothing, and prepares the next batch.
+  init(_ ledger: LedgerBox, cluster: ClusterID, preparing batch: Batch) {
+    self.init(ledger, cluster: cluster, batches: [], resultsOf: nil)
+    ahead = batch
+  }
+
   /// Number of events in the batches.
-  package var eventCount: Int { batches.reduce(0) { $0 + $1.header.count } }
+  package var eventCount: Int { batches.reduce(ahead?.header.count ?? 0) { $0 + $1.header.count } }
 
   /// Applies the batches. On the thread that has the work. `readsFiles`: whether it may wait for
   /// files.
   package mutating func run(readsFiles: Bool = true) {
     // While they are shared, the replica copies them for each change.
     defer { doubts = [:] }
+    if let ahead { ledger.state.prepareAhead(ahead) }
     applied.reserveCapacity(batches.count)
     for batch in batches {
       do throws(LedgerError) { applied.append(try apply(batch, readsFiles)) } catch {

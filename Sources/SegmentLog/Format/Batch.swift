@@ -87,8 +87,11 @@ package final class Batch: Sendable {
 
 /// Closes batches: compresses and hashes each one once.
 package struct BatchBuilder: ~Copyable {
+  /// Fewest bytes of records that are hashed on another thread. Hashing them takes several times as
+  /// long as starting it.
+  static let besideByteCountMin = 256 << 10
+
   private var compressor: FrameCompressor
-  private var leaves = EventLeaves()
 
   /// Creates a builder with an LZ4 level: 0 is the fast default, negative levels are faster, 3 to
   /// 12 are the high-compression levels.
@@ -97,16 +100,23 @@ package struct BatchBuilder: ~Copyable {
   }
 
   /// Encodes, hashes and compresses a batch. Throws if a field or the records are outside their
-  /// limits.
+  /// limits. A large batch is hashed by `beside` while the calling thread compresses it.
   package mutating func build(
-    _ fields: BatchFields, records: [UInt8]
+    _ fields: BatchFields, records: [UInt8], beside: Beside = .never
   ) throws(BatchError) -> Batch {
     try fields.validate(recordsByteCount: records.count)
     var writer = ByteWriter(capacity: BatchHeader.byteCount)
     BatchHeader.encodeHashed(fields, recordsByteCount: records.count, into: &writer)
-    let hash = try leaves.hash(
-      records.span.bytes, count: fields.count, header: writer.bytes.span.bytes)
-    let frame = records.isEmpty ? nil : compressor.compress(records.span.bytes)
+    let hashed = writer.bytes
+    let (hashes, frame) = (records.count < Self.besideByteCountMin ? .never : beside).run {
+      () throws(BatchError) in
+      var leaves = EventLeaves()
+      let hash = try leaves.hash(records.span.bytes, count: fields.count, header: hashed.span.bytes)
+      return (hash, leaves)
+    } meanwhile: {
+      records.isEmpty ? nil : compressor.compress(records.span.bytes)
+    }
+    let (hash, leaves) = try hashes.get()
     let header = BatchHeader(
       fields: fields, recordsByteCount: records.count, hash: hash,
       frameByteCount: frame?.count ?? 0)
@@ -157,8 +167,11 @@ package struct BatchOpener: ~Copyable {
   /// only for a reader of all batches of one log in order.
   package init(aheadCountMax: Int = 1) { ahead = BatchesAhead(countMax: aheadCountMax) }
 
-  /// The best `aheadCountMax` on this processor.
-  package static var aheadCountPreferred: Int { [Digest256Hasher].preferredCount }
+  /// The best `aheadCountMax` on this processor. `pauses`: whether the thread that opens batches
+  /// also waits for their reader, or does its work.
+  package static func aheadCountPreferred(pauses: Bool) -> Int {
+    [Digest256Hasher].preferredCount(pauses: pauses)
+  }
 
   /// Opens bytes that contain exactly one batch.
   package mutating func open(_ bytes: [UInt8]) throws(BatchError) -> Batch {

@@ -66,13 +66,13 @@ struct BatchesAhead {
     {
       let batch = bytes.extracting(offset..<offset + header.batchByteCount)
       let frame = batch.extracting(droppingFirst: BatchHeader.byteCount)
-      guard decompressor.decompress(frame, byteCount: header.recordsByteCount),
-        leaves.hash(decompressor.output.bytes, count: header.count, into: &noList)
+      guard let records = decompressor.records(of: frame, byteCount: header.recordsByteCount),
+        leaves.hash(records.span.bytes, count: header.count, into: &noList)
       else { break }
       groupLeaves += leaves.hashes
       group.append(
         Opened(
-          header: header, records: Array(decompressor.output),
+          header: header, records: records,
           leafRange: groupLeaves.count - header.count..<groupLeaves.count,
           address: Self.address(of: batch)))
       hashers.append(Digest256Hasher(batchHeader: batch))

@@ -49,7 +49,8 @@ struct Recovery<FS: LogFileSystem> {
     let (fileSystem, path, memory) = (fileSystem, directory + "/" + id.fileName, memory)
     if let sealed = try trusted(id, path) { return try keep(sealed, after: previous) }
     let surviving = try files { () throws(FileError) in
-      try SurvivingBytes(fileSystem.open(path, .read), into: memory)
+      try SurvivingBytes(
+        fileSystem.open(path, .read), into: memory, beside: Beside(fileSystem.beside))
     }
     let bytes = surviving.bytes
     defer { withExtendedLifetime(bytes) {} }
@@ -105,7 +106,8 @@ struct Recovery<FS: LogFileSystem> {
     _ bytes: MappedBytes, _ start: SegmentSummary, _ evaluate: TornWriteClassifier,
     _ visit: (RecoveredItem) throws -> Void
   ) throws(LogError) {
-    let walker = SegmentWalker(after: start, aheadCountMax: BatchOpener.aheadCountPreferred)
+    let walker = SegmentWalker(
+      after: start, aheadCountMax: BatchOpener.aheadCountPreferred(pauses: true))
     let steps = RecoverySteps(bytes, walker, options)
     let fileSystem = fileSystem
     try PreparedAhead(in: fileSystem) { steps.next() }.forEach { step throws(LogError) in

@@ -13,21 +13,37 @@ struct SurvivingBytes {
   let unreadable: [Range<Int>]
 
   /// Reads a file into `memory` and overwrites its previous content. A read error of the disk does
-  /// not throw; it adds the sector to ``unreadable``.
-  init(_ file: some LogFile, into memory: ReusedMemory = ReusedMemory()) throws(FileError) {
+  /// not throw; it adds the sector to ``unreadable``. `beside` reads one half of a long file.
+  init(
+    _ file: some LogFile, into memory: ReusedMemory = ReusedMemory(), beside: Beside = .never
+  ) throws(FileError) {
     let size = Int(try file.size())
-    let buffer = memory.reserve(size)
-    var unreadable: [Range<Int>] = []
-    for start in stride(from: 0, to: size, by: Self.stepByteCount) {
-      let step = start..<min(start + Self.stepByteCount, size)
-      if try Self.read(step, of: file, into: buffer) { continue }
-      for sector in stride(from: start, to: step.upperBound, by: Self.sectorByteCount) {
-        let piece = sector..<min(sector + Self.sectorByteCount, step.upperBound)
-        if try !Self.read(piece, of: file, into: buffer) { unreadable.append(piece) }
-      }
+    // Each thread writes its own half.
+    nonisolated(unsafe) let buffer = memory.reserve(size)
+    let middle = size / Self.stepByteCount / 2 * Self.stepByteCount
+    let (first, second) = (middle == 0 ? .never : beside).run { () throws(FileError) in
+      try Self.readSteps(0..<middle, of: file, into: buffer)
+    } meanwhile: {
+      Result { () throws(FileError) in try Self.readSteps(middle..<size, of: file, into: buffer) }
     }
     bytes = MappedBytes(UnsafeRawBufferPointer(buffer)) { _ in withExtendedLifetime(memory) {} }
-    self.unreadable = unreadable
+    unreadable = try first.get() + second.get()
+  }
+
+  /// Reads a part of the file, and returns its sectors that the disk cannot read.
+  private static func readSteps(
+    _ part: Range<Int>, of file: some LogFile, into buffer: UnsafeMutableRawBufferPointer
+  ) throws(FileError) -> [Range<Int>] {
+    var unreadable: [Range<Int>] = []
+    for start in stride(from: part.lowerBound, to: part.upperBound, by: stepByteCount) {
+      let step = start..<min(start + stepByteCount, part.upperBound)
+      if try read(step, of: file, into: buffer) { continue }
+      for sector in stride(from: start, to: step.upperBound, by: sectorByteCount) {
+        let piece = sector..<min(sector + sectorByteCount, step.upperBound)
+        if try !read(piece, of: file, into: buffer) { unreadable.append(piece) }
+      }
+    }
+    return unreadable
   }
 
   /// Reads a range. Returns false if the disk cannot read it; the range is then filled with zeros.
