@@ -31,10 +31,11 @@ extension Replica {
     if !isLedgerAway, state.last.index >= target { prepareNext(into: &effects) }
   }
 
-  /// Lets the ledger stage prepare the next batch while it waits for the disks, if it is large.
+  /// Lets the ledger stage prepare the next batch while it waits for the disks. That costs two more
+  /// changes of thread, so the batch must have four times the bytes that the loop applies itself.
   private mutating func prepareNext(into effects: inout [ReplicaEffect]) {
     guard let batch = entries[state.last.index.next],
-      batch.records.count > configuration.inlineByteCountMax, batch.header.hash != preparedHash
+      batch.records.count / 4 > configuration.inlineByteCountMax, batch.header.hash != preparedHash
     else { return }
     preparedHash = batch.header.hash
     isLedgerAway = true

@@ -13,6 +13,7 @@ import Testing
   func `a prepared batch that a new leader replaces leaves no trace`(seed: UInt64) throws {
     let cluster = SimulatedReplicas(count: 3, seed: seed) { $0.inlineByteCountMax = 0 }
     let old = try #require(cluster.runUntilLed())
+    cluster.run(ticks: 50)
     cluster.isolate(old)
     cluster.submit(draft(1, from: "carol"), at: old)
     cluster.run(ticks: 20)

@@ -85,7 +85,7 @@ package struct LedgerWork: Sendable {
   private let ledger: LedgerBox
   private let cluster: ClusterID
   private let batches: [Batch]
-  /// A batch that is not committed yet and is only prepared (<doc:0013-batches-are-prepared-early>).
+  /// A batch that is only prepared, before its commit (<doc:0013-batches-are-prepared-early>).
   private var ahead: Batch?
   /// The node whose records' results are collected; nil if none of its records waits for one.
   private let node: NodeID?
