@@ -14,7 +14,7 @@ package enum HostThread {
     _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, niceness)
   }
 
-  /// Marks the calling thread as one with long work that nobody waits for (sched(7),
+  /// Marks the calling thread as one with long work that no payment waits for (sched(7),
   /// `SCHED_BATCH`): a thread that wakes up usually runs before it. Unlike after ``giveWay()`` it
   /// keeps its share of a busy processor, so it suits work whose delay costs memory. If the system
   /// refuses, nothing changes.
@@ -33,23 +33,27 @@ package enum HostThread {
   package static func beside(
     _ work: @escaping @Sendable () -> Void, isAlone: Bool = false
   ) -> @Sendable () -> Void {
-    guard !isAlone, cores > 1 else {
-      work()
-      return {}
-    }
-    return inBackground(work)
-  }
-
-  /// Starts work on another thread, and returns a function that waits for its end. If the system
-  /// cannot create a thread, the work is done before this returns.
-  package static func inBackground(
-    _ work: @escaping @Sendable () -> Void
-  ) -> @Sendable () -> Void {
-    guard let thread = thread(work) else {
+    guard !isAlone, cores > 1, let thread = thread(work) else {
       work()
       return {}
     }
     return { pthread_join(thread, nil) }
+  }
+
+  /// Starts long work on another thread (``beginLongWork()``), and returns a function that waits
+  /// for its end. If the system cannot create a thread, the work is done before this returns.
+  package static func inBackground(
+    _ work: @escaping @Sendable () -> Void
+  ) -> @Sendable () -> Void {
+    let started = thread {
+      beginLongWork()
+      work()
+    }
+    guard let started else {
+      work()
+      return {}
+    }
+    return { pthread_join(started, nil) }
   }
 
   /// Starts work that nobody waits for. If the system cannot create a thread, the work is done

@@ -33,10 +33,7 @@ package struct PosixFileSystem: LogFileSystem {
   package func inBackground(
     _ work: @escaping @Sendable () -> Void
   ) -> @Sendable () -> Void {
-    HostThread.inBackground {
-      HostThread.beginLongWork()
-      work()
-    }
+    HostThread.inBackground(work)
   }
 
   /// Creates a directory and its missing parents with mode 0750, durably.

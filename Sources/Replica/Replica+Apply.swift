@@ -31,7 +31,7 @@ extension Replica {
     if !isLedgerAway, state.last.index >= target { prepareNext(into: &effects) }
   }
 
-  /// Lets the ledger stage prepare the next batch while it waits for the disks. That costs two more
+  /// Lets the ledger stage prepare the next batch while the disks write it. That costs two more
   /// changes of thread, so the batch must have four times the bytes that the loop applies itself.
   private mutating func prepareNext(into effects: inout [ReplicaEffect]) {
     guard let batch = entries[state.last.index.next],

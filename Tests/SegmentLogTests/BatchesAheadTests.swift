@@ -55,6 +55,19 @@ import Testing
     #expect(walk == Walk(records: batches.map(\.records), leaves: batches.map(\.leaves)))
   }
 
+  @Test(arguments: [1, 100, 16 << 10, 70_000, 300_000])
+  func `decoded records take at most about four times their bytes`(byteCount: Int) throws {
+    let records = (0..<byteCount).map { UInt8($0 % 7) }
+    var compressor = FrameCompressor(level: 0)
+    var decompressor = FrameDecompressor()
+    let frame = Array(compressor.compress(records.span.bytes))
+    let decoded = decompressor.records(of: frame.span.bytes, byteCount: byteCount)
+    #expect(decoded == records)
+    #expect(decoded?.capacity ?? .max <= 4 * byteCount + 4_096)
+    let shorter = decompressor.records(of: frame.span.bytes, byteCount: byteCount - 1)
+    #expect(shorter == nil)
+  }
+
   @Test func `a changed or cut file gives the same batches and the same fault`() throws {
     let whole = try Self.file(Self.batches(seed: 4))
     var random = SeededGenerator(seed: 4)

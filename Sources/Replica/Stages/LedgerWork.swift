@@ -77,7 +77,7 @@ struct StampedResults: Sendable {
   let results: [SubmissionResult]
 }
 
-/// Committed batches that the ledger must apply, together with the ledger.
+/// The ledger, with committed batches that it must apply or with the next batch to prepare.
 ///
 /// Small batches are applied on the node's event loop. Others go to the ledger stage
 /// (``ReplicaEffect/apply(_:)``) and return as ``ReplicaInput/applied(_:)``.
@@ -116,8 +116,8 @@ package struct LedgerWork: Sendable {
   /// Number of events in the batches.
   package var eventCount: Int { batches.reduce(ahead?.header.count ?? 0) { $0 + $1.header.count } }
 
-  /// Applies the batches. On the thread that has the work. `readsFiles`: whether it may wait for
-  /// files.
+  /// Applies or prepares the batches. On the thread that has the work. `readsFiles`: whether it may
+  /// wait for files.
   package mutating func run(readsFiles: Bool = true) {
     // While they are shared, the replica copies them for each change.
     defer { doubts = [:] }

@@ -129,14 +129,16 @@ struct FrameDecompressor: ~Copyable, @unchecked Sendable {
     return isValid
   }
 
-  /// Like ``decompress(_:byteCount:)``, but into a new array, which saves a copy. Nil if the frame
-  /// is not valid.
+  /// Like ``decompress(_:byteCount:)``, but returns a new array; nil if the frame is not valid.
   ///
-  /// The array has room for a whole block, or LZ4 would decode into a buffer of its own. So it is
-  /// not for records that are kept for long.
+  /// LZ4 decodes directly into the array, which saves a copy, only if that has room for a whole
+  /// block. So it may take four times the bytes of the records, and should not be kept for long.
   mutating func records(of frame: borrowing RawSpan, byteCount: Int) -> [UInt8]? {
+    let capacity = blockSize(for: byteCount).byteCount
+    guard (byteCount...4 * byteCount).contains(capacity) else {
+      return decompress(frame, byteCount: byteCount) ? Array(output) : nil
+    }
     var isValid = false
-    let capacity = max(byteCount, blockSize(for: byteCount).byteCount)
     let records = [UInt8](unsafeUninitializedCapacity: capacity) { target, count in
       isValid = decompress(frame, byteCount: byteCount, into: UnsafeMutableRawBufferPointer(target))
       count = isValid ? byteCount : 0
