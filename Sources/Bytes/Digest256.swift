@@ -96,11 +96,12 @@ public struct Digest256Hasher: Sendable {
 
 extension [Digest256Hasher] {
   /// Number of messages with which ``update(_:ends:)`` is fastest on this processor; 1 if it is no
-  /// faster than one update after the other. `pauses`: whether the thread may do other work for a
-  /// millisecond or more between its groups of messages.
-  package static func preferredCount(pauses: Bool) -> Int {
-    syncpay_sha256_prefers_each(Digest256Hasher.kind, pauses ? 1 : 0) != 0 ? countMax : 1
-  }
+  /// faster than one update after the other.
+  package static var preferredCount: Int { syncpay_sha256_each_count(Digest256Hasher.kind) }
+
+  /// Keeps the processor's vector units at full speed for the next group of messages, if the thread
+  /// calls it at least every half millisecond. Takes a few nanoseconds.
+  package static func keepWarm() { syncpay_sha256_keep_warm(Digest256Hasher.kind) }
 
   /// Most messages of ``update(_:ends:)``.
   package static let countMax = Int(SYNCPAY_SHA256_EACH_MAX)

@@ -33,7 +33,11 @@ typedef size_t compress_pairs(
     uint8_t *const *digests, size_t pair_count, const uint8_t *blocks, size_t stride, size_t count,
     uint32_t other[8], const uint8_t *other_blocks, size_t other_count);
 
-/// Adds `count` blocks to each of eight states. Those of `states[i]` are at `blocks[i]`.
+/// Hashes one message of 65 bytes per lane: `prefix`, and the 64 bytes at `children + 64 * i`. Reads
+/// all messages before it writes the digests, one after the other.
+typedef void compress_nodes(uint8_t *digests, uint8_t prefix, const uint8_t *children);
+
+/// Adds `count` blocks to one state per lane. Those of `states[i]` are at `blocks[i]`.
 typedef void compress_each(uint32_t *const *states, const uint8_t *const *blocks, size_t count);
 
 compress_one syncpay_sha256_portable;
@@ -42,10 +46,11 @@ compress_one syncpay_sha256_portable;
 compress_one syncpay_sha256_x86_one;
 compress_pairs syncpay_sha256_x86_pairs;
 compress_one syncpay_sha256_avx2_one;
-compress_lanes syncpay_sha256_avx2_eight;
-compress_lanes syncpay_sha256_avx512_sixteen;
-compress_each syncpay_sha256_avx2_each;
-compress_each syncpay_sha256_avx512_each;
+compress_lanes syncpay_sha256_avx2_lanes, syncpay_sha256_avx512_lanes;
+compress_nodes syncpay_sha256_avx2_nodes, syncpay_sha256_avx512_nodes;
+compress_each syncpay_sha256_avx2_each, syncpay_sha256_avx512_each;
+/// Executes one instruction of 512 bits.
+void syncpay_sha256_avx512_touch(void);
 #elif defined(__aarch64__)
 compress_one syncpay_sha256_arm_one;
 compress_lanes syncpay_sha256_arm_two;

@@ -18,12 +18,12 @@
   } while (0)
 
 /// Adds one block to `state`. `sum` is evaluated once for each round `t`, in order: the round's word
-/// of the message schedule plus its constant.
-#define ROUNDS(type, state, t, sum)                                                           \
+/// of the message schedule plus its constant. `unrolling` is the pragma for the loop.
+#define ROUNDS(type, state, t, sum, unrolling)                                                \
   do {                                                                                        \
     type a = state[0], b = state[1], c = state[2], d = state[3];                              \
     type e = state[4], f = state[5], g = state[6], h = state[7];                              \
-    _Pragma("clang loop unroll_count(16)") for (int t = 0; t < 64; t++) {                     \
+    _Pragma(unrolling) for (int t = 0; t < 64; t++) {                                         \
       const type first =                                                                      \
           h + (sum) + (g ^ (e & (f ^ g))) + (ROTATE(e, 6) ^ ROTATE(e, 11) ^ ROTATE(e, 25));   \
       const type second =                                                                     \
@@ -35,12 +35,17 @@
     state[4] += e, state[5] += f, state[6] += g, state[7] += h;                               \
   } while (0)
 
+/// The usual unrolling: the code of 16 rounds fits into the processor's cache of instructions.
+#define BY_SIXTEEN "clang loop unroll_count(16)"
+
 /// Like `ROUNDS`, for the block whose 16 words are in `w`. Overwrites them.
-#define COMPRESS(type, state, w)                                                              \
+#define COMPRESS_UNROLLED(type, state, w, unrolling)                                          \
   ROUNDS(type, state, t, ({                                                                   \
            if (t >= 16) EXPAND(w, t);                                                         \
            w[t & 15] + syncpay_sha256_constants[t];                                           \
-         }))
+         }), unrolling)
+
+#define COMPRESS(type, state, w) COMPRESS_UNROLLED(type, state, w, BY_SIXTEEN)
 
 /// Adds `count` blocks to a state, with the instructions that the calling function may use.
 __attribute__((always_inline)) static inline void add_blocks(

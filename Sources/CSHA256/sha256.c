@@ -39,11 +39,13 @@ void syncpay_sha256_portable(uint32_t state[8], const uint8_t *blocks, size_t co
 // MARK: - Kinds
 
 /// An implementation: for one message, for `lane_count` short messages by `lanes` or else by `pairs`,
-/// and for several long ones by `each` (null if it has none).
+/// for as many inner nodes of a tree by `nodes`, and for as many long messages by `each`. Only `one`
+/// is never null.
 struct implementation {
   compress_one *one;
   compress_lanes *lanes;
   compress_pairs *pairs;
+  compress_nodes *nodes;
   compress_each *each;
   size_t lane_count;
   /// Fewer messages would cost more by `lanes` than in pairs, or one after the other.
@@ -59,17 +61,19 @@ static struct implementation implementation(int kind) {
         .one = syncpay_sha256_x86_one, .pairs = syncpay_sha256_x86_pairs, .lane_count = LANES_MAX};
   case SYNCPAY_SHA256_X86_AVX512:
     return (struct implementation){
-        .one = syncpay_sha256_x86_one, .lanes = syncpay_sha256_avx512_sixteen,
-        .pairs = syncpay_sha256_x86_pairs, .each = syncpay_sha256_avx512_each, .lane_count = 16,
-        .lanes_min = 8};
+        .one = syncpay_sha256_x86_one, .lanes = syncpay_sha256_avx512_lanes,
+        .pairs = syncpay_sha256_x86_pairs, .nodes = syncpay_sha256_avx512_nodes,
+        .each = syncpay_sha256_avx512_each, .lane_count = 16, .lanes_min = 8};
   case SYNCPAY_SHA256_AVX2:
     return (struct implementation){
-        .one = syncpay_sha256_avx2_one, .lanes = syncpay_sha256_avx2_eight,
-        .each = syncpay_sha256_avx2_each, .lane_count = 8, .lanes_min = 2};
+        .one = syncpay_sha256_avx2_one, .lanes = syncpay_sha256_avx2_lanes,
+        .nodes = syncpay_sha256_avx2_nodes, .each = syncpay_sha256_avx2_each, .lane_count = 8,
+        .lanes_min = 2};
   case SYNCPAY_SHA256_AVX512:
     return (struct implementation){
-        .one = syncpay_sha256_avx2_one, .lanes = syncpay_sha256_avx512_sixteen,
-        .each = syncpay_sha256_avx512_each, .lane_count = 16, .lanes_min = 4};
+        .one = syncpay_sha256_avx2_one, .lanes = syncpay_sha256_avx512_lanes,
+        .nodes = syncpay_sha256_avx512_nodes, .each = syncpay_sha256_avx512_each, .lane_count = 16,
+        .lanes_min = 4};
 #elif defined(__aarch64__)
   case SYNCPAY_SHA256_ARM:
     return (struct implementation){
@@ -90,7 +94,7 @@ int syncpay_sha256_is_available(int kind) {
                        && __builtin_cpu_supports("bmi2");
   if (kind == SYNCPAY_SHA256_AVX2) return has_avx2;
   if (kind == SYNCPAY_SHA256_AVX512)
-    return has_avx2 && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512vl");
+    return has_avx2 && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512bw");
   unsigned a, b, c, d;
   return kind == SYNCPAY_SHA256_X86 && __builtin_cpu_supports("sse4.1")
          && __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b >> 29 & 1);
@@ -174,34 +178,36 @@ void syncpay_sha256_finish(int kind, const struct syncpay_sha256 *message, void 
 
 // MARK: - Several long messages
 
-/// Fewer messages in the lanes would cost more than one after the other.
-#define EACH_MIN 3
-
-int syncpay_sha256_prefers_each(int kind, int pauses) {
-  // After 0.7 ms without AVX-512, Ice Lake runs it at a quarter of its speed for 0.1 to 0.3 ms. That
-  // costs more than the lanes save over the SHA instructions.
-  if (pauses && kind == SYNCPAY_SHA256_X86_AVX512) return 0;
-  return implementation(kind).each != NULL;
+size_t syncpay_sha256_each_count(int kind) {
+  const struct implementation with = implementation(kind);
+  return with.each ? with.lane_count : 1;
 }
 
-/// Adds whole blocks to all messages that lack one, as many as the shortest of them lacks. Returns
-/// false, and adds nothing, if these messages are too few.
+void syncpay_sha256_keep_warm(int kind) {
+#if defined(__x86_64__)
+  if (kind == SYNCPAY_SHA256_AVX512 || kind == SYNCPAY_SHA256_X86_AVX512)
+    syncpay_sha256_avx512_touch();
+#endif
+}
+
+/// Adds whole blocks to the first messages that lack one, as many as the shortest of them lacks.
+/// Returns false, and adds nothing, if these messages are too few.
 static int advance_each(
-    compress_each *each, struct syncpay_sha256 *messages, const uint8_t **rests, size_t *counts,
-    size_t count) {
-  uint32_t *states[SYNCPAY_SHA256_EACH_MAX], unused[8] = {0};
-  const uint8_t *blocks[SYNCPAY_SHA256_EACH_MAX];
-  size_t used = 0, step = SIZE_MAX;
-  for (size_t i = 0; i < count; i++) {
-    if (counts[i] < BLOCK) continue;
-    states[used] = messages[i].state;
-    blocks[used++] = rests[i];
-    if (counts[i] < step) step = counts[i] / BLOCK * BLOCK;
+    const struct implementation *with, struct syncpay_sha256 *messages, const uint8_t **rests,
+    size_t *counts, size_t count) {
+  uint32_t *states[LANES_MAX], unused[8] = {0};
+  const uint8_t *blocks[LANES_MAX];
+  size_t used = 0, step = SIZE_MAX, end = 0;
+  for (; end < count && used < with->lane_count; end++) {
+    if (counts[end] < BLOCK) continue;
+    states[used] = messages[end].state;
+    blocks[used++] = rests[end];
+    if (counts[end] < step) step = counts[end] / BLOCK * BLOCK;
   }
-  if (used < EACH_MIN) return 0;
-  for (; used < SYNCPAY_SHA256_EACH_MAX; used++) states[used] = unused, blocks[used] = blocks[0];
-  each(states, blocks, step / BLOCK);
-  for (size_t i = 0; i < count; i++) {
+  if (used < with->lanes_min) return 0;
+  for (; used < with->lane_count; used++) states[used] = unused, blocks[used] = blocks[0];
+  with->each(states, blocks, step / BLOCK);
+  for (size_t i = 0; i < end; i++) {
     if (counts[i] < BLOCK) continue;
     messages[i].byte_count += step;
     rests[i] += step;
@@ -213,7 +219,7 @@ static int advance_each(
 void syncpay_sha256_update_each(
     int kind, struct syncpay_sha256 *messages, const void *bytes, const size_t *ends, size_t count) {
   if (bytes == NULL) return;
-  compress_each *each = implementation(kind).each;
+  const struct implementation with = implementation(kind);
   const uint8_t *rests[SYNCPAY_SHA256_EACH_MAX];
   size_t counts[SYNCPAY_SHA256_EACH_MAX];
   for (size_t i = 0, start = 0; i < count; start = ends[i], i++) {
@@ -224,7 +230,7 @@ void syncpay_sha256_update_each(
     rests[i] = (const uint8_t *)bytes + start + filling;
     counts[i] = ends[i] - start - filling;
   }
-  while (each && advance_each(each, messages, rests, counts, count)) {}
+  while (with.each && advance_each(&with, messages, rests, counts, count)) {}
   for (size_t i = 0; i < count; i++) syncpay_sha256_update(kind, &messages[i], rests[i], counts[i]);
 }
 
@@ -360,12 +366,15 @@ void syncpay_sha256_pairs(
   struct syncpay_sha256 unused = syncpay_sha256_begin();
   struct listed none = {&unused, bytes, 0};
   stage.used = 0;
-  for (size_t lane = 0; lane < with.lane_count && lane < count; lane++) {
+  size_t i = 0;
+  for (; with.nodes && count - i >= with.lane_count; i += with.lane_count)
+    with.nodes((uint8_t *)digests + 32 * i, prefix, (const uint8_t *)bytes + 64 * i);
+  for (size_t lane = 0; lane < with.lane_count && lane < count - i; lane++) {
     uint8_t *blocks = stage.blocks + lane * STRIDE;
     blocks[0] = prefix;
     pad(blocks, 65, 65);
   }
-  for (size_t i = 0; i < count; i++) {
+  for (; i < count; i++) {
     memcpy(stage.blocks + stage.used * STRIDE + 1, (const uint8_t *)bytes + 64 * i, 64);
     stage.digests[stage.used++] = (uint8_t *)digests + 32 * i;
     if (stage.used == with.lane_count) run(&with, &stage, 2, &none);

@@ -156,64 +156,66 @@ __attribute__((target("avx2"), always_inline)) static inline void write_eight(
 }
 
 #define TARGET __attribute__((target("avx2")))
-#define NAME syncpay_sha256_avx2_eight
+#define NAME(name) syncpay_sha256_avx2_##name
 #define WORDS words8
-#define READ read_eight
+#define READ read_rows
 #define WRITE write_eight
 #include "lanes.h"
 
-__attribute__((target("avx512f"), always_inline)) static inline void read_sixteen(
-    words16 words[8], const uint8_t *bytes, size_t stride) {
-  words8 low[8], high[8];
-  read_eight(low, bytes, stride);
-  read_eight(high, bytes + 8 * stride, stride);
-  for (int i = 0; i < 8; i++)
-    words[i] = __builtin_shufflevector(
-        low[i], high[i], 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15);
-}
+#define AVX512 __attribute__((target("avx512f,avx512bw")))
+#define AVX512_INLINE AVX512 __attribute__((always_inline)) static inline
 
-__attribute__((target("avx512f"), always_inline)) static inline void write_sixteen(
-    uint8_t *const *digests, size_t count, const words16 state[8]) {
-  words8 low[8], high[8];
-  for (int i = 0; i < 8; i++) {
-    low[i] = __builtin_shufflevector(state[i], state[i], 0, 1, 2, 3, 4, 5, 6, 7);
-    high[i] = __builtin_shufflevector(state[i], state[i], 8, 9, 10, 11, 12, 13, 14, 15);
+/// Transposes two matrices of eight by eight words, one in each half of the registers, and reverses
+/// the bytes of each word.
+AVX512_INLINE void transpose_halves(words16 target[8], const words16 source[8]) {
+  const __m512i swap = _mm512_broadcast_i32x4(
+      _mm_set_epi64x(0x0c0d0e0f08090a0b, 0x0405060700010203));
+  __m512i a[8], b[8];
+  for (int i = 0; i < 8; i++) a[i] = _mm512_shuffle_epi8((__m512i)source[i], swap);
+  for (int i = 0; i < 8; i += 2) {
+    b[i] = _mm512_unpacklo_epi32(a[i], a[i + 1]);
+    b[i + 1] = _mm512_unpackhi_epi32(a[i], a[i + 1]);
   }
-  write_eight(digests, count, low);
-  if (count > 8) write_eight(digests + 8, count - 8, high);
+  for (int i = 0; i < 8; i += 4) {
+    a[i] = _mm512_unpacklo_epi64(b[i], b[i + 2]);
+    a[i + 1] = _mm512_unpackhi_epi64(b[i], b[i + 2]);
+    a[i + 2] = _mm512_unpacklo_epi64(b[i + 1], b[i + 3]);
+    a[i + 3] = _mm512_unpackhi_epi64(b[i + 1], b[i + 3]);
+  }
+  for (int i = 0; i < 4; i++) {
+    target[i] = (words16)__builtin_shufflevector(a[i], a[i + 4], 0, 1, 8, 9, 4, 5, 12, 13);
+    target[i + 4] = (words16)__builtin_shufflevector(a[i], a[i + 4], 2, 3, 10, 11, 6, 7, 14, 15);
+  }
 }
 
-#define TARGET __attribute__((target("avx512f")))
-#define NAME syncpay_sha256_avx512_sixteen
+/// As `read_rows`, for sixteen messages.
+AVX512_INLINE void read_sixteen(words16 words[8], const uint8_t *const *rows, size_t offset) {
+  words16 both[8];
+  for (int i = 0; i < 8; i++)
+    both[i] = (words16)_mm512_inserti64x4(
+        _mm512_castsi256_si512(_mm256_loadu_si256((const __m256i *)(rows[i] + offset))),
+        _mm256_loadu_si256((const __m256i *)(rows[i + 8] + offset)), 1);
+  transpose_halves(words, both);
+}
+
+/// As `write_eight`, for sixteen states.
+AVX512_INLINE void write_sixteen(uint8_t *const *digests, size_t count, const words16 state[8]) {
+  words16 both[8];
+  transpose_halves(both, state);
+  for (size_t i = 0; i < 16; i++)
+    if (i < count) memcpy(digests[i], (const uint8_t *)&both[i % 8] + i / 8 * 32, 32);
+}
+
+#define TARGET AVX512
+#define NAME(name) syncpay_sha256_avx512_##name
 #define WORDS words16
 #define READ read_sixteen
 #define WRITE write_sixteen
 #include "lanes.h"
 
-__attribute__((target("avx2"), always_inline)) static inline void add_to_each(
-    uint32_t *const *states, const uint8_t *const *blocks, size_t count) {
-  words8 state[8];
-  for (int i = 0; i < 8; i++)
-    for (int lane = 0; lane < 8; lane++) state[i][lane] = states[lane][i];
-  for (size_t offset = 0; offset < count * BLOCK; offset += BLOCK) {
-    words8 w[16];
-    read_rows(w, blocks, offset);
-    read_rows(w + 8, blocks, offset + BLOCK / 2);
-    COMPRESS(words8, state, w);
-  }
-  for (int i = 0; i < 8; i++)
-    for (int lane = 0; lane < 8; lane++) states[lane][i] = state[i][lane];
-}
-
-__attribute__((target("avx2"))) void syncpay_sha256_avx2_each(
-    uint32_t *const *states, const uint8_t *const *blocks, size_t count) {
-  add_to_each(states, blocks, count);
-}
-
-/// The same registers as with AVX2, but a rotation is one instruction.
-__attribute__((target("avx512f,avx512vl"))) void syncpay_sha256_avx512_each(
-    uint32_t *const *states, const uint8_t *const *blocks, size_t count) {
-  add_to_each(states, blocks, count);
+AVX512 void syncpay_sha256_avx512_touch(void) {
+  __m512i words = _mm512_setzero_si512();
+  __asm__ volatile("vprold $1, %0, %0" : "+v"(words));
 }
 
 // MARK: - One message without SHA instructions
@@ -235,7 +237,7 @@ __attribute__((target("avx2,bmi,bmi2"))) void syncpay_sha256_avx2_one(
 #pragma clang loop unroll(disable)
     for (int lane = 0; lane < 8; lane++) {
       const uint32_t *sum = (const uint32_t *)sums + lane;
-      ROUNDS(uint32_t, state, t, sum[8 * t]);
+      ROUNDS(uint32_t, state, t, sum[8 * t], BY_SIXTEEN);
     }
   }
   add_blocks(state, blocks, count);

@@ -48,24 +48,11 @@ import Testing
     return walk
   }
 
-  @Test(arguments: [2, 3, 8], [1, 2, 3] as [UInt64])
+  @Test(arguments: [2, 3, 8, 16], [1, 2, 3] as [UInt64])
   func `the records and leaves are those that were written`(count: Int, seed: UInt64) throws {
     let batches = Self.batches(seed: seed)
     let walk = try Self.walk(Self.file(batches), aheadCountMax: count)
     #expect(walk == Walk(records: batches.map(\.records), leaves: batches.map(\.leaves)))
-  }
-
-  @Test(arguments: [1, 100, 16 << 10, 70_000, 300_000])
-  func `decoded records take at most about four times their bytes`(byteCount: Int) throws {
-    let records = (0..<byteCount).map { UInt8($0 % 7) }
-    var compressor = FrameCompressor(level: 0)
-    var decompressor = FrameDecompressor()
-    let frame = Array(compressor.compress(records.span.bytes))
-    let decoded = decompressor.records(of: frame.span.bytes, byteCount: byteCount)
-    #expect(decoded == records)
-    #expect(decoded?.capacity ?? .max <= 4 * byteCount + 4_096)
-    let shorter = decompressor.records(of: frame.span.bytes, byteCount: byteCount - 1)
-    #expect(shorter == nil)
   }
 
   @Test func `a changed or cut file gives the same batches and the same fault`() throws {

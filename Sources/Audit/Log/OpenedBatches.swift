@@ -14,7 +14,7 @@ final class OpenedBatches {
   private let last: LogIndex
   private var index: LogIndex
   private var part = ReadPart()
-  private var opener = BatchOpener(aheadCountMax: BatchOpener.aheadCountPreferred(pauses: true))
+  private var opener = BatchOpener(aheadCountMax: BatchOpener.aheadCountPreferred)
 
   init(_ log: LogSurvey, through last: LogIndex) {
     self.log = log

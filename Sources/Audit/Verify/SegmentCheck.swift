@@ -61,9 +61,7 @@ final class SegmentChecker {
     marking: Set<LogIndex>
   ) {
     (self.directory, self.marking) = (directory, marking)
-    // With the tree, this is the slowest stage of a verification.
-    iterator = SegmentIterator(
-      segment, aheadCountMax: BatchOpener.aheadCountPreferred(pauses: false))
+    iterator = SegmentIterator(segment, aheadCountMax: BatchOpener.aheadCountPreferred)
     check = SegmentCheck(
       segment: segment, summary: SegmentSummary(header: segment.header, lastTerm: .zero))
     if let before, before.size == segment.header.firstSequence.rawValue &- 1 {

@@ -49,11 +49,15 @@ void syncpay_sha256_update(
     int kind, struct syncpay_sha256 *_Nonnull message, const void *_Nullable bytes, size_t count);
 
 /// Most messages of `syncpay_sha256_update_each`.
-#define SYNCPAY_SHA256_EACH_MAX 8
+#define SYNCPAY_SHA256_EACH_MAX 16
 
-/// Whether `syncpay_sha256_update_each` is faster than one update after the other. `pauses`: whether
-/// the thread does other work for a millisecond or more between its groups of messages.
-int syncpay_sha256_prefers_each(int kind, int pauses);
+/// Number of messages with which `syncpay_sha256_update_each` is fastest; 1 if it is no faster than
+/// one update after the other.
+size_t syncpay_sha256_each_count(int kind);
+
+/// Keeps the processor's vector units at full speed while the thread does other work. After 0.7 ms
+/// without AVX-512, Ice Lake runs it at a quarter of its speed for 0.1 to 0.3 ms.
+void syncpay_sha256_keep_warm(int kind);
 
 /// Appends to each of `count` messages. Message `i` gets the bytes from `ends[i - 1]` (0 for the
 /// first message) to `ends[i]`.

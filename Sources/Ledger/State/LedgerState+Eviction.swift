@@ -112,13 +112,16 @@ extension LedgerState {
 
   /// Removes up to `countMax` of the oldest transactions from memory, none after event `last`.
   private mutating func evict(_ countMax: Int, through last: EventSequence) {
-    for _ in 0..<countMax {
-      let oldest = transactions.held.entry(at: 0)
-      guard oldest.sequence <= last else { return }
-      old.evictedThrough = oldest.sequence
-      old.evictedIDs.insert(oldest.key)
-      transactions.removeOldest()
+    var (left, ids) = (countMax, old.evictedIDs)
+    while left > 0 {
+      let evicted = transactions.held.oldest.prefix(left).prefix { $0.sequence <= last }
+      guard let newest = evicted.last else { break }
+      for entry in evicted { ids.insert(entry.key) }
+      old.evictedThrough = newest.sequence
+      left -= evicted.count
+      transactions.removeOldest(evicted.count)
     }
+    old.evictedIDs = ids
   }
 
   /// Fewest transactions in a new file of ids.

@@ -161,12 +161,19 @@ struct HeldTransactions: ~Copyable {
     }
   }
 
-  /// Removes the oldest entry.
-  @inline(__always)
-  mutating func removeOldest() {
-    precondition(count > 0)
-    first += 1
-    count -= 1
+  /// The entries of the oldest chunk that are held. Valid until the next change.
+  var oldest: UnsafeBufferPointer<TransactionEntry> {
+    let offset = Int(first % UInt64(Self.chunkEntryCount))
+    return UnsafeBufferPointer(
+      start: chunks.first.map { $0.entries + offset },
+      count: min(count, Self.chunkEntryCount - offset))
+  }
+
+  /// Removes the first `removedCount` entries of ``oldest``, at least one.
+  mutating func removeOldest(_ removedCount: Int) {
+    precondition(removedCount > 0 && removedCount <= oldest.count)
+    first += UInt64(removedCount)
+    count -= removedCount
     if first.isMultiple(of: UInt64(Self.chunkEntryCount)) { removeOldestChunk() }
   }
 

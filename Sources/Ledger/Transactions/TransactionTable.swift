@@ -333,9 +333,8 @@ struct TransactionTable: ~Copyable {
     }
   }
 
-  /// Removes the oldest transaction.
-  @inline(__always)
-  mutating func removeOldest() { held.removeOldest() }
+  /// Removes the oldest transactions, at most those of ``HeldTransactions/oldest``.
+  mutating func removeOldest(_ count: Int) { held.removeOldest(count) }
 
   /// Frees the slots of transactions that are no longer held. If most still are, the segment
   /// doubles or splits.

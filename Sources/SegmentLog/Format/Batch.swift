@@ -167,11 +167,8 @@ package struct BatchOpener: ~Copyable {
   /// only for a reader of all batches of one log in order.
   package init(aheadCountMax: Int = 1) { ahead = BatchesAhead(countMax: aheadCountMax) }
 
-  /// The best `aheadCountMax` on this processor. `pauses`: whether the thread that opens batches
-  /// also waits for their reader, or does its work.
-  package static func aheadCountPreferred(pauses: Bool) -> Int {
-    [Digest256Hasher].preferredCount(pauses: pauses)
-  }
+  /// The best `aheadCountMax` on this processor.
+  package static var aheadCountPreferred: Int { [Digest256Hasher].preferredCount }
 
   /// Opens bytes that contain exactly one batch.
   package mutating func open(_ bytes: [UInt8]) throws(BatchError) -> Batch {
@@ -215,7 +212,7 @@ package struct BatchOpener: ~Copyable {
   }
 
   /// The leaf hashes of the last batch that was verified.
-  var leaves: [Digest256] { taken.map(ahead.leaves) ?? verifiedLeaves.hashes }
+  var leaves: [Digest256] { taken?.leaves ?? verifiedLeaves.hashes }
 
   /// Copies the records of the last ``decode(_:batch:)``. Does not allocate if `records`
   /// has enough capacity.

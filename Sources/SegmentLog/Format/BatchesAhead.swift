@@ -3,9 +3,9 @@ import Evidence
 
 /// Opens consecutive batches of a file together (<doc:0003-each-byte-is-hashed-once>).
 ///
-/// The hash of a batch is that of one long message, whose blocks depend on each other. Without SHA
-/// instructions it costs more than the hashes of all records. Vector instructions hash the messages
-/// of eight batches in less time than two of them take one after the other.
+/// The hash of a batch is that of one long message, whose blocks depend on each other. So it
+/// costs about as much as the hashes of all records. Vector instructions hash the messages of eight
+/// or sixteen batches at once, in a third of that time or less.
 ///
 /// It keeps only valid batches. Its caller opens any other batch alone, and so finds the fault.
 struct BatchesAhead {
@@ -13,8 +13,7 @@ struct BatchesAhead {
   struct Opened {
     let header: BatchHeader
     let records: [UInt8]
-    /// Its part of the group's leaf hashes.
-    fileprivate let leafRange: Range<Int>
+    let leaves: [Digest256]
     /// Where its bytes were. Another copy of the batch may be damaged.
     fileprivate let address: Int
   }
@@ -22,11 +21,12 @@ struct BatchesAhead {
   /// Fewest events of a batch with which a group begins. Smaller ones gain less than it costs to
   /// copy their records.
   static let eventCountMin = 128
-  /// No batch joins a group that has so many bytes of records.
-  private static let byteCountMax = 8 << 20
+  /// No batch joins a group that has so many bytes of records and leaf hashes.
+  private static let byteCountMax = 12 << 20
 
   private let countMax: Int
   private var ready: ArraySlice<Opened> = []
+  /// The leaf hashes of all batches of the group.
   private var groupLeaves: [Digest256] = []
 
   /// `countMax`: most batches of a group; with 1 no batch is opened here.
@@ -45,11 +45,11 @@ struct BatchesAhead {
       ready = []
       if header.count >= Self.eventCountMin { openGroup(bytes, &decompressor, &leaves) }
     }
-    return ready.first?.header == header ? ready.popFirst() : nil
+    guard ready.first?.header == header else { return nil }
+    // The thread may apply the whole group before it hashes again.
+    [Digest256Hasher].keepWarm()
+    return ready.popFirst()
   }
-
-  /// The leaf hashes of the batch that was taken last.
-  func leaves(of batch: Opened) -> [Digest256] { Array(groupLeaves[batch.leafRange]) }
 
   /// Opens the batches with which `bytes` begin, up to the first that is not valid.
   private mutating func openGroup(
@@ -58,6 +58,7 @@ struct BatchesAhead {
     groupLeaves.removeAll(keepingCapacity: true)
     var group: [Opened] = []
     var hashers: [Digest256Hasher] = []
+    var ends: [Int] = []
     var (offset, byteCount) = (0, 0)
     var noList: Digest256Hasher?
     while group.count < countMax, byteCount < Self.byteCountMax,
@@ -66,20 +67,20 @@ struct BatchesAhead {
     {
       let batch = bytes.extracting(offset..<offset + header.batchByteCount)
       let frame = batch.extracting(droppingFirst: BatchHeader.byteCount)
-      guard let records = decompressor.records(of: frame, byteCount: header.recordsByteCount),
-        leaves.hash(records.span.bytes, count: header.count, into: &noList)
+      guard decompressor.decompress(frame, byteCount: header.recordsByteCount),
+        leaves.hash(decompressor.output.bytes, count: header.count, into: &noList)
       else { break }
       groupLeaves += leaves.hashes
+      ends.append(groupLeaves.count)
       group.append(
         Opened(
-          header: header, records: records,
-          leafRange: groupLeaves.count - header.count..<groupLeaves.count,
+          header: header, records: Array(decompressor.output), leaves: leaves.hashes,
           address: Self.address(of: batch)))
       hashers.append(Digest256Hasher(batchHeader: batch))
       offset += header.batchByteCount
-      byteCount += header.recordsByteCount
+      byteCount += header.recordsByteCount + header.count * Digest256.byteCount
     }
-    hashers.update(groupLeaves, ends: group.map(\.leafRange.upperBound))
+    hashers.update(groupLeaves, ends: ends)
     ready = group.prefix(zip(group, hashers).prefix { $0.header.hash == $1.finalize() }.count)
   }
 

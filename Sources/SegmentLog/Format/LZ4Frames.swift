@@ -8,17 +8,13 @@ import CLZ4
 /// also prevent it, but every reader would hash the records once more.
 private func lastBlockByteCount(of byteCount: Int) -> Int { byteCount > 60 << 10 ? 16 : 0 }
 
-/// The smallest of LZ4's block sizes that fits `byteCount` bytes of records.
-private func blockSize(for byteCount: Int) -> (id: LZ4F_blockSizeID_t, byteCount: Int) {
-  if byteCount <= 64 << 10 { return (LZ4F_max64KB, 64 << 10) }
-  return byteCount <= 256 << 10 ? (LZ4F_max256KB, 256 << 10) : (LZ4F_max1MB, 1 << 20)
-}
-
 /// The LZ4 frame parameters of a batch: independent blocks with checksums, the content size, no
 /// content checksum, and the smallest block size that fits the records.
 private func framePreferences(byteCount: Int, level: Int) -> LZ4F_preferences_t {
   var preferences = LZ4F_preferences_t()
-  preferences.frameInfo.blockSizeID = blockSize(for: byteCount).id
+  preferences.frameInfo.blockSizeID =
+    byteCount <= 64 << 10
+    ? LZ4F_max64KB : byteCount <= 256 << 10 ? LZ4F_max256KB : LZ4F_max1MB
   preferences.frameInfo.blockMode = LZ4F_blockIndependent
   preferences.frameInfo.contentSize = UInt64(byteCount)
   // The chained hash covers uncompressed records, and two compressed forms can decode to the same
@@ -124,43 +120,20 @@ struct FrameDecompressor: ~Copyable, @unchecked Sendable {
   /// Decodes a frame. Returns true only if it yields exactly `byteCount` bytes and ends with the
   /// last byte of `frame`.
   mutating func decompress(_ frame: borrowing RawSpan, byteCount: Int) -> Bool {
-    let isValid = decompress(frame, byteCount: byteCount, into: buffer)
-    count = isValid ? byteCount : 0
-    return isValid
-  }
-
-  /// Like ``decompress(_:byteCount:)``, but returns a new array; nil if the frame is not valid.
-  ///
-  /// LZ4 decodes directly into the array, which saves a copy, only if that has room for a whole
-  /// block. So it may take four times the bytes of the records, and should not be kept for long.
-  mutating func records(of frame: borrowing RawSpan, byteCount: Int) -> [UInt8]? {
-    let capacity = blockSize(for: byteCount).byteCount
-    guard (byteCount...4 * byteCount).contains(capacity) else {
-      return decompress(frame, byteCount: byteCount) ? Array(output) : nil
-    }
-    var isValid = false
-    let records = [UInt8](unsafeUninitializedCapacity: capacity) { target, count in
-      isValid = decompress(frame, byteCount: byteCount, into: UnsafeMutableRawBufferPointer(target))
-      count = isValid ? byteCount : 0
-    }
-    return isValid ? records : nil
-  }
-
-  private func decompress(
-    _ frame: borrowing RawSpan, byteCount: Int, into target: UnsafeMutableRawBufferPointer
-  ) -> Bool {
     precondition((0...SegmentFormat.recordsByteCountMax).contains(byteCount))
+    count = 0
     guard byteCount > 0 else { return frame.byteCount == 0 }
-    var produced = target.count
+    var produced = buffer.count
     var consumed = frame.byteCount
-    let context = context
+    let (context, target) = (context, buffer.baseAddress)
     let code = frame.withUnsafeBytes {
-      LZ4F_decompress(context, target.baseAddress, &produced, $0.baseAddress, &consumed, nil)
+      LZ4F_decompress(context, target, &produced, $0.baseAddress, &consumed, nil)
     }
     guard code == 0, consumed == frame.byteCount, produced == byteCount else {
       LZ4F_resetDecompressionContext(context)
       return false
     }
+    count = byteCount
     return true
   }
 }

@@ -106,8 +106,7 @@ struct Recovery<FS: LogFileSystem> {
     _ bytes: MappedBytes, _ start: SegmentSummary, _ evaluate: TornWriteClassifier,
     _ visit: (RecoveredItem) throws -> Void
   ) throws(LogError) {
-    let walker = SegmentWalker(
-      after: start, aheadCountMax: BatchOpener.aheadCountPreferred(pauses: true))
+    let walker = SegmentWalker(after: start, aheadCountMax: BatchOpener.aheadCountPreferred)
     let steps = RecoverySteps(bytes, walker, options)
     let fileSystem = fileSystem
     try PreparedAhead(in: fileSystem) { steps.next() }.forEach { step throws(LogError) in

@@ -50,8 +50,8 @@ final class RecoverySteps {
   }
 
   private func batch(_ header: BatchHeader, at offset: Int, in bytes: borrowing RawSpan) -> Batch {
-    // A node keeps the batch, so the array must have no spare capacity.
-    let records = walker.withRecords { $0.withUnsafeBytes { [UInt8]($0) } }
+    var records: [UInt8] = []
+    walker.copyRecords(into: &records)
     return Batch(
       header: header,
       bytes: bytes.extracting(offset..<offset + header.batchByteCount)
