@@ -1,5 +1,7 @@
+import Bytes
 import HostFiles
 import SegmentLog
+import Synchronization
 import Testing
 
 /// Elements that another thread prepares ahead of their reader.
@@ -24,6 +26,26 @@ struct PreparedAheadTests {
       return true
     }
     #expect(found == Array(0..<count))
+  }
+
+  @Test func `a whole burst is prepared ahead, however large its elements are`() async throws {
+    let preparedCount = Atomic(0)
+    let mayRead = ThreadSemaphore()
+    let finish = HostThread.inBackground {
+      PreparedAhead(in: PosixFileSystem(), burstCount: 16) {
+        (preparedCount.add(1, ordering: .relaxed).newValue, 2 << 20)
+      }.forEach { _ in
+        mayRead.wait()
+        return false
+      }
+    }
+    for _ in 0..<6000 where preparedCount.load(ordering: .relaxed) < 16 {
+      try await Task.sleep(for: .milliseconds(10))
+    }
+    mayRead.signal()
+    finish()
+    // The reader has one group of four.
+    #expect((16...20).contains(preparedCount.load(ordering: .relaxed)))
   }
 
   @Test(arguments: [0, 1, 2999])

@@ -231,7 +231,8 @@ package final class AgreedLog<Files: LogFileSystem> {
     let last = min(limit, base.lastIndex)
     meter.begin(total: base.byteCount(through: last))
     let batches = OpenedBatches(base, through: last)
-    try PreparedAhead(in: files) { batches.next() }.forEach { batch throws(AuditError) in
+    let opened = PreparedAhead(in: files, burstCount: BatchOpener.aheadCountPreferred, batches.next)
+    try opened.forEach { batch throws(AuditError) in
       guard let header = batch.header else {
         // Damaged in the base: it is read from another log.
         return try withBatch(batch.index, body) == .proceed

@@ -43,8 +43,9 @@ final class VerificationPipeline<FileSystem: LogFileSystem> {
 
   /// Takes the parts up to the first fault. Call it once.
   func run(_ parts: CheckedParts<FileSystem>) -> LogVerification {
+    let checked = PreparedAhead(in: files, burstCount: BatchOpener.aheadCountPreferred, parts.next)
     do throws(LogError) {
-      try PreparedAhead(in: files, parts.next).forEach { part throws(LogError) in
+      try checked.forEach { part throws(LogError) in
         try take(part)
         return !merged.log.withLock { $0.isStopped }
       }

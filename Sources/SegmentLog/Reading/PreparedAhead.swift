@@ -12,10 +12,14 @@ package final class PreparedAhead<Files: LogFileSystem, Element: Sendable>: @unc
     var isAtEnd = false
   }
 
+  /// Number of groups that another thread may prepare ahead.
+  private static var aheadGroupCount: Int { 4 }
   /// Number of groups that may be ready.
-  private var readyCountMax: Int { files.aheadByteCount > 0 ? 4 : 1 }
+  private var readyCountMax: Int { files.aheadByteCount > 0 ? Self.aheadGroupCount : 1 }
 
   private let files: Files
+  /// Fewest elements of a group.
+  private let groupCountMin: Int
   private let prepare: () -> (element: Element, byteCount: Int)?
   private let ready = Mutex(Ready())
   /// Signalled after each group.
@@ -24,10 +28,15 @@ package final class PreparedAhead<Files: LogFileSystem, Element: Sendable>: @unc
   /// `prepare` returns the next element with the bytes of its records, or nil after the last one.
   /// It runs on another thread if the file system has one, and must not use anything that the
   /// caller uses meanwhile.
+  ///
+  /// `burstCount`: `prepare` does the work for so many elements in one call. About as many may be
+  /// ready, however large they are, so that the caller has work during that call.
   package init(
-    in files: Files, _ prepare: @escaping () -> (element: Element, byteCount: Int)?
+    in files: Files, burstCount: Int = 1,
+    _ prepare: @escaping () -> (element: Element, byteCount: Int)?
   ) {
     self.files = files
+    groupCountMin = files.aheadByteCount > 0 ? burstCount / Self.aheadGroupCount : 1
     self.prepare = prepare
   }
 
@@ -77,7 +86,7 @@ package final class PreparedAhead<Files: LogFileSystem, Element: Sendable>: @unc
     }
   }
 
-  /// At least one element, until they have enough bytes; fewer only at the end.
+  /// At least one element, until they are enough in number and bytes; fewer only at the end.
   private func nextGroup() -> (group: [Element], isLast: Bool) {
     var group: [Element] = []
     var byteCount = 0
@@ -85,7 +94,7 @@ package final class PreparedAhead<Files: LogFileSystem, Element: Sendable>: @unc
       guard let (element, added) = prepare() else { return (group, true) }
       group.append(element)
       byteCount += added
-    } while byteCount < files.aheadByteCount
+    } while byteCount < files.aheadByteCount || group.count < groupCountMin
     return (group, false)
   }
 }

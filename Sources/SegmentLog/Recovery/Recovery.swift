@@ -106,10 +106,10 @@ struct Recovery<FS: LogFileSystem> {
     _ bytes: MappedBytes, _ start: SegmentSummary, _ evaluate: TornWriteClassifier,
     _ visit: (RecoveredItem) throws -> Void
   ) throws(LogError) {
-    let walker = SegmentWalker(after: start, aheadCountMax: BatchOpener.aheadCountPreferred)
-    let steps = RecoverySteps(bytes, walker, options)
-    let fileSystem = fileSystem
-    try PreparedAhead(in: fileSystem) { steps.next() }.forEach { step throws(LogError) in
+    let count = BatchOpener.aheadCountPreferred
+    let steps = RecoverySteps(bytes, SegmentWalker(after: start, aheadCountMax: count), options)
+    let prepared = PreparedAhead(in: fileSystem, burstCount: count, steps.next)
+    try prepared.forEach { step throws(LogError) in
       switch step {
       case .batch(let header, let offset, let batch):
         if try isWanted(header), let batch { try hand(batch, to: visit) }
