@@ -33,8 +33,8 @@ typedef size_t compress_pairs(
     uint8_t *const *digests, size_t pair_count, const uint8_t *blocks, size_t stride, size_t count,
     uint32_t other[8], const uint8_t *other_blocks, size_t other_count);
 
-/// Hashes one message of 65 bytes per lane: `prefix`, and the 64 bytes at `children + 64 * i`. Reads
-/// all messages before it writes the digests, one after the other.
+/// Hashes one message of 65 bytes per lane: `prefix`, and the 64 bytes at `children + 64 * i`.
+/// Reads all messages before it writes the digests, one after the other.
 typedef void compress_nodes(uint8_t *digests, uint8_t prefix, const uint8_t *children);
 
 /// Adds `count` blocks to one state per lane. Those of `states[i]` are at `blocks[i]`.

@@ -33,7 +33,7 @@ TARGET void NAME(nodes)(uint8_t *digests, uint8_t prefix, const uint8_t *childre
   for (int t = 15; t > 0; t--) w[t] = w[t - 1] << 24 | w[t] >> 8;
   w[0] = (uint32_t)prefix << 24 | w[0] >> 8;
   COMPRESS(WORDS, state, w);
-  // So the compiler can omit all steps on words that are zero.
+  // Fully unrolled, so that the compiler omits all steps on words that are zero.
   COMPRESS_UNROLLED(WORDS, state, last, "clang loop unroll(full)");
   uint8_t *targets[LANES];
   for (size_t lane = 0; lane < LANES; lane++) targets[lane] = digests + 32 * lane;

@@ -39,8 +39,8 @@ void syncpay_sha256_portable(uint32_t state[8], const uint8_t *blocks, size_t co
 // MARK: - Kinds
 
 /// An implementation: for one message, for `lane_count` short messages by `lanes` or else by `pairs`,
-/// for as many inner nodes of a tree by `nodes`, and for as many long messages by `each`. Only `one`
-/// is never null.
+/// for as many inner nodes of a tree by `nodes`, and for as many long messages by `each`. Only
+/// `one` is never null.
 struct implementation {
   compress_one *one;
   compress_lanes *lanes;
@@ -187,6 +187,8 @@ void syncpay_sha256_keep_warm(int kind) {
 #if defined(__x86_64__)
   if (kind == SYNCPAY_SHA256_AVX512 || kind == SYNCPAY_SHA256_X86_AVX512)
     syncpay_sha256_avx512_touch();
+#else
+  (void)kind;
 #endif
 }
 

@@ -1,4 +1,5 @@
 import Bytes
+import Evidence
 import Testing
 
 @testable import SegmentLog
@@ -55,6 +56,25 @@ import Testing
     #expect(walk == Walk(records: batches.map(\.records), leaves: batches.map(\.leaves)))
   }
 
+  /// If it refused them, its caller would open each alone, with the same results.
+  @Test(arguments: [2, 8, 16])
+  func `it opens all large batches of a valid file`(countMax: Int) {
+    var leader = SampleLeader()
+    let batches = (0..<20).map { leader.batch([UInt8](repeating: $0, count: 900), count: 300) }
+    let file = batches.flatMap(\.bytes)
+    var ahead = BatchesAhead(countMax: countMax)
+    var decompressor = FrameDecompressor()
+    var leaves = EventLeaves()
+    var offset = 0
+    for batch in batches {
+      let opened = ahead.take(
+        batch.header, from: file.span.bytes.extracting(droppingFirst: offset), &decompressor,
+        &leaves)
+      #expect(opened?.records == batch.records && opened?.leaves == batch.leaves)
+      offset += batch.bytes.count
+    }
+  }
+
   @Test func `a changed or cut file gives the same batches and the same fault`() throws {
     let whole = try Self.file(Self.batches(seed: 4))
     var random = SeededGenerator(seed: 4)
@@ -63,18 +83,19 @@ import Testing
       let place = Int.random(in: SegmentHeader.byteCount..<file.count, using: &random)
       if round.isMultiple(of: 5) { file.removeLast(file.count - place) } else { file[place] ^= 1 }
       let alone = try Self.walk(file, aheadCountMax: 1)
-      #expect(try Self.walk(file, aheadCountMax: 8) == alone, "byte \(place)")
+      let count = round.isMultiple(of: 2) ? 16 : 8
+      #expect(try Self.walk(file, aheadCountMax: count) == alone, "byte \(place)")
     }
   }
 
   /// A changed byte fails the checksum of its frame. These frames are valid.
-  @Test(arguments: 0..<10)
+  @Test(arguments: 0..<18, [8, 16])
   func `other records under a batch's hash are refused, wherever it is in a group`(
-    place: Int
+    place: Int, countMax: Int
   ) throws {
     var leader = SampleLeader()
     var forger = SampleLeader()
-    let batches = (0..<10).map { leader.batch([UInt8](repeating: $0, count: 900), count: 300) }
+    let batches = (0..<18).map { leader.batch([UInt8](repeating: $0, count: 900), count: 300) }
     let other = forger.batch([UInt8](repeating: 99, count: 900), count: 300)
     let frame = other.bytes.dropFirst(BatchHeader.byteCount)
     let real = batches[place].header
@@ -87,7 +108,7 @@ import Testing
     var parts = batches.map(\.bytes)
     parts[place] = forged.bytes + frame
     let file = try Array(Self.file(batches).prefix(SegmentHeader.byteCount)) + parts.joined()
-    let walk = try Self.walk(file, aheadCountMax: 8)
+    let walk = try Self.walk(file, aheadCountMax: countMax)
     #expect(walk.records == batches[..<place].map(\.records))
     #expect(walk.fault?.contains("hashMismatch") == true)
   }

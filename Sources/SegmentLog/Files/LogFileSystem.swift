@@ -127,7 +127,7 @@ package protocol LogFileSystem: Sendable {
   /// Returns the number of bytes that can still be written to the directory's disk, or nil if it is
   /// unknown.
   func freeByteCount(_ directory: String) -> UInt64?
-  /// Bytes of records in each group of batches that is opened ahead of their reader; 0: one batch.
+  /// Fewest bytes of records in a group of batches that is opened ahead of a reader; 0: one batch.
   var aheadByteCount: Int { get }
   /// Starts work beside the caller. Returns a function that waits for its end.
   func beside(_ work: @escaping @Sendable () -> Void) -> @Sendable () -> Void

@@ -3,9 +3,9 @@ import Evidence
 
 /// Opens consecutive batches of a file together (<doc:0003-each-byte-is-hashed-once>).
 ///
-/// The hash of a batch is that of one long message, whose blocks depend on each other. So it
-/// costs about as much as the hashes of all records. Vector instructions hash the messages of eight
-/// or sixteen batches at once, in a third of that time or less.
+/// The hash of a batch is that of one long message, whose blocks depend on each other. Vector
+/// instructions hash the messages of eight or sixteen batches at once. That is about three times as
+/// fast as one after the other with SHA instructions, and gains more without them.
 ///
 /// It keeps only valid batches. Its caller opens any other batch alone, and so finds the fault.
 struct BatchesAhead {
