@@ -113,25 +113,33 @@ SHA size_t syncpay_sha256_x86_pairs(
 typedef uint32_t words8 __attribute__((vector_size(32)));
 typedef uint32_t words16 __attribute__((vector_size(64)));
 
+/// Transposes the matrices of four by four words in eight registers of `bits` bits: one in each 128
+/// bits of the first four registers, and of the last four.
+#define TRANSPOSE_FOURS(bits, a)                                                              \
+  do {                                                                                        \
+    __m##bits##i b[8];                                                                        \
+    for (int i = 0; i < 8; i += 2) {                                                          \
+      b[i] = _mm##bits##_unpacklo_epi32(a[i], a[i + 1]);                                      \
+      b[i + 1] = _mm##bits##_unpackhi_epi32(a[i], a[i + 1]);                                  \
+    }                                                                                         \
+    for (int i = 0; i < 8; i += 4) {                                                          \
+      a[i] = _mm##bits##_unpacklo_epi64(b[i], b[i + 2]);                                      \
+      a[i + 1] = _mm##bits##_unpackhi_epi64(b[i], b[i + 2]);                                  \
+      a[i + 2] = _mm##bits##_unpacklo_epi64(b[i + 1], b[i + 3]);                              \
+      a[i + 3] = _mm##bits##_unpackhi_epi64(b[i + 1], b[i + 3]);                              \
+    }                                                                                         \
+  } while (0)
+
 /// Reads 32 bytes of each of eight messages: `words[t]` gets word `t` of all messages.
 __attribute__((target("avx2"), always_inline)) static inline void read_rows(
     words8 words[8], const uint8_t *const *rows, size_t offset) {
   const __m256i swap = _mm256_broadcastsi128_si256(
       _mm_set_epi64x(0x0c0d0e0f08090a0b, 0x0405060700010203));
-  __m256i a[8], b[8];
+  __m256i a[8];
   for (int i = 0; i < 8; i++)
     a[i] = _mm256_shuffle_epi8(_mm256_loadu_si256((const __m256i *)(rows[i] + offset)), swap);
   // Transposes the matrix of eight messages by eight words.
-  for (int i = 0; i < 8; i += 2) {
-    b[i] = _mm256_unpacklo_epi32(a[i], a[i + 1]);
-    b[i + 1] = _mm256_unpackhi_epi32(a[i], a[i + 1]);
-  }
-  for (int i = 0; i < 8; i += 4) {
-    a[i] = _mm256_unpacklo_epi64(b[i], b[i + 2]);
-    a[i + 1] = _mm256_unpackhi_epi64(b[i], b[i + 2]);
-    a[i + 2] = _mm256_unpacklo_epi64(b[i + 1], b[i + 3]);
-    a[i + 3] = _mm256_unpackhi_epi64(b[i + 1], b[i + 3]);
-  }
+  TRANSPOSE_FOURS(256, a);
   for (int i = 0; i < 4; i++) {
     words[i] = (words8)_mm256_permute2x128_si256(a[i], a[i + 4], 0x20);
     words[i + 4] = (words8)_mm256_permute2x128_si256(a[i], a[i + 4], 0x31);
@@ -170,18 +178,9 @@ __attribute__((target("avx2"), always_inline)) static inline void write_eight(
 AVX512_INLINE void transpose_halves(words16 target[8], const words16 source[8]) {
   const __m512i swap = _mm512_broadcast_i32x4(
       _mm_set_epi64x(0x0c0d0e0f08090a0b, 0x0405060700010203));
-  __m512i a[8], b[8];
+  __m512i a[8];
   for (int i = 0; i < 8; i++) a[i] = _mm512_shuffle_epi8((__m512i)source[i], swap);
-  for (int i = 0; i < 8; i += 2) {
-    b[i] = _mm512_unpacklo_epi32(a[i], a[i + 1]);
-    b[i + 1] = _mm512_unpackhi_epi32(a[i], a[i + 1]);
-  }
-  for (int i = 0; i < 8; i += 4) {
-    a[i] = _mm512_unpacklo_epi64(b[i], b[i + 2]);
-    a[i + 1] = _mm512_unpackhi_epi64(b[i], b[i + 2]);
-    a[i + 2] = _mm512_unpacklo_epi64(b[i + 1], b[i + 3]);
-    a[i + 3] = _mm512_unpackhi_epi64(b[i + 1], b[i + 3]);
-  }
+  TRANSPOSE_FOURS(512, a);
   for (int i = 0; i < 4; i++) {
     target[i] = (words16)__builtin_shufflevector(a[i], a[i + 4], 0, 1, 8, 9, 4, 5, 12, 13);
     target[i + 4] = (words16)__builtin_shufflevector(a[i], a[i + 4], 2, 3, 10, 11, 6, 7, 14, 15);
