@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Reads syncpay segments. It follows only Format.md and Ledger.md and shares no code with syncpay.
+"""Reads syncpay segments. It follows only Formats.md and Ledger.md and shares no code with syncpay.
 Verifies every checksum, hash, link and Merkle root, except LZ4's own checksums (use `lz4 -t`).
 Prints each event as JSON. Exit status: 0 no fault, 1 a fault, 2 a file cannot be read."""
 import argparse, hashlib, json, signal, struct, sys

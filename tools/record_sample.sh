@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # record_sample.sh: creates data/cluster again: the files of three nodes after a short run, used to
-# test all reports. Also creates data/sample: the log of a shorter run, which Format.md explains
+# test all reports. Also creates data/sample: the log of a shorter run, which Formats.md explains
 # byte by byte. Needs debug builds of all commands (swift build). Afterwards, correct the bytes in
-# Format.md, update the transcripts and review their differences:
+# Formats.md, update the transcripts and review their differences:
 #   SYNCPAY_WRITE_TRANSCRIPTS=1 swift test --filter Transcripts
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

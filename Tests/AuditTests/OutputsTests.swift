@@ -15,7 +15,7 @@ private struct OutputsPage {
 
   init() throws {
     let path = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .appendingPathComponent("../../Sources/Audit/Audit.docc/Outputs.md").path
+      .appendingPathComponent("../../Sources/Manual/Outputs.md").path
     var section = ""
     for line in try String(contentsOfFile: path, encoding: .utf8).split(separator: "\n") {
       if line.hasPrefix("#") {

@@ -6,8 +6,8 @@ import Testing
 /// A page of the documentation whose commands are run.
 private enum GuidePage: String, CaseIterable {
   case readme = "README.md"
-  case operatorsGuide = "Sources/NodeServer/NodeServer.docc/OperatorsGuide.md"
-  case secureCluster = "Sources/NodeServer/NodeServer.docc/SecureCluster.md"
+  case operatorsGuide = "Sources/Manual/Operating.md"
+  case secureCluster = "Sources/Manual/SecureCluster.md"
 
   /// The page's `sh` blocks that are run, in order. In the operator's guide these are the blocks
   /// after `<!-- run by the test -->`; in other pages all except those after `<!-- not run by the

@@ -1,4 +1,4 @@
-// Computed from Format.md by another program (struct.pack, SHA-256, xxHash32), not by this package.
+// Computed from Formats.md by another program (struct.pack, SHA-256, xxHash32), not this package.
 
 /// The first batch of a log: a record of nine bytes, which LZ4 stores uncompressed.
 let goldenBatch =

@@ -68,7 +68,7 @@ import Testing
     #expect(try scan(system, first, successor: nil).tail == nil)
   }
 
-  /// Computes the check of a footer as defined in Format.md: over everything except the index
+  /// Computes the check of a footer as defined in Formats.md: over everything except the index
   /// bodies.
   private func check(ofFooter bytes: [UInt8]) -> Digest256 {
     let span = bytes.span.bytes

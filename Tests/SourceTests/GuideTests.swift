@@ -3,7 +3,7 @@ import Testing
 
 /// The pages for developers name files and symbols that exist.
 @Suite struct GuideTests {
-  private static let catalog = "Sources/NodeServer/NodeServer.docc/"
+  private static let catalog = "Sources/Manual/"
   private static let architecture = catalog + "Architecture.md"
   private static let pages = [
     architecture, catalog + "HowToChange.md", catalog + "ThreatModel.md",

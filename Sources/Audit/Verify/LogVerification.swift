@@ -352,7 +352,7 @@ package struct LogVerification: Sendable {
 }
 
 extension ScannedSegment {
-  /// Whether the file ends with the magic bytes of a sealed one (`Format.md`, "SPFE").
+  /// Whether the file ends with the magic bytes of a sealed one (`Formats.md`, "SPFE").
   fileprivate var endsWithSealMark: Bool {
     bytes.withBytes { span in
       span.byteCount >= 4

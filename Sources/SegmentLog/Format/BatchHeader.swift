@@ -58,7 +58,7 @@ package struct BatchFields: Sendable, Hashable {
   }
 }
 
-/// The fields of the batch header in order (`Format.md`, "SPBH").
+/// The fields of the batch header in order (`Formats.md`, "SPBH").
 private enum Field {
   static let version = HeaderField<UInt16>.first
   static let flags = version.then(UInt16.self)
@@ -87,7 +87,7 @@ private enum Field {
   static let check = frameByteCount.then(UInt64.self)
 }
 
-/// The header frame before the records of a batch (`Format.md`, "SPBH").
+/// The header frame before the records of a batch (`Formats.md`, "SPBH").
 package struct BatchHeader: Sendable, Hashable {
   /// Length of the whole skippable frame in bytes.
   package static let byteCount = Field.check.end

@@ -2,7 +2,7 @@ import Bytes
 import Evidence
 import HybridTime
 
-/// The sections of a footer before its index (`Format.md`, "SPFT"). Each has a tag, a length and
+/// The sections of a footer before its index (`Formats.md`, "SPFT"). Each has a tag, a length and
 /// content.
 struct FooterSections {
   /// Length of a section's tag and length fields.

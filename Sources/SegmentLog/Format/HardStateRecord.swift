@@ -1,6 +1,6 @@
 import Bytes
 
-/// The fields of one copy in order (`Format.md`, "hardstate").
+/// The fields of one copy in order (`Formats.md`, "hardstate").
 private enum Field {
   static let magic = HeaderField<UInt32>(offset: 0)
   static let version = magic.then(UInt16.self)
@@ -20,7 +20,7 @@ private enum Field {
   static let check = HeaderField<Digest256>(offset: 480)
 }
 
-/// One copy of a hard state, protected by a check (`Format.md`, "hardstate").
+/// One copy of a hard state, protected by a check (`Formats.md`, "hardstate").
 struct HardStateRecord {
   /// The file's name in the node's data directory.
   static let fileName = "hardstate"

@@ -1,7 +1,7 @@
 package import Bytes
 package import HybridTime
 
-/// The fixed fields at the start of a footer, in order (`Format.md`, "SPFT").
+/// The fixed fields at the start of a footer, in order (`Formats.md`, "SPFT").
 private enum Field {
   static let version = HeaderField<UInt16>.first
   static let flags = version.then(UInt16.self)
@@ -21,7 +21,7 @@ private enum Field {
   static let plainByteCount = sectionsByteCount.then(UInt32.self)
 }
 
-/// The last frame of a sealed segment (`Format.md`, "SPFT"). Identical on all nodes.
+/// The last frame of a sealed segment (`Formats.md`, "SPFT"). Identical on all nodes.
 package struct SegmentFooter: Hashable, Sendable {
   /// Length of a footer with empty sections: fixed fields, the heads of the index, check and
   /// trailer.

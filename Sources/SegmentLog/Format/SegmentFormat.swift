@@ -1,6 +1,6 @@
 package import Bytes
 
-/// The constants of the segment format, version 2 (`Format.md`).
+/// The constants of the segment format, version 2 (`Formats.md`).
 package enum SegmentFormat {
   /// The version field of every syncpay frame.
   package static let version: UInt16 = 2

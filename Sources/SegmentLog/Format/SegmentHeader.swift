@@ -1,6 +1,6 @@
 package import Bytes
 
-/// The fields of a file header in order (`Format.md`, "SPFH").
+/// The fields of a file header in order (`Formats.md`, "SPFH").
 private enum Field {
   static let version = HeaderField<UInt16>.first
   static let flags = version.then(UInt16.self)
@@ -12,7 +12,7 @@ private enum Field {
   static let check = reserved.then(UInt64.self)
 }
 
-/// The first frame of a segment file (`Format.md`, "SPFH"). Identical on all nodes.
+/// The first frame of a segment file (`Formats.md`, "SPFH"). Identical on all nodes.
 package struct SegmentHeader: Hashable, Sendable {
   /// Length of the whole skippable frame in bytes.
   package static let byteCount = Field.check.end

@@ -1,7 +1,7 @@
 package import Bytes
 
 /// The parameters of one index section: how it divides the segment's events into stretches, and how
-/// the 32 bits of an entry are used (`Format.md`, "STXN and SACC").
+/// the 32 bits of an entry are used (`Formats.md`, "STXN and SACC").
 struct IndexLayout: Sendable {
   /// The section's tag.
   let tag: UInt32

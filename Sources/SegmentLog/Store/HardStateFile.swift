@@ -45,7 +45,7 @@ package struct HardState: Hashable, Sendable {
   }
 }
 
-/// The hard state on disk: two slots written in turn, each with two copies (`Format.md`,
+/// The hard state on disk: two slots written in turn, each with two copies (`Formats.md`,
 /// "hardstate").
 ///
 /// One damaged block destroys one copy, and the other still holds the newest state. Both copies of
