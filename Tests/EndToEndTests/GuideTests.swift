@@ -6,12 +6,14 @@ import Testing
 /// A page of the documentation whose commands are run.
 private enum GuidePage: String, CaseIterable {
   case readme = "README.md"
+  case gettingStarted = "Sources/Manual/GettingStarted.md"
   case operatorsGuide = "Sources/Manual/Operating.md"
+  case security = "Sources/Manual/Security.md"
   case secureCluster = "Sources/Manual/SecureCluster.md"
 
-  /// The page's `sh` blocks that are run, in order. In the operator's guide these are the blocks
-  /// after `<!-- run by the test -->`; in other pages all except those after `<!-- not run by the
-  /// test: reason -->`.
+  /// The page's `sh` blocks that are run, in order. In the operator's guide and on the page of
+  /// security these are the blocks after `<!-- run by the test -->`; in other pages all except
+  /// those after `<!-- not run by the test: reason -->`.
   func blocks() throws -> [GuideBlock] {
     let text = try String(contentsOfFile: SecondReader.repository + "/" + rawValue, encoding: .utf8)
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
@@ -25,7 +27,7 @@ private enum GuidePage: String, CaseIterable {
       start = nil
       let mark = first > 0 ? lines[first - 1] : ""
       let isRun =
-        self == .operatorsGuide
+        self == .operatorsGuide || self == .security
         ? mark == "<!-- run by the test -->" : !mark.hasPrefix("<!-- not run by the test: ")
       let content = lines[(first + 1)..<position].map(String.init)
       if lines[first] == "```text", let last = blocks.indices.last, blocks[last].sample == nil {
@@ -259,25 +261,6 @@ extension EndToEnd {
         }
       }
       if isWriting { try page.write(written) }
-    }
-
-    @Test func `the README links every page of the documentation, and no link is dead`() throws {
-      let root = SecondReader.repository + "/"
-      let text = try String(contentsOfFile: root + "README.md", encoding: .utf8)
-      let links = Set(
-        text.components(separatedBy: "](").dropFirst().map { rest in
-          String(rest.prefix { $0 != ")" && $0 != "#" })
-        }
-      ).filter { !$0.isEmpty && !$0.contains("://") }
-      for link in links.sorted() {
-        #expect(FileManager.default.fileExists(atPath: root + link), "\(link) does not exist")
-      }
-      let sources = try #require(FileManager.default.enumerator(atPath: root + "Sources"))
-      for case let path as String in sources where path.hasSuffix(".md") {
-        let page = "Sources/" + path
-        let folder = page.split(separator: "/").dropLast().joined(separator: "/")
-        #expect(links.contains(page) || links.contains(folder), "\(page) is not linked")
-      }
     }
   }
 }

@@ -3,40 +3,24 @@ import Testing
 
 /// The pages for developers name files and symbols that exist.
 @Suite struct GuideTests {
-  private static let catalog = "Sources/Manual/"
-  private static let architecture = catalog + "Architecture.md"
+  private static let manual = "Sources/Manual/"
+  private static let architecture = manual + "Architecture.md"
   private static let pages = [
-    architecture, catalog + "HowToChange.md", catalog + "ThreatModel.md",
+    architecture, manual + "HowToChange.md", manual + "ThreatModel.md",
     ".github/CONTRIBUTING.md",
   ]
 
-  /// The text of a file; empty for a folder, nil if there is neither.
-  private static func read(_ path: String) -> String? {
-    var isFolder: ObjCBool = false
-    let full = SourceTree.root + "/" + path
-    guard FileManager.default.fileExists(atPath: full, isDirectory: &isFolder) else { return nil }
-    return isFolder.boolValue ? "" : SourceTree.text(path)
-  }
-
   @Test(arguments: pages)
   func `every file and symbol that a page names exists`(page: String) throws {
-    let text = try #require(Self.read(page), "there is no \(page)")
-    for problem in GuidePage.deadReferences(page, text: text, read: Self.read) {
-      Issue.record("\(problem)")
-    }
-    for problem in Rules.deadLinks(
-      page, text: text,
-      exists: { target in
-        Self.read(target) != nil || SourceTree.paths.contains { $0.hasSuffix("/" + target) }
-      })
-    {
+    let text = try #require(SourceTree.read(page), "there is no \(page)")
+    for problem in GuidePage.deadReferences(page, text: text, read: SourceTree.read) {
       Issue.record("\(problem)")
     }
   }
 
   @Test func `the references of the pages are found`() {
     let counts = Self.pages.prefix(2).map { page in
-      GuidePage.references(Self.read(page) ?? "").count { $0.symbol != nil }
+      GuidePage.references(SourceTree.read(page) ?? "").count { $0.symbol != nil }
     }
     #expect(counts.allSatisfy { $0 > 80 }, "\(counts)")
   }

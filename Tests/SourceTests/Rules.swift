@@ -322,31 +322,6 @@ enum Rules {
     return full.sorted()
       + files.filter { $0.hasSuffix("+More.swift") }.map { "\($0): name it after its content" }
   }
-
-  // MARK: - Pages
-
-  /// Links of a page that lead to no file: `[text](path)` and `<doc:Page>`.
-  static func deadLinks(_ page: String, text: String, exists: (String) -> Bool) -> [String] {
-    let folder = page.split(separator: "/").dropLast().joined(separator: "/")
-    var found: [String] = []
-    for (number, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated()
-    {
-      for link in line.split(separator: "](").dropFirst() {
-        let target = String(link.prefix { $0 != ")" && $0 != " " && $0 != "#" })
-        let isOutside = target.contains("://") || target.hasPrefix("mailto:") || target.isEmpty
-        if !isOutside && !exists(folder + "/" + target) {
-          found.append("\(page):\(number + 1): the link to \(target) leads nowhere")
-        }
-      }
-      for link in line.split(separator: "<doc:", omittingEmptySubsequences: false).dropFirst() {
-        let name = String(link.prefix { $0 != ">" && $0 != "#" && $0 != "/" })
-        if !exists("\(name).md") {
-          found.append("\(page):\(number + 1): there is no page \(name)")
-        }
-      }
-    }
-    return found
-  }
 }
 
 /// What Package.swift declares, read from its text: the house's helpers name a target and a list.

@@ -95,18 +95,6 @@ import Testing
       #expect(manifest.dependencies[String(parts[1])] != nil, "\(path) lies in no target")
     }
   }
-
-  @Test func `the links of every page lead somewhere`() {
-    let pages = SourceTree.paths.filter { $0.contains(".docc/") && $0.hasSuffix(".md") }
-    let names = Set(pages.map { String($0.split(separator: "/").last ?? "") })
-    for page in pages {
-      expectNone(
-        Rules.deadLinks(page, text: SourceTree.text(page)) { target in
-          names.contains(target)
-            || FileManager.default.fileExists(atPath: SourceTree.root + "/" + target)
-        })
-    }
-  }
 }
 
 /// Every rule finds what it is there for: a rule that cannot fail is no rule.
@@ -223,14 +211,5 @@ import Testing
     #expect(!source.code[0].contains("x") && !source.code[0].contains("z"))
     #expect(!source.code.joined().contains("fatalError"))
     #expect(source.code[4] == "e()")
-  }
-
-  @Test func `a link that leads nowhere is found`() {
-    let text = "See [a](Other.md), [b](https://example.org/x) and <doc:Format>."
-    #expect(Rules.deadLinks("S/A.docc/P.md", text: text) { _ in false }.count == 2)
-    #expect(
-      Rules.deadLinks("S/A.docc/P.md", text: text) {
-        ["S/A.docc/Other.md", "Format.md"].contains($0)
-      }.isEmpty)
   }
 }

@@ -180,6 +180,21 @@ enum SourceTree {
     SourceFile(path: $0, text: text($0))
   }
 
+  /// Every Markdown file of the project, from the root.
+  static let pages: [String] = {
+    let top = (try? FileManager.default.contentsOfDirectory(atPath: root)) ?? []
+    let below = [".ci", ".github", "Sources", "Tests", "configs", "data", "tools"].flatMap { name in
+      let all = FileManager.default.enumerator(atPath: root + "/" + name)
+      return all?.compactMap { $0 as? String }.map { name + "/" + $0 } ?? []
+    }
+    return (top + below).filter { $0.hasSuffix(".md") }.sorted()
+  }()
+
+  /// The text of a file; empty for a folder, nil if there is neither.
+  static func read(_ path: String) -> String? {
+    FileManager.default.fileExists(atPath: root + "/" + path) ? text(path) : nil
+  }
+
   static func text(_ path: String) -> String {
     let data = FileManager.default.contents(atPath: root + "/" + path) ?? Data()
     return String(decoding: data, as: UTF8.self)
