@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Renders the pages of all DocC catalogs (Sources/*/*.docc) as one static site, and checks their
-# links:
+# Renders the manual (Sources/Manual) and the pages beside the code (Sources/*/*.docc) as one static
+# site, and checks their links:
 #   tools/docs.sh [DIRECTORY]   default: .build/docs
 # To read the site, run 'python3 -m http.server --directory .build/docs' and open
 # http://localhost:8000/documentation. Exit status 1 if a link leads nowhere or DocC has a warning.
@@ -35,6 +35,9 @@ trap 'rm -rf "$work"' EXIT
 problems=$work/problems
 : >"$problems"
 
+# copy_of PATH: prints where DocC reads a page or a catalog. The manual becomes a catalog there.
+copy_of() { printf '%s' "$work/${1/#Sources\/Manual/Sources/Manual.docc}"; }
+
 # fragment PAGE ANCHOR: prints DocC's name for a heading that is given by its anchor on GitHub.
 fragment() {
   awk -v wanted="$2" '
@@ -56,14 +59,14 @@ site_link() {
   [ -e "$file" ] || return 1
   if [[ $2 == *'#'* ]]; then anchor=$(fragment "$file" "${2#*#}") || return 1; fi
   case $file in
-    Sources/*.docc/*.md)
+    Sources/*.docc/*.md | Sources/Manual/*.md)
       name=$(basename "$file" .md)
       file=${file#Sources/}
       file=/documentation/${file%%/*}/$name
       printf '%s%s' "${file,,}" "${anchor:+#$anchor}"
       ;;
     *.svg | *.png)
-      cp "$file" "$work/$(cut -d/ -f1-3 <<<"$1")"
+      [[ $1 != Sources/* ]] || cp "$file" "$(dirname "$(copy_of "$1")")"
       basename "$file"
       ;;
     *) [[ $1 != Sources/* ]] ;; # The site has no other files. README.md is not part of it.
@@ -76,11 +79,11 @@ rewrite_links() {
   while IFS=: read -r number target; do
     target=${target#']('}
     target=${target%')'}
-    case $target in *://* | mailto:* | doc:*) continue ;; esac
+    case $target in *://* | mailto:*) continue ;; esac
     if ! new=$(site_link "$page" "$target"); then
       printf '%s:%s: the link to %s leads to no page, heading or image\n' "$page" "$number" "$target" >>"$problems"
-    elif [ -n "$new" ] && [ -e "$work/$page" ]; then
-      sed -i "${number}s|](${target})|](${new})|" "$work/$page"
+    elif [ -n "$new" ] && [[ $page == Sources/* ]]; then
+      sed -i "${number}s|](${target})|](${new})|" "$(copy_of "$page")"
     fi
   done < <(grep -noE '\]\([^) ]+\)' "$page" || true)
 }
@@ -115,12 +118,13 @@ convert() {
   printf '{"metadata": {"formatVersion": {"major": 0, "minor": 6, "patch": 0}, "generator": "docs.sh"},
     "module": {"name": "%s", "platform": {}}, "symbols": [], "relationships": []}' "$module" \
     >"$graph/$module.symbols.json"
-  docc convert "$work/$1" --additional-symbol-graph-dir "$graph" --ide-console-output \
+  docc convert "$(copy_of "$1")" --additional-symbol-graph-dir "$graph" --ide-console-output \
     --fallback-default-module-kind Module --output-path "$work/archives/$module.doccarchive" \
     >"$work/log" 2>&1 || { cat "$work/log" >&2 && fail "docc could not render $1"; }
   while IFS=: read -r file number rest; do
     case $rest in *': warning: '* | *': error: '*) ;; *) continue ;; esac
     file=${file#"$work/"}
+    file=${file/Manual.docc/Manual}
     # DocC quotes the first name that it did not find. Links to symbols were checked above.
     name=${rest#*\'}
     name=${name%%\'*}
@@ -130,13 +134,13 @@ convert() {
   done <"$work/log"
 }
 
-catalogs=(Sources/*/*.docc)
+catalogs=(Sources/Manual Sources/*/*.docc)
 mapfile -t pages < <(find "${catalogs[@]}" -name '*.md' | sort)
 for catalog in "${catalogs[@]}"; do
   mkdir -p "$work/$(dirname "$catalog")"
-  cp -r "$catalog" "$work/$catalog"
+  cp -r "$catalog" "$(copy_of "$catalog")"
   # DocC would print the backquotes of code in a heading.
-  find "$work/$catalog" -name '*.md' -exec sed -i '/^##/s/`//g' {} +
+  find "$(copy_of "$catalog")" -name '*.md' -exec sed -i '/^##/s/`//g' {} +
 done
 for page in README.md "${pages[@]}"; do rewrite_links "$page"; done
 check_symbols "${pages[@]}"
