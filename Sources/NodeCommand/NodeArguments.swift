@@ -1,13 +1,11 @@
 import ArgumentParser
 import CommandKit
-import CoreMetrics
-import Foundation
+import FoundationEssentials
 import Glibc
 import HostFiles
 import Logging
 package import NodeServer
 import ServiceLifecycle
-import Telemetry
 import UnixSignals
 
 /// Command-line arguments of a node, and its main function.
@@ -88,17 +86,11 @@ package struct NodeArguments: ParsableArguments {
     // No other user may open the administration socket, or anything else that the node creates.
     _ = umask(umask(0o077) | 0o007)
     LoggingSystem.bootstrap(StreamLogHandler.standardError)
-    let libraryMetrics = LibraryMetrics()
-    MetricsSystem.bootstrap(libraryMetrics)
     var logger = Logger(label: loaded.name)
     logger.logLevel = loaded.logLevel
     let group = ServiceGroup(
       configuration: ServiceGroupConfiguration(
-        services: [
-          .init(
-            service: NodeService(
-              settings: loaded, logger: logger, libraryMetrics: libraryMetrics))
-        ],
+        services: [.init(service: NodeService(settings: loaded, logger: logger))],
         gracefulShutdownSignals: [.sigterm, .sigint], logger: logger))
     do {
       try await group.run()

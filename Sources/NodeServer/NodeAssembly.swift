@@ -289,12 +289,12 @@ extension NodeAssembly {
   }
 
   /// Serves clients until graceful shutdown.
-  func serve(_ libraryMetrics: LibraryMetrics) async throws {
+  func serve() async throws {
     let threads = settings[.httpThreads]
     let httpGroup = MultiThreadedEventLoopGroup(numberOfThreads: threads)
     let identity = settings.identity(environment.names)
     let gateway = NodeGateway(
-      identity: identity, core: core, environment: environment, libraryMetrics: libraryMetrics,
+      identity: identity, core: core, environment: environment,
       electionMilliseconds: settings[.electionMax],
       answerMilliseconds: settings[.answerMilliseconds])
     let clock = environment.clock

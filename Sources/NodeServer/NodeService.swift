@@ -1,6 +1,5 @@
 package import Logging
 import ServiceLifecycle
-package import Telemetry
 
 /// A complete node as a service.
 ///
@@ -9,23 +8,18 @@ package import Telemetry
 package struct NodeService: Service {
   private let settings: NodeSettings
   private let logger: Logger
-  private let libraryMetrics: LibraryMetrics
 
-  /// Creates a node without starting it. `libraryMetrics`: collects the metrics of the process's
-  /// libraries.
-  package init(
-    settings: NodeSettings, logger: Logger, libraryMetrics: LibraryMetrics = LibraryMetrics()
-  ) {
+  /// Creates a node without starting it.
+  package init(settings: NodeSettings, logger: Logger) {
     self.settings = settings
     self.logger = logger
-    self.libraryMetrics = libraryMetrics
   }
 
   /// Starts the node, and returns after its shutdown.
   package func run() async throws {
     let running = try await NodeAssembly.start(settings, logger: logger)
     do {
-      try await running.serve(libraryMetrics)
+      try await running.serve()
     } catch {
       await running.stop()
       throw error

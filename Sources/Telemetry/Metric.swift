@@ -51,15 +51,6 @@ package struct Metric: Hashable, Sendable {
 
   /// Most series: the product of the numbers of values of all labels.
   package var seriesCountMax: Int { labels.reduce(1) { $0 * $1.countMax } }
-
-  /// A metric that a library reports, under the library's own name.
-  init(library name: String, _ kind: Kind, labels: [String]) {
-    self.name = name
-    self.kind = kind
-    unit = ""
-    help = "Reported by a library"
-    self.labels = labels.map { Label($0, "", atMost: LibraryMetrics.seriesCountMax) }
-  }
 }
 
 /// The value of a metric for one combination of its labels.

@@ -1,4 +1,3 @@
-import CoreMetrics
 import Telemetry
 import Testing
 
@@ -46,27 +45,5 @@ import Testing
     #expect(distribution.quantile(0.95) == 2.9)
     distribution.observe(100)
     #expect(distribution.quantile(1) == 100)
-  }
-
-  @Test func `metrics of libraries get valid Prometheus names`() {
-    let library = LibraryMetrics()
-    let requests = Counter(label: "http.requests", dimensions: [("code", "200")], factory: library)
-    requests.increment(by: 2)
-    Counter(label: "http.requests", dimensions: [("code", "200")], factory: library).increment()
-    Gauge(label: "1st-pool", factory: library).record(7)
-    CoreMetrics.Timer(label: "took", factory: library).recordNanoseconds(2_000_000)
-    let text = MetricText.prometheus(library.families)
-    #expect(text.contains("\nhttp_requests_total{code=\"200\"} 3\n"))
-    #expect(text.contains("\n_1st_pool 7\n"))
-    #expect(text.contains("\ntook_sum 0.002\n"))
-  }
-
-  @Test func `the number of series from libraries is limited`() {
-    let library = LibraryMetrics()
-    for number in 0..<LibraryMetrics.seriesCountMax + 10 {
-      Counter(label: "c", dimensions: [("id", "\(number)")], factory: library).increment()
-    }
-    #expect(library.families.map(\.samples.count) == [LibraryMetrics.seriesCountMax])
-    #expect(library.leftOutCount == 10)
   }
 }

@@ -16,18 +16,15 @@ final class NodeGateway: PaymentResource, LedgerResource {
   let core: DriverLoop
   let environment: ServerEnvironment
   private let startMonotonicNanoseconds: Int64
-  private let libraryMetrics: LibraryMetrics
   private let electionMilliseconds: Int
   private let answerMilliseconds: Int
 
   init(
     identity: NodeIdentity, core: DriverLoop, environment: ServerEnvironment,
-    libraryMetrics: LibraryMetrics,
     electionMilliseconds: Int, answerMilliseconds: Int
   ) {
     self.identity = identity
     self.core = core
-    self.libraryMetrics = libraryMetrics
     self.environment = environment
     self.electionMilliseconds = electionMilliseconds
     self.answerMilliseconds = answerMilliseconds
@@ -221,7 +218,7 @@ extension NodeGateway: MetricsResource {
       scrub: environment.scrub.progress, segments: try? await segments(),
       accountCount: try? await core.withLedger { $0.accountCount }, identity: identity,
       monotonicNanoseconds: environment.hostTime().monotonicNanoseconds)
-    return NodeMetrics.families(scrape) + libraryMetrics.families
+    return NodeMetrics.families(scrape)
   }
 }
 
