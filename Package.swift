@@ -32,7 +32,6 @@ let configuration = Target.Dependency.product(
 let httpClient = Target.Dependency.product(
   name: "AsyncHTTPClient", package: "async-http-client")
 let subprocess = Target.Dependency.product(name: "Subprocess", package: "swift-subprocess")
-let metrics = Target.Dependency.product(name: "CoreMetrics", package: "swift-metrics")
 let histogram = Target.Dependency.product(name: "Histogram", package: "hdrhistogram-swift")
 let heap = Target.Dependency.product(name: "HeapModule", package: "swift-collections")
 let deque = Target.Dependency.product(name: "DequeModule", package: "swift-collections")
@@ -71,7 +70,6 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-crypto", from: "4.5.2"),
     .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.1"),
     .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
-    .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
     .package(url: "https://github.com/apple/swift-system", from: "1.8.1"),
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
     .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
@@ -90,6 +88,8 @@ let package = Package(
     .systemLibrary(name: "CCacheLine"),
     .target(name: "CSHA256"),
     .target(name: "CSipHash"),
+    .plugin(name: "CommitPlugin", capability: .buildTool(), path: "Sources/CommitPlugin"),
+    .target(name: "BuildInfo", swiftSettings: house, plugins: ["CommitPlugin"]),
     library("Bytes", ["CSHA256", "CSipHash"]),
     library("HybridTime", ["Bytes"]),
     library("Evidence", ["Bytes", crypto]),
@@ -97,7 +97,7 @@ let package = Package(
     library("PlainText", ["CHost", "JSONText"]),
     library("ClockSync", ["Bytes", "HybridTime"]),
     library("Raft", ["Bytes"]),
-    library("Telemetry", [metrics]),
+    library("Telemetry"),
     library("Ledger", ["CCacheLine", "Bytes", "HybridTime", "JSONText", "PlainText"]),
     library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
@@ -126,8 +126,8 @@ let package = Package(
     library(
       "CommandKit",
       [
-        "Bytes", "JSONText", "PlainText", "Audit", "HostFiles", arguments, httpClient, nioCore,
-        nioHTTP1, nioSSL, subprocess, systemPackage,
+        "Bytes", "JSONText", "PlainText", "Audit", "HostFiles", "BuildInfo", "Ledger",
+        "SegmentLog", arguments, httpClient, nioCore, nioHTTP1, nioSSL, subprocess, systemPackage,
       ]),
     library(
       "NodeServer",
@@ -153,8 +153,8 @@ let package = Package(
     library(
       "NodeCommand",
       [
-        "Bytes", "HostFiles", "NodeServer", "Telemetry", "CommandKit", arguments, logging,
-        lifecycle, metrics, unixSignals,
+        "Bytes", "HostFiles", "NodeServer", "CommandKit", arguments, logging, lifecycle,
+        unixSignals,
       ]),
     command("syncpayd", ["CommandKit", "NodeCommand", arguments]),
     command("syncpayd-wrong-clock", ["NodeCommand", "NodeServer", arguments]),
@@ -180,7 +180,7 @@ let package = Package(
     tests("HybridTimeTests", ["Bytes", "HybridTime"]),
     tests("EvidenceTests", ["Bytes", "Evidence"]),
     tests("JSONTextTests", ["Bytes", "JSONText"]),
-    tests("TelemetryTests", ["Telemetry", metrics]),
+    tests("TelemetryTests", ["Telemetry"]),
     tests("ClockSyncTests", ["Bytes", "HybridTime", "ClockSync"]),
     tests("RaftTests", ["Bytes", "Raft"]),
     tests("LedgerTests", ["Bytes", "HybridTime", "JSONText", "Ledger"]),

@@ -35,8 +35,8 @@ for command in "${commands[@]}"; do
   if [ "$command" = syncpayd ]; then section=8; fi
   # The description goes through a variable, so that a failure of the command ends this script.
   description=$("$command" --experimental-dump-help)
-  version=$("$command" --version)
-  "$root/tools/manual.py" --version "${version%%,*}" - <<<"$description" \
+  version=$("$command" --version | cut -d' ' -f1,2)
+  "$root/tools/manual.py" --version "${version%,}" - <<<"$description" \
     >"$output/man/man$section/$command.$section"
   "$command" --generate-completion-script bash >"$bash/$command"
   "$command" --generate-completion-script zsh >"$zsh/_$command"

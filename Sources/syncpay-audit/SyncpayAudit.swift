@@ -31,7 +31,7 @@ struct SyncpayAudit: AsyncParsableCommand {
         syncpay-audit verify data/node*
         syncpay-audit verify-receipt receipt.txt --policy trusted.txt
       """,
-    version: Provenance.versionLine,
+    version: "\(Provenance.versionLine) \(CommandLineTool.buildDetails)",
     subcommands: [
       TimelineCommand.self, LedgerCommand.self, SkewCommand.self, VerifyCommand.self,
       VerifyReceiptCommand.self, ConsistencyCommand.self, ReplayCommand.self, ArchiveCommand.self,

@@ -6,6 +6,7 @@ enum Rules {
   /// DESIGN, "The house": a target imports only targets of lower levels.
   static let levels: [String: Int] = [
     "CLZ4": 0, "CHost": 0, "CCacheLine": 0, "CSHA256": 0, "CSipHash": 0, "Bytes": 1,
+    "BuildInfo": 1, "CommitPlugin": 8,
     "HybridTime": 2, "JSONText": 2,
     "ClockSync": 2,
     "Raft": 2,
@@ -30,6 +31,7 @@ enum Rules {
   /// Modules of the toolchain, which no package declares.
   static let toolchain: Set<String> = [
     "Swift", "Glibc", "Darwin", "Synchronization", "Foundation", "FoundationEssentials", "Dispatch",
+    "PackagePlugin",
   ]
 
   static func level(_ file: SourceFile) -> Int { levels[file.target] ?? levelCommands }
@@ -349,7 +351,7 @@ struct Manifest {
           })
       }
     }
-    for declaration in [".systemLibrary", ".target"] {
+    for declaration in [".systemLibrary", ".target", ".plugin"] {
       for part in text.components(separatedBy: declaration + "(name: \"").dropFirst() {
         dependencies[String(part.prefix { $0 != "\"" })] = []
       }

@@ -12,7 +12,7 @@ package struct Provenance: Hashable, Sendable {
   package static let toolVersion = Release.version
   /// Version of the report format, which is defined by the tables in `Outputs.md`.
   package static let reportFormat = 1
-  /// Name and versions in one line, as `--version` prints them.
+  /// Name and versions in one line, as every report ends.
   package static var versionLine: String {
     "\(toolName) \(toolVersion), report format \(reportFormat)"
   }

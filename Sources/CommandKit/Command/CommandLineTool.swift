@@ -1,6 +1,9 @@
 package import ArgumentParser
+import BuildInfo
 import Bytes
 import Glibc
+import Ledger
+import SegmentLog
 
 /// The format in which a command prints its result.
 package enum OutputFormat: String, ExpressibleByArgument, CaseIterable, Sendable {
@@ -13,8 +16,16 @@ package enum OutputFormat: String, ExpressibleByArgument, CaseIterable, Sendable
 /// The startup steps that all programs share, before and after ArgumentParser reads the command
 /// line.
 package enum CommandLineTool {
-  /// Name and version, as `--version` prints them.
-  package static func version(of program: String) -> String { "\(program) \(Release.version)" }
+  /// The line that `--version` prints. Scripts may rely on its first two words.
+  package static func version(of program: String) -> String {
+    "\(program) \(Release.version) \(buildDetails)"
+  }
+
+  /// The end of that line: what tells builds apart, and which data they write.
+  package static var buildDetails: String {
+    "(commit \(BuildInfo.commit()), segment format \(SegmentFormat.version), feature level"
+      + " \(FeatureLevel.current))"
+  }
 
   /// Runs a program with its command line. Ends the process if the command line is invalid.
   package static func main(_ root: (some AsyncParsableCommand).Type) async {
