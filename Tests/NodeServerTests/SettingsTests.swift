@@ -180,6 +180,32 @@ import Testing
     #expect(try await load(flags: flags).replica.raft.leaseTicks == 20)
   }
 
+  @Test(arguments: [
+    ("test_raw_offset_milliseconds", "--clock-offset=300"),
+    ("test_raw_drift_ppm", "--clock-drift=300"),
+  ])
+  func `a test setting of format 1's release is accepted at 0, and else names its replacement`(
+    key: String, option: String
+  ) async throws {
+    let base = ["node.id=1", Self.members]
+    func sources(_ value: Int) -> [(String?, [String: String], [String])] {
+      [
+        (#"{"time": {"\#(key)": \#(value)}}"#, [:], base),
+        (nil, ["SYNCPAY_TIME_\(key.uppercased())": "\(value)"], base),
+        (nil, [:], base + ["time.\(key)=\(value)"]),
+      ]
+    }
+    for (file, environment, flags) in sources(0) {
+      _ = try await load(file: file, environment: environment, flags: flags)
+    }
+    for (file, environment, flags) in sources(300) {
+      let problem = await #expect(throws: SettingsProblem.self) {
+        try await load(file: file, environment: environment, flags: flags)
+      }
+      #expect(problem?.description.contains("syncpayd-wrong-clock \(option)") == true)
+    }
+  }
+
   @Test func `every declared setting is in the list of all settings`() throws {
     let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
       .appending(path: "../../Sources/NodeServer/Settings/SettingKey.swift").standardized

@@ -21,11 +21,20 @@ package struct SettingKey: Sendable {
   package let kind: Kind
   /// Description for operators.
   package let summary: String
+  /// What to use instead, for a setting of an earlier release that only has its default now.
+  private(set) var replacement: String?
 
   init(_ name: String, _ kind: Kind, _ summary: String) {
     self.name = name
     self.kind = kind
     self.summary = summary
+  }
+
+  /// An integer setting of an earlier release. It is accepted at 0, so that its files still work.
+  fileprivate func replaced(by replacement: String) -> SettingKey {
+    var key = self
+    key.replacement = replacement
+    return key
   }
 
   /// The default as the documentation shows it.
@@ -297,6 +306,14 @@ extension SettingKey {
     "time.report_seconds", .integer(default: 10, 1...3600),
     "Longest interval between two clock reports of this node in the log. Reports begin one second"
       + " apart and become less frequent while nothing changes.")
+  static let timeTestOffset = SettingKey(
+    "time.test_raw_offset_milliseconds", .integer(default: 0, 0...0),
+    "Has no effect. To test with a wrong clock, run syncpayd-wrong-clock --clock-offset."
+  ).replaced(by: "syncpayd-wrong-clock --clock-offset")
+  static let timeTestDrift = SettingKey(
+    "time.test_raw_drift_ppm", .integer(default: 0, 0...0),
+    "Has no effect. To test with a drifting clock, run syncpayd-wrong-clock --clock-drift."
+  ).replaced(by: "syncpayd-wrong-clock --clock-drift")
   static let logLevel = SettingKey(
     "log.level", .text(default: "info"),
     "Lowest level that is logged: trace, debug, info, notice, warning, error, critical.")
@@ -321,6 +338,6 @@ extension SettingKey {
     timePeerPoll,
     timeDrift, timeFrequency,
     timeSlew, timeHostBound,
-    timeAheadMax, timeReportSeconds, logLevel,
+    timeAheadMax, timeReportSeconds, timeTestOffset, timeTestDrift, logLevel,
   ]
 }

@@ -50,6 +50,9 @@ package struct SettingsLoader: Sendable {
       guard case .integer(let standard, let range) = key.kind else { continue }
       guard let value = try await integer(key) ?? standard else { throw .missing(key: key.name) }
       guard range.contains(value) else {
+        if let program = key.replacement {
+          throw .replaced(key: key.name, value: value, by: program)
+        }
         throw .outOfRange(key: key.name, value: value, range: range)
       }
       integers[key.name] = value
