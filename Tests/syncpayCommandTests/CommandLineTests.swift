@@ -158,17 +158,18 @@ import Testing
   @Test func `a fresh cluster has its own data and keeps files that are not from a demo`() throws {
     try withDirectory { directory in
       let fresh = try FreshCluster.prepare(
-        from: repository + "/configs", in: directory + "/demo", daemon: nil)
+        from: NodeFile.all(in: repository + "/configs"), in: directory + "/demo", daemon: nil)
       #expect(fresh.files.map(\.name) == ["node1", "node2", "node3"])
       #expect(fresh.files.allSatisfy { $0.dataDirectory.hasPrefix(directory + "/demo/") })
       #expect(Set(fresh.files.map(\.port)).count == 3)
       try Files.write("x", to: directory + "/demo/old")
       _ = try FreshCluster.prepare(
-        from: repository + "/configs", in: directory + "/demo", daemon: nil)
+        from: NodeFile.all(in: repository + "/configs"), in: directory + "/demo", daemon: nil)
       #expect(Files.small(directory + "/demo/old") == nil)
       try Files.write("x", to: directory + "/mine")
       #expect(throws: CommandFailure.self) {
-        try FreshCluster.prepare(from: repository + "/configs", in: directory, daemon: nil)
+        try FreshCluster.prepare(
+          from: NodeFile.all(in: repository + "/configs"), in: directory, daemon: nil)
       }
       #expect(Files.small(directory + "/mine") == "x")
     }
@@ -179,7 +180,7 @@ import Testing
   @Test func `a pid file that names another program is not a node`() async throws {
     try await withDirectory { directory in
       let cluster = try LoopbackCluster(
-        configs: repository + "/configs", directory: directory, daemon: nil)
+        files: NodeFile.all(in: repository + "/configs"), directory: directory, daemon: nil)
       let file = cluster.files[0]
       #expect(cluster.pid(file) == nil)
       try Files.write("\(getpid())\n", to: cluster.pidPath(file))
@@ -199,7 +200,7 @@ import Testing
       // writing cannot be executed.
       _ = try await ChildProcess.run("cp", ["/bin/sleep", program])
       let cluster = try LoopbackCluster(
-        configs: repository + "/configs", directory: directory, daemon: program)
+        files: NodeFile.all(in: repository + "/configs"), directory: directory, daemon: program)
       let file = cluster.files[0]
       let pid = try await ChildProcess.launch(program, ["60"], log: directory + "/log")
       #expect(ProcessState.isRunning(pid), "\(Files.small(directory + "/log") ?? "")")
@@ -232,20 +233,20 @@ import Testing
 }
 
 /// The root of the source tree.
-private var repository: String {
+var repository: String {
   let path = #filePath.split(separator: "/").dropLast(3)
   return path.reduce("") { $0 + "/" + $1 }
 }
 
 /// Runs `body` with a temporary directory.
-private func withDirectory(_ body: (String) throws -> Void) throws {
+func withDirectory(_ body: (String) throws -> Void) throws {
   let path = try makeDirectory()
   defer { try? FileManager.default.removeItem(atPath: path) }
   try body(path)
 }
 
 /// Runs `body` with a temporary directory.
-private func withDirectory(_ body: (String) async throws -> Void) async throws {
+func withDirectory(_ body: (String) async throws -> Void) async throws {
   let path = try makeDirectory()
   defer { try? FileManager.default.removeItem(atPath: path) }
   try await body(path)

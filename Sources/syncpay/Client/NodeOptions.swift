@@ -85,6 +85,11 @@ struct NodeOptions: ParsableArguments {
 
   var timeoutDuration: Duration { .milliseconds(Int(timeout * 1_000)) }
 
+  /// Whether no address was given, so that ``defaultURLs`` are tried.
+  var usesDefaults: Bool {
+    urls.isEmpty && cluster == nil && Self.environment("SYNCPAY_NODES") == nil
+  }
+
   /// The nodes that this command contacts, from the first source given, in the documented order.
   func addresses(
     environment: [String: String] = ProcessInfo.processInfo.environment

@@ -9,15 +9,15 @@ struct LoopbackCluster: Sendable {
   /// pid file names it.
   static let daemonName = "syncpayd"
 
-  /// Ordered by id. Invariant: not empty.
+  /// Ordered by id.
   let files: [NodeFile]
   /// The directory that contains `NODE.pid` and `NODE.log`.
   let directory: String
   /// The path of `syncpayd`.
   let daemon: String
 
-  init(configs: String, directory: String, daemon: String?) throws(CommandFailure) {
-    files = try NodeFile.all(in: configs)
+  init(files: [NodeFile], directory: String, daemon: String?) {
+    self.files = files
     self.directory = directory
     self.daemon = daemon ?? Files.sibling(Self.daemonName)
   }
@@ -36,7 +36,7 @@ struct LoopbackCluster: Sendable {
     return pid
   }
 
-  /// Starts a node's process and writes its pid file.
+  /// Starts a node's process and writes its pid file. Built-in node files are saved first.
   ///
   /// - Throws: `CommandFailure` if it is already running or cannot be started.
   func launch(_ file: NodeFile) async throws(CommandFailure) -> pid_t {
@@ -45,7 +45,15 @@ struct LoopbackCluster: Sendable {
         .refused,
         "\(file.name) is already running (pid \(pid)); stop it with 'syncpay cluster stop'.")
     }
+    // The answers of another cluster on that port would be taken for those of this node.
+    guard file.host != "127.0.0.1" || Ports.isFree(file.port) else {
+      throw CommandFailure(
+        .refused,
+        "port \(file.port) of \(file.name) is in use. If a cluster runs in another directory, stop"
+          + " it there with 'syncpay cluster stop'.")
+    }
     try Files.makeDirectory(directory)
+    for file in files where !FileManager.default.fileExists(atPath: file.path) { try file.save() }
     let pid = try await ChildProcess.launch(
       daemon, ["--config", Files.absolute(file.path)], log: logPath(file))
     try Files.write("\(pid)\n", to: pidPath(file))

@@ -66,8 +66,24 @@ struct NodeFile: Equatable, Sendable {
     }
   }
 
+  /// Writes the document to its path.
+  func save() throws(CommandFailure) {
+    try Files.makeDirectory(URL(filePath: path).deletingLastPathComponent().path)
+    try Files.write(document.pretty() + "\n", to: path)
+  }
+
   /// The node files `node*.json` of a directory, ordered by id.
   static func all(in directory: String) throws(CommandFailure) -> [NodeFile] {
+    if let files = try allIfAny(in: directory) { return files }
+    throw CommandFailure(
+      .usage,
+      FileManager.default.fileExists(atPath: directory)
+        ? "There is no node*.json in \(directory)." : "The directory \(directory) cannot be read.")
+  }
+
+  /// The same, but nil if the directory does not exist or has no such file.
+  static func allIfAny(in directory: String) throws(CommandFailure) -> [NodeFile]? {
+    guard FileManager.default.fileExists(atPath: directory + "/.") else { return nil }
     guard let names = try? FileManager.default.contentsOfDirectory(atPath: directory) else {
       throw CommandFailure(.usage, "The directory \(directory) cannot be read.")
     }
@@ -76,9 +92,7 @@ struct NodeFile: Equatable, Sendable {
       files.append(try NodeFile(path: directory + "/" + name))
     }
     files.sort { $0.id < $1.id }
-    guard !files.isEmpty else {
-      throw CommandFailure(.usage, "There is no node*.json in \(directory).")
-    }
+    guard !files.isEmpty else { return nil }
     for (one, next) in zip(files, files.dropFirst()) where one.id == next.id {
       throw CommandFailure(.usage, "\(one.path) and \(next.path) have the same node.id.")
     }

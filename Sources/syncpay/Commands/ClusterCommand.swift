@@ -13,6 +13,10 @@ struct ClusterCommand: AsyncParsableCommand {
       in --directory (run/node1.pid, run/node1.log). Its data directory is set in its file, \
       relative to the directory in which the command is run.
 
+      Without such files, built-in ones are used: --nodes 1, 3 or 5 on the ports from 5001 and \
+      6001, with their data in --directory. The first start saves them in run/configs, where later \
+      commands find them and you can edit them.
+
       Signals are sent only to processes that a pid file names, that are running, and that are \
       syncpayd.
       """,
@@ -25,8 +29,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
 /// The configuration and the run directory of the loopback cluster.
 struct ClusterOptions: ParsableArguments {
-  @Option(help: ArgumentHelp("The directory with node*.json.", valueName: "directory"))
-  var configs: String = "configs"
+  @OptionGroup var source: NodeFileSource
 
   @Option(help: ArgumentHelp("The directory for pid files and logs.", valueName: "directory"))
   var directory: String = "run"
@@ -78,7 +81,7 @@ struct ClusterOptions: ParsableArguments {
   }
 
   func cluster() throws(CommandFailure) -> LoopbackCluster {
-    try LoopbackCluster(configs: configs, directory: directory, daemon: daemon)
+    LoopbackCluster(files: try source.lasting(in: directory), directory: directory, daemon: daemon)
   }
 }
 

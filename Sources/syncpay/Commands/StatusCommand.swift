@@ -113,6 +113,8 @@ struct NodeReport: Sendable {
     let view = try await options.reach(client)
     var reports = await all(of: view.nodes, client: client, within: timeout)
     addMissing(of: view, to: &reports)
+    // A default address that is no member's, as in a cluster of one node, is not worth a row.
+    if options.usesDefaults && !view.members.isEmpty { return (view, reports) }
     // A given address may belong to such a member.
     for (node, reason) in view.silent where !reports.contains(where: { $0.address.url == node.url })
     {

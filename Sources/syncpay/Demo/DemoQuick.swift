@@ -17,10 +17,11 @@ struct DemoQuick: OperatorCommand {
       demo created it). The nodes are stopped at the end. Their data is kept, so that you can read \
       it with syncpay-audit. The exit code is 0 only if no acknowledged payment was lost and every \
       check passed.
+
+      With one node, nobody can take over: it is started again while the clients retry.
       """)
 
-  @Option(help: ArgumentHelp("The directory with node*.json.", valueName: "directory"))
-  var configs: String = "configs"
+  @OptionGroup var source: NodeFileSource
 
   @Option(help: ArgumentHelp("Directory for the demo's nodes and data.", valueName: "directory"))
   var directory: String = "run/demo"
@@ -45,7 +46,8 @@ struct DemoQuick: OperatorCommand {
   }
 
   func perform() async throws {
-    let cluster = try FreshCluster.prepare(from: configs, in: directory, daemon: daemon)
+    let cluster = try FreshCluster.prepare(
+      from: source.fresh(in: directory), in: directory, daemon: daemon)
     // The nodes run in their own sessions and would keep running after an interrupted demo.
     let killNodes = { @Sendable () -> Void in
       for file in cluster.files { cluster.send(SIGKILL, to: file) }
@@ -82,15 +84,17 @@ struct DemoQuick: OperatorCommand {
     let (report, plan, killed) = try await killLeaderUnderLoad(stage, narrator)
 
     narrator.begin("Nothing acknowledged was lost: the survivors list every acknowledged id once.")
-    let survivors = files.filter { $0.name != killed.name }
+    let survivors = files.filter { $0.name != killed?.name }
     narrator.check(await stage.caughtUp(survivors), "the survivors agree on one applied index")
     try await stage.checkNothingLost(report, plan: plan, on: survivors, narrator)
     try await stage.checkFate(of: report, at: survivors[0], narrator)
 
-    narrator.begin("The killed node comes back from its own disk and catches up.")
-    _ = try await stage.cluster.launch(killed)
-    narrator.check(await stage.caughtUp(files), "all \(files.count) nodes applied the same index")
-    try await stage.checkNothingLost(report, plan: plan, on: [killed], narrator)
+    if let killed {
+      narrator.begin("The killed node comes back from its own disk and catches up.")
+      _ = try await stage.cluster.launch(killed)
+      narrator.check(await stage.caughtUp(files), "all \(files.count) nodes applied the same index")
+      try await stage.checkNothingLost(report, plan: plan, on: [killed], narrator)
+    }
     let ledger = try await stage.checkLedgers(files, narrator)
     Terminal.show(NodeReport.table(await stage.reports()), indent: "   ")
 
@@ -104,7 +108,10 @@ struct DemoQuick: OperatorCommand {
 
   private func startNodes(_ stage: DemoStage, _ narrator: Narrator) async throws {
     let files = stage.cluster.files
-    narrator.begin("Start \(files.count) nodes on empty data; they elect a leader.")
+    narrator.begin(
+      files.count == 1
+        ? "Start one node on empty data; it elects itself."
+        : "Start \(files.count) nodes on empty data; they elect a leader.")
     let start = ContinuousClock.now
     for file in files { _ = try await stage.cluster.launch(file) }
     let reports = try await stage.cluster.waitUntilReady(
@@ -118,16 +125,17 @@ struct DemoQuick: OperatorCommand {
 
   private func payThroughEveryNode(_ stage: DemoStage, _ narrator: Narrator) async throws {
     narrator.begin("Any node takes payments, and money is exact: 0.1 three times is 0.3.")
-    for file in stage.cluster.files {
+    let files = stage.cluster.files
+    let count = max(files.count, 3)
+    for file in (0..<count).map({ files[$0 % files.count] }) {
       let order = PaymentOrder(
         id: TransactionID.random().text, sender: "alice", receiver: "bob", amount: "0.1")
       guard let answer = await stage.pay(order, to: [file.address], narrator) else { continue }
       let node = answer["processed_by"]?.text ?? "-"
       narrator.check(node == file.name, "alice → bob 0.1 through \(file.name), by \(node)")
     }
-    let file = stage.cluster.files[0]
-    let balance = try await stage.balance("bob", at: file)
-    let expected = MoneySum(cents: 10 * stage.cluster.files.count)
+    let balance = try await stage.balance("bob", at: files[0])
+    let expected = MoneySum(cents: 10 * count)
     narrator.check(balance == expected, "bob has \(balance), which is exactly \(expected)")
   }
 
@@ -148,9 +156,10 @@ struct DemoQuick: OperatorCommand {
     narrator.check(listed.count == 1, "carol has \(listed.count) payment, of \(order.amount)")
   }
 
+  /// `killed` is nil if the node runs again, because the others are no majority.
   private func killLeaderUnderLoad(
     _ stage: DemoStage, _ narrator: Narrator
-  ) async throws -> (LoadReport, LoadPlan, killed: NodeFile) {
+  ) async throws -> (LoadReport, LoadPlan, killed: NodeFile?) {
     narrator.begin(
       "\(clients) clients make \(payments) payments; in the middle the leader is killed (SIGKILL).")
     let plan = LoadPlan(
@@ -165,13 +174,19 @@ struct DemoQuick: OperatorCommand {
     narrator.check(
       pid != nil,
       "\(leader.name), the leader, was killed (pid \(pid ?? 0)) after \(before) payments")
+    let isNeeded = stage.cluster.files.count < 3
+    if isNeeded {
+      narrator.say("No majority is left, so \(leader.name) starts again from its own disk.")
+      _ = try await stage.cluster.launch(leader)
+    }
     let report = await running
     narrator.say(report.summary)
     let next = try await stage.leader()
-    narrator.check(next.name != leader.name, "\(next.name) leads now")
+    narrator.check(isNeeded || next.name != leader.name, "\(next.name) leads now")
     narrator.check(
-      report.acknowledged.count > before, "the survivors continued to accept payments")
-    return (report, plan, leader)
+      report.acknowledged.count > before,
+      "the \(isNeeded ? "cluster" : "survivors") continued to accept payments")
+    return (report, plan, isNeeded ? nil : leader)
   }
 
   private func auditData(

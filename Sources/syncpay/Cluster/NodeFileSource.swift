@@ -1,0 +1,97 @@
+import ArgumentParser
+import CommandKit
+import FoundationEssentials
+
+/// Where the node files of a cluster on this machine come from: a directory, or built-in defaults.
+struct NodeFileSource: ParsableArguments {
+  /// The numbers of nodes for which there are built-in files.
+  static let countsBuiltIn = [1, 3, 5]
+  private static let countUsual = 3
+
+  @Option(
+    help: ArgumentHelp(
+      "The directory with node*.json. Default: configs if it has such files, else built-in ones.",
+      valueName: "directory"))
+  var configs: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "Number of nodes: 1, 3 or 5. Built-in node files are used unless configs has that many.",
+      valueName: "count"))
+  var nodes: Int?
+
+  func validate() throws {
+    guard let nodes else { return }
+    guard configs == nil else {
+      throw ValidationError("Give --nodes or --configs: the files decide the number of nodes.")
+    }
+    guard Self.countsBuiltIn.contains(nodes) else {
+      throw ValidationError("--nodes must be 1, 3 or 5.")
+    }
+  }
+
+  /// The files of a cluster that starts on empty data. Nothing is written.
+  ///
+  /// - Parameter usual: the directory that is used without `--configs`, if it has node files.
+  func fresh(in directory: String, usual: String = "configs") throws(CommandFailure) -> [NodeFile] {
+    if let files = try given(usual, count: nodes) { return files }
+    return try NodeFile.builtIn(nodes ?? Self.countUsual, in: directory)
+  }
+
+  /// The files of the cluster that runs in `directory`, ran there, or is to start there. A cluster
+  /// keeps its number of nodes, so only its first start needs `--nodes`. Nothing is written.
+  ///
+  /// - Throws: `CommandFailure` if `--nodes` differs from the cluster whose data is there.
+  func lasting(
+    in directory: String, usual: String = "configs"
+  ) throws(CommandFailure) -> [NodeFile] {
+    if let configs { return try NodeFile.all(in: configs) }
+    if let saved = try NodeFile.allIfAny(in: NodeFile.directoryBuiltIn(in: directory)) {
+      try requireCount(saved.count, in: directory)
+      return try given(usual, count: saved.count) ?? saved
+    }
+    if let files = try given(usual, count: nodes) { return files }
+    // Node files that are kept elsewhere may have used the same data directories.
+    let used = try NodeFile.builtIn(5, in: directory)
+      .count { FileManager.default.fileExists(atPath: $0.dataDirectory) }
+    if used > 0 { try requireCount(used, in: directory) }
+    return try NodeFile.builtIn(nodes ?? Self.countUsual, in: directory)
+  }
+
+  /// The files of `--configs`, or those of `usual` if their number is `count` or that is nil.
+  private func given(_ usual: String, count: Int?) throws(CommandFailure) -> [NodeFile]? {
+    if let configs { return try NodeFile.all(in: configs) }
+    guard let files = try NodeFile.allIfAny(in: usual) else { return nil }
+    return files.count == count ?? files.count ? files : nil
+  }
+
+  private func requireCount(_ count: Int, in directory: String) throws(CommandFailure) {
+    guard let nodes, nodes != count else { return }
+    throw CommandFailure(
+      .usage,
+      "\(directory) holds a cluster of \(count), not \(nodes). Leave out --nodes to use it, or give"
+        + " another --directory for a new cluster.")
+  }
+}
+
+extension NodeFile {
+  /// Where the first start in `directory` saves the built-in files.
+  static func directoryBuiltIn(in directory: String) -> String { directory + "/configs" }
+
+  /// The files of a cluster on the loopback interface with its data in `directory`. For three nodes
+  /// in `run` they equal those in `configs` of the repository.
+  static func builtIn(_ count: Int, in directory: String) throws(CommandFailure) -> [NodeFile] {
+    let members = (1...count).map { JSONDocument.string("\($0)=127.0.0.1:\(6_000 + $0)") }
+    return try (1...count).map { id throws(CommandFailure) in
+      let node: JSONDocument = [
+        "id": .number("\(id)"), "name": .string("node\(id)"),
+        "data_directory": .string("\(directory)/node\(id)/data"),
+      ]
+      let cluster: JSONDocument = ["name": .string("loopback"), "members": .array(members)]
+      let http: JSONDocument = ["host": .string("127.0.0.1"), "port": .number("\(5_000 + id)")]
+      return try NodeFile(
+        path: "\(directoryBuiltIn(in: directory))/node\(id).json",
+        document: ["node": node, "cluster": cluster, "http": http])
+    }
+  }
+}
