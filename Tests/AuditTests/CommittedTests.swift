@@ -129,6 +129,26 @@ private func open(
     #expect(audit.committed == LogIndex(6) && audit.finding.rule == .everyWinner)
   }
 
+  @Test func `a change of members that is damaged in one log is read from another`() throws {
+    let common = try TestLog.begun()
+    let log = try common.members(1, [1, 2, 3], commit: 2).payment(1, commit: 2)
+    for node in [1, 2, 3] as [UInt16] { try cluster.write(node, log, term: 2) }
+    try cluster.damage(3, after: common)
+    let audit = try open([1, 2, 3].map { cluster.data($0) })
+    #expect(audit.committed == LogIndex(4) && audit.finding.rule == .everyWinner)
+  }
+
+  @Test func `a change of members that only a damaged log has does not prevent a proof`() throws {
+    let common = try TestLog.begun()
+    let log = try common.payment(1, commit: 2)
+    try cluster.write(1, log, term: 2)
+    try cluster.write(2, log, term: 2)
+    try cluster.write(3, log.members(1, [1, 2, 3], commit: 2), term: 2)
+    try cluster.damage(3, after: common)
+    let audit = try open([1, 2, 3].map { cluster.data($0) })
+    #expect(audit.committed == LogIndex(3) && audit.finding.rule == .everyWinner)
+  }
+
   @Test func `a voter with an empty log counts as given`() throws {
     let log = try TestLog.begun().payment(1, commit: 2)
     try cluster.write(1, log, term: 2)

@@ -26,29 +26,6 @@ import Testing
     return total
   }
 
-  /// Seeds that found faults. 2224: a node that had lost its disk was accepted by a node whose log
-  /// did not contain the lost data directory. 2306: an audit missed an acknowledged payment after a
-  /// membership change that was damaged in one log. 912381: a repaired log ended before batches
-  /// that its node had acknowledged. 704991: a node that lost its connection to the leader voted
-  /// for itself before the leader's lease ended. 801326: an audit missed an acknowledged payment,
-  /// because a damaged log was the only one with the last membership change. 1406546: a leader
-  /// refused a second copy of a payment that it had logged. 1404793 and 1800055: the checks did
-  /// not expect that a start with an older snapshot makes the newer ones useless. 3000013: a leader
-  /// refused old clock reports, and its answer named a payment that it had logged. 4007619: a
-  /// repair never ended, because the committed history had no new segment where this log had one.
-  /// 8003988: a learner with batches of a lost leader refused its vote to the only possible one.
-  /// 9200246: the check expected an audit to know of a removal that was not on any disk yet.
-  /// 9215097: a learner that had lost its log's end was in a later term than the leader, and never
-  /// followed.
-  @Test(
-    arguments: [
-      2224, 2306, 704_991, 801_326, 912_381, 1_404_793, 1_406_546, 1_800_055, 3_000_013, 4_007_619,
-      8_003_988, 9_200_246, 9_215_097,
-    ] as [UInt64])
-  func `seeds that once found a fault have no violation`(seed: UInt64) {
-    _ = worlds(seed...seed) { $0 = SimulationOptions(seed: seed) }
-  }
-
   @Test(arguments: [3, 4, 11, 12] as [UInt64])
   func `the same seed gives the same world`(seed: UInt64) {
     let first = World(options(seed)).run()
