@@ -2,9 +2,6 @@ import Foundation
 import SyncpayKit
 import Testing
 
-private let repository = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
-  .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-
 private func data(_ path: String) -> String {
   repository.appending(path: "data/cluster/" + path).path
 }
@@ -46,22 +43,8 @@ private func data(_ path: String) -> String {
   }
 
   @Test func `the examples need nothing but the public interface`() throws {
-    let program = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-    let modules = URL(filePath: program).deletingLastPathComponent().appending(path: "Modules")
-    let maps = ["CHost", "CLZ4", "CCacheLine", "CSHA256/include", "CSipHash/include"].flatMap {
-      ["-Xcc", "-fmodule-map-file=\(repository.path)/Sources/\($0)/module.modulemap"]
-    }
-    let compiler = Process()
-    compiler.executableURL = URL(fileURLWithPath: "/usr/bin/env")
+    let examples = repository.appending(path: "Tests/SyncpayKitTests/Examples/Examples.swift")
     // With another package name, declarations with `package` access are not visible.
-    compiler.arguments =
-      ["swiftc", "-typecheck", "-package-name", "other", "-I", modules.path] + maps
-      + [repository.appending(path: "Tests/SyncpayKitTests/Examples/Examples.swift").path]
-    let output = Pipe()
-    compiler.standardError = output
-    try compiler.run()
-    let errors = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-    compiler.waitUntilExit()
-    #expect(compiler.terminationStatus == 0, "\(errors)")
+    try runCompiler(["swiftc", "-typecheck", "-package-name", "other", examples.path])
   }
 }

@@ -1,0 +1,61 @@
+import Foundation
+import Testing
+
+/// A program that was written against a release of SyncpayKit still compiles.
+/// `data/released/COMMIT.api` has the public declarations and conformances of each.
+@Suite struct ReleasedInterfaceTests {
+  private struct SymbolGraph: Decodable {
+    struct Symbol: Decodable {
+      struct Identifier: Decodable { let precise: String }
+      struct Fragment: Decodable { let spelling: String }
+      let identifier: Identifier
+      let pathComponents: [String]
+      let declarationFragments: [Fragment]
+    }
+    struct Relationship: Decodable {
+      let kind: String
+      let source: String
+      let targetFallback: String?
+    }
+    let symbols: [Symbol]
+    let relationships: [Relationship]
+  }
+
+  /// The public interface as the compiler sees it.
+  private func offered() throws -> Set<String> {
+    let folder = FileManager.default.temporaryDirectory.appending(path: "syncpay-api-\(UUID())")
+    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: folder) }
+    try runCompiler(
+      ["swift", "symbolgraph-extract", "-module-name", "SyncpayKit", "-skip-synthesized-members"]
+        + ["-minimum-access-level", "public", "-output-dir", folder.path])
+    let graph = try JSONDecoder().decode(
+      SymbolGraph.self, from: Data(contentsOf: folder.appending(path: "SyncpayKit.symbols.json")))
+    var lines: Set<String> = []
+    for symbol in graph.symbols {
+      let name = symbol.pathComponents.joined(separator: ".")
+      lines.insert("\(name): \(symbol.declarationFragments.map(\.spelling).joined())")
+      for relation in graph.relationships
+      where relation.kind == "conformsTo" && relation.source == symbol.identifier.precise {
+        lines.insert("\(name) conforms to \(relation.targetFallback ?? "")")
+      }
+    }
+    return lines
+  }
+
+  /// `tools/add_release.sh` sets `SYNCPAY_WRITE_RELEASE`.
+  @Test func `every public declaration of every release is still there`() throws {
+    let lines = try offered()
+    let files = try FileManager.default.contentsOfDirectory(
+      at: repository.appending(path: "data/released"), includingPropertiesForKeys: nil
+    ).filter { $0.pathExtension == "api" }
+    #expect(!files.isEmpty)
+    for file in files {
+      let released = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
+      #expect(released.filter { !lines.contains(String($0)) } == [], "\(file.lastPathComponent)")
+    }
+    guard let path = ProcessInfo.processInfo.environment["SYNCPAY_WRITE_RELEASE"] else { return }
+    try lines.sorted().map { $0 + "\n" }.joined()
+      .write(toFile: path + ".api", atomically: true, encoding: .utf8)
+  }
+}
