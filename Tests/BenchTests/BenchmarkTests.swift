@@ -71,6 +71,8 @@ import Testing
     let script = Process()
     script.executableURL = URL(filePath: repository + "/tools/instructions.sh")
     script.arguments = ["--toy", scratch.path + "/counts"]
+    script.environment = ProcessInfo.processInfo.environment
+      .merging(["SYNCPAY_BIN": Files.ownDirectory]) { $1 }
     script.standardOutput = FileHandle.nullDevice
     try script.run()
     script.waitUntilExit()

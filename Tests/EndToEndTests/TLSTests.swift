@@ -27,7 +27,10 @@ extension EndToEnd {
       return ["-cert", "\(directory)/\(name).crt", "-key", "\(directory)/\(name).key"]
     }
 
-    @Test(.enabled(if: (try? run("/usr/bin/env", ["openssl", "version"]))?.status == 0))
+    @Test(
+      .enabled(
+        if: (try? run("/usr/bin/env", ["openssl", "version"]))?.status == 0,
+        "openssl is not installed"))
     func `the peer port accepts only TLS 1.3 with a certificate of its cluster`() async throws {
       try await withCluster(hasTLS: true) { cluster in
         let node = cluster.nodes[0]

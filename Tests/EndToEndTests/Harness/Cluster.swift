@@ -3,8 +3,8 @@ import Glibc
 import Synchronization
 import Testing
 
-/// Parent of all tests that start processes. They run one after the other, because the test
-/// machines have few processors.
+/// Parent of all tests that start processes. In one process they run one after the other.
+/// `tools/test.sh` runs a few suites side by side, each in a process of its own.
 @Suite(.serialized) struct EndToEnd {}
 
 /// Settings by key, as in a node's configuration file.

@@ -54,6 +54,7 @@ struct Impairment: Sendable {
 final class NetworkLab: Sendable {
   /// Why no lab can be created here, found by creating one. Nil if it is possible.
   static let obstacle: String? = {
+    guard geteuid() == 0 else { return "network namespaces need root" }
     do {
       let lab = try NetworkLab(nodes: 1)
       lab.remove()
