@@ -157,6 +157,8 @@ package struct Replica: ~Copyable {
         clientAddress: configuration.clientAddress)
     }
     leaderlessSince = 0
+    // In an idle cluster no further entry of this term may follow.
+    settledTerm = state.last.term
   }
 
   /// This node's number.
