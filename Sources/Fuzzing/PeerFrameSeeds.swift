@@ -120,10 +120,13 @@ enum PeerFrameSeeds {
       .changeAccess(
         .setRules(principal: "shop", [AccessRule(.pay, prefix: Array("shop/".utf8))]),
         requester: "alice"),
+      .raiseLevel(to: nil), .raiseLevel(to: 3),
     ]
     return requests.map { .operatorRequest(context: 7, $0) } + [
       .operatorResponse(context: 7, .done(LogIndex(9))),
       .operatorResponse(context: 7, .refused(.behind)),
+      .operatorResponse(
+        context: 7, .notUpgraded(LevelShortfall(needed: 3, member: NodeID(2), announced: 2))),
     ]
   }
 

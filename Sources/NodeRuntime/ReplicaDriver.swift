@@ -335,17 +335,19 @@ extension ReplicaDriver {
 /// Admission of peers.
 extension ReplicaDriver {
   /// Whether this node may communicate with the peer, given the identity that the peer has proved.
-  package func admission(of peer: NodeID, _ identity: PeerIdentity) -> PeerAdmission {
-    replica.admission(of: peer, identity)
+  package mutating func admission(of peer: NodeID, _ identity: PeerIdentity) -> PeerAdmission {
+    let admission = replica.admission(of: peer, identity)
+    replica.note(admission, of: peer, identity)
+    return admission
   }
 
   /// Whether this node may communicate with a peer whose number is unknown here. It may if the
   /// steps that the peer sent lead from the members in this node's log to members that include the
   /// peer.
-  package func admission(
+  package mutating func admission(
     of peer: NodeID, _ identity: PeerIdentity, by steps: [SuccessionStep]
   ) -> PeerAdmission {
-    let first = replica.admission(of: peer, identity)
+    let first = admission(of: peer, identity)
     guard first == .unknown, let change = replica.state.cluster.membership,
       let policy = TrustPolicy(change, cluster: replica.configuration.cluster),
       let members = MemberTrust(policy, steps: steps).members?.members,

@@ -69,6 +69,8 @@ package struct RuntimeStatus: Sendable {
   package var membersSequence: EventSequence
   /// The known public keys of members.
   package var publicKeys: [NodeID: [UInt8]]
+  /// The feature levels of the members, as far as they are known now.
+  package var featureLevels: [NodeID: Int64]
   /// The followers' progress, if this node is the leader.
   package var progress: [PeerProgress]
   /// The peers' liveness.
@@ -100,7 +102,14 @@ extension ReplicaDriver {
       obstacle: replica.obstacle(clock.reading(now)), ledgerTime: replica.state.time,
       oldTransactions: replica.state.oldTransactions,
       membersSequence: replica.membersSequence, publicKeys: replica.publicKeys,
-      progress: replica.raft.progress, peers: peers.peers, clock: clock.snapshot(now))
+      featureLevels: featureLevels, progress: replica.raft.progress, peers: peers.peers,
+      clock: clock.snapshot(now))
+  }
+
+  private var featureLevels: [NodeID: Int64] {
+    var levels: [NodeID: Int64] = [:]
+    for node in replica.raft.membership.members { levels[node] = replica.featureLevel(of: node) }
+    return levels
   }
 
   /// Updates only the fields that change with every batch.

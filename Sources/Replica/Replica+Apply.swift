@@ -71,7 +71,13 @@ extension Replica {
     if let last = work.applied.last, last.batch.header.stamp.hybrid.era > state.time.era {
       leaderRefusal = nil
     }
+    let levelBefore = appliedLevel
     state = AppliedFacts(ledger.state)
+    if appliedLevel > levelBefore {
+      effects.append(.note(.levelRaised(appliedLevel)))
+      // The runtime then closes its connections to nodes of a lower level.
+      membersChanged(into: &effects)
+    }
     for applied in work.applied { finish(applied, into: &effects) }
     if !work.applied.isEmpty {
       entries.trim(applied: state.last.index)

@@ -61,6 +61,7 @@ extension Replica {
   private mutating func truncate(from index: LogIndex, into effects: inout [ReplicaEffect]) {
     entries.truncate(from: index)
     changes.truncate(from: index)
+    levels.truncate(from: index)
     lastEventful = min(lastEventful, index.previous)
     sequencer.follow(entries.last?.header)
     effects.append(.store(.truncate(from: index)))
@@ -73,6 +74,7 @@ extension Replica {
       sequencer.follow(batch.header)
       if batch.header.count > 0 { lastEventful = batch.index }
       if let change = batch.membershipChange { changes.append(change, at: batch.index) }
+      noteLevel(of: batch)
       hybrid.restore(max(batch.header.hybridMax, batch.header.stamp.hybrid))
     }
     appendedTick = tick

@@ -24,9 +24,6 @@ extension Replica {
   /// may change with each ``ReplicaEffect/membersChanged(_:)``.
   package func admission(of peer: NodeID, _ identity: PeerIdentity) -> PeerAdmission {
     if isIdentityOfAnother(identity, than: peer) { return .refused(.identityOfAnother) }
-    guard identity.featureLevel >= state.cluster.policy[.featureLevel] else {
-      return .refused(.versionTooOld)
-    }
     let known = changes.reachable.first { $0.id == peer }
     // If the log has no directory ID for the peer, the first one that it proved counts.
     let directoryID = [known?.directoryID, identities[peer]?.directoryID].compactMap { $0 }.first {
@@ -38,6 +35,7 @@ extension Replica {
     if let key = key(of: peer, known), !identity.publicKey.isEmpty, key != identity.publicKey {
       return .refused(.otherKey)
     }
+    guard identity.featureLevel >= appliedLevel else { return .refused(.versionTooOld) }
     if known != nil { return .admitted }
     // Only simulated nodes have no keys.
     let isIntroduced =
@@ -103,7 +101,7 @@ extension Replica {
     if identity.directoryID != 0 { learned.directoryID = identity.directoryID }
     if !identity.publicKey.isEmpty { learned.publicKey = identity.publicKey }
     (learned.name, learned.clientAddress) = (identity.name, identity.clientAddress)
-    learned.featureLevel = identity.featureLevel
+    levels.connect(peer, level: identity.featureLevel)
     hasNewNames = true
     identities[peer] = learned
   }

@@ -66,6 +66,11 @@ extension Replica {
       if fitness.isDiskShort, summary.hasPayments {
         return try refuse(events, reason: .diskFull, to: peer, detail: nil, into: &effects)
       }
+      // A correct ingress node waits until the level is committed.
+      guard mayLog(events.records, stated: summary.featureLevel) else {
+        let detail = "they need a higher feature level than the log has"
+        return try refuse(events, reason: .malformed, to: peer, detail: detail, into: &effects)
+      }
       guard summary.times.hybridMin > closed else {
         return try refuse(events, reason: .late, to: peer, detail: nil, into: &effects)
       }

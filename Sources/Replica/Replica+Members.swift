@@ -6,12 +6,11 @@ import SegmentLog
 
 /// Operators' requests and changes of members.
 extension Replica {
-  /// Processes an operator's request sent to this node.
+  /// Processes a request that was made on this node.
   mutating func administer(
-    _ request: OperatorRequest, token: UInt64, reading: ClockReading,
+    _ request: OperatorRequest, for asker: PendingOperatorRequests.Asker, reading: ClockReading,
     into effects: inout [ReplicaEffect]
   ) {
-    let asker = PendingOperatorRequests.Asker.here(token: token)
     guard !operatorRequests.isFull else {
       return answer(asker, .refused(.notReady), into: &effects)
     }
@@ -20,6 +19,9 @@ extension Replica {
     }
     guard let leader = raft.leader else {
       return answer(asker, .refused(.noLeader), into: &effects)
+    }
+    if let result = resultWithoutLeader(request, leader: leader) {
+      return answer(asker, result, into: &effects)
     }
     let context = operatorRequests.nextContext()
     let removal = PendingOperatorRequests.Removal(request, from: raft.membership)
@@ -67,43 +69,28 @@ extension Replica {
     guard isRouteKnown, !raft.isTransferring, raft.last.index == raft.commit || canPropose else {
       return answer(asker, .refused(.notReady), into: &effects)
     }
-    var stamp = batchStamp(reading)
     do throws(OperatorRefusal) {
+      if let shortfall = shortfall(of: request.newcomers, below: logLevel) {
+        return answer(asker, .notUpgraded(shortfall), into: &effects)
+      }
+      // An invalid request is refused here, before it raises the level.
+      var planned = try event(for: request, reading)
+      let needed = max(neededLevel(for: request), planned?.content.featureLevel ?? 0)
+      if needed > logLevel {
+        if let result = obstacleToRaise(to: needed) { return answer(asker, result, into: &effects) }
+        raise(to: needed, reading: reading, into: &effects)
+        // Its stamp must be later than the batch with the level.
+        planned = try event(for: request, reading)
+      }
+      let entry = planned.map { propose($0, reading: reading, into: &effects) } ?? raft.last
       let stage: PendingOperatorRequests.Stage
       switch request {
-      case .setPolicy(let key, let value):
-        guard key.range.contains(value) else { throw .valueInvalid }
-        // A request that needs a higher level raises it.
-        guard key != .featureLevel else { throw .valueInvalid }
-        if key == .clockEra { stamp.hybrid = try beginEra(value, reading) }
-        let event = LogEvent.policy(PolicyChange(stamp: stamp, key: key, value: value))
-        stage = .entry(propose(event, stamp, reading: reading, into: &effects))
-      case .transferLeadership(let target):
-        guard target.map({ raft.membership.voters.contains($0) }) ?? true else {
-          throw .unknownMember
-        }
-        guard target != id else { throw .unchanged }
-        guard !operatorRequests.isTransferring else { throw .notReady }
-        let event = LogEvent.leadership(LeadershipTransfer(stamp: stamp, target: target))
-        stage = .transfer(propose(event, stamp, reading: reading, into: &effects), to: target)
-      case .changeAccess(let action, let requester):
-        // The result of an earlier change is known only when it is applied.
-        guard accessChanged <= state.last.index else { throw .notReady }
-        guard state.cluster.access.allows(action) else { throw .accessInvalid }
-        if try raiseFeatureLevel(for: .access, stamp, reading, into: &effects) {
-          stamp = batchStamp(reading)
-        }
-        let event = LogEvent.access(
-          AccessChange(stamp: stamp, requester: requester, action: action))
-        let entry = propose(event, stamp, reading: reading, into: &effects)
+      case .setPolicy, .raiseLevel: stage = .entry(entry)
+      case .transferLeadership(let target): stage = .transfer(entry, to: target)
+      case .changeAccess:
         accessChanged = entry.index
         stage = .entry(entry)
-      case .rotateKey(let node, let publicKey, let isLost):
-        let change = try rotation(of: node, to: publicKey, isLost: isLost, stamp)
-        stage = .members(propose(.membership(change), stamp, reading: reading, into: &effects))
-      case .addLearner, .promote, .demote, .remove, .replace:
-        let change = try change(for: request, stamp)
-        stage = .members(propose(.membership(change), stamp, reading: reading, into: &effects))
+      case .rotateKey, .addLearner, .promote, .demote, .remove, .replace: stage = .members(entry)
       }
       operatorRequests.add(asker, stage, tick: tick)
     } catch {
@@ -111,21 +98,35 @@ extension Replica {
     }
   }
 
-  /// Raises the cluster's feature level if events of this kind need it, and returns whether it did.
-  /// Throws if a member has not announced the level.
-  private mutating func raiseFeatureLevel(
-    for kind: EventKind, _ stamp: Stamp, _ reading: ClockReading,
-    into effects: inout [ReplicaEffect]
-  ) throws(OperatorRefusal) -> Bool {
-    let needed = kind.featureLevel
-    guard state.cluster.policy[.featureLevel] < needed else { return false }
-    let isKnownToAll = raft.membership.members.allSatisfy {
-      $0 == id || identities[$0]?.featureLevel ?? 0 >= needed
+  /// The event for a request, with a new stamp; nil if the request only raises the feature level.
+  private mutating func event(
+    for request: OperatorRequest, _ reading: ClockReading
+  ) throws(OperatorRefusal) -> LogEvent? {
+    var stamp = batchStamp(reading)
+    switch request {
+    case .raiseLevel: return nil
+    case .setPolicy(let key, let value):
+      // The level has a request of its own, which asks the members.
+      guard key.range.contains(value), key != .featureLevel else { throw .valueInvalid }
+      if key == .clockEra { stamp.hybrid = try beginEra(value, reading) }
+      return .policy(PolicyChange(stamp: stamp, key: key, value: value))
+    case .transferLeadership(let target):
+      guard target.map({ raft.membership.voters.contains($0) }) ?? true else {
+        throw .unknownMember
+      }
+      guard target != id else { throw .unchanged }
+      guard !operatorRequests.isTransferring else { throw .notReady }
+      return .leadership(LeadershipTransfer(stamp: stamp, target: target))
+    case .changeAccess(let action, let requester):
+      // The result of an earlier change is known only when it is applied.
+      guard accessChanged <= state.last.index else { throw .notReady }
+      guard state.cluster.access.allows(action) else { throw .accessInvalid }
+      return .access(AccessChange(stamp: stamp, requester: requester, action: action))
+    case .rotateKey(let node, let publicKey, let isLost):
+      return .membership(try rotation(of: node, to: publicKey, isLost: isLost, stamp))
+    case .addLearner, .promote, .demote, .remove, .replace:
+      return .membership(try change(for: request, stamp))
     }
-    guard isKnownToAll else { throw .membersTooOld }
-    let event = LogEvent.policy(PolicyChange(stamp: stamp, key: .featureLevel, value: needed))
-    _ = propose(event, stamp, reading: reading, into: &effects)
-    return true
   }
 
   /// Starts a new era of hybrid time, which begins at the time of a majority's clocks. An operator
@@ -191,7 +192,7 @@ extension Replica {
       voters.removeAll { $0 == old }
       learners.removeAll { $0 == new }
       voters.append(new)
-    case .transferLeadership, .setPolicy, .changeAccess, .rotateKey:
+    case .transferLeadership, .setPolicy, .changeAccess, .rotateKey, .raiseLevel:
       preconditionFailure("not a change of members")
     }
     guard voters.sorted() == raft.membership.voters || isSuccessionKept else { throw .notReady }
@@ -248,11 +249,13 @@ extension Replica {
   }
 
   /// The members with the names and client addresses that their nodes announce. A node cannot take
-  /// a name that another member has.
+  /// a name that another member has, and texts wait for the feature level that they need.
   private func announced(_ members: [ClusterMember]) -> [ClusterMember] {
     var members = members
     for position in members.indices {
-      guard let identity = identities[members[position].id] else { continue }
+      guard let identity = identities[members[position].id],
+        FeatureLevel.of(texts: identity.name, identity.clientAddress) <= appliedLevel
+      else { continue }
       if !identity.clientAddress.isEmpty {
         members[position].clientAddress = identity.clientAddress
       }
@@ -276,9 +279,11 @@ extension Replica {
       return
     }
     let stamp = batchStamp(reading)
-    guard let change = try? change(to: membership, changes.current, stamp) else { return }
+    guard let change = try? change(to: membership, changes.current, stamp),
+      mayLogOwn(change, into: &effects)
+    else { return }
     namesWritten = tick
-    _ = propose(.membership(change), stamp, reading: reading, into: &effects)
+    _ = propose(.membership(change), reading: reading, into: &effects)
   }
 
   /// Whether the log lacks a data directory ID or key of a member that this node knows.
@@ -305,13 +310,14 @@ extension Replica {
   private static var namesTicksMin: Int { 200 }
 
   /// Writes one operator event as a separate batch and returns its log entry.
-  private mutating func propose(
-    _ event: LogEvent, _ stamp: Stamp, reading: ClockReading, into effects: inout [ReplicaEffect]
+  mutating func propose(
+    _ event: LogEvent, reading: ClockReading, into effects: inout [ReplicaEffect]
   ) -> EntryID {
+    precondition(event.content.featureLevel <= logLevel, "the level is raised before its use")
     var writer = ByteWriter(capacity: 256)
     event.encode(into: &writer)
     var batch = OpenBatch()
-    batch.append(writer.bytes[...], count: 1, times: EventTimes(stamp))
+    batch.append(writer.bytes[...], count: 1, times: EventTimes(event.stamp))
     var membership: Membership?
     if case .membership(let change) = event { membership = change.membership }
     propose(batch, membership: membership, reading: reading, into: &effects)
@@ -388,7 +394,7 @@ extension Replica {
     }
   }
 
-  private func answer(
+  private mutating func answer(
     _ asker: PendingOperatorRequests.Asker, _ result: OperatorResult,
     into effects: inout [ReplicaEffect]
   ) {
@@ -397,6 +403,19 @@ extension Replica {
       effects.append(.answerOperator(OperatorAnswer(token: token, result: result)))
     case .there(let peer, let context):
       effects.append(.send(.operatorResponse(context: context, result), to: peer))
+    case .held(let level): finishRaise(to: level, result, into: &effects)
+    }
+  }
+}
+
+extension OperatorRequest {
+  /// The nodes that this request makes members or voters.
+  fileprivate var newcomers: [NodeID] {
+    switch self {
+    case .addLearner(let member): [member.id]
+    case .promote(let node), .replace(_, let node): [node]
+    case .demote, .remove, .rotateKey, .transferLeadership, .setPolicy, .changeAccess, .raiseLevel:
+      []
     }
   }
 }

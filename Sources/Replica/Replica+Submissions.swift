@@ -51,8 +51,15 @@ extension Replica {
       if !isNew { return unasked.append(submission) }
       return answer(refusals(of: records, because: obstacle))
     }
-    pendingRecords.add(
-      submission, stamp: stamp(submission.reading, count: records.count), isNew: isNew, tick: tick)
+    let stamp = stamp(submission.reading, count: records.count)
+    let stamped = records.stamped(stamp)
+    if let level = missingLevel(for: stamped) {
+      guard held.recordCount < configuration.pendingPaymentsMax else {
+        return answer(refusals(of: records, because: .overloaded))
+      }
+      return held.add(submission, level: level, tick: tick)
+    }
+    pendingRecords.add(submission, stamp: stamp, stamped: stamped, isNew: isNew, tick: tick)
   }
 
   /// The search for an old payment has ended: answers it if it is in the log, and accepts it
@@ -115,7 +122,7 @@ extension Replica {
 
   /// The results of records that are not accepted because of an obstacle. An earlier request with
   /// the same ID may be in the log.
-  private mutating func refusals(
+  mutating func refusals(
     of records: SubmittedRecords, because obstacle: PaymentObstacle
   ) -> [SubmissionResult] {
     let refusal = SubmissionResult.refused(.unavailable(obstacle))
@@ -131,7 +138,7 @@ extension Replica {
     case .leaderRefuses, .catchingUp: true
     case .noLeader: leaderlessSince.map { tick - $0 < leaderlessTicksMax } ?? true
     case .stopping, .notMember, .contradicted, .diskShort, .clockUnfit, .clockAhead, .logAhead,
-      .clockSettling, .overloaded, .stalled, .behind:
+      .clockSettling, .overloaded, .stalled, .behind, .notUpgraded:
       false
     }
   }
@@ -147,23 +154,19 @@ extension Replica {
 
   /// Stamps and encodes a clock report of this node.
   mutating func report(
-    driftPartsPerBillion: Int64, sources: [ClockSourceReport], reading: ClockReading
+    driftPartsPerBillion: Int64, sources: [ClockSourceReport], reading: ClockReading,
+    into effects: inout [ReplicaEffect]
   ) {
-    let stamp = batchStamp(reading)
-    var writer = ByteWriter(capacity: 128)
-    ClockReport(stamp: stamp, driftPartsPerBillion: driftPartsPerBillion, sources: sources)
-      .encode(into: &writer)
-    queue(writer.bytes, stamp)
+    let report = ClockReport(
+      stamp: batchStamp(reading), driftPartsPerBillion: driftPartsPerBillion, sources: sources)
+    queue(report, into: &effects)
   }
 
   /// Stamps a beacon, which states that no earlier event of this node is in flight. Does nothing if
   /// payments are pending.
-  mutating func beacon(reading: ClockReading) {
+  mutating func beacon(reading: ClockReading, into effects: inout [ReplicaEffect]) {
     guard pendingRecords.count == 0 else { return }
-    let stamp = batchStamp(reading)
-    var writer = ByteWriter(capacity: 64)
-    Beacon(stamp: stamp).encode(into: &writer)
-    queue(writer.bytes, stamp)
+    queue(Beacon(stamp: batchStamp(reading)), into: &effects)
   }
 
   /// Creates a stamp that other nodes will not refuse. Whatever this node's clock says, the hybrid
@@ -178,9 +181,12 @@ extension Replica {
     return Stamp(reading: reading, hybrid: hybrid, node: id)
   }
 
-  private mutating func queue(_ record: [UInt8], _ stamp: Stamp) {
+  private mutating func queue(_ event: some EventContent, into effects: inout [ReplicaEffect]) {
+    guard mayLogOwn(event, into: &effects) else { return }
+    var writer = ByteWriter(capacity: 128)
+    event.encode(into: &writer)
     if reports.count >= Self.reportsMax { reports.removeFirst() }
-    reports.append((record, stamp))
+    reports.append((writer.bytes, event.stamp))
   }
 
   /// Most clock reports and beacons that wait for a leader. Above the limit the oldest is dropped.

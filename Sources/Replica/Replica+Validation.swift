@@ -199,8 +199,8 @@ extension Replica {
 
 extension Replica {
   /// Whether a correct leader could have written the batches: contiguous event sequences, readable
-  /// records of kinds allowed in a log, and valid changes of members. Everything committed must be
-  /// applicable, because a node that cannot apply a committed batch can never start again.
+  /// records that the log's feature level allows, and valid changes of members. Everything
+  /// committed must be applicable: a node that cannot apply a committed batch never starts again.
   mutating func areSound(
     _ request: AppendRequest, _ batches: [Batch], from peer: NodeID,
     into effects: inout [ReplicaEffect]
@@ -221,32 +221,25 @@ extension Replica {
     var membership = raft.memberships.entries.last { $0.index <= start }?.membership
     var members = changes.members(through: start)
     var era = before?.stamp.hybrid.era
+    var level = logLevel(through: start)
     for batch in batches.dropFirst(held.count) {
-      guard due == nil || batch.header.firstSequence == due, batch.hasSoundRecords else {
-        effects.append(
-          .note(
-            .peerRefused(
-              peer,
-              reason: "batch \(batch.index.rawValue) has invalid records or sequences")))
+      func refuse(_ fault: String) -> Bool {
+        effects.append(.note(.peerRefused(peer, reason: "batch \(batch.index.rawValue) \(fault)")))
         return false
       }
+      guard due == nil || batch.header.firstSequence == due, let stated = batch.levelOfSoundRecords
+      else { return refuse("has invalid records or sequences") }
+      if let fault = levelFault(of: batch, stated: stated, after: level) { return refuse(fault) }
+      level = batch.raisedLevel ?? level
       // An operator starts one era at a time. The limit prevents one message from using up all
       // eras.
       let next = batch.header.stamp.hybrid.era
       guard next <= UInt32(PolicyKey.clockEra.range.upperBound), next <= era.map({ $0 + 1 }) ?? next
-      else {
-        effects.append(
-          .note(.peerRefused(peer, reason: "batch \(batch.index.rawValue) skips an era")))
-        return false
-      }
+      else { return refuse("skips an era") }
       era = next
       if let change = batch.membershipChange {
         guard membership.map({ follows(change, $0, members) }) ?? true else {
-          effects.append(
-            .note(
-              .peerRefused(
-                peer, reason: "batch \(batch.index.rawValue) has an invalid change of members")))
-          return false
+          return refuse("has an invalid change of members")
         }
         (membership, members) = (change.membership, change.members)
       }
@@ -283,36 +276,5 @@ extension Replica {
           || configuration.isRestored)
     }
     return isStep && isSame
-  }
-}
-
-extension Batch {
-  /// Whether the records are readable, match the count in the header, are of kinds allowed in a
-  /// log, and include a change of members exactly if the header says so.
-  var hasSoundRecords: Bool { areRecords { $0.findSoundRecords() } }
-
-  /// Checks the records now, so that the replica need not do it.
-  package func checkRecords() { _ = hasSoundRecords }
-
-  private func findSoundRecords() -> Bool {
-    let records = records
-    let span = records.span.bytes
-    var cursor = RecordCursor(span)
-    var count = cursor.skipUsualPayments(in: span)
-    var changeCount = 0
-    do throws(DecodeError) {
-      while let record = try cursor.next(in: span) {
-        if record.kind?.isTransfer ?? false {
-          _ = try TransferView(record, in: span)
-        } else if case .membership = try LogEvent(record, in: span) {
-          changeCount += 1
-        }
-        count += 1 + cursor.skipUsualPayments(in: span)
-      }
-    } catch {
-      return false
-    }
-    return count == header.count && changeCount == (header.changesMembers ? 1 : 0)
-      && (!header.changesMembers || count == 1)
   }
 }

@@ -53,6 +53,10 @@ package struct Replica: ~Copyable {
   var changes: MemberChanges
   /// The identities that peers have proved, and this node's own.
   var identities: [NodeID: PeerIdentity] = [:]
+  /// The feature levels of the peers and of the log.
+  var levels = KnownLevels()
+  /// Records of this node's clients that wait for a higher feature level.
+  var held = HeldSubmissions()
   /// Keys of members that the log does not contain yet, as a configured member reported them.
   var introduced: [NodeID: [UInt8]] = [:]
   /// Whether a peer has proved since the start that this node's data directory is an old copy.
@@ -149,6 +153,7 @@ package struct Replica: ~Copyable {
       commit: recovery.applied.index, isTailSuspect: voteRestriction != nil,
       intervalTicks: configuration.recordCommitTicks)
     ledger = LedgerBox(recovery.takeState())
+    ledger.state.features = configuration.features
     state = AppliedFacts(ledger.state)
     if configuration.directoryID != 0 || !configuration.publicKey.isEmpty {
       identities[configuration.raft.id] = PeerIdentity(
@@ -159,6 +164,11 @@ package struct Replica: ~Copyable {
     leaderlessSince = 0
     // In an idle cluster no further entry of this term may follow.
     settledTerm = state.last.term
+    var index = state.last.index.next
+    while let batch = entries[index] {
+      if let level = batch.raisedLevel { levels.append(raise: level, at: index) }
+      index = index.next
+    }
   }
 
   /// This node's number.
@@ -172,7 +182,7 @@ package struct Replica: ~Copyable {
   }
 
   /// Number of records that wait for their result on this node.
-  package var pendingCount: Int { pendingRecords.count }
+  package var pendingCount: Int { pendingRecords.count + held.recordCount }
 
   /// Whether a submitted payment with this ID waits for its result on this node.
   package func pendingLookup(_ id: TransactionID) -> PendingLookup {
@@ -217,11 +227,11 @@ package struct Replica: ~Copyable {
     case .submit(let submissions):
       for submission in submissions { submit(submission, into: &effects) }
     case .administer(let request, let token):
-      administer(request, token: token, reading: reading, into: &effects)
+      administer(request, for: .here(token: token), reading: reading, into: &effects)
     case .read(let token): read(token: token, into: &effects)
     case .report(let drift, let sources):
-      report(driftPartsPerBillion: drift, sources: sources, reading: reading)
-    case .beacon: beacon(reading: reading)
+      report(driftPartsPerBillion: drift, sources: sources, reading: reading, into: &effects)
+    case .beacon: beacon(reading: reading, into: &effects)
     case .receive(let message, let peer):
       receive(message, from: peer, reading: reading, into: &effects)
     case .oldCopy(let start): becomeOldCopy(newerStart: start, into: &effects)
@@ -240,6 +250,7 @@ package struct Replica: ~Copyable {
       // The peer may have announced other values to other nodes since.
       identities[peer]?.name = ""
       identities[peer]?.clientAddress = ""
+      levels.disconnect(peer)
       raft.step(.unreachable(peer), into: &raftEffects)
     case .diskRoom(let isShort):
       fitness.setDiskShort(isShort, tick: tick)
@@ -258,10 +269,12 @@ package struct Replica: ~Copyable {
     reading: ClockReading, ticksOverdue: Int = 0, into effects: inout [ReplicaEffect]
   ) {
     askForReads(ticksOverdue: ticksOverdue)
+    continueHeld(reading: reading, into: &effects)
     if isRouteKnown {
       if raft.role == .leader { takeOwnPayments(into: &effects) } else { forward(into: &effects) }
     }
     continueChanges(reading: reading, into: &effects)
+    writeFirstLevel(reading: reading, into: &effects)
     closeBatches(reading: reading, into: &effects)
     carryOut(batches: [], firstIndex: .zero, reading: reading, into: &effects)
   }

@@ -91,6 +91,8 @@ package struct ReplicaConfiguration: Sendable {
   /// Most payments at a time whose ids are searched for in these files. Further ones are answered
   /// as in doubt.
   package var searchesMax = 256
+  /// The features that this node knows.
+  package var features = FeatureSet()
   /// Faults that the simulator injects into the ledger; empty everywhere else.
   package var ledgerCanary: LedgerCanary = []
   /// A fault that the simulator injects: a leader applies batches, and answers their clients, as

@@ -36,6 +36,10 @@ package enum ReplicaNote: Hashable, Sendable {
   case contradictionOver(by: NodeID)
   /// A peer's ledger differs from this node's at that index.
   case ledgerDiffers(NodeID, at: LogIndex)
+  /// The log has a higher feature level now.
+  case levelRaised(Int64)
+  /// This node cannot log an event of its own of this kind, because it needs this feature level.
+  case levelMissing(Int64, kind: String)
   /// The last batch of a segment was applied.
   case segmentClosed(first: LogIndex, last: LogIndex)
 }

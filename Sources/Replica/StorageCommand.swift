@@ -37,14 +37,15 @@ package struct SegmentSeal: Hashable, Sendable {
   package private(set) var index: SegmentIndex?
 
   /// The checkpoint that the nodes sign at the segment's end. `hash`: the chain hash of its last
-  /// batch. `members`: the last change of members up to that batch.
+  /// batch. `members`: the last change of members up to that batch. `lines`: those of later feature
+  /// levels at that batch.
   func checkpoint(
-    of cluster: ClusterID, hash: Digest256, members: MembersReference?
+    of cluster: ClusterID, hash: Digest256, members: MembersReference?, lines: [String]
   ) -> LogCheckpoint {
     LogCheckpoint(
       cluster: cluster, index: last.index, hash: hash, lastSequence: lastSequence,
       root: evidence.tree.after.root, ledgerDigest: evidence.ledgerAfter,
-      members: members)
+      members: members, otherLines: lines)
   }
 
   /// Builds the index from the keys, if there are any. For a million events this takes a third of a

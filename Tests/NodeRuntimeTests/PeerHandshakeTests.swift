@@ -87,6 +87,31 @@ private struct Pair {
     }
   }
 
+  @Test(arguments: [(11...11, 11), (5...12, 12), (12...40, 12)] as [(ClosedRange<UInt16>, UInt16)])
+  func `a connection has the highest version of both sides`(
+    theirs: ClosedRange<UInt16>, agreed: UInt16
+  ) throws {
+    let (one, nonce) = (try credentials(1), [UInt8](repeating: 1, count: 32))
+    var acceptor = PeerHandshake(try credentials(2), dialled: nil, members: .zero, nonce: nonce)
+    let first = bytes(
+      .greeting(
+        PeerGreeting(
+          cluster: clusterID, node: one.node, recipient: NodeID(2), versions: theirs,
+          identity: one.identity, session: 1, members: .zero, nonce: nonce)))
+    guard case .send(let second)? = acceptor.receive(first).first else {
+      Issue.record("the greeting is not answered")
+      return
+    }
+    let proof = try one.signer.sign(
+      message: SignedGreetings.message(
+        first + bytes(second), firstByteCount: first.count, isDialler: true))
+    guard case .decide(let peer)? = acceptor.receive(bytes(.proof(proof))).last else {
+      Issue.record("the proof is not accepted")
+      return
+    }
+    #expect(peer.version == agreed)
+  }
+
   /// Certificates of a connection as each side sees them. `other`: the certificate that the second
   /// side has received.
   private func certificates(

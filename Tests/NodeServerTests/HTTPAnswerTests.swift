@@ -37,6 +37,7 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
   var isPassed = true
   var confirmation: ReadProblem?
   var refusal: OperatorRefusal?
+  var shortfall: LevelShortfall?
   var proof: Result<ProofFile, EvidenceRefusal> = .failure(.unsigned)
   var signed: SignedNote?
   var policy: TrustPolicy?
@@ -88,9 +89,9 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
 
   func confirmReads() async throws(ReadProblem) { if let confirmation { throw confirmation } }
 
-  func administer(_ request: OperatorRequest) async throws(OperatorRefusal) -> LogIndex {
-    if let refusal { throw refusal }
-    return LogIndex(77)
+  func administer(_ request: OperatorRequest) async -> OperatorResult {
+    if let shortfall { return .notUpgraded(shortfall) }
+    return refusal.map { .refused($0) } ?? .done(LogIndex(77))
   }
 
   func noteRefused(_ text: String, of client: String) {}

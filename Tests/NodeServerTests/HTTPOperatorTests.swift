@@ -185,6 +185,29 @@ private func request(
     #expect(leaderless.retryAfterSeconds == 3)
   }
 
+  @Test func `a refusal for a feature level names the member`() async {
+    func node(_ needed: Int64) -> ScriptedNode {
+      ScriptedNode(shortfall: LevelShortfall(needed: needed, member: NodeID(2), announced: 1))
+    }
+    let finalized = await answer("POST", "/v1/cluster/finalize", node(3), body: "{}")
+    var paying = ScriptedNode()
+    paying.result = .refused(
+      .unavailable(.notUpgraded(LevelShortfall(needed: 3, member: NodeID(2), announced: 1))))
+    let paid = await answer(
+      "POST", "/payment", paying, body: #"{"amount":1,"sender":"a","receiver":"b"}"#)
+    for refused in [finalized, paid] {
+      #expect(refused.status == 503 && text(refused).contains(#""code":"cluster_not_upgraded""#))
+      #expect(text(refused).contains("node2 has level 1"))
+    }
+    let shortfall = LevelShortfall(needed: 2, member: NodeID(2), announced: nil)
+    let first = HTTPProblem(shortfall, name: "node2", for: .access)
+    #expect(first.status == 409 && first.code == "members_too_old")
+    for level in ["0", "-1", "65536", "2.5", #""new""#] {
+      let body = #"{"level":\#(level)}"#
+      #expect(await answer("POST", "/v1/cluster/finalize", node(3), body: body).status == 400)
+    }
+  }
+
   @Test func `members, leader and rules can be read`() async throws {
     #expect(
       text(await get("/v1/leader"))
@@ -193,7 +216,7 @@ private func request(
     #expect(
       members.hasPrefix(
         #"{"node_id":"node1","leader":"node1","leader_id":1,"term":2,"cluster":"loopback","#
-          + #""public_key":null,"index":5,"changing":false,"#
+          + #""public_key":null,"index":5,"changing":false,"feature_level":1,"#
           + #""members":[{"id":1,"name":"node1","role":"voter","peer":"10.0.0.1:6001","#))
     let policy = text(await get("/v1/policy"))
     #expect(

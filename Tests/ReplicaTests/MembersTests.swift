@@ -188,9 +188,21 @@ import Testing
   private static let shopPays = OperatorRequest.changeAccess(
     .setRules(principal: "shop", [AccessRule(.pay)]), requester: "")
 
-  @Test func `the first access rule raises the feature level, once`() {
-    let cluster = cluster(spare: 0)
+  /// Nodes of this version, with a log that nodes of the first level have begun.
+  private func clusterOfFirstLevel() -> SimulatedReplicas {
+    let cluster = cluster(spare: 0) { $0.features.level = 1 }
+    cluster.adjust = { _ in }
+    for node in cluster.ids {
+      cluster.crash(node)
+      cluster.start(node)
+    }
     cluster.heal()
+    cluster.run(ticks: 200)
+    return cluster
+  }
+
+  @Test func `the first access rule raises the feature level, once`() {
+    let cluster = clusterOfFirstLevel()
     let leader = cluster.leader!
     func level(_ node: NodeID) -> Int64 {
       cluster.boxes[node]!.replica.state.cluster.policy[.featureLevel]
@@ -219,12 +231,12 @@ import Testing
   }
 
   @Test func `no access rule is written while a member runs an older version`() {
-    let cluster = cluster(spare: 0)
+    let cluster = clusterOfFirstLevel()
     let leader = cluster.leader!
     let other = cluster.ids.first { $0 != leader }!
-    cluster.heal()
     cluster.feed(.peerConnected(other, PeerIdentity(featureLevel: 1)), to: leader)
-    #expect(cluster.administer(Self.shopPays, at: leader) == .refused(.membersTooOld))
+    let shortfall = LevelShortfall(needed: 2, member: other, announced: 1)
+    #expect(cluster.administer(Self.shopPays, at: leader) == .notUpgraded(shortfall))
     cluster.feed(.peerConnected(other, PeerIdentity()), to: leader)
     guard case .done = cluster.administer(Self.shopPays, at: leader) else {
       Issue.record("\(cluster.operatorAnswers)")

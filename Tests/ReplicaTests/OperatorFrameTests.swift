@@ -17,11 +17,12 @@ import Testing
       .demote(NodeID(3)), .remove(NodeID(1023)), .replace(NodeID(3), with: NodeID(4)),
       .transferLeadership(to: nil), .transferLeadership(to: NodeID(2)),
       .changeAccess(.setRules(principal: "shop", [AccessRule(.pay)]), requester: "alice"),
-      .changeAccess(.removeKey(7), requester: ""),
+      .changeAccess(.removeKey(7), requester: ""), .raiseLevel(to: nil), .raiseLevel(to: 3),
     ] + PolicyKey.allCases.map { .setPolicy($0, to: $0.range.upperBound) }
 
   private static let results: [OperatorResult] =
     [.done(.zero), .done(LogIndex(1 << 40))] + OperatorRefusal.allCases.map { .refused($0) }
+    + [nil, 2].map { .notUpgraded(LevelShortfall(needed: 3, member: NodeID(2), announced: $0)) }
 
   private static var messages: [PeerMessage] {
     requests.map { .operatorRequest(context: 7, $0) }
@@ -61,6 +62,24 @@ import Testing
         Issue.record("\(result) became \(message)")
         continue
       }
+    }
+  }
+
+  @Test func `a connection of version 11 carries only what that version has`() {
+    // There a request has a form from 1 to 9, and a result a number from 0 to 18.
+    func isOf11(_ frame: [UInt8]) -> Bool {
+      frame[0] == 17 ? frame[9] <= 9 : frame[0] != 18 || frame[9] <= 18
+    }
+    var opener = BatchOpener()
+    #expect(Self.messages.count { !isOf11(Self.frame($0)) } == 4)
+    for message in Self.messages {
+      let frame = Self.frame(message)
+      let isRead = (try? PeerFrame.decode(frame.span.bytes, opener: &opener, version: 11)) != nil
+      let sent = message.expressed(in: 11).map(Self.frame)
+      #expect(isRead == isOf11(frame) && (sent == frame) == isOf11(frame), "\(message)")
+      #expect(sent.map(isOf11) ?? true, "\(message)")
+      #expect(message.expressed(in: 12).map(Self.frame) == frame)
+      if case .operatorResponse = message { #expect(sent != nil, "every request is answered") }
     }
   }
 

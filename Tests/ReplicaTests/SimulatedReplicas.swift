@@ -327,7 +327,10 @@ final class SimulatedReplicas {
   func heal() {
     severed.removeAll()
     for id in ids {
-      for other in ids where other != id { feed(.peerConnected(other, PeerIdentity()), to: id) }
+      for other in ids where other != id {
+        let level = boxes[other]?.replica.configuration.features.level ?? FeatureLevel.current
+        feed(.peerConnected(other, PeerIdentity(featureLevel: level)), to: id)
+      }
     }
   }
 

@@ -142,6 +142,7 @@ extension AccessChange: EventContent {
   package static var name: String { "access" }
   package static var writer: EventWriter { .leader }
   package static var changesCluster: Bool { true }
+  package var featureLevel: Int64 { max(action.featureLevel, FeatureLevel.of(texts: requester)) }
 
   package func change(_ cluster: inout ClusterFacts, at sequence: EventSequence) {
     cluster.changeAccess(action)

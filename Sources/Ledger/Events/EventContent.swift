@@ -7,7 +7,7 @@ package import JSONText
 ///
 /// To add a kind: write a file with such a type, add its number to ``EventKind``, and its case to
 /// ``LogEvent`` or ``JournalEvent``.
-package protocol EventContent: Hashable, Sendable {
+package protocol EventContent: Hashable, Sendable, FeatureGated {
   /// The kind's number, as written in its records.
   static var kind: EventKind { get }
   /// Stable name, snake case: `kind` in JSON.
@@ -40,6 +40,8 @@ package protocol EventContent: Hashable, Sendable {
 extension EventContent {
   /// False: most kinds change nothing about the cluster.
   package static var changesCluster: Bool { false }
+  /// The level of the kind. A kind with parts that came later states the highest level of all.
+  package var featureLevel: Int64 { Self.kind.featureLevel }
   /// ``name``.
   package var jsonKind: String { Self.name }
   /// Writes no members.

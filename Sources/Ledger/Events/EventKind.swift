@@ -2,7 +2,7 @@
 /// unknown number must stop: a newer version wrote it.
 ///
 /// All other properties of a kind belong to its type: see ``EventContent``.
-public enum EventKind: UInt8, Sendable, CaseIterable {
+public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
   /// Moves money from one account to another (``Payment``).
   case payment = 1
   /// The state of a node's clock synchronization (``ClockReport``).
@@ -46,8 +46,8 @@ public enum EventKind: UInt8, Sendable, CaseIterable {
     switch self {
     case .payment, .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement,
       .logProgress, .nodeEvent:
-      1
-    case .access: 2
+      FeatureLevel.first
+    case .access: FeatureLevel.access
     }
   }
 

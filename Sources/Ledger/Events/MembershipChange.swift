@@ -158,6 +158,7 @@ extension MembershipChange: EventContent {
   package static var name: String { "membership" }
   package static var writer: EventWriter { .leader }
   package static var changesCluster: Bool { true }
+  package var featureLevel: Int64 { FeatureLevel.of(members) }
 
   package func change(_ cluster: inout ClusterFacts, at sequence: EventSequence) {
     cluster.setMembership(self, at: sequence)

@@ -1,18 +1,3 @@
-/// The set of features that a version knows. Each node announces its level to the others.
-///
-/// A leader writes an event that needs a higher level only if all members have announced that
-/// level. It first writes the new level of the cluster (``PolicyKey/featureLevel``). So nodes can
-/// be updated one by one, and until the first use of a new feature the earlier version can return.
-///
-/// | level | features |
-/// | ---: | --- |
-/// | 1 | payments, members, rules |
-/// | 2 | principals, API keys |
-public enum FeatureLevel {
-  /// The level of this version.
-  public static let current: Int64 = 2
-}
-
 /// A rule that all nodes follow. A change takes effect at the same event on every node.
 public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
   /// Most bytes of a segment: a batch that would exceed it begins a new segment.

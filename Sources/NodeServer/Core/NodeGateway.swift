@@ -226,22 +226,20 @@ extension NodeGateway: AdministrationResource {
   /// Time after which an election should be over, seconds.
   var retryAfterSeconds: Int { max(1, (electionMilliseconds + 999) / 1000) }
 
-  func administer(_ given: OperatorRequest) async throws(OperatorRefusal) -> LogIndex {
+  func administer(_ given: OperatorRequest) async -> OperatorResult {
     var request = given
     if case .rotateKey(let node, _, _) = given {
-      guard node == identity.id else { throw .otherMember }
-      guard let rotation = await core.keyRotation() else { throw .notReady }
+      guard node == identity.id else { return .refused(.otherMember) }
+      guard let rotation = await core.keyRotation() else { return .refused(.notReady) }
       request = rotation
     }
-    switch await core.administer(request) {
-    case .refused(let refusal): throw refusal
-    case .done(let index):
-      // Wait until this node's answers show the change. A node that was removed receives no more
-      // entries, so it does not wait.
-      if request != .remove(identity.id) { _ = await core.awaitLinearizable() }
-      await core.publishState()
-      return index
-    }
+    let result = await core.administer(request)
+    guard case .done = result else { return result }
+    // Wait until this node's answers show the change. A node that was removed receives no more
+    // entries, so it does not wait.
+    if request != .remove(identity.id) { _ = await core.awaitLinearizable() }
+    await core.publishState()
+    return result
   }
 
   func noteRefused(_ text: String, of client: String) {
@@ -320,6 +318,7 @@ extension NodeGateway: StatusResource {
       status.peerAddress = known.peerAddress.isEmpty ? nil : known.peerAddress
       status.clientAddress = known.clientAddress.isEmpty ? nil : known.clientAddress
     }
+    status.featureLevel = snapshot.featureLevels[id]
     let isLeading = isSelf && snapshot.role == .leader
     status.matchIndex = isLeading ? snapshot.durable : peer?.matchIndex
     status.lagBatches = isLeading ? 0 : peer?.lagBatches

@@ -130,9 +130,23 @@ struct OperatorLog {
       logger.error(
         "a peer's ledger differs from this node's",
         metadata: ["peer": "\(name(peer))", "index": "\(index.rawValue)"])
+    case .levelRaised, .levelMissing: writeLevel(note)
     case .segmentClosed(let first, let last):
       logger.info(
         "segment sealed", metadata: ["first": "\(first.rawValue)", "last": "\(last.rawValue)"])
+    }
+  }
+
+  private func writeLevel(_ note: ReplicaNote) {
+    if case .levelRaised(let level) = note {
+      logger.notice("feature level raised", metadata: ["feature_level": "\(level)"])
+    } else if case .levelMissing(let level, let kind) = note {
+      logger.warning(
+        """
+        an event of this node is not logged, because it needs a higher feature level: upgrade all \
+        members, then run syncpay cluster finalize
+        """,
+        metadata: ["kind": "\(kind)", "feature_level": "\(level)"])
     }
   }
 

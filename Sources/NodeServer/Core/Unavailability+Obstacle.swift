@@ -71,7 +71,15 @@ extension Unavailability {
       self.init(
         "behind", "this node has yet to apply \(batches) committed batches", retryAfterSeconds: 1)
     case .leaderRefuses(let reason): self.init(reason)
+    case .notUpgraded(let shortfall): self.init(shortfall, name: name(shortfall.member))
     }
+  }
+
+  private init(_ shortfall: LevelShortfall, name: String) {
+    self.init(
+      PaymentObstacle.notUpgraded(shortfall).name, shortfall.reason(name: name),
+      retryAfterSeconds: Self.againSeconds)
+    isOnlyHere = false
   }
 
   private init(_ reason: ForwardRefusalReason) {

@@ -1,3 +1,4 @@
+import Ledger
 import Replica
 
 extension HTTPProblem {
@@ -18,6 +19,18 @@ extension HTTPProblem {
       .transferFailed, .valueInvalid, .inDoubt, .logNotAhead, .membersTooOld, .accessInvalid,
       .otherMember:
       break
+    }
+  }
+
+  /// The answer to a request that a member's feature level blocks. `name`: that member's. It has no
+  /// `Retry-After`, because an operator must act first.
+  init(_ shortfall: LevelShortfall, name: String, for action: OperatorAction) {
+    let sentence = "Nothing was changed: \(shortfall.reason(name: name))"
+    // Clients of the route for access know this refusal by its own status and code.
+    if action == .access, shortfall.needed == FeatureLevel.access {
+      self.init(Self.status(.membersTooOld), OperatorRefusal.membersTooOld.name, sentence)
+    } else {
+      self.init(503, PaymentObstacle.notUpgraded(shortfall).name, sentence)
     }
   }
 

@@ -143,6 +143,8 @@ package struct MemberStatus: Sendable {
   package var matchIndex: LogIndex?
   /// Number of batches it is behind the leader; nil if this node does not lead.
   package var lagBatches: UInt64?
+  /// The feature level of its version; nil if it does not reach this node.
+  package var featureLevel: Int64?
 
   /// A member with unknown addresses and progress.
   package init(id: NodeID, role: Role, health: PeerStatus.Health) {

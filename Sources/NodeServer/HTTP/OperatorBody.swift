@@ -14,6 +14,8 @@ package enum OperatorAction: Hashable, CaseIterable {
   case policy
   /// `POST /v1/access`.
   case access
+  /// `POST /v1/cluster/finalize`.
+  case finalize
 }
 
 /// Parses the body of an operator's request. It has no side effects, and its input is bounded.
@@ -50,7 +52,16 @@ package struct OperatorBody {
         bytes, known: ["action", "principal", "rules", "id", "secret_sha256", "expires"],
         lists: ["rules"])
       return .changeAccess(try body.accessAction(), requester: requester ?? "")
+    case .finalize: return try OperatorBody(bytes, known: ["level"]).levelRequest()
     }
+  }
+
+  private func levelRequest() throws(HTTPProblem) -> OperatorRequest {
+    guard let text = self["level"] else { return .raiseLevel(to: nil) }
+    guard let level = UInt16(text), level > 0 else {
+      throw Self.invalid("level", "must be a feature level, 1 to \(UInt16.max)")
+    }
+    return .raiseLevel(to: Int64(level))
   }
 
   private func accessAction() throws(HTTPProblem) -> AccessAction {
@@ -167,6 +178,11 @@ package struct OperatorBody {
       throw HTTPProblem(
         404, "policy_unknown", "There is no rule \(name.prefix(64)); there are \(names)",
         field: "key")
+    }
+    guard key != .featureLevel else {
+      throw HTTPProblem(
+        400, OperatorRefusal.valueInvalid.name,
+        "\(key.name) cannot be set; syncpay cluster finalize raises it", field: "value")
     }
     guard let value = key.value(try text("value")) else {
       throw HTTPProblem(

@@ -13,7 +13,7 @@ extension AnswerText {
         "cluster": identity.clusterName,
         "public_key": status.evidence.publicKeys[identity.id]?.base64,
         "index": status.membershipIndex, "changing": status.isChangingMembers,
-        "members": memberList(status),
+        "feature_level": status.policy[.featureLevel], "members": memberList(status),
       ] + members(consistency)
   }
 
@@ -54,6 +54,11 @@ extension AnswerText {
     ["status": "done", "index": index, "node_id": identity.name]
   }
 
+  /// Answer to `POST /v1/cluster/finalize`.
+  func finalized(_ index: LogIndex, _ status: NodeStatus) -> JSONMembers {
+    done(index) + ["feature_level": status.policy[.featureLevel]]
+  }
+
   /// The list of members, also used by `GET /status`.
   func memberList(_ status: NodeStatus) -> [JSONMembers] {
     status.members.map { member in
@@ -63,7 +68,7 @@ extension AnswerText {
         "public_key": status.evidence.publicKeys[member.id]?.base64,
         "evidence_key": status.evidence.keys[member.id]?.publicKey.base64,
         "health": member.health.rawValue, "match_index": member.matchIndex,
-        "lag_batches": member.lagBatches,
+        "lag_batches": member.lagBatches, "feature_level": member.featureLevel,
       ]
     }
   }

@@ -44,7 +44,7 @@ extension AnswerText {
       "pending_payments": status.pendingPayments,
       "replication_status": byName(status.peers, replication),
       "peer_tls": identity.peerProtection.rawValue, "members_index": status.membershipIndex,
-      "members": memberList(status),
+      "feature_level": status.policy[.featureLevel], "members": memberList(status),
       "policy": JSONMembers(
         PolicyKey.allCases.filter(status.policy.isSet).map {
           ($0.name, $0.text(of: status.policy[$0]))

@@ -46,7 +46,7 @@ extension NodeEvent {
     case .contradicted(let peer, let index), .contradictionDenied(let peer, let index):
       self.init(stamp: stamp, topic: .contradicted, peer: peer, number: index.rawValue)
     case .membersChanged, .segmentClosed, .keyTaken, .contradictionOver,
-      .oldCopy:
+      .oldCopy, .levelRaised, .levelMissing:
       return nil
     }
   }
@@ -92,6 +92,7 @@ extension PaymentObstacle {
     case .catchingUp: "catching_up"
     case .stalled: "stalled"
     case .behind: "behind"
+    case .notUpgraded: "cluster_not_upgraded"
     case .leaderRefuses(.clockAhead): "leader_refuses_clock"
     case .leaderRefuses(.diskFull): "leader_disk_full"
     case .leaderRefuses(.malformed): "leader_refuses_records"

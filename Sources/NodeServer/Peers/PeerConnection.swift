@@ -162,11 +162,14 @@ final class PeerConnection: ChannelInboundHandler {
     fail(failure.sentence)
   }
 
-  /// Buffers a frame until ``flush()``. Drops it if the peer is far behind.
-  func write(_ encode: @autoclosure () -> ByteBuffer) {
-    guard let channel, !isClosing, case .established = state else { return }
+  /// Buffers a message until ``flush()``, in the connection's version of the protocol. Drops it if
+  /// that version has no such message, or if the peer is far behind.
+  func write(_ message: PeerMessage, encode: (PeerMessage) -> ByteBuffer) {
+    guard let channel, !isClosing, case .established(let peer) = state,
+      let message = message.expressed(in: peer.version)
+    else { return }
     if !channel.isWritable, isBacklogged(channel) { return }
-    let frame = encode()
+    let frame = encode(message)
     channel.write(frame, promise: nil)
     count(frame.readableBytes, isReceived: false)
     unflushed = true
@@ -195,7 +198,7 @@ final class PeerConnection: ChannelInboundHandler {
   /// Closes an established connection whose peer is no longer accepted, and sends it the reason.
   func refuse(_ refusal: PeerRefusal) {
     guard case .established = state else { return }
-    write(ByteBuffer(.refused(refusal)))
+    write(.refused(refusal)) { ByteBuffer($0) }
     flush()
     fail("\(refusal)")
   }
@@ -332,7 +335,7 @@ extension PeerConnection {
       let message: Result<PeerMessage, PeerFrameError>? = unread.withUnsafeReadableBytes { bytes in
         let frame = UnsafeRawBufferPointer(rebasing: bytes[0..<frameByteCount])
         guard let openers, PeerFrame.hasRecords(above: openers.inlineByteCountMax, frame.bytes)
-        else { return opener.decode(frame) }
+        else { return opener.decode(frame, version: peer.version) }
         open(frame, of: peer, now, openers.pool)
         return nil
       }
@@ -362,7 +365,7 @@ extension PeerConnection {
     let connection = NIOLoopBound(self, eventLoop: loop)
     openers.submit { [opener] state in
       guard case .active = state else { return }
-      let message = opener.decodeCopy()
+      let message = opener.decodeCopy(version: peer.version)
       loop.execute { connection.value.opened(message, from: peer, now) }
     }
   }
@@ -386,9 +389,11 @@ private final class FrameOpener: @unchecked Sendable {
   /// The frame for the batch stage. Its memory is used again.
   private var copied: [UInt8] = []
 
-  func decode(_ frame: UnsafeRawBufferPointer) -> Result<PeerMessage, PeerFrameError> {
+  func decode(
+    _ frame: UnsafeRawBufferPointer, version: UInt16
+  ) -> Result<PeerMessage, PeerFrameError> {
     do throws(PeerFrameError) {
-      return .success(try PeerFrame.decode(frame.bytes, opener: &opener))
+      return .success(try PeerFrame.decode(frame.bytes, opener: &opener, version: version))
     } catch {
       return .failure(error)
     }
@@ -400,8 +405,8 @@ private final class FrameOpener: @unchecked Sendable {
   }
 
   /// Decodes the copied frame, and checks the records in it.
-  func decodeCopy() -> Result<PeerMessage, PeerFrameError> {
-    let message = copied.withUnsafeBytes { decode($0) }
+  func decodeCopy(version: UInt16) -> Result<PeerMessage, PeerFrameError> {
+    let message = copied.withUnsafeBytes { decode($0, version: version) }
     switch message {
     case .success(.append(_, let batches)): batches.forEach { $0.checkRecords() }
     case .success(.forward(var events)):

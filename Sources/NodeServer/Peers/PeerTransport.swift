@@ -128,7 +128,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
 
   /// Buffers a message until ``flush()``. Without a connection the message is dropped.
   func send(_ message: PeerMessage, to peer: NodeID) {
-    connections[peer]?.write(frames.frame(message))
+    connections[peer]?.write(message) { frames.frame($0) }
   }
 
   /// Sends a message like ``send(_:to:)``, from any thread, and flushes.

@@ -130,8 +130,10 @@ struct PendingRecords {
   }
 
   /// Adds records. Precondition: the ID of a single payment is not pending, and the stamp is later
-  /// than all before.
-  mutating func add(_ submission: Submission, stamp: Stamp, isNew: Bool, tick: Int) {
+  /// than all before. `stamped`: the records with that stamp.
+  mutating func add(
+    _ submission: Submission, stamp: Stamp, stamped: [UInt8], isNew: Bool, tick: Int
+  ) {
     let records = submission.records
     if let id = records.identity?.id {
       precondition(numbers[id] == nil)
@@ -141,7 +143,7 @@ struct PendingRecords {
       Slot(
         hybrid: stamp.hybrid, count: records.count,
         pending: Pending(
-          identity: records.identity, stamp: stamp, records: records.stamped(stamp),
+          identity: records.identity, stamp: stamp, records: stamped,
           count: records.count, tokens: [submission.token], takenTick: tick,
           isNew: isNew, openCount: records.count)))
     count += records.count

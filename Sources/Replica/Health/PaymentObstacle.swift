@@ -41,6 +41,8 @@ package enum PaymentObstacle: Hashable, Sendable {
   case behind(batches: UInt64)
   /// The leader refused payments of this node recently.
   case leaderRefuses(ForwardRefusalReason)
+  /// The records need a feature level that a member cannot follow. Others are accepted.
+  case notUpgraded(LevelShortfall)
 }
 
 extension Replica {

@@ -3,12 +3,14 @@ import HybridTime
 import Ledger
 
 extension Record {
-  /// The stamp of a record that no client sent. Throws unless it is canonical and may be forwarded.
-  fileprivate func forwardedStamp(in records: borrowing RawSpan) throws(DecodeError) -> Stamp {
+  /// The event of a record that no client sent. Throws unless it is canonical and may be forwarded.
+  fileprivate func forwardedEvent(
+    in records: borrowing RawSpan
+  ) throws(DecodeError) -> any EventContent {
     guard kind?.type.writer == .node else {
       throw .invalidField("forward.kind", offset: bytes.lowerBound)
     }
-    return try content(in: records).stamp
+    return try content(in: records)
   }
 }
 
@@ -18,6 +20,8 @@ struct ForwardedSummary: Hashable, Sendable {
   let times: EventTimes
   /// Whether a client sent one of the records.
   let hasPayments: Bool
+  /// The highest feature level that a record needs.
+  let featureLevel: Int64
 
   /// Reads the frame's records, at least one.
   init(_ events: ForwardedEvents) throws(DecodeError) {
@@ -25,18 +29,22 @@ struct ForwardedSummary: Hashable, Sendable {
     var cursor = RecordCursor(span)
     var count = cursor.skipUsualPayments(in: span)
     var times: EventTimes?
+    var level = FeatureLevel.first
     func add(_ next: EventTimes) { if times == nil { times = next } else { times?.add(next) } }
     while let record = try cursor.next(in: span) {
       if record.kind?.isTransfer ?? false {
-        _ = try TransferView(record, in: span)
+        level = max(level, try TransferView(record, in: span).featureLevel(in: span))
       } else {
-        add(EventTimes(try record.forwardedStamp(in: span)))
+        let event = try record.forwardedEvent(in: span)
+        level = max(level, event.featureLevel)
+        add(EventTimes(event.stamp))
       }
       count += 1 + cursor.skipUsualPayments(in: span)
     }
     let runs = try StampRun.all(in: span)
     for run in runs { add(EventTimes(run.first, count: run.places.count)) }
     hasPayments = !runs.isEmpty
+    featureLevel = level
     guard let times, count == events.count else {
       throw .invalidField("forward.count", offset: 0)
     }
@@ -67,7 +75,7 @@ struct ForwardedRecords {
         records.append(
           Record(range: record.bytes, stamp: transfer.stamp, id: transfer.id(in: span)))
       } else {
-        let stamp = try record.forwardedStamp(in: span)
+        let stamp = try record.forwardedEvent(in: span).stamp
         records.append(Record(range: record.bytes, stamp: stamp, id: nil))
       }
     }

@@ -6,6 +6,7 @@ extension OperatorRequest {
   private enum Form: UInt8 {
     case addLearner = 1
     case promote, demote, remove, replace, transferLeadership, setPolicy, changeAccess, rotateKey
+    case raiseLevel
   }
 
   /// Appends the request: its form number, then its fields.
@@ -37,6 +38,9 @@ extension OperatorRequest {
       writer.integer(UInt8(requester.utf8.count))
       writer.append(contentsOf: requester.utf8)
       action.encode(into: &writer)
+    case .raiseLevel(let level):
+      write(.raiseLevel)
+      writer.integer(UInt16(clamping: level ?? 0))
     }
   }
 
@@ -77,6 +81,9 @@ extension OperatorRequest {
         throw .invalidField("request.by", offset: start)
       }
       self = .changeAccess(try AccessAction(from: &reader, in: bytes), requester: requester)
+    case .raiseLevel:
+      let level = try reader.integer(UInt16.self, in: bytes)
+      self = .raiseLevel(to: level == 0 ? nil : Int64(level))
     }
   }
 
@@ -91,13 +98,18 @@ extension OperatorRequest {
 }
 
 extension OperatorResult {
-  /// Appends the result: 0 and the index, or the number of the refusal.
+  private static var shortfallForm: UInt8 { 255 }
+
+  /// Appends the result: 0 and the index, 255 and a shortfall, or the number of the refusal.
   func encode(into writer: inout ByteWriter) {
     switch self {
     case .done(let index):
       writer.integer(UInt8(0))
       writer.integer(index.rawValue)
     case .refused(let refusal): writer.integer(refusal.rawValue)
+    case .notUpgraded(let shortfall):
+      writer.integer(Self.shortfallForm)
+      shortfall.encode(into: &writer)
     }
   }
 
@@ -107,6 +119,10 @@ extension OperatorResult {
     let number = try reader.integer(UInt8.self, in: bytes)
     if number == 0 {
       self = .done(LogIndex(try reader.integer(UInt64.self, in: bytes)))
+      return
+    }
+    if number == Self.shortfallForm {
+      self = .notUpgraded(try LevelShortfall(from: &reader, in: bytes))
       return
     }
     guard let refusal = OperatorRefusal(rawValue: number) else {

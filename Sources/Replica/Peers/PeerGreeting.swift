@@ -90,7 +90,7 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
         + " the two nodes"
     case .certificateOfAnother: "its certificate does not identify it as that node of this cluster"
     case .certificateInvalid: "its certificate has expired, or its authority is no longer trusted"
-    case .versionTooOld: "its version does not know features that the cluster uses"
+    case .versionTooOld: "its version has a lower feature level than the log: upgrade it"
     }
   }
 
@@ -135,7 +135,8 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
       "this node's certificate has expired, or the peer does not trust its authority any more:"
         + " renew it (syncpay pki renew)"
     case .versionTooOld:
-      "the cluster uses features that this node's version does not know: update the node"
+      "the cluster uses features that this node's version does not know: upgrade the node to a"
+        + " version with the log's feature level (syncpay members list)"
     }
   }
 }
@@ -213,7 +214,7 @@ package struct SignedGreetings: Hashable, Sendable {
 /// The first frame that each side sends, at most ``PeerFrame/greetingByteCountMax`` bytes.
 package struct PeerGreeting: Hashable, Sendable {
   /// The protocol versions that this build supports.
-  package static let versions: ClosedRange<UInt16> = 11...11
+  package static let versions: ClosedRange<UInt16> = PeerVersion.oldest...PeerVersion.newest
   /// Length of a nonce, bytes.
   package static let nonceByteCount = 32
 

@@ -89,7 +89,7 @@ package struct ForwardedEvents: Hashable, Sendable {
 package enum ForwardRefusalReason: UInt8, Sendable {
   /// The sender's hybrid time is ahead of the leader's clock by more than the limit.
   case clockAhead = 1
-  /// A record is not canonical, which is a bug in the sender.
+  /// A record is not canonical or needs a higher feature level, which is a bug in the sender.
   case malformed = 2
   /// The leader's disk is short of free space.
   case diskFull = 3

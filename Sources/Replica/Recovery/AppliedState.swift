@@ -53,6 +53,8 @@ package struct AppliedState: ~Copyable {
   private let collectsKeys: Bool
   /// The outcomes of the last batch, one per event.
   private(set) var outcomes: [Outcome] = []
+  /// The features that this node knows.
+  var features = FeatureSet()
 
   /// The state before the first batch, with an empty ledger.
   package init(ledger: consuming LedgerState, collectsKeys: Bool = false) {
@@ -228,6 +230,16 @@ package struct AppliedState: ~Copyable {
     guard endsInCheckpoint, let segmentTree else { return nil }
     return LogCheckpoint(
       cluster: cluster, index: last.index, hash: lastHash, lastSequence: ledger.lastSequence,
-      root: segmentTree.after.root, ledgerDigest: ledger.digest, members: members)
+      root: segmentTree.after.root, ledgerDigest: ledger.digest, members: members,
+      otherLines: laterCheckpointLines)
+  }
+
+  /// The lines that later feature levels add to the checkpoint after the last batch.
+  ///
+  /// Only the log's level at that batch selects them. A node that signed another text than the
+  /// others, because it knows more, would be outvoted and halt.
+  var laterCheckpointLines: [String] {
+    features.checkpointLines.filter { $0.featureLevel <= ledger.cluster.policy[.featureLevel] }
+      .map(\.text)
   }
 }

@@ -24,6 +24,24 @@ package enum OperatorRequest: Hashable, Sendable {
   /// Change what clients may do. `requester`: the principal who requests it; empty for a request
   /// through an administration socket.
   case changeAccess(AccessAction, requester: String)
+  /// Raise the log's feature level to at least this one, or if nil to the highest of any member.
+  case raiseLevel(to: Int64?)
+
+  /// Whether it only raises the feature level.
+  var isRaise: Bool { if case .raiseLevel = self { true } else { false } }
+}
+
+extension OperatorRequest: FeatureGated {
+  package var featureLevel: Int64 {
+    switch self {
+    case .addLearner(let member): member.featureLevel
+    case .setPolicy(let key, _): key.featureLevel
+    case .changeAccess(let action, let requester):
+      max(action.featureLevel, FeatureLevel.of(texts: requester))
+    case .raiseLevel(let level): level ?? FeatureLevel.first
+    case .promote, .demote, .remove, .replace, .rotateKey, .transferLeadership: FeatureLevel.first
+    }
+  }
 }
 
 /// Why a request was not carried out.
@@ -58,7 +76,7 @@ package enum OperatorRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
   case inDoubt
   /// Hybrid time is not ahead of the clocks, so a new era is not needed.
   case logNotAhead
-  /// A member has not announced the feature level that the request needs.
+  /// ``OperatorResult/notUpgraded(_:)`` in a version of the peer protocol that names no member.
   case membersTooOld
   /// The API key exists or does not exist, its principal has no rules, or there are too many.
   case accessInvalid
@@ -128,6 +146,8 @@ package enum OperatorResult: Hashable, Sendable {
   case done(LogIndex)
   /// The request was not carried out, except possibly with ``OperatorRefusal/inDoubt``.
   case refused(OperatorRefusal)
+  /// The request was not carried out, because of a member's feature level.
+  case notUpgraded(LevelShortfall)
 }
 
 /// The answer to one ``ReplicaInput/administer(_:token:)``.

@@ -12,6 +12,8 @@ struct PendingOperatorRequests {
     case here(token: UInt64)
     /// Another node, for its client. `context` is that node's ID for the request.
     case there(NodeID, context: UInt64)
+    /// This node, for its clients' records that need this feature level (``HeldSubmissions``).
+    case held(level: Int64)
   }
 
   /// What a request that removes a member does to the members.
@@ -33,7 +35,7 @@ struct PendingOperatorRequests {
         guard membership.voters.contains(old), membership.learners.contains(new) else { return nil }
         (leaving, successor) = (old, new)
       case .addLearner, .promote, .demote, .rotateKey: return nil
-      case .transferLeadership, .setPolicy, .changeAccess: return nil
+      case .transferLeadership, .setPolicy, .changeAccess, .raiseLevel: return nil
       }
     }
 

@@ -139,7 +139,8 @@ package struct LedgerWork: Sendable {
   package func image() -> StateImage? { ledger.state.image() }
 
   private func apply(_ batch: Batch, _ readsFiles: Bool) throws(LedgerError) -> AppliedBatch {
-    // The checkpoint of the previous segment must name the members before this batch.
+    // The checkpoint of the previous segment has the members and the level before this batch.
+    let lines = batch.header.startsSegment ? ledger.state.laterCheckpointLines : []
     let before = batch.header.startsSegment ? ledger.state.members : nil
     let changeBefore =
       batch.header.startsSegment ? ledger.state.ledger.cluster.membership : nil
@@ -151,7 +152,7 @@ package struct LedgerWork: Sendable {
         AppliedBatch.EndedSegment(
           seal: $0,
           checkpoint: $0.checkpoint(
-            of: cluster, hash: batch.header.previousHash, members: before),
+            of: cluster, hash: batch.header.previousHash, members: before, lines: lines),
           members: changeBefore)
       },
       ledgerDigest: ledger.state.ledger.digest, checkpoint: checkpoint,

@@ -59,8 +59,9 @@ package final class Batch: Sendable {
   package let records: [UInt8]
   /// The leaf hash of each record (``Evidence/EventLeaves``).
   package let leaves: [Digest256]
-  /// What a check of the records has shown; see ``areRecords(_:)``.
-  private let verdict = Atomic<UInt8>(0)
+  /// What a check of the records has shown; see ``recordsVerdict(_:)``. 0 before the check, -1 if
+  /// it has failed.
+  private let verdict = Atomic<Int64>(0)
 
   init(header: BatchHeader, bytes: [UInt8], records: [UInt8], leaves: [Digest256]) {
     assert(bytes.count == header.batchByteCount && records.count == header.recordsByteCount)
@@ -70,13 +71,15 @@ package final class Batch: Sendable {
     self.leaves = leaves
   }
 
-  /// Whether the records pass a check, which runs only at the first call. Any thread may call it.
-  package func areRecords(_ pass: (Batch) -> Bool) -> Bool {
-    let known = verdict.load(ordering: .relaxed)
-    if known > 0 { return known == 1 }
-    let passes = pass(self)
-    verdict.store(passes ? 1 : 2, ordering: .relaxed)
-    return passes
+  /// The result of a check of the records, which runs only at the first call: a positive number, or
+  /// nil if they fail it. Any thread may call it.
+  package func recordsVerdict(_ check: (Batch) -> Int64?) -> Int64? {
+    var known = verdict.load(ordering: .relaxed)
+    if known == 0 {
+      known = check(self) ?? -1
+      verdict.store(known, ordering: .relaxed)
+    }
+    return known > 0 ? known : nil
   }
 
   /// The batch's index in the log.

@@ -43,22 +43,15 @@ package struct LogCheckpoint: Hashable, Sendable {
   package let ledgerDigest: Digest256
   /// The last members change up to that batch; nil if the log contains none.
   package let members: MembersReference?
-  /// Extension lines that this version does not know, in order.
-  private let otherLines: [String]
+  /// The extension lines after those above, in order: lines of later feature levels, known to this
+  /// version or not.
+  package let otherLines: [String]
 
   /// Creates a checkpoint from its parts.
   package init(
     cluster: ClusterID, index: LogIndex, hash: Digest256, lastSequence: EventSequence,
-    root: Digest256, ledgerDigest: Digest256, members: MembersReference? = nil
-  ) {
-    self.init(
-      cluster: cluster, index: index, hash: hash, lastSequence: lastSequence, root: root,
-      ledgerDigest: ledgerDigest, members: members, otherLines: [])
-  }
-
-  private init(
-    cluster: ClusterID, index: LogIndex, hash: Digest256, lastSequence: EventSequence,
-    root: Digest256, ledgerDigest: Digest256, members: MembersReference?, otherLines: [String]
+    root: Digest256, ledgerDigest: Digest256, members: MembersReference? = nil,
+    otherLines: [String] = []
   ) {
     self.cluster = cluster
     self.index = index

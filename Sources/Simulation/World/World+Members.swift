@@ -73,7 +73,8 @@ extension World {
     guard let node = host.process?.node.snapshot(), node.role == .leader else { return true }
     var voters = node.membership.voters
     switch request {
-    case .addLearner, .setPolicy, .changeAccess, .transferLeadership, .rotateKey: return true
+    case .addLearner, .setPolicy, .changeAccess, .transferLeadership, .rotateKey, .raiseLevel:
+      return true
     case .promote(let number): voters.append(number)
     case .demote(let number), .remove(let number): voters.removeAll { $0 == number }
     case .replace(let old, let new):

@@ -38,6 +38,11 @@ struct OperatorClient: Sendable {
         }
         if answer.isSuccess, let body = answer.body { return body }
         if answer.body?["code"]?.text == "in_doubt" { throw Self.inDoubt(answer.sentence) }
+        if answer.body?["code"]?.text == "path_unknown" {
+          throw CommandFailure(
+            .refused, "\(node.name) runs an earlier version, which has no such request: upgrade it."
+          )
+        }
         if answer.status == 421 {
           misdirected = "\(node.name): \(answer.sentence)"
           continue

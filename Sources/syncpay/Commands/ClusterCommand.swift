@@ -22,7 +22,7 @@ struct ClusterCommand: AsyncParsableCommand {
       """,
     subcommands: [
       ClusterStart.self, ClusterStop.self, ClusterStatus.self, ClusterRestart.self,
-      ClusterKill.self,
+      ClusterKill.self, ClusterFinalize.self,
     ],
     defaultSubcommand: ClusterStatus.self)
 }

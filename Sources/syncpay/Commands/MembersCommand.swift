@@ -129,6 +129,7 @@ struct MembersList: OperatorCommand {
     let body = try await nodes.operate { try await $0.look("/v1/members") }
     guard nodes.format == .table else { return Terminal.data(body.description) }
     Terminal.show(Self.table(body))
+    if let levels = FeatureLevels(body) { Terminal.note(levels.sentence) }
     if body["changing"]?.bool == true { Terminal.note("A change of voters is under way.") }
     if body["leader"]?.text == nil { Terminal.note("No leader is known.") }
   }

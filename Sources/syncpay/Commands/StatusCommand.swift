@@ -27,6 +27,9 @@ struct StatusCommand: OperatorCommand {
     case .table: Terminal.show(NodeReport.table(reports))
     case .json: for report in reports { Terminal.data(report.json.description) }
     }
+    if nodes.format == .table, let levels = FeatureLevels(reports) {
+      Terminal.note(levels.sentence)
+    }
     for report in reports {
       guard let reason = report.refusal?["reason"]?.text else { continue }
       Terminal.note("\(report.name) takes no payments: \(reason)".printable)

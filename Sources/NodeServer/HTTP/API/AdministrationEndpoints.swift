@@ -29,6 +29,9 @@ extension Endpoint {
     change("POST", "/v1/policy", "sets a rule", .policy, for: .policy),
     // PUT is idempotent, and so is setting a rule.
     change("PUT", "/v1/policy", "sets a rule", .policy, for: .policy),
+    change(
+      "POST", "/v1/cluster/finalize", "raises the log's feature level after an upgrade", .finalize,
+      for: .policy),
     Endpoint("GET", "/v1/access", for: [.access], "lists what principals may do, and the API keys")
     { request, node async throws(HTTPProblem) in
       try request.party.requireKnown()
@@ -49,10 +52,14 @@ extension Endpoint {
       let change = try request.read { body throws(HTTPProblem) in
         try OperatorBody.request(action, body, from: request.party.principal)
       }
-      do throws(OperatorRefusal) {
-        return HTTPAnswer(200, node.text.done(try await node.administration.administer(change)))
-      } catch {
-        throw HTTPProblem(error, retryAfterSeconds: node.administration.retryAfterSeconds)
+      switch await node.administration.administer(change) {
+      case .done(let index):
+        guard action == .finalize else { return HTTPAnswer(200, node.text.done(index)) }
+        return HTTPAnswer(200, node.text.finalized(index, node.status.status()))
+      case .refused(let refusal):
+        throw HTTPProblem(refusal, retryAfterSeconds: node.administration.retryAfterSeconds)
+      case .notUpgraded(let shortfall):
+        throw HTTPProblem(shortfall, name: node.identity.name(of: shortfall.member), for: action)
       }
     }
   }

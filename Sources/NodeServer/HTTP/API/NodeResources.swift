@@ -172,10 +172,9 @@ protocol StatusResource: Sendable {
 
 /// Changes the cluster.
 protocol AdministrationResource: Sendable {
-  /// Sends an operator's request to the leader, on whichever node it arrived, and returns the log
-  /// index as of which it is applied. Throws if the request was not carried out, or may not have
-  /// been.
-  func administer(_ request: OperatorRequest) async throws(OperatorRefusal) -> LogIndex
+  /// Sends an operator's request to the leader, on whichever node it arrived, and returns its
+  /// result.
+  func administer(_ request: OperatorRequest) async -> OperatorResult
 
   /// Records in the journal that a request to change the cluster was refused. `text`: the request
   /// and the reason. `client`: its address.

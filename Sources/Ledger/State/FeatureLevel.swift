@@ -1,0 +1,98 @@
+/// The set of features that a version knows. Each node announces its level to the others.
+///
+/// The log has a level too (``PolicyKey/featureLevel``), and holds nothing that needs a higher one.
+/// A leader raises it only while all members run and have announced the new level. So nodes can be
+/// upgraded one by one, and until the level is raised the earlier version can return.
+///
+/// | level | features |
+/// | ---: | --- |
+/// | 1 | payments, members, rules |
+/// | 2 | principals, API keys |
+/// | 3 | every node checks records against the log's level, and takes requests to raise it |
+public enum FeatureLevel {
+  /// The level of this version.
+  public static let current: Int64 = 3
+
+  /// The level of a log in which no event has set one.
+  package static let first: Int64 = 1
+  /// Principals and API keys.
+  package static let access: Int64 = 2
+  /// Requests to raise the level, and version 12 of the peer protocol, which carries them.
+  package static let levelRequests: Int64 = 3
+
+  /// The limits of addresses, names and principals, ascending, each with the level that allows it.
+  private static let textLimits: [(byteCountMax: Int, level: Int64)] = [(64, first)]
+
+  /// The level that an address, a name or a principal of this length needs. No level allows a text
+  /// above all limits.
+  package static func ofText(byteCount: Int) -> Int64 {
+    textLimits.first { byteCount <= $0.byteCountMax }?.level ?? current + 1
+  }
+
+  /// The level that something with these parts needs: the highest of theirs.
+  package static func of(_ parts: some Sequence<some FeatureGated>) -> Int64 {
+    parts.reduce(first) { max($0, $1.featureLevel) }
+  }
+
+  /// The level that these addresses, names or principals need.
+  package static func of(texts: String...) -> Int64 {
+    ofText(byteCount: texts.map(\.utf8.count).max() ?? 0)
+  }
+}
+
+/// Something that a node of an earlier version may refuse or compute differently: a kind, a role, a
+/// rule, a record, a request, a line of a checkpoint.
+///
+/// A whole needs the highest level of its parts. Enums state their level in a `switch` without
+/// `default`, so that a new case does not compile without one.
+package protocol FeatureGated {
+  /// The lowest level of the log at which it may be used.
+  var featureLevel: Int64 { get }
+}
+
+extension PolicyKey: FeatureGated {
+  package var featureLevel: Int64 {
+    switch self {
+    case .segmentBytes, .compressionLevel, .indexBytes, .archiveAfterDays, .retainDays,
+      .clockPolicy, .clockToleranceMicroseconds, .accountsOpen, .overdraft, .clockEra,
+      .featureLevel:
+      FeatureLevel.first
+    }
+  }
+}
+
+extension AccessRole: FeatureGated {
+  package var featureLevel: Int64 {
+    switch self {
+    case .pay, .readBalances, .readEvents, .audit, .backup, .operate, .member, .policy, .access:
+      FeatureLevel.access
+    }
+  }
+}
+
+extension AccessAction: FeatureGated {
+  package var featureLevel: Int64 {
+    let parts =
+      switch self {
+      case .setRules(let principal, let rules):
+        max(FeatureLevel.of(texts: principal), FeatureLevel.of(rules.map(\.role)))
+      case .addKey(let key): FeatureLevel.of(texts: key.principal)
+      case .removeKey: FeatureLevel.first
+      }
+    return max(EventKind.access.featureLevel, parts)
+  }
+}
+
+extension ClusterMember: FeatureGated {
+  package var featureLevel: Int64 { FeatureLevel.of(texts: peerAddress, clientAddress, name) }
+}
+
+extension TransferView {
+  /// The lowest level of the log at which the payment may be logged.
+  ///
+  /// HAZARD: a payment in its usual form (``UsualPayment``) is never asked. That form must stay
+  /// within the first level, or such a payment reaches a node that does not know it.
+  package func featureLevel(in bytes: borrowing RawSpan) -> Int64 {
+    FeatureLevel.ofText(byteCount: principal(in: bytes).count)
+  }
+}

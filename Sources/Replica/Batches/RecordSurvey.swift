@@ -1,0 +1,61 @@
+import Bytes
+import Ledger
+package import SegmentLog
+
+/// What a check of records for the log has found. Each is readable and of a kind allowed there.
+struct RecordSurvey {
+  private(set) var count = 0
+  /// Number of changes of members.
+  private(set) var membershipCount = 0
+  /// Whether a record sets the log's feature level.
+  private(set) var setsLevel = false
+  /// The highest feature level that a record needs.
+  private(set) var featureLevel = FeatureLevel.first
+
+  init(_ records: [UInt8]) throws(DecodeError) {
+    let span = records.span.bytes
+    var cursor = RecordCursor(span)
+    count = cursor.skipUsualPayments(in: span)
+    while let record = try cursor.next(in: span) {
+      if record.kind?.isTransfer ?? false {
+        featureLevel = max(featureLevel, try TransferView(record, in: span).featureLevel(in: span))
+      } else {
+        let event = try LogEvent(record, in: span)
+        featureLevel = max(featureLevel, event.content.featureLevel)
+        if case .membership = event { membershipCount += 1 }
+        if case .policy(let change) = event, change.key == .featureLevel { setsLevel = true }
+      }
+      count += 1 + cursor.skipUsualPayments(in: span)
+    }
+  }
+}
+
+extension Batch {
+  /// The feature level that the records need; nil unless they are sound. Sound records are
+  /// readable, match the count in the header, are of kinds allowed in a log, and include a change
+  /// of members exactly if the header says so. Such a change, or one of the level, is alone.
+  var levelOfSoundRecords: Int64? {
+    recordsVerdict { batch in
+      guard let survey = try? RecordSurvey(batch.records), survey.count == batch.header.count,
+        survey.membershipCount == (batch.header.changesMembers ? 1 : 0),
+        survey.count == 1 || !(batch.header.changesMembers || survey.setsLevel)
+      else { return nil }
+      return survey.featureLevel
+    }
+  }
+
+  /// Checks the records now, so that the replica need not do it.
+  package func checkRecords() { _ = levelOfSoundRecords }
+
+  /// The feature level that this batch gives the log; nil if it sets none.
+  package var raisedLevel: Int64? {
+    guard header.count == 1 else { return nil }
+    let records = records
+    let span = records.span.bytes
+    var cursor = RecordCursor(span)
+    guard let record = try? cursor.next(in: span), record.kind == .policy,
+      let change = try? PolicyChange(record.body, in: span), change.key == .featureLevel
+    else { return nil }
+    return change.value
+  }
+}

@@ -1,0 +1,63 @@
+package import Ledger
+
+/// The features that a node knows. Only the simulator and tests use other values than the defaults.
+package struct FeatureSet: Sendable {
+  /// An invented feature. It lets the simulator use the gates for clients' records and for
+  /// checkpoints, whichever real features there are.
+  package struct Trial: Sendable {
+    /// The currency whose payments need the level.
+    package let currency: Currency
+    /// A line of checkpoints from that level on.
+    package let line: String
+    /// The level of the feature.
+    package let level: Int64
+
+    /// A feature from its parts.
+    package init(currency: Currency, line: String, level: Int64) {
+      self.currency = currency
+      self.line = line
+      self.level = level
+    }
+  }
+
+  /// Deliberate faults, which the simulator injects to test its checkers.
+  package enum Canary: Sendable {
+    /// A member counts with the level that it last announced, also when it is down.
+    case countsDownMembers
+    /// Ingress nodes and leaders log clients' records whatever level they need.
+    case logsAboveLevel
+  }
+
+  /// The highest level that the node knows. Invariant: at most ``Ledger/FeatureLevel/current``.
+  package var level = FeatureLevel.current
+  /// The invented feature; nil outside the simulator and tests.
+  package var trial: Trial?
+  /// The injected fault; nil outside the simulator.
+  package var canary: Canary?
+
+  /// The features of this version.
+  package init() {}
+
+  /// The lines of checkpoints that this node knows after those of the first level.
+  var checkpointLines: [CheckpointLine] {
+    guard let trial, trial.level <= level else { return [] }
+    return [CheckpointLine(text: trial.line, featureLevel: trial.level)]
+  }
+
+  /// The level that records need on this node. `stated`: the level that they state themselves.
+  func level(of records: [UInt8], stated: Int64) -> Int64 {
+    guard let trial, trial.level > stated else { return stated }
+    let span = records.span.bytes
+    var cursor = RecordCursor(span)
+    while let record = try? cursor.next(in: span) {
+      if (try? TransferView(record, in: span))?.currency == trial.currency { return trial.level }
+    }
+    return stated
+  }
+}
+
+/// A line of a checkpoint's text that is signed only from a feature level on.
+struct CheckpointLine: FeatureGated, Sendable {
+  let text: String
+  let featureLevel: Int64
+}

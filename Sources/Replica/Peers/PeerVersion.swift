@@ -1,0 +1,91 @@
+/// The versions of the peer protocol. Each connection uses the highest one that both nodes support.
+///
+/// A new frame, or a new form or value within one, gets a new version. It comes with a new feature
+/// level, so all members support a version once the log has its level.
+package enum PeerVersion {
+  /// The oldest version that this build supports.
+  package static let oldest: UInt16 = 11
+  /// The request to raise the feature level, and the answer that names a member.
+  package static let levelRequests: UInt16 = 12
+  /// The newest version that this build supports.
+  package static let newest = levelRequests
+
+  /// The version of a connection with a peer that supports these; nil if there is no common one.
+  package static func agreed(with theirs: ClosedRange<UInt16>) -> UInt16? {
+    theirs.overlaps(oldest...newest) ? min(theirs.upperBound, newest) : nil
+  }
+}
+
+extension PeerMessage {
+  /// The first version of the protocol that has this message.
+  package var version: UInt16 {
+    switch self {
+    case .operatorRequest(_, let request): request.version
+    case .operatorResponse(_, let result): result.version
+    case .forwardRefused(let refusal): refusal.reason.version
+    case .refused(let refusal): refusal.version
+    case .raft, .append, .forward, .digest, .batchesRequest, .batches, .clockRequest,
+      .clockResponse, .checkpoint, .signedByRecipient, .succession:
+      PeerVersion.oldest
+    }
+  }
+
+  /// What is sent for this message on a connection of that version: the message, or its nearest
+  /// equivalent there. Nil if there is none; the message then counts as lost.
+  package func expressed(in agreed: UInt16) -> PeerMessage? {
+    guard version > agreed else { return self }
+    guard case .operatorResponse(let context, .notUpgraded) = self else { return nil }
+    return .operatorResponse(context: context, .refused(.membersTooOld))
+  }
+}
+
+extension OperatorRequest {
+  fileprivate var version: UInt16 {
+    switch self {
+    case .raiseLevel: PeerVersion.levelRequests
+    case .addLearner, .promote, .demote, .remove, .replace, .rotateKey, .transferLeadership,
+      .setPolicy, .changeAccess:
+      PeerVersion.oldest
+    }
+  }
+}
+
+extension OperatorResult {
+  fileprivate var version: UInt16 {
+    switch self {
+    case .notUpgraded: PeerVersion.levelRequests
+    case .done: PeerVersion.oldest
+    case .refused(let refusal): refusal.version
+    }
+  }
+}
+
+extension OperatorRefusal {
+  fileprivate var version: UInt16 {
+    switch self {
+    case .noLeader, .notReady, .changing, .malformed, .noVoters, .notLearner, .behind, .wouldStop,
+      .unchanged, .unknownMember, .numberTaken, .transferFailed, .valueInvalid, .inDoubt,
+      .logNotAhead, .membersTooOld, .accessInvalid, .otherMember:
+      PeerVersion.oldest
+    }
+  }
+}
+
+extension ForwardRefusalReason {
+  fileprivate var version: UInt16 {
+    switch self {
+    case .clockAhead, .malformed, .diskFull, .late: PeerVersion.oldest
+    }
+  }
+}
+
+extension PeerRefusal {
+  fileprivate var version: UInt16 {
+    switch self {
+    case .otherCluster, .noCommonVersion, .meantForAnother, .falseProof, .otherDirectory, .otherKey,
+      .identityOfAnother, .notAMember, .alreadyConnected, .oldCopy, .busy, .otherCertificate,
+      .certificateOfAnother, .certificateInvalid, .versionTooOld:
+      PeerVersion.oldest
+    }
+  }
+}

@@ -1,0 +1,62 @@
+import Foundation
+import Testing
+
+extension EndToEnd {
+  /// The feature level of real clusters. `tools/upgrade_test.sh` mixes real versions.
+  @Suite struct Finalize {
+    private func syncpay(_ arguments: String..., at node: TestNode) throws -> CommandResult {
+      try run("syncpay", arguments + ["--node", "http://127.0.0.1:\(node.httpPort)"])
+    }
+
+    /// Waits until a node's log has the level of its version, and returns it.
+    @discardableResult
+    private func waitForOwnLevel(_ node: TestNode) throws -> Int {
+      try eventually("the log of \(node.name) has the level of all members") {
+        guard let status = node.status(), let level = status["feature_level"].integer,
+          status["members"].array.allSatisfy({ $0["feature_level"].integer == level })
+        else { return nil }
+        return level
+      }
+    }
+
+    @Test func `a new cluster has the level of its members without being finalized`() async throws {
+      try await withCluster { cluster in
+        let level = try waitForOwnLevel(cluster.nodes[0])
+        let status = try syncpay("status", at: cluster.nodes[0])
+        #expect(status.errors.contains("log \(level), node1 \(level), node2 \(level)"), "\(status)")
+        let beyond = try cluster.nodes[0].post(#"{"level":999}"#, to: "/v1/cluster/finalize")
+        #expect(beyond.status == 503 && beyond.json["code"].string == "cluster_not_upgraded")
+      }
+    }
+
+    @Test func `finalize names a member that is down, and succeeds when it is back`() async throws {
+      try await withCluster(isStarted: false) { cluster in
+        // Nodes that were restarted before the last member came do not write a level by themselves.
+        let (first, second, last) = (cluster.nodes[0], cluster.nodes[1], cluster.nodes[2])
+        try cluster.restart(first, second)
+        for node in [first, second] { node.kill() }
+        try cluster.restart(first, second, last)
+        try eventually("the last member is known") {
+          let members = first.status()?["members"].array ?? []
+          return members.count { $0["feature_level"].integer != nil } == 3
+        }
+        last.kill()
+        try eventually("the last member is missed") {
+          let members = [first, second].flatMap { $0.status()?["members"].array ?? [] }
+          return members.count { $0["feature_level"].integer != nil } == 4
+        }
+        let refused = try syncpay("cluster", "finalize", "--timeout", "60", at: first)
+        #expect(refused.status == 1, "\(refused)")
+        #expect(refused.errors.contains("node3 does not answer"), "\(refused)")
+        #expect(first.status()?["feature_level"].integer == 1)
+        try cluster.restart(last)
+        try eventually("the cluster is finalized") {
+          try syncpay("cluster", "finalize", at: last).status == 0
+        }
+        let level = try waitForOwnLevel(second)
+        let again = try syncpay("cluster", "finalize", at: second)
+        #expect(again.output.hasPrefix("the log has feature level \(level) "), "\(again)")
+      }
+    }
+  }
+}
