@@ -14,7 +14,7 @@ struct OptionsText {
     for part in [
       Mirror(reflecting: options.node), Mirror(reflecting: options.network),
       Mirror(reflecting: options.clock), Mirror(reflecting: options.workload),
-      Mirror(reflecting: options.faults),
+      Mirror(reflecting: options.faults), Mirror(reflecting: options.levels),
     ] {
       for child in part.children {
         guard let label = child.label else { continue }

@@ -78,6 +78,20 @@ import Testing
     #expect(total.memberChangeCount > 0 && total.newNodeCount > 0 && total.storesRefused > 0)
   }
 
+  @Test func `nodes are upgraded and taken back, while clients need the new level`() {
+    let total = worlds(1...6) { options in
+      options.calm()
+      options.nodeCount = 3
+      options.activeNanoseconds = 12_000_000_000
+      options.isSigning = true
+      options.levels.earlierPermille = 700
+      options.levels.newPaymentPermille = 200
+      options.faults.upgradeMean = 1_000_000_000
+    }
+    #expect(total.takenBackCount > 0 && total.notUpgradedCount > 0)
+    #expect(total.levelRaiseCount > 0 && total.newPaymentCount > 0 && total.checkpointCount > 0)
+  }
+
   @Test func `running nodes repair their sealed segments`() {
     let total = worlds(1...12) { options in
       options.calm()
@@ -103,6 +117,7 @@ import Testing
 
   @Test(arguments: [
     Canary.fsyncSkipped, .deduplicationOff, .damageTakenForAbsence, .boundTooSmall,
+    .downMemberCounted, .levelNotAwaited,
   ])
   func `the checkers find deliberate bugs`(canary: Canary) {
     // The command finds all canaries in full-length worlds. These are found within a few short

@@ -142,6 +142,7 @@ enum Rules {
     "commitsEarlierTerms": ["Raft", "Simulation"], "appliesAgain": ["Ledger", "Simulation"],
     "forgetsOldIDs": ["Ledger", "Simulation"],
     "countsPresenceAlone": ["Audit", "Simulation"],
+    "countsDownMembers": ["Replica", "Simulation"], "logsAboveLevel": ["Replica", "Simulation"],
   ]
 
   static func misplacedCanaries(_ file: SourceFile) -> [String] {

@@ -40,6 +40,12 @@ final class SimulatedHost {
   var clock: SimulatedClock
   /// Configuration of the next process.
   var options: NodeOptions
+  /// The feature level of the installed version. It changes only while no process runs.
+  var level = FeatureLevel.current
+  /// Whether the running process found no log at its start.
+  var hasStartedEmpty = false
+  /// The levels of the peers that the running process was told are connected.
+  var peerLevels: [NodeID: Int64] = [:]
   /// Number of processes started so far. It identifies the running process.
   var life = 0
   /// The running process, or nil.

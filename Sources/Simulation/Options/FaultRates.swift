@@ -42,6 +42,8 @@ package struct FaultRates: Sendable {
   package var wipeMean: Int64 = 0
   /// An operator sets a policy value for all nodes.
   package var policyMean: Int64 = 0
+  /// An operator upgrades one machine, takes it back, or finalizes the upgrade.
+  package var upgradeMean: Int64 = 0
   /// Share of vote requests and granted votes after which the sender crashes, permille.
   package var crashAfterVotePermille = 0
   /// Share of elections after which the new leader crashes or is isolated, permille.

@@ -4,7 +4,7 @@ import Bytes
 /// change the others.
 enum RandomStream: UInt64 {
   case options = 1
-  case network, disk, clock, workload, faults, nodes, probes
+  case network, disk, clock, workload, faults, nodes, probes, levelOptions, levels
 }
 
 extension SeededGenerator {

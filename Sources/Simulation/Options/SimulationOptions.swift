@@ -27,6 +27,10 @@ package enum Canary: String, Sendable, CaseIterable {
   case boundTooSmall = "bound-too-small"
   /// A leader answers its clients when their payments are on its own disk.
   case answeredBeforeCommit = "answered-before-commit"
+  /// A leader raises the feature level although a member is down.
+  case downMemberCounted = "down-member-counted"
+  /// A client's record is logged before the log has the feature level that it needs.
+  case levelNotAwaited = "level-not-awaited"
 }
 
 /// How the network delivers messages.
@@ -208,6 +212,8 @@ package struct SimulationOptions: Sendable {
   package var workload: WorkloadOptions
   /// Rates of the faults.
   package var faults: FaultRates
+  /// The versions that the machines run.
+  package var levels: LevelOptions
   /// Whether calls that arrive within 50 µs of each other share one flush.
   package var gathersCalls: Bool
   /// Whether running nodes scrub their sealed segments.
@@ -231,6 +237,9 @@ package struct SimulationOptions: Sendable {
     gathersCalls = random.chance(500)
     hasScrub = random.chance(700)
     isSigning = random.chance(150)
+    var versions = SeededGenerator(seed: seed, concern: .levelOptions)
+    levels = LevelOptions(&versions)
+    if levels.earlierPermille > 0 { faults.upgradeMean = versions.pick([1, 2, 4]) * Span.second }
     if faults.membersMean == 0 {
       spareCount = 0
       faults.wipeMean = 0
@@ -241,6 +250,7 @@ package struct SimulationOptions: Sendable {
   /// Disables all faults, for tests of the simulator itself.
   package mutating func calm() {
     faults = .none
+    levels = LevelOptions()
     network.lossPermille = 0
     network.repeatPermille = 0
     network.latencyMax = min(network.latencyMax, 2 * Span.millisecond)
@@ -261,6 +271,7 @@ package struct SimulationOptions: Sendable {
   private mutating func provoke() {
     guard canary != .none else { return }
     nodeCount = random(3...5)
+    (levels, faults.upgradeMean) = (LevelOptions(), 0)
     switch canary {
     case .none: break
     case .voteNotPersisted:
@@ -302,11 +313,20 @@ package struct SimulationOptions: Sendable {
       useShortElections()
       faults.strikeLeaderPermille = 600
       faults.strikeLeaderWithin = 500 * Span.millisecond
+    case .downMemberCounted, .levelNotAwaited: useFastUpgrade()
     case .boundTooSmall:
       clock.serverCount = 3
       clock.serverErrorNanoseconds = 20 * Span.microsecond
       clock.serverLatencyMax = 200 * Span.microsecond
     }
+  }
+
+  /// Settings with which all machines are upgraded soon, while clients ask for the new level.
+  private mutating func useFastUpgrade() {
+    nodeCount = 3
+    levels.earlierPermille = 1000
+    levels.newPaymentPermille = 200
+    faults.upgradeMean = 500 * Span.millisecond
   }
 
   /// Settings that cause many elections, with independent messages.

@@ -46,6 +46,14 @@ package struct SimulationStatistics: Sendable {
   package var newNodeCount = 0
   /// Connections refused because of an unexpected data directory id.
   package var storesRefused = 0
+  /// Machines that were taken back to the earlier version.
+  package var takenBackCount = 0
+  /// Raises of the feature level by a node that started with a log.
+  package var levelRaiseCount = 0
+  /// Calls that were refused because a member could not follow the level that they need.
+  package var notUpgradedCount = 0
+  /// Acknowledged payments that need the present feature level.
+  package var newPaymentCount = 0
   /// Started processes, including the first one of each host.
   package var startCount = 0
   /// Starts that failed because of a disk error and were retried.
@@ -97,6 +105,10 @@ package struct SimulationStatistics: Sendable {
     memberChangeCount += other.memberChangeCount
     newNodeCount += other.newNodeCount
     storesRefused += other.storesRefused
+    takenBackCount += other.takenBackCount
+    levelRaiseCount += other.levelRaiseCount
+    notUpgradedCount += other.notUpgradedCount
+    newPaymentCount += other.newPaymentCount
     unvouchedDamageCount += other.unvouchedDamageCount
     failedStarts += other.failedStarts
     lostHosts += other.lostHosts
@@ -128,6 +140,9 @@ package struct SimulationStatistics: Sendable {
         + "\(unvouchedDamageCount) batches damaged beyond the recorded commit index",
       "\(memberChangeCount) membership changes, \(newNodeCount) nodes under new numbers, "
         + "\(storesRefused) connections refused from nodes that lost their disks",
+      "\(levelRaiseCount) feature levels raised after an upgrade, \(takenBackCount) nodes taken "
+        + "back; payments that need the new level: \(newPaymentCount) acknowledged, "
+        + "\(notUpgradedCount) refused for a member",
       "settled within \(settledAfterMax / Span.millisecond) ms after the faults",
     ]
   }

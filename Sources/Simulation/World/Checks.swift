@@ -9,5 +9,6 @@ struct Checks {
   var order = HybridOrder()
   var reference = ReferenceLedger()
   var checkpoints = SignedHistory()
+  var levels = LevelSafety()
   var disks = AuditedDisks()
 }

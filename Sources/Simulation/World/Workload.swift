@@ -1,5 +1,6 @@
 import Bytes
 import Ledger
+import Replica
 
 /// One payment of a client, with all calls made for it.
 struct Operation {
@@ -50,6 +51,8 @@ struct SimulatedCall {
 struct Workload {
   let options: WorkloadOptions
   var random: SeededGenerator
+  /// Payments that need the present feature level, permille.
+  var newPaymentPermille = 0
   private let accounts: [[UInt8]]
   private(set) var operations: [Operation] = []
   private(set) var calls: [SimulatedCall] = []
@@ -66,26 +69,30 @@ struct Workload {
     random.span(options.thinkNanoseconds / 4...2 * options.thinkNanoseconds)
   }
 
-  /// Creates an operation for a client and returns its number.
-  mutating func begin(client: Int, mayReuseID: Bool = true, isExtra: Bool = false) -> Int {
+  /// Creates an operation for a client and returns its number. `isPlain`: it has a new id, and
+  /// every version knows it.
+  mutating func begin(client: Int, isPlain: Bool = false, isExtra: Bool = false) -> Int {
     operations.append(
-      Operation(client: client, draft: nextDraft(client, mayReuseID), isExtra: isExtra))
+      Operation(client: client, draft: nextDraft(client, isPlain), isExtra: isExtra))
     return operations.count - 1
   }
 
   /// Creates a payment with a new id, or with the id of an earlier payment and other contents.
-  private mutating func nextDraft(_ client: Int, _ mayReuseID: Bool) -> PaymentDraft {
+  private mutating func nextDraft(_ client: Int, _ isPlain: Bool) -> PaymentDraft {
     var id = TransactionID(high: UInt64(client), low: UInt64(operations.count))
-    if mayReuseID, random.chance(options.changedPermille), !operations.isEmpty {
+    if !isPlain, random.chance(options.changedPermille), !operations.isEmpty {
       id = operations[random.number(max(0, operations.count - 20)...operations.count - 1)].draft.id
     }
     let sender = account()
     var receiver = account()
     while receiver == sender { receiver = account() }
+    let isNew = !isPlain && random.chance(newPaymentPermille)
     let request = PaymentRequest(
       amount: Array("\(random.number(1...5000)).\(random.number(10...99))".utf8),
       sender: accounts[sender], receiver: accounts[receiver],
-      currency: Array((random.chance(800) ? "USD" : "EUR").utf8), transactionID: id.bytes)
+      currency: Array(
+        (isNew ? LevelSafety.trial.currency.code : random.chance(800) ? "USD" : "EUR").utf8),
+      transactionID: id.bytes)
     do {
       return try PaymentDraft(validating: request, rules: PaymentRules(), makeID: { id })
     } catch {

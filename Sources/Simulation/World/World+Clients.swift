@@ -58,6 +58,13 @@ extension World {
       for call in calls { schedule(.answer(call: call), in: clientLatency()) }
       return
     }
+    guard accepts(drafts, at: host) else {
+      for call in calls {
+        workload.setAnswer(.refused, to: call)
+        schedule(.answer(call: call), in: clientLatency())
+      }
+      return
+    }
     let records = drafts.count == 1 ? drafts[0].unstamped : SubmittedRecords(drafts)
     act(host, host.life) { node, _ in
       node.submit([
@@ -89,6 +96,7 @@ extension World {
       now,
       "call \(number) of \(workload.calls[number].draft.id.text) at node "
         + "\(hosts[workload.calls[number].host].id.rawValue) is answered: \(result)")
+    if case .refused(.unavailable(.notUpgraded)) = result { statistics.notUpgradedCount += 1 }
     workload.setAnswer(answer, to: number)
     answersToCheck.append((number, result))
     schedule(.answer(call: number), in: clientLatency())
@@ -147,6 +155,7 @@ extension World {
     switch call.answer {
     case .stands:
       statistics.acknowledgedCount += 1
+      if call.draft.needsPresentLevel { statistics.newPaymentCount += 1 }
       finish(call.operation)
       if workload.random.chance(300) { beginRead(of: call.draft) }
       if workload.random.chance(300) {
@@ -154,6 +163,9 @@ extension World {
         schedule(.lookup(host: host, operation: call.operation), in: clientLatency())
       }
     case .idReused: finish(call.operation)
+    // The upgrade may never end.
+    case .refused where call.draft.needsPresentLevel && workload.random.chance(500):
+      finish(call.operation)
     case .none, .refused, .inDoubt:
       let attempt = workload.operations[call.operation].calls.count
       schedule(

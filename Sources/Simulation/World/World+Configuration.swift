@@ -28,6 +28,7 @@ extension World {
     if options.canary == .oldIDsForgotten { configuration.ledgerCanary = .forgetsOldIDs }
     if options.canary == .wrongFileSearched { configuration.ledgerCanary = .searchesWrongFile }
     configuration.appliesUncommitted = options.canary == .answeredBeforeCommit
+    configuration.features = features(of: host)
     configuration.members = host.configured
     configuration.publicKey = publicKey(of: host)
     configuration.batchEventsMax = node.batchEventsMax

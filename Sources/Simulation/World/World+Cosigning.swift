@@ -38,6 +38,7 @@ extension World {
     statistics.checkpointCount += 1
     check { () throws(Violation) in
       try checks.checkpoints.holds(signed)
+      try checks.levels.holds(signed.checkpoint)
     }
   }
 

@@ -41,7 +41,7 @@ extension World {
       }
     }
     mendClocks()
-    probe = workload.begin(client: options.workload.clientCount, mayReuseID: false)
+    probe = workload.begin(client: options.workload.clientCount, isPlain: true)
     expectTimeout(probe, 0)
     schedule(.settleCheck, in: Self.settleCheckInterval)
   }
@@ -50,6 +50,7 @@ extension World {
   /// members must agree.
   func checkSettled() {
     let since = now - options.activeNanoseconds
+    upgradeStragglers()
     if workload.operations[probe].isDone, isAtRest {
       isSettled = true
       statistics.settledAfterMax = since

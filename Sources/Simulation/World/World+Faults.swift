@@ -99,6 +99,7 @@ extension World {
     case .transfer: if isRunning { ask(.transferLeadership(to: nil), at: host) }
     case .members: return changeMembers(askedAt: host)
     case .wipe: return wipe(host)
+    case .upgrade: return continueUpgrade(at: host)
     case .policy:
       guard isRunning else { return false }
       if options.isSigning, faultRandom.chance(300) {

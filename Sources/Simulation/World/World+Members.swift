@@ -92,7 +92,7 @@ extension World {
   func ask(_ request: OperatorRequest, at host: SimulatedHost) {
     operatorRequestCount += 1
     let token = operatorRequestCount
-    guard isBearable(request, at: host) else { return }
+    guard isBearable(request, at: host), accepts(request, at: host) else { return }
     trace.note(now, "operator \(token) at node \(host.id.rawValue): \(request)")
     act(host, host.life) { node, _ in node.administer(request, token: token) }
   }

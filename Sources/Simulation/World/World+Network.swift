@@ -11,7 +11,8 @@ extension World {
 
   func send(_ message: PeerMessage, from host: SimulatedHost, to peer: NodeID) {
     guard let target = self.host(of: peer)?.position,
-      let connection = network[side: host.position, target].connection
+      let connection = network[side: host.position, target].connection,
+      let message = message.expressed(in: min(host.peerVersion, hosts[target].peerVersion))
     else { return }
     var writer = ByteWriter(capacity: 64)
     PeerFrame.encode(message, into: &writer)
@@ -60,6 +61,13 @@ extension World {
         throw Violation("frames decode", "from node \(frame.ids.from.rawValue): \(error)")
       }
     }
+    guard message.version <= host.peerVersion else {
+      // A late copy that was sent to an earlier process, before the machine was taken back.
+      guard network[side: frame.to, frame.from].connection == frame.connection else { return }
+      return check { () throws(Violation) in
+        throw Violation("frames have the agreed version", "from node \(frame.ids.from.rawValue)")
+      }
+    }
     if host.repair != nil { return receiveInRepair(message, from: frame.ids.from, at: host) }
     if case .operatorRequest(_, let request) = message, !isBearable(request, at: host) { return }
     act(host, host.life) { node, time in
@@ -105,16 +113,17 @@ extension World {
   }
 
   /// Whether a node refuses a peer because the log records another data directory for the peer's
-  /// number. If so, the peer receives the refusal.
+  /// number, or has a higher feature level than the peer. If so, the peer receives the refusal.
   private func refuses(_ owner: Int, _ peer: Int) -> Bool {
     let id = hosts[owner].id
     guard options.canary != .lostDiskAdmitted, let process = hosts[owner].process,
       case .refused(let refusal) = process.node.admission(
         of: hosts[peer].id, identity(of: hosts[peer]))
     else { return false }
-    statistics.storesRefused += 1
+    let isTooOld = refusal == .versionTooOld && hosts[peer].level < checks.levels.highestLogged
+    if !isTooOld { statistics.storesRefused += 1 }
     check { () throws(Violation) in
-      guard hosts[peer].isGhost || hosts[owner].isGhost else {
+      guard isTooOld || hosts[peer].isGhost || hosts[owner].isGhost else {
         throw Violation(
           "a member that has its disk is accepted",
           "node \(id.rawValue) refuses node \(hosts[peer].id.rawValue)")
@@ -128,7 +137,9 @@ extension World {
 
   /// The identity that a host's node proves to its peers.
   private func identity(of host: SimulatedHost) -> PeerIdentity {
-    PeerIdentity(directoryID: host.greetingDirectoryID, publicKey: publicKey(of: host))
+    PeerIdentity(
+      directoryID: host.greetingDirectoryID, publicKey: publicKey(of: host),
+      featureLevel: host.level)
   }
 
   private func notice(_ owner: Int, _ peer: Int, isUp: Bool) {
@@ -139,6 +150,7 @@ extension World {
 
   func notify(_ owner: SimulatedHost, _ life: Int, _ notice: PeerNotice) {
     if owner.life == life {
+      owner.peerLevels[notice.peer] = notice.isUp ? notice.identity.featureLevel : nil
       owner.repair?.log.setConnected(notice.peer, notice.isUp)
       owner.process?.scrub.plan.setConnected(notice.peer, notice.isUp)
     }

@@ -116,6 +116,7 @@ extension World {
         for batch in batches {
           host.log.append(batch)
           checkTerm(of: batch, at: host)
+          checkLevel(of: batch, at: host)
           // A lone voter leads before its term is durable, and only its own disk knows. Its batches
           // count only once they are written, because it may lose the term and lead again in the
           // same term.

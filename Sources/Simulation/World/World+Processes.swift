@@ -42,6 +42,7 @@ extension World {
     checkPassedOver(recovery.snapshotNotes, at: host)
     try findLog(
       host, reader, through: recovery.positions.last?.index ?? .zero, isUnreadThrough: began)
+    (host.hasStartedEmpty, host.peerLevels) = (host.log.isEmpty, [:])
     let environment = SimulatedEnvironment(world: self, host: host)
     let node = ReplicaDriver(
       replica: recovery.takeReplica(), clock: clockConfiguration(host),
@@ -65,6 +66,7 @@ extension World {
     checkRestart(host, isFromSnapshot: began > .zero)
     schedule(.tick(host.position, life: host.life), in: nodeRandom.span(0...Self.tickNanoseconds))
     beginScrub(host)
+    upgradeIfLogIsNewer(host)
   }
 
   /// Reads the log as the node found it, for the checkers' copy.

@@ -39,6 +39,7 @@ package final class World {
   var faultRandom: SeededGenerator
   var clockRandom: SeededGenerator
   var nodeRandom: SeededGenerator
+  var levelRandom: SeededGenerator
   var opener = BatchOpener()
   /// Answers given during the current call. They are compared with the log when the call returns.
   var answersToCheck: [(call: Int, result: SubmissionResult)] = []
@@ -74,16 +75,22 @@ package final class World {
         declaredError: options.clock.serverErrorNanoseconds,
         latencyMax: options.clock.serverLatencyMax, &clocks)
     }
+    var versions = SeededGenerator(seed: options.seed, concern: .levels)
     for host in hosts {
+      if versions.chance(options.levels.earlierPermille) {
+        host.level = options.levels.earlierLevel
+      }
       host.isSpare = host.position >= first.count
       host.configured = first
     }
     network = SimulatedNetwork(
       count: hosts.count, options: options.network, seed: options.seed)
     workload = Workload(options.workload, seed: options.seed)
+    levelRandom = versions
     faultRandom = SeededGenerator(seed: options.seed, concern: .faults)
     nodeRandom = SeededGenerator(seed: options.seed, concern: .nodes)
     clockRandom = clocks
+    workload.newPaymentPermille = options.levels.newPaymentPermille
     if options.canary == .fsyncSkipped {
       for host in hosts { host.disk.faults.ignoresSync = true }
     }

@@ -106,7 +106,7 @@ package enum FaultKind: String, Sendable, CaseIterable {
   /// ``FaultRates`` describes each kind.
   case kill, crash, blackout, rollingRestart, pause, partition, clog, disconnect
   case diskError, diskFull, slowDisk, damage, hardStateDamage, snapshotDamage
-  case clockFault, transfer, members, wipe, policy
+  case clockFault, transfer, members, wipe, policy, upgrade
 
   /// Mean time between two faults of this kind, nanoseconds. 0 disables the kind.
   func mean(_ rates: FaultRates) -> Int64 {
@@ -130,6 +130,7 @@ package enum FaultKind: String, Sendable, CaseIterable {
     case .members: rates.membersMean
     case .wipe: rates.wipeMean
     case .policy: rates.policyMean
+    case .upgrade: rates.upgradeMean
     }
   }
 }
