@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# upgrade_test.sh COMMIT [--clients N]: upgrades a cluster under load from that commit to the working
+# tree, on this machine. tools/upgrade_test.py describes the steps and the checks.
+#
+# The programs of COMMIT are built once and kept in .build/upgrade. SYNCPAY_OLD_BIN and
+# SYNCPAY_NEW_BIN may name directories with programs that are built already.
+set -euo pipefail
+
+tools=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+if [ $# -eq 0 ] || [[ $1 == -* ]]; then
+  sed -n '2,6s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" >&2
+  case ${1:-} in -h | --help) exit 0 ;; *) exit 64 ;; esac
+fi
+# setup.sh changes the directory.
+old=${SYNCPAY_OLD_BIN:+$(realpath -m "$SYNCPAY_OLD_BIN")}
+new=${SYNCPAY_NEW_BIN:+$(realpath -m "$SYNCPAY_NEW_BIN")}
+# shellcheck source=tools/setup.sh
+source "$tools/setup.sh"
+
+# build_commit HASH DIRECTORY: builds the programs of a commit. DIRECTORY exists only when all are.
+build_commit() {
+  local source=$2.source program
+  say "Building ${1:0:8} in release mode; its programs are kept in $2."
+  if [ ! -d "$source/.git" ]; then git clone --quiet --shared --no-checkout . "$source"; fi
+  git -C "$source" checkout --quiet --force --detach "$1"
+  mkdir -p "$2.partial"
+  for program in syncpayd syncpay syncpay-audit; do
+    swift build --package-path "$source" -c release --static-swift-stdlib \
+      -debug-info-format none --product "$program" >&2
+    cp "$source/.build/release/$program" "$2.partial/"
+  done
+  mv "$2.partial" "$2"
+  rm -rf "$source"
+}
+
+if [ -z "$old" ]; then
+  commit=$(git rev-parse --quiet --verify "$1^{commit}") ||
+    fail "'$1' is no commit of this repository; a shallow clone needs 'git fetch --unshallow'"
+  old=$PWD/.build/upgrade/$commit
+  [ -d "$old" ] || build_commit "$commit" "$old"
+fi
+if [ -z "$new" ]; then
+  build_release
+  new=$BIN
+fi
+shift
+
+directory=$(mktemp -d "${TMPDIR:-/tmp}/syncpay-upgrade.XXXXXX")
+status=0
+python3 -B "$tools/upgrade_test.py" --old "$old" --new "$new" --directory "$directory" "$@" ||
+  status=$?
+if [ "$status" -eq 0 ] || [ -z "$(ls -A "$directory")" ]; then
+  rm -rf "$directory"
+else
+  say "The nodes' logs and data directories are in $directory."
+fi
+exit "$status"
