@@ -9,7 +9,6 @@ extension EndToEnd {
     }
 
     /// Waits until a node's log has the level of its version, and returns it.
-    @discardableResult
     private func waitForOwnLevel(_ node: TestNode) throws -> Int {
       try eventually("the log of \(node.name) has the level of all members") {
         guard let status = node.status(), let level = status["feature_level"].integer,
@@ -21,7 +20,7 @@ extension EndToEnd {
 
     @Test func `a new cluster has the level of its members without being finalized`() async throws {
       try await withCluster { cluster in
-        let level = try waitForOwnLevel(cluster.nodes[0])
+        let level = try cluster.nodes.map(waitForOwnLevel)[0]
         let status = try syncpay("status", at: cluster.nodes[0])
         #expect(status.errors.contains("log \(level), node1 \(level), node2 \(level)"), "\(status)")
         let beyond = try cluster.nodes[0].post(#"{"level":999}"#, to: "/v1/cluster/finalize")
