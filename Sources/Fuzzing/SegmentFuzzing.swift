@@ -135,7 +135,9 @@ enum SegmentFuzzing {
         if excluding.isEmpty, let scan { compare(repair, scan) }
       } catch {
         // Segments of another version are not repaired.
-        precondition(error.damagedSegment == id, "an inspection fails only because of the file")
+        precondition(
+          error.damagedSegment == id || error.newerVersion(in: directory) != nil,
+          "an inspection fails only because of the file")
       }
     }
   }

@@ -83,7 +83,7 @@ public enum AccessAction: Hashable, Sendable {
           id: id, principal: principal, secretHash: Digest256(at: 0, in: hash.span.bytes),
           expiresNanoseconds: expires == 0 ? nil : expires))
     case 3: self = .removeKey(try reader.integer(UInt64.self, in: bytes))
-    default: throw .invalidField("access.action", offset: start)
+    default: throw .invalidField("access.kind", offset: start)
     }
     guard isWellFormed else { throw .invalidField("access.action", offset: start) }
   }

@@ -122,6 +122,9 @@ public struct MembershipChange: Hashable, Sendable {
       members.append(try ClusterMember(from: &reader, in: bytes))
     }
     let more = reader.isAtEnd ? 0 : try reader.integer(UInt8.self, in: bytes)
+    guard more & ~(Self.forcedMark | Self.namesMark | Self.keysMark) == 0 else {
+      throw .invalidField("membership.unknown", offset: reader.offset - 1)
+    }
     isForced = more & Self.forcedMark != 0
     if more & Self.namesMark != 0 {
       for position in members.indices {

@@ -44,6 +44,9 @@ public struct PolicyChange: Hashable, Sendable {
     }
     self.key = key
     value = try reader.signedVarint(in: bytes)
+    guard key != .featureLevel || value <= FeatureLevel.current else {
+      throw .invalidField("policy.feature_level", offset: start)
+    }
     guard reader.isAtEnd, key.range.contains(value) else {
       throw .invalidField("policy.value", offset: start)
     }

@@ -6,10 +6,12 @@ extension Damage {
     switch self {
     case .truncated: "the file ends inside the frame that begins here"
     case .unknownFrame: "no frame of a segment begins here"
-    case .batch(let error): "the batch is damaged: \(error.sentence)"
+    case .batch(let error):
+      error.isOfNewerVersion ? error.sentence : "the batch is damaged: \(error.sentence)"
     case .fileHeader: "this is not a segment: its file header is invalid"
     case .misnamed(let found): "the file header says that it begins at index \(found.rawValue)"
     case .unsupportedVersion(let version): "format version \(version) is not supported"
+    case .unknownFlags: "it has flags that this version does not know"
     case .outOfOrder(let expected, let found):
       "index \(expected.rawValue) is expected here, but \(found.rawValue) was found"
     case .sequenceGap(let expected, let found):
@@ -34,6 +36,8 @@ extension BatchError {
     case .trailingBytes(let byteCount): "\(byteCount) bytes follow it"
     case .notABatch: "no batch begins here"
     case .unsupportedVersion(let version): "format version \(version) is not known"
+    case .invalidField(.flags), .invalidField(.reserved):
+      "it has flags that this version does not know"
     case .invalidField(let field): "its \(field) has a value that no node writes"
     case .checkMismatch: "its header was changed after it was written (checksum differs)"
     case .invalidFrame: "its LZ4 frame does not decode to the announced length"

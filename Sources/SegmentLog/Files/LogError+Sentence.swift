@@ -5,6 +5,8 @@ extension LogError {
   package var sentence: String {
     switch self {
     case .file(let error): "\(error)"
+    case .damaged(let segment, _, _, let reason, _) where reason.isOfNewerVersion:
+      OtherVersion.newer(place: "segment \(segment)", reason: reason.sentence).sentence
     case .damaged(let segment, let offset, let index, let reason, _):
       """
       segment \(segment) is damaged at byte \(offset), batch \(index.rawValue) \

@@ -14,6 +14,8 @@ package enum Damage: Error, Hashable, Sendable {
   case misnamed(found: LogIndex)
   /// This build cannot read the frame's format version.
   case unsupportedVersion(UInt16)
+  /// The frame is intact, but has flags or reserved fields that this build does not know.
+  case unknownFlags
   /// The batch is intact, but its index is not the expected one.
   case outOfOrder(expected: LogIndex, found: LogIndex)
   /// The batch is intact, but its first sequence is not the expected one.
@@ -51,8 +53,10 @@ package enum Damage: Error, Hashable, Sendable {
   /// check, whose content is wrong.
   var canBeTorn: Bool {
     switch self {
-    case .truncated, .unknownFrame, .batch, .fileHeader, .footer: true
-    case .misnamed, .unsupportedVersion, .outOfOrder, .sequenceGap, .brokenChain, .termBelow,
+    case .truncated, .unknownFrame, .fileHeader, .footer: true
+    case .batch(let error): !error.isOfNewerVersion
+    case .misnamed, .unsupportedVersion, .unknownFlags, .outOfOrder, .sequenceGap, .brokenChain,
+      .termBelow,
       .misplacedBoundary, .footerMismatch, .afterFooter, .missingFile:
       false
     }
@@ -156,7 +160,7 @@ extension LogError {
   /// read, or a missing file. Nil for other errors.
   package var damagedSegment: SegmentID? {
     switch self {
-    case .damaged(let segment, _, _, _, _): segment
+    case .damaged(let segment, _, _, let reason, _): reason.isOfNewerVersion ? nil : segment
     case .file(let error):
       error.isUnreadable || error.isMissing
         ? SegmentID(fileName: error.path.split(separator: "/").last.map(String.init) ?? "") : nil
@@ -172,7 +176,8 @@ extension LogError {
   /// Whether ``LogRepair`` can repair a log that failed to open with this error.
   package var isRepairable: Bool {
     switch self {
-    case .damaged, .missingSegment, .brokenSegmentChain, .lost: true
+    case .damaged(_, _, _, let reason, _): !reason.isOfNewerVersion
+    case .missingSegment, .brokenSegmentChain, .lost: true
     case .file, .wrongCluster, .otherHistory, .contradicted, .notSegmentStart, .notCuttable,
       .stopped, .outOfOrder,
       .brokenChain, .beforeStart, .ended, .sealed, .notSealable, .sealMismatch, .failed,

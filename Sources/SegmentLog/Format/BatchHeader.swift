@@ -210,6 +210,10 @@ extension BatchHeader {
   package static func decode(
     at offset: Int, in bytes: borrowing RawSpan
   ) throws(BatchError) -> BatchHeader {
+    if let newer = SegmentFormat.newerVersion(ofHeader: FrameTag.batchHeader, at: offset, in: bytes)
+    {
+      throw .unsupportedVersion(newer)
+    }
     guard offset >= 0, bytes.byteCount - offset >= byteCount else {
       throw .truncated(byteCount: max(0, bytes.byteCount - offset), expected: byteCount)
     }

@@ -131,3 +131,28 @@ extension HardStateRecord {
       isRestored: flags & Self.flagRestored != 0)
   }
 }
+
+extension HardStateRecord {
+  /// The version of the hard state in `directory`, by its newest copy with a valid check. Nil if it
+  /// is this version, or if there is no such copy.
+  static func otherVersion(in directory: String, _ files: some LogFileSystem) -> OtherVersion? {
+    let path = directory + "/" + fileName
+    guard let file = try? files.open(path, .read) else { return nil }
+    let copies = (0..<slotCount * copyCount).compactMap { block -> [UInt8]? in
+      guard let bytes = try? file.read(at: UInt64(block * blockByteCount), count: byteCount),
+        bytes.count == byteCount
+      else { return nil }
+      let span = bytes.span.bytes
+      let check = Digest256Hasher.digest(span.extracting(0..<Field.check.offset))
+      return span[Field.magic] == magic && check == span[Field.check] ? bytes : nil
+    }
+    func counter(_ copy: [UInt8]) -> UInt64 { copy.span.bytes[Field.counter] }
+    guard let newest = copies.max(by: { counter($0) < counter($1) }) else { return nil }
+    let found = newest.span.bytes[Field.version]
+    // Version 2 was written beside segments of format 1.
+    if found == 2 { return .older(directory: directory, format: 1) }
+    if found > version { return .newer(place: path, reason: "it has version \(found)") }
+    let isKnown = newest.span.bytes[Field.flags] & ~flagsAll == 0
+    return isKnown ? nil : .newer(place: path, reason: Damage.unknownFlags.sentence)
+  }
+}

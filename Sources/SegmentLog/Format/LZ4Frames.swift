@@ -93,13 +93,14 @@ private func step(_ code: Int) -> Int {
 /// An LZ4 frame decompression context and its output buffer.
 ///
 /// `@unchecked Sendable`: for the same reason as ``FrameCompressor``.
-struct FrameDecompressor: ~Copyable, @unchecked Sendable {
+package struct FrameDecompressor: ~Copyable, @unchecked Sendable {
   private let context: OpaquePointer
   private let buffer: UnsafeMutableRawBufferPointer
   /// Number of buffer bytes that the last frame filled.
   private var count = 0
 
-  init() {
+  /// Creates a context with a buffer for the longest records.
+  package init() {
     var context: OpaquePointer?
     let code = LZ4F_createDecompressionContext(&context, UInt32(LZ4F_VERSION))
     guard LZ4F_isError(code) == 0, let context else { preconditionFailure("out of memory") }
@@ -115,11 +116,11 @@ struct FrameDecompressor: ~Copyable, @unchecked Sendable {
   }
 
   /// The output of the last call; valid until the next one.
-  var output: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: buffer[..<count]) }
+  package var output: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: buffer[..<count]) }
 
   /// Decodes a frame. Returns true only if it yields exactly `byteCount` bytes and ends with the
   /// last byte of `frame`.
-  mutating func decompress(_ frame: borrowing RawSpan, byteCount: Int) -> Bool {
+  package mutating func decompress(_ frame: borrowing RawSpan, byteCount: Int) -> Bool {
     precondition((0...SegmentFormat.recordsByteCountMax).contains(byteCount))
     count = 0
     guard byteCount > 0 else { return frame.byteCount == 0 }

@@ -269,7 +269,8 @@ extension SegmentFooter {
     guard version == SegmentFormat.version else { throw .unsupportedVersion(version) }
     let plainEnd = opening.byteCount - Self.indexHeadByteCount
     let sectionsByteCount = Int(opening[Field.sectionsByteCount])
-    guard opening[Field.flags] == 0,
+    guard opening[Field.flags] == 0 else { throw .unknownFlags }
+    guard
       sectionsByteCount + Self.fixedByteCount + Self.endByteCount
         == Int(end.littleEndian(at: Digest256.byteCount, as: UInt32.self)),
       opening[Field.plainByteCount] == UInt32(plainEnd - Self.fixedByteCount)

@@ -8,10 +8,11 @@ package enum SegmentFormat {
   package static let skippableMagic: UInt32 = 0x184D_2A50
   /// Length of the magic number and the size field before the content of a skippable frame.
   package static let framePrefixByteCount = 8
-  /// Maximum length of a batch's uncompressed records in bytes.
-  package static let recordsByteCountMax = 1 << 20
+  /// Maximum length of a batch's uncompressed records in bytes. A leader writes at most 1 MiB. A
+  /// batch that was converted from format 1 has one more byte for each of up to 65,536 events.
+  package static let recordsByteCountMax = (1 << 20) + (1 << 16)
   /// Maximum number of bytes that an LZ4 frame adds to incompressible records: header (19), size
-  /// and checksum of two blocks (16), end mark (4), and a reserve.
+  /// and checksum of three blocks (24), end mark (4), and a reserve.
   package static let frameOverheadByteCountMax = 64
   /// Maximum length of a batch's LZ4 frame in bytes.
   package static let frameByteCountMax = recordsByteCountMax + frameOverheadByteCountMax

@@ -63,6 +63,9 @@ package struct SegmentHeader: Hashable, Sendable {
 
   /// Reads and verifies the header at the start of `bytes`.
   package static func decode(_ bytes: borrowing RawSpan) throws(Damage) -> SegmentHeader {
+    if let version = SegmentFormat.newerVersion(ofHeader: FrameTag.fileHeader, at: 0, in: bytes) {
+      throw .unsupportedVersion(version)
+    }
     guard bytes.byteCount >= byteCount else { throw .truncated }
     guard bytes.littleEndian(at: 0) == SegmentFormat.skippableMagic,
       bytes.littleEndian(at: 4, as: UInt32.self) == UInt32(byteCount - 8),
@@ -71,7 +74,7 @@ package struct SegmentHeader: Hashable, Sendable {
     else { throw .fileHeader }
     let version = bytes[Field.version]
     guard version == SegmentFormat.version else { throw .unsupportedVersion(version) }
-    guard bytes[Field.flags] == 0, bytes[Field.reserved] == 0 else { throw .fileHeader }
+    guard bytes[Field.flags] == 0, bytes[Field.reserved] == 0 else { throw .unknownFlags }
     let header = SegmentHeader(
       clusterID: bytes[Field.clusterID], firstIndex: bytes[Field.firstIndex],
       firstSequence: bytes[Field.firstSequence], previousHash: bytes[Field.previousHash])

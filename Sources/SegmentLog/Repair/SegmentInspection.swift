@@ -121,6 +121,7 @@ struct SegmentInspection: Sendable {
       header = found
     } catch {
       if case .unsupportedVersion = error { throw refused(at: 0, error) }
+      if error.isOfNewerVersion { throw refused(at: 0, error) }
       headerFault = error
     }
     guard header?.clusterID ?? clusterID == clusterID else { throw .wrongCluster(segment: id) }
@@ -176,6 +177,7 @@ extension SegmentInspection {
         offset += header.batchByteCount
       } catch {
         if case .unsupportedVersion = error { throw refused(at: offset, error) }
+        if error.isOfNewerVersion { throw refused(at: offset, error) }
         faults.append(SegmentFault(offset: offset, index: due, reason: error))
         offset = next(after: offset, pointer)
       }

@@ -108,11 +108,11 @@ extension SegmentStore {
 
 /// A segment's footer with its index, before it is written.
 package struct UnwrittenFooter<FS: LogFileSystem>: Sendable {
-  fileprivate let fileSystem: FS
-  fileprivate let path: String
-  fileprivate let summary: SegmentSummary
-  fileprivate let evidence: SegmentEvidence
-  fileprivate let index: SegmentIndex
+  let fileSystem: FS
+  let path: String
+  let summary: SegmentSummary
+  let evidence: SegmentEvidence
+  let index: SegmentIndex
 
   /// Writes the footer to the end of the segment's file, and makes it durable.
   package func write() throws(LogError) {
