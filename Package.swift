@@ -101,6 +101,7 @@ let package = Package(
     library("Ledger", ["CCacheLine", "Bytes", "HybridTime", "JSONText", "PlainText"]),
     library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
+    library("FormatOne", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
     library("Trust", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
     library("Certificates", ["Bytes", crypto, x509, asn1]),
     library("Timeline", ["Bytes", "HybridTime", heap]),
@@ -118,7 +119,7 @@ let package = Package(
       "Audit",
       [
         "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "ClockSync", "Ledger",
-        "SegmentLog", "OldPayments", "Trust", "Timeline",
+        "SegmentLog", "OldPayments", "FormatOne", "Trust", "Timeline",
       ]),
     library(
       "SyncpayKit",
@@ -148,7 +149,7 @@ let package = Package(
       "Fuzzing",
       [
         "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
-        "Replica", "NodeServer",
+        "FormatOne", "Replica", "NodeServer",
       ]),
     library(
       "NodeCommand",
@@ -203,7 +204,7 @@ let package = Package(
       "AuditTests",
       [
         "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "Ledger", "SegmentLog",
-        "OldPayments", "HostFiles", "Timeline", "Audit",
+        "OldPayments", "FormatOne", "HostFiles", "Timeline", "Audit",
       ]),
     tests(
       "SimulationTests",
@@ -226,7 +227,7 @@ let package = Package(
       "syncpayCommandTests",
       ["syncpay", "CommandKit", "PlainText", "Ledger", "ClockSync", arguments]),
     tests("BenchTests", ["syncpay-bench", "CommandKit", "JSONText", "Bytes", arguments, nioCore]),
-    tests("EndToEndTests", ["CommandKit"]),
+    tests("EndToEndTests", ["Bytes", "CommandKit"]),
     tests("SourceTests", []),
   ]
 )

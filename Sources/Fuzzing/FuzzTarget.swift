@@ -13,6 +13,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
   case httpBody = "http-body"
   /// A signed note, a checkpoint, a proof file or a trust policy.
   case evidence
+  /// A segment, a hard state or the records of a batch in format 1.
+  case formatOne = "format-1"
 
   /// Decodes `bytes` and checks the properties that must hold for every input.
   public func run(_ bytes: UnsafeRawBufferPointer) {
@@ -23,6 +25,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .peerFrame: PeerFrameFuzzing.run(input)
     case .httpBody: BodyFuzzing.run(input)
     case .evidence: EvidenceFuzzing.run(input)
+    case .formatOne: FormatOneFuzzing.run(input)
     }
   }
 
@@ -34,6 +37,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .peerFrame: PeerFrameSeeds.all
     case .httpBody: BodySeeds.all
     case .evidence: EvidenceSeeds.all
+    case .formatOne: FormatOneSeeds.all
     }
   }
 }

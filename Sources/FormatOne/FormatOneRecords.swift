@@ -1,0 +1,85 @@
+import Bytes
+import HybridTime
+import Ledger
+
+/// Converts records between format 1 and format 2, in both directions.
+///
+/// A record of format 1 begins with a u16, the length of its kind and body, and then has the kind.
+/// The bodies are the same in both formats, except that in format 2 each member of a change of
+/// members ends with the length of its public key. Format 1 has no keys, so that length is 0.
+package enum FormatOneRecords {
+  /// Bytes before the body: length and kind.
+  private static let headerByteCount = 3
+  /// Most bytes of a record, including its header.
+  private static let byteCountMax = 4096
+
+  /// The same records in format 2; nil if the bytes are not records of format 1.
+  package static func converted(_ records: [UInt8]) -> [UInt8]? {
+    let span = records.span.bytes
+    var reader = ByteReader(span)
+    var writer = ByteWriter(capacity: records.count + records.count / 16)
+    do throws(DecodeError) {
+      while !reader.isAtEnd {
+        let length = Int(try reader.integer(UInt16.self, in: span))
+        guard length >= 1, length <= byteCountMax - 2 else { return nil }
+        let kind = try reader.integer(UInt8.self, in: span)
+        var body = records[try reader.skip(length - 1)]
+        if kind == EventKind.membership.rawValue {
+          body = try members(Array(body), addsKeys: true)[...]
+        }
+        writer.integer(UInt32(body.count) | UInt32(kind) << 24)
+        writer.append(contentsOf: body)
+      }
+    } catch {
+      return nil
+    }
+    return writer.bytes
+  }
+
+  /// The records of format 1 from which these were converted, and the offset after each; nil if
+  /// there are none.
+  package static func original(_ records: [UInt8]) -> (bytes: [UInt8], ends: [Int])? {
+    let span = records.span.bytes
+    var cursor = RecordCursor(span)
+    var writer = ByteWriter(capacity: records.count)
+    var ends: [Int] = []
+    do throws(DecodeError) {
+      while let record = try cursor.next(in: span) {
+        var body = records[record.body]
+        if record.kind == .membership { body = try members(Array(body), addsKeys: false)[...] }
+        guard headerByteCount + body.count <= byteCountMax else { return nil }
+        writer.integer(UInt16(body.count + 1))
+        writer.integer(record.kindNumber)
+        writer.append(contentsOf: body)
+        ends.append(writer.count)
+      }
+    } catch {
+      return nil
+    }
+    return (writer.bytes, ends)
+  }
+
+  /// Copies the body of a change of members, and adds or removes the empty key of each member.
+  private static func members(_ body: [UInt8], addsKeys: Bool) throws(DecodeError) -> [UInt8] {
+    let span = body.span.bytes
+    var reader = ByteReader(span)
+    _ = try Stamp(from: &reader, in: span)
+    // Voters, outgoing voters and learners.
+    for _ in 0..<3 { _ = try reader.skip(2 * Int(try reader.integer(UInt8.self, in: span))) }
+    let count = try reader.integer(UInt8.self, in: span)
+    var result = Array(body[..<reader.offset])
+    for _ in 0..<count {
+      // Number, two addresses, directory id.
+      let start = try reader.skip(2).lowerBound
+      for _ in 0..<2 { _ = try reader.skip(Int(try reader.integer(UInt8.self, in: span))) }
+      result += body[start..<(try reader.skip(8).upperBound)]
+      if addsKeys {
+        result.append(0)
+      } else if try reader.integer(UInt8.self, in: span) != 0 {
+        throw .invalidField("member.key", offset: reader.offset - 1)
+      }
+    }
+    guard reader.isAtEnd else { throw .invalidField("membership", offset: reader.offset) }
+    return result
+  }
+}
