@@ -44,12 +44,17 @@ package enum AuditError: Error, Sendable, CustomStringConvertible {
   case contradicted(index: LogIndex, certain: String, other: String)
   /// A file of evidence (checkpoint, policy, proof, ...) is malformed or was not accepted.
   case evidence(String, EvidenceError)
+  /// Another version of syncpay wrote a directory or a part of its log.
+  case otherVersion(OtherVersion)
+  /// The checkpoint in this file has format 1, and the proof is about the converted log.
+  case checkpointOfFormatOne(String)
   /// The report could not be written.
   case output(OutputError)
 
   /// What went wrong and what to do about it.
   package var description: String {
-    switch self {
+    if let version = otherVersion { return "\(version.sentence)." }
+    return switch self {
     case .noSources: "Give at least one node's data directory."
     case .file(let error): error.sentence
     case .emptyDirectory(let path):
@@ -95,6 +100,11 @@ package enum AuditError: Error, Sendable, CustomStringConvertible {
         + "log is more recent, does not hold it: the two logs are different histories. Run verify "
         + "on both."
     case .evidence(let path, let error): "\(path): \(error.sentence)."
+    case .otherVersion(let version): "\(version.sentence)."
+    case .checkpointOfFormatOne(let path):
+      "\(path) names no members, like a checkpoint of format 1. `syncpay upgrade` changes every "
+        + "Merkle root, so no proof leads from such a checkpoint to a later one. Check it against "
+        + "the log: syncpay-audit verify DIR --checkpoint \(path)."
     case .output(.closed): "The reader of the output has closed it."
     case .output(.failed(let errno)): "The output could not be written (\(systemErrorText(errno)))."
     }
@@ -102,16 +112,30 @@ package enum AuditError: Error, Sendable, CustomStringConvertible {
 }
 
 extension AuditError {
+  /// The data of another version that caused this error; nil if it has another cause.
+  var otherVersion: OtherVersion? {
+    func newer(_ index: LogIndex, _ reason: String?) -> OtherVersion? {
+      reason.map { .newer(place: "batch \(index.rawValue)", reason: $0) }
+    }
+    if case .otherVersion(let version) = self { return version }
+    if case .ledger(let index, let error) = self { return newer(index, error.newerReason) }
+    if case .record(let index, let error) = self { return newer(index, error.newerReason) }
+    guard case .evidence(let path, .newerVersion(let reason)) = self else { return nil }
+    return .newer(place: path, reason: reason)
+  }
+
   /// The exit status of a report that could not be made.
   package var status: AuditStatus {
-    switch self {
+    if otherVersion?.isNewer == true { return .newerVersion }
+    return switch self {
     case .severalClusters: .otherLog
     case .contradicted: .fault
     case .cut, .incomplete: .cut
     case .unknownNode: .usage
     case .noSources, .file, .emptyDirectory, .notALog, .nothingLogged, .unreadable, .ledger,
       .record,
-      .beyondEnd, .beyondLastEvent, .archiveDiffers, .archiveIsNode, .notSealed, .evidence, .output:
+      .beyondEnd, .beyondLastEvent, .archiveDiffers, .archiveIsNode, .notSealed, .evidence, .output,
+      .otherVersion, .checkpointOfFormatOne:
       .unreadable
     }
   }

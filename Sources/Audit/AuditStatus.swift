@@ -22,6 +22,8 @@ package enum AuditStatus: Int32, CaseIterable, Sendable {
   /// The bound of a timestamp is contradicted, or a payment is outside the given tolerance. Only
   /// with `skew --fail-on violation`.
   case boundContradicted = 8
+  /// A newer version of syncpay wrote a file or a record.
+  case newerVersion = 9
   /// The command was called wrongly.
   case usage = 64
 }

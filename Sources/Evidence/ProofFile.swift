@@ -28,6 +28,7 @@ package struct ProofFile: Hashable, Sendable {
 
   /// Parses a file's text.
   package init(parsing text: String) throws(EvidenceError) {
+    try EvidenceError.refuseNewer(text, than: Self.head)
     guard text.utf8.count <= Self.byteCountMax, text.hasPrefix(Self.head + "\n"),
       let blank = text.firstRange(of: "\n\n")
     else { throw .malformedProof }

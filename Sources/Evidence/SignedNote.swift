@@ -33,6 +33,19 @@ package enum EvidenceError: Error, Hashable, Sendable {
   case superseded
   /// The event is not in the checkpoint's tree, or not at the stated position.
   case notIncluded
+  /// A newer version wrote the file, or the signed event in it. The clause says what shows it.
+  case newerVersion(String)
+}
+
+extension EvidenceError {
+  /// Throws if the first line of `text` is a later version of `head`, which ends with `1`.
+  package static func refuseNewer(_ text: String, than head: String) throws(EvidenceError) {
+    let (name, line) = (head.dropLast(), text.prefix(head.count + 8).prefix { $0 != "\n" })
+    guard line.hasPrefix(name), let version = DecimalLine.number(line.dropFirst(name.count)),
+      version > 1
+    else { return }
+    throw .newerVersion("its format is \(line)")
+  }
 }
 
 /// A text with signatures (C2SP signed-note).

@@ -17,9 +17,17 @@ package struct DirectoryLock: ~Copyable, Sendable {
   /// the lock.
   package init(_ directory: String) throws(FileError) {
     try PosixFileSystem().createDirectory(directory)
-    let path = directory + "/" + Self.fileName
-    let descriptor = Int32(
-      try retrying(.lock, path) { Glibc.open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o640) })
+    try self.init(directory + "/" + Self.fileName, flags: O_RDWR | O_CREAT)
+  }
+
+  /// Locks an existing directory itself, and creates no file. This excludes only other locks of
+  /// this kind, not a daemon.
+  package init(withoutFile directory: String) throws(FileError) {
+    try self.init(directory, flags: O_RDONLY | O_DIRECTORY)
+  }
+
+  private init(_ path: String, flags: Int32) throws(FileError) {
+    let descriptor = Int32(try retrying(.lock, path) { Glibc.open(path, flags | O_CLOEXEC, 0o640) })
     let code = flock(descriptor, LOCK_EX | LOCK_NB)
     guard code == 0 else {
       let error = FileError(operation: .lock, path: path, errno: errno)

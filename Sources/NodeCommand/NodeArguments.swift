@@ -95,7 +95,8 @@ package struct NodeArguments: ParsableArguments {
     do {
       try await group.run()
     } catch let problem as StartProblem {
-      throw failure("\(problem)")
+      Terminal.complain("\(problem)")
+      throw ExitCode(problem.status)
     } catch is CancellationError {
       // The process received a signal before the node had started.
       logger.notice("stopped before the node had started")

@@ -1,7 +1,9 @@
 package import Bytes
 import Glibc
 import HostFiles
+import Ledger
 import NIOCore
+import Replica
 package import SegmentLog
 
 /// Why a node did not start. The description says what the operator must do.
@@ -10,6 +12,8 @@ package enum StartProblem: Error, CustomStringConvertible {
   case directoryTaken(String)
   /// The log cannot be opened in its present state.
   case log(LogError)
+  /// Another version of syncpay wrote the data directory.
+  case otherVersion(OtherVersion)
   /// A segment of the log is a link into the archive, and the file there does not exist.
   case archiveMissing(link: String, target: String)
   /// This batch is damaged here, and no other node has an intact copy.
@@ -35,9 +39,15 @@ package enum StartProblem: Error, CustomStringConvertible {
   /// An address cannot be bound.
   case bind(address: String, reason: String)
 
-  /// The problem of a log that could not be opened.
-  init(opening error: LogError) {
-    if case .file(let file) = error, file.errno == ENOENT,
+  /// The problem of the log in `directory` that could not be opened.
+  init(opening error: LogError, in directory: String) {
+    if let newer = error.newerVersion(in: directory) {
+      self = .otherVersion(newer)
+    } else if case .stopped(let index, RestoreError.ledger(let refusal)) = error,
+      let reason = refusal.newerReason
+    {
+      self = .otherVersion(.newer(place: "batch \(index.rawValue) in \(directory)", reason: reason))
+    } else if case .file(let file) = error, file.errno == ENOENT,
       let target = try? PosixFileSystem().linkTarget(file.path)
     {
       self = .archiveMissing(link: file.path, target: target)
@@ -46,12 +56,18 @@ package enum StartProblem: Error, CustomStringConvertible {
     }
   }
 
+  /// The exit status of the process.
+  package var status: Int32 {
+    if case .otherVersion(.newer) = self { OtherVersion.newerStatus } else { 1 }
+  }
+
   /// The error message for the operator.
   package var description: String {
     switch self {
     case .directoryTaken(let directory):
       "another syncpayd runs on the data directory \(directory)"
     case .log(let error): "the log cannot be opened: \(error.sentence)"
+    case .otherVersion(let version): version.sentence
     case .archiveMissing(let link, let target):
       "the archived segment \(target) does not exist. The node needs every segment, also those in"
         + " expired/. Mount the archive, or restore the file. If it is lost and another node has"

@@ -64,7 +64,7 @@ extension Replica {
   private func key(of peer: NodeID, _ known: ClusterMember?) -> [UInt8]? {
     let configured = configuration.members.first { $0.id == peer }?.publicKey
     let logged = isRebuilding ? nil : known?.publicKey
-    let keys = [logged, configured, identities[peer]?.publicKey]
+    let keys = [logged, configured, configuration.earlierKeys[peer], identities[peer]?.publicKey]
     return keys.compactMap { $0 }.first { !$0.isEmpty }
   }
 

@@ -236,6 +236,9 @@ extension Replica {
     }
     for position in listed.indices {
       if isRebuilding { (listed[position].publicKey, listed[position].evidenceKey) = ([], []) }
+      if listed[position].publicKey.isEmpty, configuration.earlierKeys[listed[position].id] != nil {
+        listed[position].publicKey = publicKey(of: listed[position].id) ?? []
+      }
       guard let identity = identities[listed[position].id] else { continue }
       if listed[position].directoryID == 0 { listed[position].directoryID = identity.directoryID }
       if listed[position].publicKey.isEmpty { listed[position].publicKey = identity.publicKey }

@@ -1,3 +1,4 @@
+package import Bytes
 package import Ledger
 package import Raft
 package import SegmentLog
@@ -25,6 +26,9 @@ package struct ReplicaConfiguration: Sendable {
   package var isLogVouchedFor = false
   /// Whether the data directory was restored from a backup. The keys in its log may be lost then.
   package var isRestored = false
+  /// The public keys with which members signed before the log named keys. A member without a key in
+  /// the log or in ``members`` must prove this one, and a leader writes it into the log.
+  package var earlierKeys: [NodeID: [UInt8]] = [:]
   /// Most events in one batch.
   package var batchEventsMax: Int
   /// Most bytes of uncompressed records in one batch. Invariant: at most the segment format's

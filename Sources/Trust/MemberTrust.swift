@@ -117,7 +117,7 @@ package struct MemberTrust: Sendable {
     case .untrustedLog, .tooFewSignatures: break
     case .malformedNote, .malformedCheckpoint, .malformedProof, .malformedKey, .malformedPolicy,
       .falseSignature, .otherLog, .notConsistent, .unreadable, .malformedSuccession, .outOfDate,
-      .superseded, .notIncluded:
+      .superseded, .notIncluded, .newerVersion:
       throw first
     }
     let prefix = LogCheckpoint.origin(of: log.cluster) + "/node"
@@ -206,6 +206,18 @@ extension TrustPolicy {
     guard witnesses.count >= threshold else { return nil }
     self.init(
       logs: logs, witnesses: witnesses, threshold: threshold, membersEvent: sequence?.rawValue)
+  }
+
+  /// The public keys of those witnesses that are nodes of `cluster`, by node number.
+  package func publicKeys(in cluster: ClusterID) -> [NodeID: [UInt8]] {
+    let prefix = LogCheckpoint.witnessName(of: 0, in: cluster).dropLast()
+    var keys: [NodeID: [UInt8]] = [:]
+    for (_, key) in witnesses where key.name.hasPrefix(prefix) {
+      if let number = UInt16(key.name.dropFirst(prefix.count)) {
+        keys[NodeID(number)] = key.publicKey
+      }
+    }
+    return keys
   }
 
   fileprivate init?(votersOf step: SuccessionStep) {

@@ -32,9 +32,12 @@ package struct SuccessionStep: Hashable, Sendable {
     var cursor = RecordCursor(span)
     guard let members = checkpoint.members,
       members == MembersReference(sequence: members.sequence, record: span),
-      let first = try? cursor.next(in: span), first.bytes == 0..<record.count,
-      let change = MembershipChange(firstOf: span)
+      let first = try? cursor.next(in: span), first.bytes == 0..<record.count
     else { throw .malformedSuccession }
+    guard let change = MembershipChange(firstOf: span) else {
+      let reason = RecordCursor.newerRecord(in: span, from: members.sequence)?.newerReason
+      throw reason.map { .newerVersion($0) } ?? .malformedSuccession
+    }
     self.record = record
     self.note = note
     self.change = change
@@ -94,6 +97,7 @@ package struct SuccessionFile: Hashable, Sendable {
 
   /// Parses a text with 1 to `countMax` steps.
   package init(parsing text: String, countMax: Int = 100_000) throws(EvidenceError) {
+    try EvidenceError.refuseNewer(text, than: SuccessionStep.head)
     guard text.utf8.count <= Self.byteCountMax, text.hasPrefix(SuccessionStep.head + "\n"),
       text.hasSuffix("\n")
     else { throw .malformedSuccession }

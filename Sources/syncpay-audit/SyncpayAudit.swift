@@ -21,7 +21,8 @@ struct SyncpayAudit: AsyncParsableCommand {
       account, id or event: the report says so), 1 damaged or contradicted, 2 a file could not be \
       read, 3 a log is cut, 4 too few signatures, 5 the trust policy is out of \
       date, 6 signatures were not checked, 7 files of another log, 8 a stamp's bound is \
-      contradicted (skew --fail-on violation), 64 invalid command line. The help of each command \
+      contradicted (skew --fail-on violation), 9 a newer version wrote a file or a record (every \
+      command), 64 invalid command line. The help of each command \
       lists the statuses that it uses. Outputs.md documents them and every JSON field.
 
       Examples:

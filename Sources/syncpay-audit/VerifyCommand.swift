@@ -24,11 +24,14 @@ struct VerifyCommand: ParsableCommand {
       the logs themselves and in --succession lead from the policy to the members who signed \
       later.
 
+      After 'syncpay upgrade' the originals in format-1 are verified and converted again, and the \
+      result must be the log. Checkpoints and policies from before the upgrade stay valid.
+
       Exit status: 0 intact, or without your own trust policy everything is consistent (with \
       --require-signatures 6); 1 damaged or contradicted; 2 a file could not be read; 3 cut: the \
       log ends before what is signed or known; 4 too few signatures; 5 the policy is out of date, \
-      and no signed changes lead to the members who signed; 7 another log, or several clusters. \
-      The last line states what was checked.
+      and no signed changes lead to the members who signed; 7 another log, or several clusters; \
+      9 a newer version wrote a file or a record. The last line states what was checked.
 
       Examples:
         syncpay-audit verify data/node1 data/node2 data/node3

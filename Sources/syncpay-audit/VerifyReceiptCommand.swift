@@ -23,7 +23,7 @@ struct VerifyReceiptCommand: ParsableCommand {
 
       Exit status: 0 proved, 1 not proved, 2 a file could not be read, 4 fewer signatures than the \
       policy requires, 5 the policy is out of date and no signed changes lead to the members who \
-      signed, 7 the receipt belongs to another log than the policy.
+      signed, 7 the receipt belongs to another log than the policy, 9 a newer version wrote it.
 
       Examples:
         curl -s http://127.0.0.1:5001/v1/payments/invoice-1/receipt > receipt.txt

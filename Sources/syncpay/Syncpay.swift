@@ -9,15 +9,15 @@ struct Syncpay: AsyncParsableCommand {
     commandName: "syncpay",
     abstract: "Make payments, and inspect and operate a syncpay cluster.",
     discussion: """
-      Talks to the nodes over HTTP and never reads their files. `syncpay-audit` reads them, and \
-      'restore' creates new ones.
+      Talks to the nodes over HTTP and never reads their files. `syncpay-audit` reads them, \
+      'restore' creates new ones, and 'upgrade' converts old ones.
 
       The nodes come from the first of these sources that is given: --node URL (repeatable), \
       --cluster DIRECTORY (its node*.json files), the environment variable SYNCPAY_NODES (URLs \
       separated by commas), and then http://127.0.0.1:5001, :5002 and :5003.
 
       Exit codes: 0 done, 1 a node refused the request or a check failed, 2 no node could be \
-      reached or none answered in time, 64 invalid command line.
+      reached or none answered in time, 9 a newer version wrote the files, 64 invalid command line.
       """,
     version: CommandLineTool.version(of: "syncpay"),
     subcommands: [
@@ -26,7 +26,7 @@ struct Syncpay: AsyncParsableCommand {
       ClockCommand.self,
       MembersCommand.self, LeaderCommand.self, PolicyCommand.self, AccessCommand.self,
       KeysCommand.self, BackupCommand.self,
-      RestoreCommand.self, PKICommand.self, ClusterCommand.self,
+      RestoreCommand.self, UpgradeCommand.self, PKICommand.self, ClusterCommand.self,
       DemoCommand.self,
     ])
 }

@@ -14,8 +14,9 @@ struct Syncpayd: AsyncParsableCommand {
       gracefully: it answers or refuses what is in flight, hands leadership over, makes \
       everything durable and exits with status 0.
 
-      Exit status: 0 stopped as requested; 1 cannot start; 70 halted after a failure (the disk \
-      failed, or two nodes hold different histories): find the cause before you restart the node.
+      Exit status: 0 stopped as requested; 1 cannot start; 9 a newer version wrote the data \
+      directory; 70 halted after a failure (the disk failed, or two nodes hold different \
+      histories): find the cause before you restart the node.
       """,
     version: CommandLineTool.version(of: "syncpayd"))
 

@@ -22,6 +22,8 @@ package enum BackupProblem: Error, Sendable {
   case missing(String)
   /// The log does not match its signed checkpoint. The string gives the reason.
   case unproven(String)
+  /// A newer version wrote a part of the log. The string says which.
+  case newerVersion(String)
   /// The log names no member with this number.
   case notAMember(UInt16)
   /// A file operation failed, or the log or the evidence is invalid.
@@ -44,12 +46,19 @@ package enum BackupProblem: Error, Sendable {
     case .changed(let path): "\(path) was changed after the backup was made."
     case .missing(let path): "\(path) is missing, although \(BackupLayout.listName) lists it."
     case .unproven(let reason): "the log does not match its signed checkpoint: \(reason)"
+    case .newerVersion(let sentence): sentence
     case .notAMember(let number):
       "the log names no member \(number). Add a node with a new number to the running cluster; it "
         + "then gets the log from the cluster."
     case .audit(let error): error.description
     case .log(let error): error.sentence
     }
+  }
+
+  /// Whether a newer version wrote the log or its evidence.
+  package var isOfNewerVersion: Bool {
+    if case .audit(let error) = self { return error.status == .newerVersion }
+    return if case .newerVersion = self { true } else { false }
   }
 }
 

@@ -12,6 +12,14 @@ extension LogFileSystem {
     try file.sync()
   }
 
+  /// Removes a file, or a directory with its content, as far as possible. Follows no link.
+  func removeTree(_ path: String) {
+    if (try? linkTarget(path)) == nil {
+      for name in (try? list(path)) ?? [] { removeTree("\(path)/\(name)") }
+    }
+    try? remove(path)
+  }
+
   /// SHA-256 of a file.
   func digest(_ path: String) throws(FileError) -> Digest256 {
     var hasher = Digest256Hasher()
@@ -63,6 +71,9 @@ extension LogFileSystem {
       report = try VerifyReport([log], options, in: self, meter: meter)
     } catch {
       throw .audit(error)
+    }
+    if report.verdict == .newerVersion, let failure = report.nodes.first?.failures.first {
+      throw .newerVersion(failure)
     }
     guard let verified = report.nodes.first?.log else {
       throw .unproven(report.nodes.first?.failure ?? "it cannot be read")

@@ -46,6 +46,13 @@ struct BackupManifest {
 
   /// Whether `name` is a file name that a backup can contain. Rejects paths outside of the backup.
   private static func isName(_ name: String) -> Bool {
+    let kept = OtherVersion.originalsName + "/"
+    guard name.hasPrefix(kept) else { return isOwnName(name) }
+    let original = String(name.dropFirst(kept.count))
+    return original == BackupLayout.listName || isOwnName(original)
+  }
+
+  private static func isOwnName(_ name: String) -> Bool {
     if [BackupLayout.checkpointName, BackupLayout.policyName, BackupLayout.successionName]
       .contains(name)
     {
@@ -78,7 +85,7 @@ extension LogFault {
           path: path, offset: 0, index: .zero,
           reason: "the file differs from its entry in \(BackupLayout.listName)")
       case .taken, .notADirectory, .unnamed, .notTheKey, .unfinished, .unproven, .notAMember,
-        .audit, .log:
+        .newerVersion, .audit, .log:
         self.init(path: directory, offset: 0, index: .zero, reason: error.sentence)
       }
     }

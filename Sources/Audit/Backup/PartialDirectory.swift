@@ -37,12 +37,7 @@ struct PartialDirectory<Files: LogFileSystem> {
   }
 
   /// Removes the incomplete directory after a failure.
-  func abandon() { remove(partial) }
-
-  private func remove(_ path: String) {
-    for name in (try? files.list(path)) ?? [] { remove("\(path)/\(name)") }
-    try? files.remove(path)
-  }
+  func abandon() { files.removeTree(partial) }
 
   /// Gives the directory its final name. `last`: the file whose absence marks the directory as
   /// incomplete; it is moved last.

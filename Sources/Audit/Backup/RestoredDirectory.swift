@@ -2,6 +2,7 @@ import Bytes
 import Evidence
 import Ledger
 package import SegmentLog
+import Trust
 
 /// A node's data directory, restored from a backup.
 package struct RestoredDirectory: Sendable {
@@ -31,16 +32,18 @@ package struct RestoredDirectory: Sendable {
       try Self.key(path, number, files)
     }
     let backup = LogSource.withoutTrailingSlashes(backup)
+    if let version = OtherVersion(of: backup, in: files) { throw .audit(.otherVersion(version)) }
     let names = try BackupManifest(backup, in: files).names
     let partial = making.partial
-    let copy = "\(partial)/\(BackupLayout.logName)"
+    // The log, and the originals of a converted one.
+    let folders = [BackupLayout.logName, OtherVersion.originalsName]
+    let copied = names.filter { name in folders.contains { name.hasPrefix($0 + "/") } }
     try backing { () throws(FileError) in
-      try files.createDirectory(copy)
-      for old in try files.list(copy) { try files.remove("\(copy)/\(old)") }
-      for name in names where name.hasPrefix(BackupLayout.logName + "/") {
-        try files.copy("\(backup)/\(name)", to: "\(partial)/\(name)")
-      }
-      try files.syncDirectory(copy)
+      for folder in folders { files.removeTree("\(partial)/\(folder)") }
+      let parents = Set(copied.map(LogSource.parent) + [BackupLayout.logName]).sorted()
+      for parent in parents { try files.createDirectory("\(partial)/\(parent)") }
+      for name in copied { try files.copy("\(backup)/\(name)", to: "\(partial)/\(name)") }
+      for parent in parents { try files.syncDirectory("\(partial)/\(parent)") }
     }
     do throws(BackupProblem) {
       log = try Self.complete(
@@ -63,16 +66,20 @@ package struct RestoredDirectory: Sendable {
   ) throws(BackupProblem) -> LogVerification {
     let partial = making.partial
     let log = "\(partial)/\(BackupLayout.logName)"
+    let policyPath = policyPath ?? "\(backup)/\(BackupLayout.policyName)"
     let verified = try files.prove(
-      log, checkpoint: "\(backup)/\(BackupLayout.checkpointName)",
-      policy: policyPath ?? "\(backup)/\(BackupLayout.policyName)",
+      log, checkpoint: "\(backup)/\(BackupLayout.checkpointName)", policy: policyPath,
       succession: names.contains(BackupLayout.successionName)
         ? "\(backup)/\(BackupLayout.successionName)" : nil, meter: meter)
     try writeHardState(verified, partial, number: number, newDirectoryID: newDirectoryID, files)
     if let key {
       // A running cluster identifies its members by their keys.
       let member = verified.members?.first { $0.id == NodeID(number) }
-      if let known = member?.publicKey, !known.isEmpty, known != key.publicKey {
+      // A log of format 1 names no keys. Then the policy that has proved it names them.
+      let isKeyless = verified.members?.allSatisfy(\.publicKey.isEmpty) ?? false
+      let policy = isKeyless ? try? SignedCheckpoints.policy(policyPath, in: files) : nil
+      let earlier = verified.cluster.flatMap { policy?.publicKeys(in: $0)[NodeID(number)] }
+      if let known = earlier ?? member?.publicKey, !known.isEmpty, known != key.publicKey {
         throw .notTheKey(key.path, number)
       }
       try backing { () throws(FileError) in
@@ -81,6 +88,9 @@ package struct RestoredDirectory: Sendable {
         let copy = try files.open("\(partial)/evidence/key", .createSecret)
         try copy.write(key.bytes.span.bytes, at: 0)
         try copy.sync()
+        if let policy {
+          try files.replace("\(partial)/evidence/policy", Array(policy.description.utf8))
+        }
         try files.syncDirectory("\(partial)/evidence")
       }
     }

@@ -120,7 +120,13 @@ struct CommittedSearch<Files: LogFileSystem>: ~Copyable {
           beside: [], and: ["\(directory)/\(BackupLayout.checkpointName)"], policyPath: policy,
           in: files))
     }
-    for checkpoint in found where checkpoint.index > finding.index {
+    let unmatched = found.filter { checkpoint in
+      checkpoint.index > finding.index
+        && log.place(checkpoint.index).map { $0.hash != checkpoint.hash } ?? false
+    }
+    var translations: [LogCheckpoint: LogCheckpoint] = [:]
+    translations.translate(unmatched, by: log.source.log, in: files, meter: ProgressMeter())
+    for checkpoint in found.map({ translations[$0] ?? $0 }) where checkpoint.index > finding.index {
       guard log.place(checkpoint.index)?.hash == checkpoint.hash else { continue }
       (finding.index, finding.rule) = (checkpoint.index, .checkpoint)
     }

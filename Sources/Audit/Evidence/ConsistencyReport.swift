@@ -28,13 +28,19 @@ package struct ConsistencyReport: Sendable {
     do throws(EvidenceError) { first = try trust.verify(before.note) } catch {
       throw .evidence(oldPath, error)
     }
+    var isAcrossUpgrade = false
     do throws(EvidenceError) {
       let file = try ConsistencyFile(parsing: try SignedCheckpoints.text(proofPath, in: files))
       let last = try trust.verify(file.checkpoint)
+      let later = try LogCheckpoint(last.checkpoint)
+      isAcrossUpgrade =
+        before.checkpoint.members == nil && later.members != nil
+        && before.checkpoint.lastSequence.rawValue == file.oldSize
       try file.requireConsistent(first, last)
       old = try LogCheckpoint(first.checkpoint)
-      new = try LogCheckpoint(last.checkpoint)
+      new = later
     } catch {
+      if isAcrossUpgrade, error == .notConsistent { throw .checkpointOfFormatOne(oldPath) }
       throw .evidence(proofPath, error)
     }
   }
@@ -86,6 +92,7 @@ extension AuditError {
     case .tooFewSignatures, .untrustedLog: return .notSignedEnough
     case .outOfDate: return .policyOutOfDate
     case .otherLog: return .otherLog
+    case .newerVersion: return .newerVersion
     case .falseSignature, .notIncluded, .notConsistent, .malformedProof, .malformedNote,
       .malformedCheckpoint, .superseded:
       return .fault

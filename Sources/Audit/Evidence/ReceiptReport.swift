@@ -1,5 +1,6 @@
 package import Bytes
 package import Evidence
+import FormatOne
 import HybridTime
 package import JSONText
 package import Ledger
@@ -49,14 +50,22 @@ package struct ReceiptReport: Sendable {
     checkpoint = try LogCheckpoint(trusted.checkpoint)
     witnesses = trusted.witnesses.map { ($0.name, $0.time) }
     sequence = EventSequence(proof.index + 1)
-    let span = leaf.span.bytes
-    guard EventLeaf.range(at: 0, in: span) == 0..<leaf.count else { throw .malformedProof }
+    event = try Self.event(in: leaf)
+  }
+
+  /// Decodes a proven record. No bytes are one whole record in both formats, so the length field
+  /// shows which one the receipt has.
+  private static func event(in leaf: [UInt8]) throws(EvidenceError) -> LogEvent {
+    let isPresent = EventLeaf.range(at: 0, in: leaf.span.bytes) == 0..<leaf.count
+    let bytes = isPresent ? leaf : FormatOneRecords.converted(leaf) ?? []
+    let span = bytes.span.bytes
     var cursor = RecordCursor(span)
-    guard let record = try? cursor.next(in: span), let event = try? LogEvent(record, in: span)
-    else {
-      throw .malformedProof
+    guard let record = try? cursor.next(in: span), record.bytes == 0..<bytes.count,
+      record.kind?.type.writer != .journal
+    else { throw .malformedProof }
+    do { return try LogEvent(record, in: span) } catch {
+      throw error.newerReason.map { .newerVersion($0) } ?? .malformedProof
     }
-    self.event = event
   }
 
   private var lines: [String] {

@@ -10,7 +10,8 @@ package struct FoundCheckpoint: Hashable, Sendable {
   package let path: String
   /// The signed note.
   package let note: SignedNote
-  /// The checkpoint that the note contains.
+  /// The checkpoint that the note contains. For one of format 1 that a converted log has proved:
+  /// the checkpoint of that log at the same batch.
   package let checkpoint: LogCheckpoint
   /// The names of the valid signers that count for this checkpoint: those in the policy, and the
   /// members that signed changes lead to.
@@ -20,6 +21,13 @@ package struct FoundCheckpoint: Hashable, Sendable {
 }
 
 extension FoundCheckpoint {
+  /// The same checkpoint in terms of the converted log, if it has a translation.
+  func translated(by translations: [LogCheckpoint: LogCheckpoint]) -> FoundCheckpoint {
+    FoundCheckpoint(
+      path: path, note: note, checkpoint: translations[checkpoint] ?? checkpoint, signers: signers,
+      rejection: rejection)
+  }
+
   /// The same checkpoint, for the case that members were set by force before it. Too few signatures
   /// then mean that the policy is out of date.
   fileprivate var withoutReach: FoundCheckpoint {
@@ -50,6 +58,11 @@ package struct SignedCheckpoints: Sendable {
   package private(set) var problems: [String] = []
   /// Evidence files beside logs that are malformed, one message each.
   package private(set) var damaged: [String] = []
+  /// Whether one of ``problems`` is a file of a newer version beside a log.
+  package private(set) var hasNewer = false
+  /// Checkpoints of format 1 that a converted log has proved, each with that log's checkpoint at
+  /// the same batch. ``evaluate(_:)`` applies them.
+  var translations: [LogCheckpoint: LogCheckpoint] = [:]
   /// Policies found beside logs, with their paths.
   private var candidates: [(path: String, policy: TrustPolicy)] = []
   private var notes: [(path: String, note: SignedNote)] = []
@@ -86,10 +99,14 @@ package struct SignedCheckpoints: Sendable {
       }
     }
     for path in names.successions {
-      if let file = try? SuccessionFile(parsing: Self.text(path, in: files, succession: true)) {
+      do throws(EvidenceError) {
+        let file = try SuccessionFile(parsing: Self.text(path, in: files, succession: true))
         steps += file.steps
         notes += file.steps.map { (path, $0.note) }
-      } else {
+      } catch .newerVersion(let reason) {
+        problems.append(OtherVersion.newer(place: path, reason: reason).sentence)
+        hasNewer = true
+      } catch {
         damaged.append("\(path): \(EvidenceError.malformedSuccession.sentence)")
       }
     }
@@ -150,7 +167,7 @@ package struct SignedCheckpoints: Sendable {
       let isForced = forced.contains {
         $0.rawValue > known && $0 <= found.checkpoint.members?.sequence ?? .zero
       }
-      return isForced ? found.withoutReach : found
+      return (isForced ? found.withoutReach : found).translated(by: translations)
     }
   }
 
@@ -254,12 +271,23 @@ private struct EvidenceFiles {
     let isNumbered = { (path: String) in
       path.split(separator: "/").last?.first?.isNumber ?? false
     }
-    let last = checkpoints.filter(isNumbered).max()
+    let last = checkpoints.filter(isNumbered).max {
+      $0.split(separator: "/").last ?? "" < $1.split(separator: "/").last ?? ""
+    }
     checkpoints.removeAll { isNumbered($0) && $0 != last }
   }
 
-  /// Finds the files in a data directory (`evidence/`) or in a backup.
+  /// Finds the files in a data directory (`evidence/`) or in a backup, and those that an upgrade
+  /// has kept there.
   init(beside directory: String, in files: some LogFileSystem) {
+    add(directory, files)
+    // A converted backup has the same checkpoint and policy in both places.
+    if !checkpoints.contains("\(directory)/\(BackupLayout.checkpointName)") {
+      add("\(directory)/\(OtherVersion.originalsName)", files)
+    }
+  }
+
+  private mutating func add(_ directory: String, _ files: some LogFileSystem) {
     let evidence = "\(directory)/evidence"
     if let names = try? files.list(evidence) {
       if names.contains("policy") { policies.append("\(evidence)/policy") }
@@ -309,8 +337,10 @@ extension SignedCheckpoints {
         .sorted { ($0.checkpoint.index, $0.path) < ($1.checkpoint.index, $1.path) }
       for next in signed {
         let others = known[next.checkpoint.index] ?? []
+        // Only one of two checkpoints names members if the log was converted between them.
         if let other = others.first(where: {
-          $0.note.text != next.note.text && $0.checkpoint.cluster == next.checkpoint.cluster
+          $0.checkpoint != next.checkpoint && $0.checkpoint.cluster == next.checkpoint.cluster
+            && ($0.checkpoint.members == nil) == (next.checkpoint.members == nil)
         }) {
           found.append(
             Equivocation(
@@ -348,6 +378,7 @@ extension EvidenceError {
     case .outOfDate:
       "the trust policy is out of date: the members have changed since, and no signed changes lead "
         + "to the new ones"
+    case .newerVersion(let reason): OtherVersion.newer(place: "it", reason: reason).sentence
     case .superseded:
       "its signers had been replaced by an earlier signed membership change"
     }

@@ -65,7 +65,8 @@ final class JournalReader<Files: LogFileSystem> {
       next = next.next
       return true
     } catch {
-      damage = "what follows batch \(next.previous.rawValue) of \(directory): it is damaged"
+      let reason = error.status == .newerVersion ? "a newer version wrote it" : "it is damaged"
+      damage = "what follows batch \(next.previous.rawValue) of \(directory): \(reason)"
       notes.append(
         "\(directory): the journal after batch \(next.previous.rawValue) is ignored: \(error)")
       self.log = nil

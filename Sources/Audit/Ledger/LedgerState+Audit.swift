@@ -62,11 +62,19 @@ extension SealedTransactions {
   convenience init(
     directory: String, in files: some LogFileSystem, _ ids: [SegmentID], before last: EventSequence
   ) {
+    let end = EventSequence(max(1, last.rawValue) - 1)
+    self.init(directory: directory, in: files, ids) { end }
+  }
+
+  /// Reads the payments in `directory` up to `end`, the last event of a sealed segment.
+  convenience init(
+    directory: String, in files: some LogFileSystem, _ ids: [SegmentID],
+    through end: @escaping @Sendable () -> EventSequence
+  ) {
     let scanner = SegmentScanner(files, directory: directory)
-    let end = max(1, last.rawValue) - 1
     // The readable segments with their first events, when they are first needed.
     let firsts = Mutex<[(id: SegmentID, first: EventSequence)]>([])
-    self.init(through: { EventSequence(end) }) { sequence throws(TransactionHistoryError) in
+    self.init(through: end) { sequence throws(TransactionHistoryError) in
       let firsts = firsts.withLock { known in
         if known.isEmpty {
           known = ids.compactMap { id in scanner.firstSequence(of: id).map { (id, $0) } }

@@ -96,6 +96,7 @@ package final class AgreedLog<Files: LogFileSystem> {
     finding = try CommittedSearch.run(
       surveys, logs, base: newest, in: files, isInUse: isInUse, canary: canary)
     known.addHardStates(resting, in: files)
+    for source in sources { try source.requireKnownHardState(in: files) }
     self.files = files
     self.surveys = surveys
     self.logs = logs

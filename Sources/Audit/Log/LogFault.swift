@@ -29,7 +29,9 @@ package struct LogFault: Hashable, Sendable {
 
   /// The fault that a log error in `directory` describes; nil for an error that is not damage.
   init?(_ error: LogError, directory: String) {
-    guard case .damaged(let segment, let offset, let index, let reason, _) = error else {
+    guard case .damaged(let segment, let offset, let index, let reason, _) = error,
+      !reason.isOfNewerVersion
+    else {
       return nil
     }
     self.init(
@@ -43,6 +45,8 @@ extension AuditError {
   init(_ error: LogError, directory: String) {
     if case .file(let error) = error {
       self = .file(error)
+    } else if let newer = error.newerVersion(in: directory) {
+      self = .otherVersion(newer)
     } else if let fault = LogFault(error, directory: directory) {
       self = .unreadable(index: fault.index, places: [fault.sentence])
     } else if case .missingSegment(let expected, _) = error {

@@ -11,10 +11,14 @@ package struct LogSource: Hashable, Sendable {
 
   /// Finds the logs in a node's data directory, or uses the directory itself as a log.
   ///
-  /// Throws if the directory cannot be listed, is empty, or is neither of the two.
+  /// Throws if the directory cannot be listed, is empty, is neither of the two, or was written by
+  /// another version.
   package init(_ path: String, in files: some LogFileSystem) throws(AuditError) {
     let directory = Self.withoutTrailingSlashes(path)
     let names = try filing { () throws(FileError) in try files.list(directory) }
+    if let version = OtherVersion(of: directory, in: files, prefersSegments: true) {
+      throw .otherVersion(version)
+    }
     label = directory
     // A node that has never received a batch may have only a hard state.
     if names.contains("log") || names.contains("hardstate"),
@@ -39,6 +43,11 @@ package struct LogSource: Hashable, Sendable {
   /// The node's data directory, which contains the hard state.
   var data: String {
     log == label && label.hasSuffix("/log") ? Self.parent(of: label) : label
+  }
+
+  /// Throws if another version wrote the hard state. Reports read it only after the log.
+  func requireKnownHardState(in files: some LogFileSystem) throws(AuditError) {
+    if let version = OtherVersion(hardStateIn: data, files) { throw .otherVersion(version) }
   }
 
   /// False if the path is a file or does not exist. Throws if it exists but cannot be listed.

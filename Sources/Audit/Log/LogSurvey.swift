@@ -155,8 +155,8 @@ struct LogSurvey: Sendable {
       foreignFiles.append((path(segment.id), segment.header.clusterID))
     }
     segments.append(segment)
-    segment.bytes.withBytes { bytes in
-      let end = fault == nil ? walk(bytes, segment) : SegmentHeader.byteCount
+    try segment.bytes.withBytes { bytes throws(LogError) in
+      let end = fault == nil ? try walk(bytes, segment) : SegmentHeader.byteCount
       if fault != nil { salvage(bytes, from: end) }
     }
     segment.bytes.putAside()
@@ -210,7 +210,10 @@ struct LogSurvey: Sendable {
   private func path(_ id: SegmentID) -> String { "\(source.log)/\(id.fileName)" }
 
   /// Adds the batches of a segment, and returns the offset at which it stopped.
-  private mutating func walk(_ bytes: borrowing RawSpan, _ segment: ScannedSegment) -> Int {
+  /// Throws at a batch of a newer version.
+  private mutating func walk(
+    _ bytes: borrowing RawSpan, _ segment: ScannedSegment
+  ) throws(LogError) -> Int {
     var offset = SegmentHeader.byteCount
     guard places.isEmpty || segment.id.firstIndex == lastIndex.next else {
       let due = lastIndex.next
@@ -231,6 +234,11 @@ struct LogSurvey: Sendable {
       part.extend(to: offset, of: segment)
       let header: BatchHeader
       do { header = try BatchHeader.decode(at: offset, in: bytes) } catch {
+        guard !error.isOfNewerVersion else {
+          throw .damaged(
+            segment: segment.id, offset: UInt64(offset), index: lastIndex.next,
+            reason: .batch(error), proof: .wholeFrame)
+        }
         // Behind the last batch is the footer, which the verify command checks.
         if !isComplete(segment) {
           let isCut = if case .truncated = error { true } else { false }

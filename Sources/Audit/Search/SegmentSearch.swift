@@ -42,6 +42,8 @@ package struct SegmentSearch<Files: LogFileSystem> {
   package private(set) var unsealedCount = 0
   /// The last batch that was read, with its hash; nil if none was read.
   package private(set) var lastBatch: (index: LogIndex, hash: Digest256)?
+  /// A batch that the current search has read, and that has an event of an unknown kind.
+  private var newerBatch: LogIndex?
 
   /// Creates a search in the log at `path`: a node's data directory or a directory of segments.
   package init(_ path: String, in files: Files) throws(AuditError) {
@@ -68,11 +70,16 @@ package struct SegmentSearch<Files: LogFileSystem> {
   package mutating func find(
     _ subject: SearchSubject, limit: Int, newestFirst: Bool = false
   ) throws(AuditError) -> [FoundEvent] {
+    let found: [FoundEvent]
+    newerBatch = nil
     do throws(LogError) {
-      return try search(subject, limit: limit, newestFirst: newestFirst)
+      found = try search(subject, limit: limit, newestFirst: newestFirst)
     } catch {
       throw AuditError(error, directory: directory)
     }
+    // An event that this version cannot read may be one of those that were asked for.
+    guard let newerBatch, found.isEmpty || !subject.isOne else { return found }
+    throw .record(index: newerBatch, .invalidField("record.kind", offset: 0))
   }
 
   private mutating func search(
@@ -144,7 +151,7 @@ package struct SegmentSearch<Files: LogFileSystem> {
       var part: [FoundEvent] = []
       try lookup.visit(stretch) { batch in
         batch.append(subject, id, stretch, to: &part)
-        note(batch.header)
+        note(batch.header, batch.records)
         return newestFirst || found.count + part.count < limit
       }
       if newestFirst { part.reverse() }
@@ -153,7 +160,11 @@ package struct SegmentSearch<Files: LogFileSystem> {
     return found
   }
 
-  private mutating func note(_ header: BatchHeader) {
+  private mutating func note(_ header: BatchHeader, _ records: [UInt8]) {
+    var cursor = RecordCursor(records.span.bytes)
+    while newerBatch == nil, let record = try? cursor.next(in: records.span.bytes) {
+      if record.kind == nil { newerBatch = header.index }
+    }
     guard header.index > lastBatch?.index ?? .zero else { return }
     lastBatch = (header.index, header.hash)
   }
@@ -181,7 +192,7 @@ package struct SegmentSearch<Files: LogFileSystem> {
     while newestFirst || found.count < limit, let header = try iterator.next(into: &records) {
       let all = header.firstSequence...EventSequence(.max)
       FoundEvent.append(header, records.span.bytes, subject, id, all, to: &found)
-      note(header)
+      note(header, records)
     }
     if newestFirst { found.reverse() }
     return Array(found.prefix(limit))

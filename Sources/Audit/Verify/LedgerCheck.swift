@@ -15,6 +15,9 @@ struct LedgerMark: Hashable, Sendable {
 struct SegmentReplay: Sendable {
   /// The first fault.
   fileprivate(set) var fault: LogFault?
+  /// Whether ``fault`` is a record of a newer version. That is no fault of the log, but the ledger
+  /// stops there too.
+  fileprivate(set) var isNewer = false
   /// The state of the ledger after each batch that a checkpoint covers.
   fileprivate(set) var marks: [LogIndex: LedgerMark] = [:]
   /// The records of the membership changes.
@@ -103,7 +106,8 @@ struct LedgerCheck: ~Copyable {
       replay.fault = try rebuildWithAllIDs()
       return try apply(batch)
     } catch {
-      reason = error.sentence
+      replay.isNewer = error.newerReason != nil
+      reason = error.newerReason ?? error.sentence
     }
     if let reason {
       replay.fault = fault(in: applied[current].segment, at: batch.offset, index, reason)
@@ -118,7 +122,7 @@ struct LedgerCheck: ~Copyable {
   /// Ends the current segment, and compares its footer with the ledger.
   mutating func end(_ check: SegmentCheck) -> SegmentReplay {
     var result = replay
-    defer { replay = SegmentReplay(fault: result.fault ?? check.fault) }
+    defer { replay = SegmentReplay(fault: result.fault ?? check.fault, isNewer: result.isNewer) }
     let keys = state.takeKeys()
     guard result.fault == nil, case .sealed(let footer)? = check.tail else { return result }
     let reason = contradiction(footer)

@@ -40,6 +40,8 @@ package struct LogVerification: Sendable {
   package internal(set) var fault: LogFault?
   /// Why the log could not be read completely.
   package private(set) var failure: String?
+  /// Whether ``failure`` is a frame or a record of a newer version.
+  package private(set) var isNewer = false
   /// Whether reading stopped at ``fault`` or ``failure``, so that nothing after it was checked.
   package private(set) var isStopped = false
   /// The bytes after the last whole batch, if they are not a valid batch.
@@ -113,10 +115,15 @@ package struct LogVerification: Sendable {
   }
 
   /// The hash of the batch at `index`; nil if the log does not have it whole.
-  func hash(_ index: LogIndex) -> Digest256? {
+  func hash(_ index: LogIndex) -> Digest256? { place(index)?.hash }
+
+  /// The term of the batch at `index`; nil if the log does not have it whole.
+  func term(_ index: LogIndex) -> Term? { place(index)?.term }
+
+  private func place(_ index: LogIndex) -> BatchPlace? {
     guard index >= firstIndex, index <= lastIndex else { return nil }
     let segment = partition(places.count) { segments[$0].id.firstIndex <= index } - 1
-    return places[segment][Int(index.rawValue - segments[segment].id.firstIndex.rawValue)]?.hash
+    return places[segment][Int(index.rawValue - segments[segment].id.firstIndex.rawValue)]
   }
 
   /// A note for each forced membership change in the log.
@@ -190,7 +197,7 @@ package struct LogVerification: Sendable {
         if check.segment.footer != nil, try !isSealedBefore(scanner) { break }
         if let replay { merge(replay) }
       }
-      isStopped = fault != nil
+      isStopped = fault != nil || failure != nil
     } catch {
       stop(at: error)
     }
@@ -201,7 +208,11 @@ package struct LogVerification: Sendable {
   private mutating func merge(_ replay: SegmentReplay) {
     ledgerMarks.merge(replay.marks) { first, _ in first }
     memberRecords.merge(replay.memberRecords) { first, _ in first }
-    if let found = replay.fault { fault = found }
+    guard let found = replay.fault else { return }
+    guard replay.isNewer else { return fault = found }
+    let place = "batch \(found.index.rawValue) in \(found.path)"
+    failure = AuditError.otherVersion(.newer(place: place, reason: found.reason)).description
+    isNewer = true
   }
 
   /// Adds the state of the ledger after the last segment.
@@ -214,7 +225,8 @@ package struct LogVerification: Sendable {
     if let fault = LogFault(error, directory: directory) {
       self.fault = fault
     } else {
-      failure = AuditError(error, directory: directory).description
+      let problem = AuditError(error, directory: directory)
+      (failure, isNewer) = (problem.description, problem.status == .newerVersion)
     }
     isStopped = true
   }

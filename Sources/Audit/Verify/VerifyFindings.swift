@@ -24,7 +24,9 @@ extension VerifyReport {
   /// What is wrong with a node; nil if nothing is.
   private func clause(_ node: NodeVerification) -> String? {
     guard let fault = node.fault else { return nil }
-    if fault == node.backupFault { return "\(fault.path): \(fault.reason)" }
+    if fault == node.backupFault || fault == node.originals?.fault {
+      return "\(fault.path): \(fault.reason)"
+    }
     let isJournal = fault == node.journal?.fault
     let name = isJournal ? "the journal of \(node.label)" : node.label
     guard let log = isJournal ? node.journal : node.log, !fault.isCut else {

@@ -20,6 +20,12 @@ package struct NodeVerification: Sendable {
   private let known: CommittedReferences
   /// The random id of the node's data directory; nil if the hard state does not contain it.
   package let directoryID: UInt64?
+  /// The originals of a converted log; nil if there are none, or if the log is not whole.
+  private(set) var originals: OriginalsCheck?
+  /// The directory that contains the log; nil if it could not be read.
+  private var data: String?
+  /// Whether ``failure`` is a file of a newer version.
+  private var isNewer = false
 
   /// Re-reads a directory. The journal is read first, so that a running node's log contains every
   /// batch that its journal names.
@@ -29,7 +35,8 @@ package struct NodeVerification: Sendable {
   ) {
     do throws(AuditError) {
       let source = try LogSource(directory, in: files)
-      label = source.label
+      try source.requireKnownHardState(in: files)
+      (label, data) = (source.label, source.data)
       directoryID = HardState.read(files, directory: source.data).state?.directoryID
       var known = CommittedReferences(beside: [source], in: files)
       known.addHardStates([source], in: files)
@@ -46,9 +53,25 @@ package struct NodeVerification: Sendable {
     } catch {
       label = LogSource.withoutTrailingSlashes(directory)
       (log, journal, backupFault, known, directoryID) = (nil, nil, nil, CommittedReferences(), nil)
-      failure = error.description
+      (failure, isNewer) = (error.description, error.status == .newerVersion)
     }
   }
+
+  /// Checks the originals of a converted log. Adds those of `checkpoints` to `translations` that
+  /// the log does not match as it is, but did match in format 1.
+  mutating func proveConversion(
+    _ checkpoints: [LogCheckpoint], _ translations: inout [LogCheckpoint: LogCheckpoint],
+    _ files: some LogFileSystem, _ meter: ProgressMeter
+  ) {
+    guard let log, let data else { return }
+    originals = OriginalsCheck(in: data, log: log, journal: journal, &translations, files, meter)
+    translations.translate(
+      checkpoints.filter { $0.cluster == log.cluster && log.agrees(with: $0) == false },
+      by: log.directory, in: files, meter: meter)
+  }
+
+  /// Whether a newer version wrote a part of the directory.
+  package var hasNewer: Bool { isNewer || log?.isNewer == true || journal?.isNewer == true }
 
   /// Compares the log with checkpoints, the journal and the hard state.
   mutating func evaluate(_ expecting: LogExpectation) {
@@ -89,12 +112,12 @@ package struct NodeVerification: Sendable {
 
   /// The first fault. Damage takes precedence over missing parts.
   package var fault: LogFault? {
-    let faults = [log?.fault, journal?.fault, backupFault].compactMap { $0 }
+    let faults = [log?.fault, journal?.fault, originals?.fault, backupFault].compactMap { $0 }
     return faults.first { !$0.isCut } ?? faults.first
   }
   /// Why some files could not be read.
   package var failures: [String] {
-    [failure, log?.failure, journal?.failure].compactMap { $0 }
+    [failure, log?.failure, journal?.failure, originals?.failure].compactMap { $0 }
   }
 }
 
@@ -237,9 +260,14 @@ package struct VerifyReport: Sendable {
     // The logs name the members, so signatures can be evaluated now.
     var records: [MembersReference: [UInt8]] = [:]
     for node in nodes { records.merge(node.log?.memberRecords ?? [:]) { first, _ in first } }
+    let stated = (checkpoints.found + [since].compactMap(\.self)).map(\.checkpoint)
+    for position in nodes.indices {
+      nodes[position].proveConversion(stated, &checkpoints.translations, files, meter)
+    }
     checkpoints.evaluate(records)
     if let path = options.sincePath {
       since = try SignedCheckpoints.read(path, under: checkpoints.trust, in: files)
+        .translated(by: checkpoints.translations)
     }
     for position in nodes.indices {
       nodes[position].evaluate(

@@ -51,7 +51,8 @@ extension VerifyReport: Report {
   private var tone: ReportSection.Tone {
     switch verdict {
     case .intact: .good
-    case .signaturesNotChecked, .keysNotGiven, .notSignedEnough, .policyOutOfDate: .unknown
+    case .signaturesNotChecked, .keysNotGiven, .notSignedEnough, .policyOutOfDate, .newerVersion:
+      .unknown
     case .fault, .cut, .unreadable, .otherLog: .wrong
     }
   }
@@ -65,6 +66,8 @@ extension VerifyReport: Report {
       if let fault = log.fault { lines.append(line(fault, fault.sentence)) }
       lines += log.notes.map { "note: \($0)" }
     }
+    if let fault = node.originals?.fault { lines.append(line(fault, fault.sentence)) }
+    lines += (node.originals?.notes ?? []).map { "note: \($0)" }
     if let fault = node.backupFault { lines.append(line(fault, "\(fault.path): \(fault.reason)")) }
     return lines
   }
@@ -101,6 +104,7 @@ extension VerifyReport: Report {
   private func row(_ log: LogVerification) -> [ReportCell] {
     let end =
       log.fault.map { $0.isCut ? "CUT" : "FAULT" }
+      ?? (log.isNewer ? "newer version" : nil)
       ?? (log.failure != nil ? "unreadable" : log.invalidEnd != nil ? "end not valid" : "intact")
     return [
       .text(log.directory), .count(log.segmentCount), .count(log.sealedCount),
@@ -172,6 +176,13 @@ extension NodeVerification: JSONObject {
   package var json: JSONMembers {
     ["directory": label, "failures": failures, "backup_fault": backupFault]
       + (log.map { ["log": $0] } ?? [:]) + (journal.map { ["journal": $0] } ?? [:])
+      + (originals.map { ["originals": $0] } ?? [:])
+  }
+}
+
+extension OriginalsCheck: JSONObject {
+  var json: JSONMembers {
+    ["fault": fault, "notes": notes]
   }
 }
 

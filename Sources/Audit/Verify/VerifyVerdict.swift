@@ -8,6 +8,8 @@ package import SegmentLog
 package enum VerifyVerdict: String, Sendable, CaseIterable {
   /// Something is damaged, or a signature or another node contradicts it.
   case fault
+  /// A newer version wrote a file or a record. What follows it was not checked.
+  case newerVersion = "newer_version"
   /// The existing part is whole, but a later part that is signed or known to be committed is
   /// missing.
   case cut
@@ -85,6 +87,7 @@ extension VerifyReport {
       || divergences.contains { $0.kind == .fault }
       || !equivocations.isEmpty || !checkpoints.damaged.isEmpty
     if isDamaged { return .fault }
+    if nodes.contains(where: \.hasNewer) || checkpoints.hasNewer { return .newerVersion }
     if nodes.contains(where: { $0.fault != nil }) || !unreached.isEmpty { return .cut }
     if hasFailure || isEmpty { return .unreadable }
     if clusters.count > 1 || !foreign.isEmpty || isPolicyForeign
@@ -110,6 +113,7 @@ extension VerifyReport {
   package var status: AuditStatus {
     switch verdict {
     case .fault: .fault
+    case .newerVersion: .newerVersion
     case .cut: .cut
     case .unreadable: .unreadable
     case .otherLog: .otherLog
@@ -128,7 +132,7 @@ extension VerifyReport {
     switch verdict {
     case .fault: return "Not intact: \(findings)\(ends)."
     case .cut: return "Cut: \(findings)\(ends)."
-    case .unreadable: return unreadableSentence
+    case .unreadable, .newerVersion: return unreadableSentence
     case .otherLog: return otherLogSentence
     case .policyOutOfDate:
       return

@@ -4,6 +4,8 @@ package enum ExitReason: Int32, Sendable {
   case refused = 1
   /// No node was reachable, or none gave a definite answer in time.
   case unreachable = 2
+  /// A newer version of syncpay wrote the data.
+  case newerVersion = 9
   /// The command line, or a file that it names, is invalid (`EX_USAGE` of sysexits.h).
   case usage = 64
 }

@@ -87,6 +87,7 @@ struct LogOpener<FileSystem: LogFileSystem> {
         case .batch(let batch): try recovery.restore(batch)
         }
       })
+    if let (index, error) = recovery.newerBatch { throw .stopped(at: index, error) }
     for segment in store.unsealedSegments where segment.id.firstIndex < point?.segmentFirst ?? .zero
     {
       // The snapshot does not contain this segment's ledger digests. They come from the
@@ -113,7 +114,7 @@ struct LogOpener<FileSystem: LogFileSystem> {
     switch reason {
     case .otherHistory(let index): return .otherHistory(at: index)
     case .ledger(.pastUnreadable(let segment)): return .segmentNotSealed(SegmentID(segment))
-    case .ledger: return .otherLedger
+    case .ledger(let error): return error.newerReason == nil ? .otherLedger : nil
     }
   }
 }

@@ -15,6 +15,7 @@ extension NodeRecovery<PosixFileSystem> {
     let start = ContinuousClock.now
     var configuration = settings.replica
     configuration.publicKey = startupEvidence.signer.keys.publicKey
+    configuration.earlierKeys = startupEvidence.earlierKeys
     do {
       try self.init(
         PosixFileSystem(), directory: settings.dataDirectory, configuration: configuration,
@@ -28,7 +29,7 @@ extension NodeRecovery<PosixFileSystem> {
           metadata: ["reason": "\(problem)"])
       }
     } catch {
-      throw StartProblem(opening: error)
+      throw StartProblem(opening: error, in: settings.dataDirectory + "/log")
     }
     for note in snapshotNotes { logger.snapshotPassedOver(note) }
     for cut in report.cuts {

@@ -77,7 +77,7 @@ final class RepairService: @unchecked Sendable {
       if settings.isLogVouchedFor, repair.isAlone { try repair.giveUp() }
       return repair
     } catch {
-      throw StartProblem(opening: error)
+      throw StartProblem(opening: error, in: settings.dataDirectory + "/log")
     }
   }
 

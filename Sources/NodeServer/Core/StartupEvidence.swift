@@ -39,12 +39,15 @@ struct StartupEvidence: Sendable {
     (0..<NoteSigner.seedByteCount).map { _ in UInt8.random(in: 0...255) }
   }
 
-  /// Reads the evidence. Throws if the directory belongs to another node or cluster, or if the key
-  /// cannot be read.
+  /// Reads the evidence. Throws if the directory belongs to another node, cluster or version, or if
+  /// the key cannot be read.
   init(_ settings: NodeSettings, logger: Logger) throws(StartProblem) {
     node = settings.id
     announced = (settings.name, settings.announcedAddress)
     cluster = settings.replica.cluster
+    if let version = OtherVersion(of: settings.dataDirectory, in: PosixFileSystem()) {
+      throw .otherVersion(version)
+    }
     do throws(LogError) {
       try HardStateFile.requireOwner(
         node, of: cluster, PosixFileSystem(), directory: settings.dataDirectory)
@@ -82,6 +85,13 @@ struct StartupEvidence: Sendable {
     }
     logger.notice(
       "this node's public key", metadata: ["key": "\(signer.keys.publicKey.base64)"])
+  }
+
+  /// The members' keys in a stored policy that was not made from the log: the policy from before
+  /// `syncpay upgrade`. The first policy that the log gives replaces it.
+  var earlierKeys: [NodeID: [UInt8]] {
+    guard let policy, policy.membersEvent == nil else { return [:] }
+    return policy.publicKeys(in: cluster)
   }
 
   /// The last log index that this node has signed; zero if it has signed none.

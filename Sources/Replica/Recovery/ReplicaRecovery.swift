@@ -125,6 +125,20 @@ package struct ReplicaRecovery: ~Copyable {
     do throws(LedgerError) { try applyCommitted() } catch { throw .ledger(error) }
   }
 
+  /// The first batch that is not applied yet and has a record of a newer version; nil if there is
+  /// none. The node could not apply it once it is committed.
+  package var newerBatch: (index: LogIndex, error: RestoreError)? {
+    var index = state.last.index.next
+    while let batch = entries[index] {
+      let (records, first) = (batch.records, batch.header.firstSequence)
+      if let error = RecordCursor.newerRecord(in: records.span.bytes, from: first) {
+        return (index, .ledger(error))
+      }
+      index = index.next
+    }
+    return nil
+  }
+
   /// The members with their addresses, by the part of the log read so far.
   package var members: [ClusterMember] { changes.reachable }
 

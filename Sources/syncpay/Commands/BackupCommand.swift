@@ -24,7 +24,8 @@ struct BackupCommand: OperatorCommand {
       All syncpay-audit commands can read it.
 
       Exit codes: 0 the backup is complete; 1 it does not match what was signed, or cannot be \
-      written; 2 the node could not be reached; 64 invalid command line.
+      written; 2 the node could not be reached; 9 a newer version wrote the log; 64 invalid \
+      command line.
 
       Example: syncpay backup backups/monday --node http://127.0.0.1:5001
       """)
@@ -137,7 +138,8 @@ struct LogCopy {
     } catch let lost as SourceLost {
       throw lost
     } catch let problem as BackupProblem {
-      throw .final(CommandFailure(.refused, problem.sentence))
+      let reason: ExitReason = problem.isOfNewerVersion ? .newerVersion : .refused
+      throw .final(CommandFailure(reason, problem.sentence))
     } catch {
       throw .unreachable("\(error)")
     }

@@ -27,7 +27,7 @@ struct RestoreCommand: OperatorCommand {
       replaced by new ones, and old trust policies do not lead to the new keys.
 
       Exit codes: 0 restored; 1 the backup is unfinished, changed or does not match what was \
-      signed; 64 invalid command line.
+      signed, or needs 'syncpay upgrade' first; 9 a newer version wrote it; 64 invalid command line.
 
       Example: syncpay restore backups/monday --data run/node1/data --number 1 --policy trusted.txt
       """)
@@ -81,7 +81,7 @@ struct RestoreCommand: OperatorCommand {
           "The keys in the backup were trusted; give your own copy of the keys with --policy.")
       }
     } catch {
-      throw CommandFailure(.refused, error.sentence)
+      throw CommandFailure(error.isOfNewerVersion ? .newerVersion : .refused, error.sentence)
     }
   }
 }

@@ -1,0 +1,91 @@
+import SegmentLog
+
+/// The places of the files while a directory is converted.
+///
+/// Everything new is first written to `upgrade.partial`, which has `new/` with the converted files
+/// and `format-1/` for the originals. Until it is renamed to `upgrade.ready`, no original has
+/// changed. After that, files are only renamed (``UpgradeExchange``).
+enum UpgradeLayout {
+  static let partial = "upgrade.partial"
+  static let ready = OtherVersion.unfinishedName
+  static let converted = "new"
+  static let originals = OtherVersion.originalsName
+
+  static let log = BackupLayout.logName
+  static let journal = "journal"
+  static let evidence = "evidence"
+  static let hardState = "hardstate"
+  /// The subdirectories whose files are originals.
+  static let folders = [log, journal, evidence, "snapshots"]
+  /// The private key stays where it is.
+  static let key = "\(evidence)/key"
+  /// Files that are valid in both formats. They stay, and the originals get a copy.
+  static let shared = ["\(evidence)/policy", BackupLayout.checkpointName, BackupLayout.policyName]
+}
+
+/// A segment in an archive, which a symbolic link in the log's directory points to.
+///
+/// The converted segment takes its place, and the original moves to `format-1/` beside it. So a
+/// node that shares the archive finds the original also after another node was converted.
+struct ArchiveLink {
+  private static let stagedMark = ".upgrade-"
+  /// Leads to the log's directory from `new/log` in the staging directory.
+  private static let fromStaging = "../../../\(UpgradeLayout.log)/"
+  /// Leads to the log's directory from `format-1/log`.
+  private static let fromOriginals = "../../\(UpgradeLayout.log)/"
+
+  /// The link's content: an absolute path, or one relative to the log's directory.
+  let target: String
+  private let log: String
+
+  /// The link `name` in the directory `log`; nil if that is a file.
+  init?(_ name: String, in log: String, _ files: some LogFileSystem) throws(FileError) {
+    guard SegmentID(fileName: name) != nil, let target = try files.linkTarget("\(log)/\(name)")
+    else { return nil }
+    (self.target, self.log) = (target, log)
+  }
+
+  /// The link for which ``stagedTarget(_:)`` gave `staged`, and the staged file's path.
+  static func staged(_ staged: String, log: String) -> (link: ArchiveLink, path: String) {
+    let own = staged.hasPrefix("/") ? staged[...] : staged.dropFirst(fromStaging.count)
+    let end = own.ranges(of: stagedMark).last?.lowerBound ?? own.endIndex
+    let link = ArchiveLink(target: String(own[..<end]), log: log)
+    return (link, link.resolved(String(own)))
+  }
+
+  private init(target: String, log: String) { (self.target, self.log) = (target, log) }
+
+  /// The archive's file.
+  var path: String { resolved(target) }
+  /// The archive's directory.
+  var directory: String { LogSource.parent(of: path) }
+  /// Where the original is kept.
+  var keptPath: String { resolved(kept) }
+  /// The content of the link among the originals.
+  var keptTarget: String { target.hasPrefix("/") ? kept : Self.fromOriginals + kept }
+
+  /// Where the converted segment is written. `owner` tells nodes apart that share the archive.
+  func stagedPath(_ owner: UInt64) -> String { "\(path)\(Self.stagedMark)\(owner)" }
+
+  /// The content of the link in the staging directory.
+  func stagedTarget(_ owner: UInt64) -> String {
+    "\(target.hasPrefix("/") ? "" : Self.fromStaging)\(target)\(Self.stagedMark)\(owner)"
+  }
+
+  /// Whether the archive's file is still the original, and not a converted one or missing.
+  func holdsOriginal(_ files: some LogFileSystem) -> Bool {
+    if case .older? = OtherVersion(segment: path, of: directory, files) { true } else { false }
+  }
+
+  /// The path of the original: where it is kept, if another node has moved it there.
+  func originalPath(_ files: some LogFileSystem) -> String {
+    !holdsOriginal(files) && (try? files.open(keptPath, .read)) != nil ? keptPath : path
+  }
+
+  private var kept: String {
+    let name = target.lastIndex(of: "/").map { target.index(after: $0) } ?? target.startIndex
+    return "\(target[..<name])\(UpgradeLayout.originals)/\(target[name...])"
+  }
+
+  private func resolved(_ text: String) -> String { text.hasPrefix("/") ? text : "\(log)/\(text)" }
+}
