@@ -1,0 +1,49 @@
+import Foundation
+import Testing
+
+extension EndToEnd {
+  /// What users stored with a release opens, whole.
+  @Suite struct StoredDataTests {
+    @Test func `the data of every release is there`() {
+      let released = StoredData.archives(in: "released")
+      #expect(
+        Set(released).isSuperset(of: ["released/c65e216.tar.gz", "released/f1c1077d.tar.gz"]))
+      #expect(StoredData.archives(in: "format-1").count >= 4)
+    }
+
+    @Test(arguments: StoredData.archives(in: "released") + StoredData.archives(in: "format-1"))
+    func `stored data verifies, gives its old answers and takes new payments`(
+      archive: String
+    ) async throws {
+      try await StoredData.use(archive) { data in
+        let (cluster, audit) = (data.cluster, "syncpay-audit")
+        try data.expect(0, audit, ["verify-receipt", data.path("receipt.txt")] + data.policy)
+        try data.upgrade()
+        let verify = ["verify"] + data.directories + data.policy
+        try data.expect(0, audit, verify + ["--checkpoint", data.kept])
+        try data.expect(0, audit, ["verify", data.backup] + data.policy)
+
+        try cluster.start()
+        let node = cluster.nodes[min(1, cluster.nodes.count - 1)]
+        try data.expectOldAnswers(from: node)
+        let old = try data.receipt(of: data.expected["applied"].array[1], from: node)
+        for receipt in [try data.pay(at: node), old] {
+          try data.expect(0, audit, ["verify-receipt", receipt] + data.policy)
+        }
+        // The log names the keys that the release signed with.
+        let trusted = try String(contentsOfFile: data.path("trusted.txt"), encoding: .utf8)
+        func keys(_ policy: String) -> [Substring] {
+          policy.split(separator: "\n").filter { !$0.hasPrefix("#") }
+        }
+        try eventually("the trust policy is made from the log") {
+          try node.get("/v1/trust-policy").body.hasPrefix("# members")
+        }
+        #expect(keys(try node.get("/v1/trust-policy").body) == keys(trusted))
+        try cluster.waitForAgreement()
+        for node in cluster.nodes { node.kill() }
+        try data.expect(0, audit, verify)
+        try data.expect(0, audit, verify + ["--since", data.kept])
+      }
+    }
+  }
+}
