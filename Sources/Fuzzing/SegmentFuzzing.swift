@@ -92,7 +92,9 @@ enum SegmentFuzzing {
       let isFollowed = iterator.summary.isContinued(by: segment.header)
       precondition(!isFollowed || scan.headers.isEmpty, "a segment does not continue itself")
     } catch {
-      precondition(error.damagedSegment == id, "a scan fails only because of damage")
+      precondition(
+        error.damagedSegment == id || error.newerVersion(in: directory) != nil,
+        "a scan fails only because of damage or a newer version")
     }
     return scan
   }

@@ -76,6 +76,9 @@ package enum OtherVersion: Error, Hashable, Sendable {
   /// or if its file header cannot be read.
   package init?(segment path: String, of directory: String, _ files: some LogFileSystem) {
     guard let file = try? files.open(path, .read),
+      let start = try? file.read(at: 0, count: SegmentHeader.byteCount),
+      (try? SegmentHeader.decode(start.span.bytes)) == nil,
+      // The header of a newer version may be longer.
       let bytes = try? file.read(at: 0, count: SegmentFormat.headerByteCountMax)
     else { return nil }
     do throws(Damage) {
