@@ -73,9 +73,8 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-system", from: "1.8.1"),
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
     .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
-    .package(
-      url: "https://github.com/apple/swift-configuration", from: "1.4.0",
-      traits: ["JSON", "CommandLineArguments"]),
+    // Its trait JSON needs all of Foundation, whose Unicode tables add 39 MB to a program.
+    .package(url: "https://github.com/apple/swift-configuration", from: "1.4.0", traits: []),
     .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1"),
     .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
@@ -137,7 +136,7 @@ let package = Package(
         "SegmentLog", "Trust", "Telemetry", "Certificates",
         "HostFiles", "Replica", "NodeRuntime", nioCore, nioPosix, nioHTTP1, nioSSL,
         x509, jwt, hummingbird, lifecycle,
-        logging, configuration, systemPackage,
+        logging, configuration,
       ]),
     library(
       "Simulation",

@@ -1,6 +1,6 @@
 import Bytes
 import Crypto
-import Foundation
+import FoundationEssentials
 import Glibc
 import SwiftASN1
 package import X509

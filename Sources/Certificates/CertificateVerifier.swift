@@ -1,5 +1,5 @@
 package import Bytes
-import Foundation
+import FoundationEssentials
 import SwiftASN1
 @_spi(DisableValidityCheck) package import X509
 

@@ -82,12 +82,6 @@ package struct GivenFiles: LogFileSystem {
   /// Returns the free disk space, like ``PosixFileSystem``.
   package func freeByteCount(_ directory: String) -> UInt64? { base.freeByteCount(directory) }
 
-  /// Returns a path at which this process can open the content again. For a pipe the path is valid
-  /// only during this value's lifetime.
-  package func lastingPath(_ path: String) throws(FileError) -> String {
-    Self.isPipe(path) ? "/proc/self/fd/\(try kept.file(path).descriptor)" : path
-  }
-
   private static func isPipe(_ path: String) -> Bool {
     guard path != "-" else { return true }
     var status = stat()

@@ -1,7 +1,6 @@
 import ArgumentParser
 import Audit
 import CommandKit
-import Foundation
 
 /// `syncpay-audit skew`.
 struct SkewCommand: ParsableCommand {
@@ -135,7 +134,7 @@ struct SkewCommand: ParsableCommand {
         let page = Array(report.page.utf8)
         try Interruption.deferred { try Files.replace(html, with: page) }
       } catch {
-        Terminal.complain("\(html) cannot be written: \(error.localizedDescription)")
+        Terminal.complain("\(html) cannot be written: \(Files.reason(of: error))")
         throw ExitCode(AuditStatus.unreadable)
       }
     }

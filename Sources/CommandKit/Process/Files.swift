@@ -49,6 +49,12 @@ package enum Files {
     try Data(bytes).write(to: file.resolvingSymlinksInPath(), options: .atomic)
   }
 
+  /// The cause of an error of ``replace(_:with:)``, in the words of the system.
+  package static func reason(of error: any Error) -> String {
+    guard let cause = (error as? CocoaError)?.underlying as? POSIXError else { return "\(error)" }
+    return String(cString: strerror(cause.code.rawValue))
+  }
+
   /// Creates a directory and its missing parents.
   package static func makeDirectory(_ path: String) throws(CommandFailure) {
     do {

@@ -1,9 +1,10 @@
 import Bytes
+import Configuration
 import HostFiles
 import JSONText
 import SegmentLog
 
-/// Validates a settings file before any setting is read from it.
+/// Reads and validates a settings file.
 ///
 /// A misspelt key, a value of the wrong type or a repeated key is an error. Otherwise the node
 /// would silently use the default.
@@ -11,18 +12,22 @@ struct SettingsFile {
   private let path: String
   private let bytes: [UInt8]
   private var scanner: JSONScanner
+  /// The settings read so far, by their full keys.
+  private var values: [String: ConfigContent] = [:]
 
   private static let byteCountMax = 1 << 20
 
-  /// Validates the file at `path`. Throws if the file cannot be read, or with line and column if
-  /// its content is invalid.
-  static func check(_ path: String, in files: GivenFiles) throws(SettingsProblem) {
+  /// The settings in the file at `path`, by their full keys. Throws if the file cannot be read, or
+  /// with line and column if its content is invalid.
+  static func read(_ path: String) throws(SettingsProblem) -> [String: ConfigContent] {
     let bytes: [UInt8]
+    let files = GivenFiles()
     do throws(FileError) { bytes = try files.content(path, byteCountMax: byteCountMax) } catch {
       throw .unreadable(path: path, reason: "\(error)")
     }
     var file = SettingsFile(path: path, bytes: bytes, scanner: JSONScanner(bytes.span.bytes))
     try file.check()
+    return file.values
   }
 
   private mutating func check() throws(SettingsProblem) {
@@ -40,13 +45,13 @@ struct SettingsFile {
     while let key = try member() {
       let name = prefix + key.text(in: bytes.span.bytes)
       let position = key.range.lowerBound - 1
-      guard seen.insert(name).inserted else {
+      guard seen.insert(name).inserted, values[name] == nil else {
         throw problem(at: position, "\(name) is given twice")
       }
       let start = scanner.offset
       let value = try value()
       if let setting = SettingKey.all.first(where: { $0.name == name }) {
-        try check(value, of: setting, at: start)
+        values[name] = try content(value, of: setting, at: start)
       } else if case .object = value,
         SettingKey.all.contains(where: { $0.name.hasPrefix(name + ".") })
       {
@@ -58,23 +63,27 @@ struct SettingsFile {
     }
   }
 
-  private mutating func check(
+  private mutating func content(
     _ value: JSONValue, of setting: SettingKey, at position: Int
-  ) throws(SettingsProblem) {
+  ) throws(SettingsProblem) -> ConfigContent {
     let wanted: String
     switch (setting.kind, value) {
-    case (.integer, .number(let number))
-    where Int(String(decoding: number.text(in: bytes.span.bytes), as: UTF8.self)) != nil:
-      return
-    case (.boolean, .boolean), (.text, .string): return
+    case (.integer, .number(let number)):
+      let digits = String(decoding: number.text(in: bytes.span.bytes), as: UTF8.self)
+      if let integer = Int(digits) { return .int(integer) }
+      wanted = "a whole number"
+    case (.boolean, .boolean(let flag)): return .bool(flag)
+    case (.text, .string(let text)): return .string(text.text(in: bytes.span.bytes))
     case (.list, .array):
+      var texts: [String] = []
       while try element() {
         let start = scanner.offset
-        guard case .string = try self.value() else {
+        guard case .string(let text) = try self.value() else {
           throw problem(at: start, "\(setting.name) must be a list of texts")
         }
+        texts.append(text.text(in: bytes.span.bytes))
       }
-      return
+      return .stringArray(texts)
     case (.integer, _): wanted = "a whole number"
     case (.boolean, _): wanted = "true or false"
     case (.text, _): wanted = "text"

@@ -1,10 +1,7 @@
 import Bytes
 import Configuration
-import Foundation
-import HostFiles
 import Ledger
 import Logging
-import SystemPackage
 
 /// Reads a node's settings. Precedence: flags, environment variables, file, defaults.
 package struct SettingsLoader: Sendable {
@@ -19,18 +16,7 @@ package struct SettingsLoader: Sendable {
     providers.append(
       EnvironmentVariablesProvider(environmentVariables: environment)
         .prefixKeys(with: "syncpay"))
-    if let file {
-      let files = GivenFiles()
-      // A file that came through a pipe exists only as long as `files`.
-      defer { withExtendedLifetime(files) {} }
-      try SettingsFile.check(file, in: files)
-      do {
-        let path = try files.lastingPath(file)
-        providers.append(try await FileProvider<JSONSnapshot>(filePath: FilePath(path)))
-      } catch {
-        throw .unreadable(path: file, reason: "\(error)")
-      }
-    }
+    if let file { providers.append(Self.provider("file", try SettingsFile.read(file))) }
     reader = ConfigReader(providers: providers)
   }
 
@@ -316,7 +302,7 @@ package struct SettingsLoader: Sendable {
   private static func flagProvider(
     _ flags: [String]
   ) throws(SettingsProblem) -> InMemoryProvider {
-    var values: [AbsoluteConfigKey: ConfigValue] = [:]
+    var values: [String: ConfigContent] = [:]
     for flag in flags {
       let parts = flag.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
       guard parts.count == 2 else { throw .malformedFlag(flag) }
@@ -340,8 +326,17 @@ package struct SettingsLoader: Sendable {
       case .text: content = .string(text)
       case .list: content = .stringArray(text.split(separator: ",").map(String.init))
       }
-      values[AbsoluteConfigKey(ConfigKey(name))] = ConfigValue(content, isSecret: false)
+      values[name] = content
     }
-    return InMemoryProvider(name: "flags", values: values)
+    return provider("flags", values)
+  }
+
+  private static func provider(_ name: String, _ values: [String: ConfigContent])
+    -> InMemoryProvider
+  {
+    let pairs = values.map {
+      (AbsoluteConfigKey(ConfigKey($0.key)), ConfigValue($0.value, isSecret: false))
+    }
+    return InMemoryProvider(name: name, values: Dictionary(uniqueKeysWithValues: pairs))
   }
 }
