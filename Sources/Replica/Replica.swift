@@ -13,7 +13,11 @@ import SegmentLog
 ///
 /// A batch is applied when it is committed *and* durable on this node. So every payment that this
 /// node has confirmed can be read from its own segments.
-package struct Replica: ~Copyable {
+///
+/// HAZARD: a copy shares the ledger with the original, so only the owner may step a replica. The
+/// type is not `~Copyable`, because checking the moves of its several hundred fields in every method
+/// doubles the time to compile this target.
+package struct Replica {
   /// The settings of the replica, fixed at its start.
   package let configuration: ReplicaConfiguration
   /// The consensus state machine.

@@ -6,7 +6,7 @@ import SegmentLog
 
 /// Builds a leader's batches. Collects records until the pipeline has room for another batch, and
 /// then builds the batch that follows the last one of the log.
-struct BatchSequencer: ~Copyable {
+struct BatchSequencer {
   /// The sequence of the next event after the log's last one.
   private(set) var nextSequence: EventSequence
   /// Batches of single payments and small groups that wait to be proposed, oldest first. None is
@@ -24,7 +24,7 @@ struct BatchSequencer: ~Copyable {
   /// proposed before it.
   private(set) var building: BuildingBatch?
   private var buildCount: UInt64 = 0
-  private var builder: BatchBuilder
+  private var builder: BuilderBox
   private var stageBuilder: BuilderBox
   private let eventsMax: Int
   private let byteCountMax: Int
@@ -55,7 +55,7 @@ struct BatchSequencer: ~Copyable {
   init(_ configuration: ReplicaConfiguration, nextSequence: EventSequence) {
     self.nextSequence = nextSequence
     compressionLevel = configuration.compressionLevel
-    builder = BatchBuilder(compressionLevel: configuration.compressionLevel)
+    builder = BuilderBox(compressionLevel: configuration.compressionLevel)
     stageBuilder = BuilderBox(compressionLevel: configuration.compressionLevel)
     eventsMax = configuration.batchEventsMax
     byteCountMax = configuration.batchByteCountMax
@@ -146,13 +146,13 @@ struct BatchSequencer: ~Copyable {
   mutating func setCompressionLevel(_ level: Int) {
     guard level != compressionLevel else { return }
     compressionLevel = level
-    builder = BatchBuilder(compressionLevel: level)
+    builder = BuilderBox(compressionLevel: level)
     stageBuilder = BuilderBox(compressionLevel: level)
   }
 
   /// Builds the batch that follows the log's last one.
   mutating func build(_ open: OpenBatch, at position: Place) throws(BatchError) -> Batch {
-    try builder.build(fields(open, position), records: open.records)
+    try builder.builder.build(fields(open, position), records: open.records)
   }
 
   /// Lets the batch stage build the batch that follows the log's last one.

@@ -34,7 +34,7 @@ package struct BatchWork: Sendable {
   }
 }
 
-/// The builder of the batch stage. Only one ``BatchWork`` at a time uses it.
+/// A builder for the loop or for the batch stage. Only one ``BatchWork`` at a time uses the latter.
 ///
 /// `@unchecked Sendable`: the sequencer hands it over with the work, and gives out no other work
 /// before this one is back or its builder is replaced.
