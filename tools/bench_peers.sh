@@ -34,5 +34,5 @@ if has_postgres || without_service postgresql; then
 else
   say "bench_peers: postgresql cannot be installed; PostgreSQL is left out."
 fi
-build_release
+build_release syncpayd syncpay syncpay-bench
 exec python3 "$(dirname "${BASH_SOURCE[0]}")/bench_peers.py" --bin "$BIN" "$@" "${peers[@]}"

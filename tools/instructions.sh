@@ -4,6 +4,7 @@
 # Unlike times, counts hardly change from run to run, so they show small changes of the code.
 # Needs valgrind, whose processor has AVX2 but no SHA instructions: steps that hash take
 # fewer instructions on most servers. Writes a table to FILE (default: data/instructions.txt).
+# SYNCPAY_BIN may name a directory with syncpay-bench; otherwise it is built.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
@@ -11,21 +12,17 @@ source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 
 events=65536
 batch=8192
-configuration=release
 if [ "${1:-}" = --toy ]; then
   shift
   events=2000
   batch=500
-  configuration=debug
 fi
 file=${1:-data/instructions.txt}
-program=.build/$configuration/syncpay-bench
 
 command -v valgrind >/dev/null || install_packages valgrind ||
   fail "valgrind is not installed"
-options=(-c debug)
-[ "$configuration" = debug ] || options=("${release[@]}")
-[ -x "$program" ] || swift build "${options[@]}" --product syncpay-bench >&2
+[ -n "${SYNCPAY_BIN:-}" ] || build_release syncpay-bench
+program=${SYNCPAY_BIN:-$BIN}/syncpay-bench
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 # Valgrind cannot read the compiler's debug information; the symbols are enough.

@@ -75,34 +75,65 @@ check_lz4() {
       "on other systems, install LZ4 with its headers and its command."
 }
 
-# build ARGUMENT...: runs 'swift build'. On a terminal it shows the last line of the output; the
-# whole output is printed only if it fails.
+# skip REASON: reports a check that cannot run here. With CI=true this fails, unless
+# .ci/allowed-skips has the reason.
+skip() { printf 'skipped: %s\n' "$*" | tools/check_skips.sh >&2; }
+
+# show_progress TITLE: reads the output of a build. On a terminal it shows the newest step, in a log
+# file or a pipe one step every 20 seconds.
+show_progress() {
+  local line shown=$SECONDS time
+  while IFS= read -r line; do
+    printf -v time '%d:%02d' $((SECONDS / 60)) $((SECONDS % 60))
+    if [ -t 2 ]; then
+      printf '\r\033[K%.78s' "$time $1 $line" >&2
+    elif ((SECONDS - shown >= 20)); then
+      printf '%.120s\n' "$time $1 $line" >&2
+      shown=$SECONDS
+    fi
+  done
+  if [ -t 2 ]; then printf '\r\033[K' >&2; fi
+}
+
+# build ARGUMENT...: runs 'swift build' and shows its progress. The whole output is appended to
+# .build/build.log, and printed if the build fails.
 build() {
-  local log status=0
-  log=$(mktemp)
-  if [ -t 2 ]; then
-    swift build "$@" 2>&1 | tee "$log" |
-      while IFS= read -r line; do printf '\r\033[K%.78s' "$line" >&2; done || status=$?
-    printf '\r\033[K' >&2
-  else
-    swift build "$@" >"$log" 2>&1 || status=$?
-  fi
-  if [ "$status" -ne 0 ]; then cat "$log" >&2; fi
-  rm -f "$log"
+  local log=.build/build.log start status=0
+  mkdir -p .build
+  printf '$ swift build %s\n' "$*" >>"$log"
+  start=$(wc -l <"$log")
+  swift build "$@" 2>&1 | tee -a "$log" | show_progress "${building:-}" || status=$?
+  if [ "$status" -ne 0 ]; then tail -n "+$start" "$log" | grep -v '^\[[0-9/]*\] ' >&2; fi
   return "$status"
 }
 
-# How programs are built for use. With Swift's runtime inside, they make a fifth more payments and
-# need no Swift on the machine. Other options would build everything again.
-release=(-c release --static-swift-stdlib)
+# Options of every build. SYNCPAY_DEBUG_INFO=1 adds debug information, for a debugger or a profiler.
+common=(-Xcxx -fmodules -Xcxx "-fmodules-cache-path=$PWD/.build/cxx-modules"
+  -Xcxx -include -Xcxx "$PWD/tools/boringssl.h")
+[ "${SYNCPAY_DEBUG_INFO:-}" = 1 ] || common+=(-debug-info-format none)
 
-# build_release: builds in release mode and sets BIN to the directory of the programs.
+# How programs are built for use and for tests. With Swift's runtime inside, they make a fifth more
+# payments and need no Swift on the machine. Other options would build everything again. The test
+# program has the shared runtime, but its modules name libraries that only the static one has.
+check_swift
+runtime=$(swiftc -print-target-info | sed -n 's/.*"runtimeResourcePath": "\(.*\)".*/\1/p')
+export SYNCPAY_FRONTEND=$runtime/../../bin/swift-frontend
+release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L${runtime}_static/linux"
+  -Xswiftc -driver-use-frontend-path -Xswiftc "$PWD/tools/frontend.sh")
+
+# build_release [PROGRAM...]: builds these programs in release mode, by default the three that users
+# run. Sets BIN to their directory.
 build_release() {
-  say "Building in release mode; the first build takes some minutes."
-  build "${release[@]}"
-  BIN=$(swift build "${release[@]}" --show-bin-path)
+  local programs=("$@") number
+  [ $# -gt 0 ] || programs=(syncpayd syncpay syncpay-audit)
+  [ -e .build/release/syncpayd ] ||
+    say "Building; the first time takes about BUILD_MINUTES minutes on 2 cores. Log: .build/build.log"
+  for number in "${!programs[@]}"; do
+    building="${programs[number]} ($((number + 1)) of ${#programs[@]})" \
+      build "${release[@]}" --product "${programs[number]}"
+  done
+  BIN=$PWD/.build/release
   export BIN
 }
 
-check_swift
 check_lz4

@@ -1,5 +1,9 @@
 #!/usr/bin/env bash
-# Checks the formatting, builds everything and runs all tests. Arguments are passed to 'swift test'.
+# Builds everything and runs all tests:
+#   tools/test.sh [--debug] [--filter REGEX | --skip REGEX]...
+# The tests use the release build, so the programs that tools/quick_demo.sh built are not built
+# again. --debug uses a debug build: it has assertions, and compiles a change sooner.
+# With CI=true a skipped test fails the run, unless .ci/allowed-skips has its reason.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
@@ -32,6 +36,8 @@ python3 -c 'import cryptography' 2>/dev/null || /usr/bin/python3 -c 'import cryp
   wanted+=(python3-cryptography)
 # The test of the commands in README.md runs curl.
 command -v curl >/dev/null || wanted+=(curl)
+# The test of the count of instructions.
+command -v valgrind >/dev/null || wanted+=(valgrind)
 # The tests of TLS use it as an independent client.
 command -v openssl >/dev/null || wanted+=(openssl)
 # Network tests create namespaces with these commands. They also need root, and are skipped without
@@ -43,38 +49,64 @@ if [ ${#wanted[@]} -gt 0 ]; then
     say "test: ${wanted[*]} could not be installed; tests that need them are skipped."
 fi
 
-say "Checking the formatting."
-swift format lint --strict -r Sources Tests Package.swift
-say "Building everything with its tests; the first build takes some minutes."
-build --build-tests
+options=("${release[@]}")
+if [ "${1:-}" = --debug ]; then
+  shift
+  options=(-c debug "${common[@]}")
+fi
+say "Building everything with its tests. Log: .build/build.log"
+building=tests build "${options[@]}" --build-tests
+export NO_COLOR=1
+tests=("$(swift build "${options[@]}" --show-bin-path)/syncpayPackageTests.xctest"
+  --testing-library swift-testing)
 scratch=$(mktemp -d)
 output=$scratch/output
-others_group=
+groups=()
 cleanup() {
-  if [ -n "$others_group" ]; then kill -- "-$others_group" 2>/dev/null || true; fi
+  for group in "${groups[@]}"; do kill -- "-$group" 2>/dev/null || true; done
   rm -rf "$scratch"
 }
 trap cleanup EXIT
-status=0
-if [ $# -gt 0 ]; then
-  swift test --skip-build "$@" 2>&1 | tee "$output" || status=$?
-else
-  # The end-to-end tests wait for real nodes most of the time. The others use the processors
-  # meanwhile, in a session of their own, with the lowest priority.
-  export NO_COLOR=1
-  tests=("$(swift build --show-bin-path)/syncpayPackageTests.xctest" --testing-library swift-testing)
+
+# run_all: runs each end-to-end suite in a process of its own, several at a time, because they wait
+# for real nodes most of the time. The other tests use the processors meanwhile, in a session of
+# their own, with the lowest priority.
+run_all() {
+  local status=0 group
+  "${tests[@]}" --list-tests | sed -n 's|^\(EndToEndTests\.[^/]*/[^/(]*\).*|\1|p' | sort -u \
+    >"$scratch/suites"
+  [ -s "$scratch/suites" ] || fail "no end-to-end suite was found"
   setsid bash -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' - \
     "${tests[@]}" --skip EndToEndTests >"$scratch/others" 2>&1 &
-  others_group=$!
-  "${tests[@]}" --filter EndToEndTests 2>&1 | tee "$output" || status=$?
-  wait "$others_group" || status=$?
-  others_group=
+  groups+=($!)
+  setsid xargs -a "$scratch/suites" -d '\n' -P "${SYNCPAY_TEST_JOBS:-3}" -I '{}' bash -c '
+    log=$(mktemp -p "$1")
+    "${@:3}" --filter "^$2\b" >"$log" 2>&1
+    status=$?
+    [ $status -eq 0 ] || echo "error: $2 ended with status $status" >>"$log"
+    flock "$1/output" tee -a "$1/output" <"$log"
+    exit $((status != 0))' - "$scratch" '{}' "${tests[@]}" &
+  groups+=($!)
+  for group in "${groups[@]}"; do wait "$group" || status=1; done
+  groups=()
   tee -a "$output" <"$scratch/others"
+  return $status
+}
+
+status=0
+if [ $# -gt 0 ]; then
+  "${tests[@]}" "$@" 2>&1 | tee "$output" || status=$?
+else
+  run_all || status=$?
 fi
 # Once more at the end, where they are easily found among thousands of lines. A failure is
 # followed by its details, up to the next event of a test.
 awk '/^(◇|✔|✘|➜) / { left = 0 }
   /^✘ .*recorded an issue/ { left = 41 }
-  left > 0 || /^➜ .*skipped|^✘ .*Test run|^(Fatal error|error:)/ { print substr($0, 1, 400); left-- }' \
+  left > 0 || /^✘ .*Test run|^(Fatal error|error:)/ { print substr($0, 1, 400); left-- }' \
   "$output" >&2
+tools/check_skips.sh <"$output" >&2 || status=1
+awk '/^. Test run / { next } /^✔ Test / { passed++ } /^✘ Test .* failed after / { failed++ }
+  /^➜ / { skipped++ }
+  END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped }' "$output"
 exit $status

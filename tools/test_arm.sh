@@ -8,7 +8,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 
 if ! command -v qemu-aarch64 aarch64-linux-gnu-gcc python3 | wc -l | grep -qx 3; then
   install_packages qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross python3 || {
-    say "test_arm: skipped, because qemu-user or the libraries for aarch64 cannot be installed."
+    skip "qemu-user or the libraries for aarch64 cannot be installed"
     exit 0
   }
 fi

@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# Runs the linters: swift format, ruff, mypy --strict outside Tests, and shellcheck. The last three
+# skip the files in .ci/unlinted. Installs ruff and mypy into .build/lint, and shellcheck with apt.
+set -euo pipefail
+
+# shellcheck source=tools/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+
+python_tools=(ruff==0.17.8 mypy==2.5.0)
+environment=.build/lint
+
+install_python_tools() {
+  [ "$(cat "$environment/versions" 2>/dev/null)" != "${python_tools[*]}" ] || return 0
+  say "lint: installing ${python_tools[*]} into $environment"
+  python3 -m venv --clear "$environment" >/dev/null 2>&1 ||
+    { install_packages python3-venv && python3 -m venv --clear "$environment"; } ||
+    fail "python3 with its module venv is missing"
+  "$environment/bin/pip" install --quiet --disable-pip-version-check "${python_tools[@]}"
+  echo "${python_tools[*]}" >"$environment/versions"
+}
+
+# checked ENDING: prints the project's files with this ending, without those in .ci/unlinted.
+checked() {
+  find .ci Sources Tests data tools -type f -name "*.$1" | sort | grep -vxFf .ci/unlinted || true
+}
+
+mapfile -t shell < <(checked sh)
+mapfile -t python < <(checked py)
+mapfile -t typed < <(checked py | grep -v '^Tests/')
+command -v shellcheck >/dev/null || install_packages shellcheck || fail "missing: shellcheck"
+install_python_tools
+
+status=0
+shellcheck --external-sources "${shell[@]}" || status=1
+if [ ${#python[@]} -gt 0 ]; then
+  "$environment/bin/ruff" check --quiet --no-cache --line-length 100 --extend-select E,W,I,B,UP \
+    "${python[@]}" || status=1
+fi
+if [ ${#typed[@]} -gt 0 ]; then
+  "$environment/bin/mypy" --strict --follow-imports silent --cache-dir "$environment/cache" \
+    "${typed[@]}" || status=1
+fi
+swift format lint --strict --parallel -r Sources Tests Package.swift || status=1
+[ "$status" -ne 0 ] || say "The linters found nothing."
+exit "$status"

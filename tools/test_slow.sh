@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# The checks that are too slow for CI. Run them before a feature is called done:
+#   tools/test_slow.sh [CHECK]...   default: all, which takes hours on 2 cores
+#     debug     all tests in a debug build, which has the assertions
+#     worlds    2,000 simulated clusters with new seeds
+#     chaos     10 minutes of faults on real nodes; needs root
+#     fuzz      one minute for each decoder
+#     upgrade   a rolling upgrade from release f1c1077d
+#     install   a fresh clone: installation, the demo, a package that uses SyncpayKit
+set -euo pipefail
+
+usage() { sed -n '2,9s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
+all=(debug worlds chaos fuzz upgrade install)
+for check in "$@"; do
+  case $check in -h | --help) usage && exit 0 ;; esac
+  [[ " ${all[*]} " == *" $check "* ]] || { usage >&2 && exit 64; }
+done
+[ $# -gt 0 ] || set -- "${all[@]}"
+
+# shellcheck source=tools/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+
+for check in "$@"; do
+  case $check in
+    debug) tools/test.sh --debug ;;
+    worlds)
+      build_release syncpay-sim
+      first=$(($(od -An -N4 -tu4 /dev/urandom)))
+      "$BIN/syncpay-sim" --seeds "$first..$((first + 1999))"
+      ;;
+    chaos) tools/chaos.sh --minutes 10 ;;
+    fuzz) tools/fuzz.sh all 60 ;;
+    upgrade) tools/upgrade_test.sh f1c1077d ;;
+    install) tools/test_install.sh ;;
+  esac
+  say "test_slow: $check passed after $SECONDS s."
+done
