@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Stands between swiftc and the compiler in release builds, to give each module its options. SwiftPM
-# has no way to do that for dependencies. tools/setup.sh sets SYNCPAY_FRONTEND to the compiler.
+# has no way to do that for dependencies. tools/setup.sh sets SYNCPAY_FRONTEND to the compiler, and
+# SYNCPAY_SOURCES to the directory of our modules.
 set -euo pipefail
 
 # The compiler allocates many small objects: a larger cache and huge pages make it faster.
@@ -14,7 +15,6 @@ for argument in "$@"; do
 done
 
 options=("$@")
-sources=${BASH_SOURCE[0]%/*}/../Sources
 case $module in
   '') ;;
   *Tests)
@@ -27,14 +27,14 @@ case $module in
     ;;
   # Libraries that read options or start processes, and those that are linked but hardly called. No
   # payment passes through their compiled code.
-  ArgumentParser | ArgumentParserToolInfo | Configuration | Subprocess | ServiceLifecycle | \
-    NIOHTTP2 | NIOHPACK | NIOSOCKS | NIOHTTPCompression | NIOEmbedded | \
+  ArgumentParser | ArgumentParserToolInfo | Configuration | Subprocess | SystemPackage | \
+    ServiceLifecycle | NIOHTTP2 | NIOHPACK | NIOSOCKS | NIOHTTPCompression | NIOEmbedded | \
     Algorithms | AsyncAlgorithms | OrderedCollections | CryptoExtras)
     options+=(-Onone)
     ;;
   *)
     # The tests use the same modules as the programs.
-    if [ -d "$sources/${module//_/-}" ]; then options+=(-enable-testing); fi
+    if [ -d "$SYNCPAY_SOURCES/${module//_/-}" ]; then options+=(-enable-testing); fi
     ;;
 esac
 exec "$SYNCPAY_FRONTEND" "${options[@]}"

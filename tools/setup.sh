@@ -82,13 +82,15 @@ skip() { printf 'skipped: %s\n' "$*" | tools/check_skips.sh >&2; }
 # show_progress TITLE: reads the output of a build. On a terminal it shows the newest step, in a log
 # file or a pipe one step every 20 seconds.
 show_progress() {
-  local line shown=$SECONDS time
-  while IFS= read -r line; do
+  local line step='' shown=$SECONDS time
+  # A status above 128 is the timeout: one module can take minutes.
+  while IFS= read -r -t 20 line || [ $? -gt 128 ]; do
+    step=${line:-$step}
     printf -v time '%d:%02d' $((SECONDS / 60)) $((SECONDS % 60))
     if [ -t 2 ]; then
-      printf '\r\033[K%.78s' "$time $1 $line" >&2
+      printf '\r\033[K%.78s' "$time $1 $step" >&2
     elif ((SECONDS - shown >= 20)); then
-      printf '%.120s\n' "$time $1 $line" >&2
+      printf '%.120s\n' "$time $1 $step" >&2
       shown=$SECONDS
     fi
   done
@@ -112,14 +114,21 @@ common=(-Xcxx -fmodules -Xcxx "-fmodules-cache-path=$PWD/.build/cxx-modules"
   -Xcxx -include -Xcxx "$PWD/tools/boringssl.h")
 [ "${SYNCPAY_DEBUG_INFO:-}" = 1 ] || common+=(-debug-info-format none)
 
+# swiftc looks for the toolchain's libraries beside its compiler, so tools/frontend.sh is given to it
+# in a directory that is laid out like a toolchain.
+check_swift
+libraries=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/swift".*|\1|p')
+export SYNCPAY_FRONTEND=$libraries/../bin/swift-frontend SYNCPAY_SOURCES=$PWD/Sources
+toolchain=$PWD/.build/toolchain
+mkdir -p "$toolchain/bin"
+[ "$(readlink "$toolchain/lib")" = "$libraries" ] || ln -sfn "$libraries" "$toolchain/lib"
+cmp -s tools/frontend.sh "$toolchain/bin/frontend" || install tools/frontend.sh "$toolchain/bin/frontend"
+
 # How programs are built for use and for tests. With Swift's runtime inside, they make a fifth more
 # payments and need no Swift on the machine. Other options would build everything again. The test
 # program has the shared runtime, but its modules name libraries that only the static one has.
-check_swift
-runtime=$(swiftc -print-target-info | sed -n 's/.*"runtimeResourcePath": "\(.*\)".*/\1/p')
-export SYNCPAY_FRONTEND=$runtime/../../bin/swift-frontend
-release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L${runtime}_static/linux"
-  -Xswiftc -driver-use-frontend-path -Xswiftc "$PWD/tools/frontend.sh")
+release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L$libraries/swift_static/linux"
+  -Xswiftc -driver-use-frontend-path -Xswiftc "$toolchain/bin/frontend")
 
 # build_release [PROGRAM...]: builds these programs in release mode, by default the three that users
 # run. Sets BIN to their directory.

@@ -72,16 +72,15 @@ trap cleanup EXIT
 # for real nodes most of the time. The other tests use the processors meanwhile, in a session of
 # their own, with the lowest priority.
 run_all() {
-  local status=0 group
-  "${tests[@]}" --list-tests | sed -n 's|^\(EndToEndTests\.[^/]*/[^/(]*\).*|\1|p' | sort -u \
-    >"$scratch/suites"
+  local status=0 group suite='^EndToEndTests\.EndToEnd/\w+/'
+  "${tests[@]}" --list-tests | grep -oE "$suite" | sort -u >"$scratch/suites"
   [ -s "$scratch/suites" ] || fail "no end-to-end suite was found"
   setsid bash -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' - \
-    "${tests[@]}" --skip EndToEndTests >"$scratch/others" 2>&1 &
+    "${tests[@]}" --skip "$suite" >"$scratch/others" 2>&1 &
   groups+=($!)
   setsid xargs -a "$scratch/suites" -d '\n' -P "${SYNCPAY_TEST_JOBS:-3}" -I '{}' bash -c '
     log=$(mktemp -p "$1")
-    "${@:3}" --filter "^$2\b" >"$log" 2>&1
+    "${@:3}" --filter "^$2" >"$log" 2>&1
     status=$?
     [ $status -eq 0 ] || echo "error: $2 ended with status $status" >>"$log"
     flock "$1/output" tee -a "$1/output" <"$log"

@@ -1,0 +1,31 @@
+import Foundation
+import Testing
+
+extension EndToEnd {
+  /// `tools/check_skips.sh`, which keeps CI from passing without a check.
+  @Suite struct Skips {
+    private func status(of line: String, isCI: Bool) throws -> Int32 {
+      let script = SecondReader.repository + "/tools/check_skips.sh"
+      return try run(
+        "/usr/bin/env", ["CI=\(isCI)", "bash", "-c", #""$1" <<<"$2""#, "bash", script, line]
+      ).status
+    }
+
+    @Test(arguments: ["promtool is not installed", "ip: No such file or directory"])
+    func `a missing tool fails CI only`(reason: String) throws {
+      for line in [
+        "➜ Test \"a\" skipped: \"\(reason)\"", "➜ Suite A skipped.", "skipped: \(reason)",
+        "➜ Test \"a\" was cancelled after 0.1 seconds: \"\(reason)\"",
+      ] {
+        #expect(try status(of: line, isCI: true) == 1)
+        #expect(try status(of: line, isCI: false) == 0)
+      }
+    }
+
+    @Test func `a listed reason passes, and so does a test that only has the word`() throws {
+      for line in ["skipped: chaos needs root", "✔ Test \"a snapshot is skipped\" passed"] {
+        #expect(try status(of: line, isCI: true) == 0)
+      }
+    }
+  }
+}

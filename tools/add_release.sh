@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# Makes the commit that is checked out a release: writes its data, its names and its Swift interface
+# to data/released/COMMIT.*. Commit these files. From then on the tests hold every change to them.
+set -euo pipefail
+
+# shellcheck source=tools/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+
+[ $# -eq 0 ] || fail "add_release.sh takes no argument; check out the commit of the release"
+[ -z "$(git status --porcelain)" ] || fail "the working tree has changes; commit them first"
+commit=$(git rev-parse --short=8 HEAD)
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/test.sh --filter Released
+cp "$scratch/$commit".{tar.gz,txt,api} data/released
+say "Wrote data/released/$commit.*. Add the release to Sources/Manual/Upgrading.md, and raise the"
+say "version in Sources/Bytes/Release.swift."
