@@ -82,7 +82,7 @@ skip() { printf 'skipped: %s\n' "$*" | tools/check_skips.sh >&2; }
 # show_progress TITLE: reads the output of a build. On a terminal it shows the newest step, in a log
 # file or a pipe one step every 20 seconds.
 show_progress() {
-  local line step='' shown=$SECONDS time
+  local line step=Planning shown=$SECONDS time
   # A status above 128 is the timeout: one module can take minutes.
   while IFS= read -r -t 20 line || [ $? -gt 128 ]; do
     step=${line:-$step}
@@ -133,13 +133,14 @@ release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L$libraries/
 # build_release [PROGRAM...]: builds these programs in release mode, by default the three that users
 # run. Sets BIN to their directory.
 build_release() {
-  local programs=("$@") number
+  local programs=("$@") number building
   [ $# -gt 0 ] || programs=(syncpayd syncpay syncpay-audit)
   [ -e .build/release/syncpayd ] ||
     say "Building; the first time takes about BUILD_MINUTES minutes on 2 cores. Log: .build/build.log"
   for number in "${!programs[@]}"; do
-    building="${programs[number]} ($((number + 1)) of ${#programs[@]})" \
-      build "${release[@]}" --product "${programs[number]}"
+    # Not exported: SwiftPM plans a build again if the environment differs.
+    building="${programs[number]} ($((number + 1)) of ${#programs[@]})"
+    build "${release[@]}" --product "${programs[number]}"
   done
   BIN=$PWD/.build/release
   export BIN

@@ -55,10 +55,11 @@ if [ "${1:-}" = --debug ]; then
   options=(-c debug "${common[@]}")
 fi
 say "Building everything with its tests. Log: .build/build.log"
-building=tests build "${options[@]}" --build-tests
-export NO_COLOR=1
+building=tests
+build "${options[@]}" --build-tests
 tests=("$(swift build "${options[@]}" --show-bin-path)/syncpayPackageTests.xctest"
   --testing-library swift-testing)
+export NO_COLOR=1
 scratch=$(mktemp -d)
 output=$scratch/output
 groups=()
