@@ -11,7 +11,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 commit=$(git rev-parse --short=8 HEAD)
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/test.sh --filter Released
+SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/test.sh --filter Released --filter StoredDataTests
 cp "$scratch/$commit".{tar.gz,txt,api} data/released
 say "Wrote data/released/$commit.*. Add the release to Sources/Manual/Upgrading.md, and raise the"
 say "version in Sources/Bytes/Release.swift."

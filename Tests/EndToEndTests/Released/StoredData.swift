@@ -17,11 +17,20 @@ struct StoredData {
       .filter { $0.hasSuffix(".tar.gz") }.sorted().map { "\(name)/\($0)" }
   }
 
-  /// Runs a test with an archive's data. No node is started.
+  /// Gives the nodes the cluster name of the stored data.
+  static func rename(_ cluster: Cluster) throws {
+    for node in cluster.nodes {
+      try String(contentsOfFile: node.configuration, encoding: .utf8)
+        .replacing("\"name\": \"e2e\"", with: "\"name\": \"stored\"")
+        .write(toFile: node.configuration, atomically: true, encoding: .utf8)
+    }
+  }
+
+  /// Runs a test with an archive's data. No node is started. A relative path begins in `data/`.
   static func use(
     _ archive: String, _ body: @Sendable (StoredData) async throws -> Void
   ) async throws {
-    let path = "\(folder)/\(archive)"
+    let path = archive.hasPrefix("/") ? archive : "\(folder)/\(archive)"
     let text = try run("/usr/bin/env", ["tar", "xzOf", path, "expected.json"]).output
     let wanted = try JSON(text)
     let settings = wanted["settings"].members.map { ($0.key, $0.value.integer ?? 0) }
@@ -34,10 +43,8 @@ struct StoredData {
       for node in cluster.nodes {
         try FileManager.default.moveItem(
           atPath: "\(cluster.directory)/n\(node.number)", toPath: node.data)
-        try String(contentsOfFile: node.configuration, encoding: .utf8)
-          .replacing("\"name\": \"e2e\"", with: "\"name\": \"stored\"")
-          .write(toFile: node.configuration, atomically: true, encoding: .utf8)
       }
+      try rename(cluster)
       try await body(StoredData(cluster: cluster, expected: try JSON(text)))
     }
   }

@@ -15,6 +15,19 @@ extension EndToEnd {
     func `stored data verifies, gives its old answers and takes new payments`(
       archive: String
     ) async throws {
+      try await check(archive)
+    }
+
+    /// `tools/add_release.sh` sets `SYNCPAY_WRITE_RELEASE`, and keeps the archive.
+    @Test func `the data that this version would release passes the same check`() async throws {
+      let kept = ProcessInfo.processInfo.environment["SYNCPAY_WRITE_RELEASE"]
+      let archive = (kept ?? NSTemporaryDirectory() + "syncpay-release-\(UUID())") + ".tar.gz"
+      defer { if kept == nil { try? FileManager.default.removeItem(atPath: archive) } }
+      try await ReleaseRecorder.record(to: archive)
+      try await check(archive)
+    }
+
+    private func check(_ archive: String) async throws {
       try await StoredData.use(archive) { data in
         let (cluster, audit) = (data.cluster, "syncpay-audit")
         try data.expect(0, audit, ["verify-receipt", data.path("receipt.txt")] + data.policy)
