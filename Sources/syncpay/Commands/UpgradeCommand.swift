@@ -2,6 +2,7 @@ import ArgumentParser
 import Audit
 import Bytes
 import CommandKit
+import FoundationEssentials
 import Glibc
 import HostFiles
 import PlainText
@@ -51,10 +52,10 @@ struct UpgradeCommand: OperatorCommand {
     } else {
       Terminal.line(text(result))
     }
-    var status = stat()
-    if result != .unneeded, stat(directory, &status) == 0, status.st_uid != geteuid() {
+    let attributes = try? FileManager.default.attributesOfItem(atPath: directory + "/.")
+    if result != .unneeded, let owner = attributes?[.ownerAccountID] as? UInt, owner != geteuid() {
       Terminal.note(
-        "The new files belong to you, and \(directory) to user \(status.st_uid): give them to "
+        "The new files belong to you, and \(directory) to user \(owner): give them to "
           + "that user (chown -R), also those in an archive.")
     }
   }
