@@ -22,10 +22,13 @@ package struct MultiDiskFileSystem: LogFileSystem {
     throw FileError(operation: .createDirectory, path: path, errno: 30)
   }
 
-  /// The sorted names directly under a directory.
+  /// The sorted names directly under a directory. A simulated disk has no empty directories, so one
+  /// without files fails with `ENOENT`, unless it is a node's data directory or its log.
   package func list(_ directory: String) throws(FileError) -> [String] {
     let position = try find(directory, .list)
-    return try position.disk.list(position.path)
+    let names = try position.disk.list(position.path)
+    guard names.isEmpty, !["data", "data/log"].contains(position.path) else { return names }
+    throw FileError(operation: .list, path: directory, errno: 2)
   }
 
   /// Opens a file. The disk name selects the disk.
