@@ -118,6 +118,18 @@ struct LogCopy {
     self.timeout = timeout
   }
 
+  /// Throws if the segments that were copied have an older format, which cannot be verified here.
+  private func refuseOlderFormat(in partial: String) throws(SourceLost) {
+    guard case .older(_, let format)? = OtherVersion(of: partial, in: PosixFileSystem()) else {
+      return
+    }
+    throw .final(
+      CommandFailure(
+        .refused,
+        "\(node.name) runs an older version, with format \(format). Remove \(partial), make the"
+          + " backup with the syncpay of that version, and convert it with `syncpay upgrade`."))
+  }
+
   /// Creates the backup at `path`.
   func make(_ path: String, policyPath: String?) async throws(SourceLost) -> CopiedLog {
     let (note, checkpoint) = try await newest()
@@ -130,6 +142,7 @@ struct LogCopy {
       var done: UInt64 = 0
       for segment in segments {
         try await copy(segment, to: backup, before: done, of: total)
+        if done == 0 { try refuseOlderFormat(in: backup.partial) }
         done += segment.byteCount
       }
       try backup.finish(

@@ -23,6 +23,9 @@ struct UpgradeCommand: OperatorCommand {
       in the archive. So the disk needs room for a second copy. If the command is interrupted, \
       nothing is lost: run it again. A directory of the present format is not changed.
 
+      Archived segments are converted where their links lead. To rehearse on a copy, make it with \
+      cp -RL: a copy that keeps the links shares the archive with its node.
+
       Exit codes: 0 the directory has the present format; 1 it is in use, was changed or cannot \
       be written; 9 a newer version wrote it; 64 invalid command line.
 
