@@ -23,7 +23,7 @@ extension EndToEnd {
     }
 
     @Test func `a listed reason passes, and so does a test that only has the word`() throws {
-      for line in ["skipped: chaos needs root", "✔ Test \"a snapshot is skipped\" passed"] {
+      for line in ["skipped: chaos.sh needs root", "✔ Test \"a snapshot is skipped\" passed"] {
         #expect(try status(of: line, isCI: true) == 0)
       }
     }

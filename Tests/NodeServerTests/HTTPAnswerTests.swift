@@ -405,7 +405,8 @@ private let membersText =
         + #""pending_payments":0,"replication_status":{"node2":{"connected":false,"#
         + #""pending_count":0,"last_successful_replication":1727123455.000000,"#
         + #""consecutive_failures":0,"success_rate":0.000,"match_index":8,"#
-        + #""lag_batches":null}},"peer_tls":"none","members_index":5,"members":"# + membersText
+        + #""lag_batches":null}},"peer_tls":"none","members_index":5,"feature_level":1,"members":"#
+        + membersText
         + #","policy":{"clock.policy":"refuse"},"raft_faults":{"own_number":0,"malformed":0,"#
           + #"""
           "conflict_at_commit":0,"second_leader":0,"beyond_log":0},\#

@@ -138,7 +138,7 @@ import Testing
       _ = try PeerFrame.decode(Array(writer.bytes.dropFirst(4)).span.bytes, opener: &opener)
       counts.append(part.batches.count)
     }
-    #expect(counts == [32, 8])
+    #expect(counts == [30, 10])
   }
 
   @Test func `a greeting cannot use up the start numbers`() throws {

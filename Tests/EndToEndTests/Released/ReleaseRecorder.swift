@@ -21,6 +21,7 @@ struct ReleaseRecorder {
   static func record(to archive: String) async throws {
     try await withCluster(settings, isStarted: false) { cluster in
       try StoredData.rename(cluster)
+      cluster.nodes[0].setEnvironment(["SYNCPAY_ADMIN_SOCKET": cluster.directory + "/admin"])
       try cluster.start()
       var recorder = ReleaseRecorder(cluster: cluster)
       try recorder.pay(0..<900)
@@ -65,7 +66,7 @@ struct ReleaseRecorder {
   }
 
   private func operate(_ words: String...) throws {
-    let node = "http://127.0.0.1:\(cluster.nodes[0].httpPort)"
+    let node = "unix:\(cluster.directory)/admin"
     let result = try run("syncpay", words + ["--node", node, "--timeout", "60"], seconds: 90)
     try #require(result.status == 0, "\(result)")
   }
