@@ -32,8 +32,8 @@ build_release "${programs[@]}"
 # All are copied before any is renamed, so a full disk leaves the installed programs as they were.
 staged=$(mktemp -d "$target/.syncpay.XXXXXX")
 trap 'rm -rf "$staged"' EXIT
-install -m 755 "${programs[@]/#/$BIN/}" "$staged"
-mv -f "${programs[@]/#/$staged/}" "$target"
+install -m 755 "${programs[@]/#/"$BIN"/}" "$staged"
+mv -f "${programs[@]/#/"$staged"/}" "$target"
 
 say "Installed in $target: ${programs[*]}"
 "$target/syncpayd" --version >&2

@@ -12,10 +12,12 @@ source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 
 events=65536
 batch=8192
+options=(--runs 1)
 if [ "${1:-}" = --toy ]; then
   shift
   events=2000
   batch=500
+  options+=(--toy)
 fi
 file=${1:-data/instructions.txt}
 
@@ -47,8 +49,6 @@ count() {
     END { if (!found) exit 1 }' "$scratch/$1" || fail "$2 was not found in the profile"
 }
 
-options=(--runs 1)
-[ "$configuration" = release ] || options+=(--toy)
 profile budget budget --events "$events" --batch "$batch" "${options[@]}"
 profile merge merge --without-sort --events "$events" "${options[@]}"
 # It merges 3 and 16 sources, each without and with reordering. The table has the mean.

@@ -136,7 +136,7 @@ build_release() {
   local programs=("$@") number building
   [ $# -gt 0 ] || programs=(syncpayd syncpay syncpay-audit)
   [ -e .build/release/syncpayd ] ||
-    say "Building; the first time takes about BUILD_MINUTES minutes on 2 cores. Log: .build/build.log"
+    say "Building; the first time takes about 15 minutes on 2 cores. Log: .build/build.log"
   for number in "${!programs[@]}"; do
     # Not exported: SwiftPM plans a build again if the environment differs.
     building="${programs[number]} ($((number + 1)) of ${#programs[@]})"

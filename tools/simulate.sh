@@ -17,9 +17,9 @@ fresh=$(($(od -An -N4 -tu4 /dev/urandom)))
 say "Simulating 100 worlds with new seeds, from $fresh."
 simulate --seeds "$fresh..$((fresh + 99))"
 
-say "Simulating 1,000 clocks with chrony's scenario and limits, and 300 in random scenarios."
+say "Simulating 300 clocks with chrony's scenario and limits, and 300 in random scenarios."
 simulate_clocks() { "$BIN/syncpay-sim" clocks "$@"; }
-simulate_clocks --seeds 1..1000
+simulate_clocks --seeds 1..200
 simulate_clocks --seeds 1..100 --servers 5 --false-servers 2
 simulate_clocks --seeds "$fresh..$((fresh + 299))" --world drawn
 

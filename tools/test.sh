@@ -6,6 +6,10 @@
 # With CI=true a skipped test fails the run, unless .ci/allowed-skips has its reason.
 set -euo pipefail
 
+case ${1:-} in
+  -h | --help) sed -n '2,6s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" && exit 0 ;;
+esac
+
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 
@@ -73,7 +77,7 @@ trap cleanup EXIT
 # for real nodes most of the time. The other tests use the processors meanwhile, in a session of
 # their own, with the lowest priority.
 run_all() {
-  local status=0 group suite='^EndToEndTests\.EndToEnd/\w+/'
+  local status=0 suite='^EndToEndTests\.EndToEnd/\w+/'
   "${tests[@]}" --list-tests | grep -oE "$suite" | sort -u >"$scratch/suites"
   [ -s "$scratch/suites" ] || fail "no end-to-end suite was found"
   setsid bash -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' - \
@@ -87,7 +91,9 @@ run_all() {
     flock "$1/output" tee -a "$1/output" <"$log"
     exit $((status != 0))' - "$scratch" '{}' "${tests[@]}" &
   groups+=($!)
-  for group in "${groups[@]}"; do wait "$group" || status=1; done
+  wait "${groups[1]}" || status=1
+  wait "${groups[0]}" ||
+    { echo "error: the other tests ended with status $?" >>"$scratch/others" && status=1; }
   groups=()
   tee -a "$output" <"$scratch/others"
   return $status

@@ -2,7 +2,7 @@
 # The checks that are too slow for CI. Run them before a feature is called done:
 #   tools/test_slow.sh [CHECK]...   default: all, which takes hours on 2 cores
 #     debug     all tests in a debug build, which has the assertions
-#     worlds    2,000 simulated clusters with new seeds
+#     worlds    2,000 simulated clusters with new seeds, and 1,000 clocks
 #     chaos     10 minutes of faults on real nodes; needs root
 #     fuzz      one minute for each decoder
 #     upgrade   a rolling upgrade from release f1c1077d
@@ -27,6 +27,7 @@ for check in "$@"; do
       build_release syncpay-sim
       first=$(($(od -An -N4 -tu4 /dev/urandom)))
       "$BIN/syncpay-sim" --seeds "$first..$((first + 1999))"
+      "$BIN/syncpay-sim" clocks --seeds 1..1000
       ;;
     chaos) tools/chaos.sh --minutes 10 ;;
     fuzz) tools/fuzz.sh all 60 ;;

@@ -15,8 +15,8 @@ import SegmentLog
 /// node has confirmed can be read from its own segments.
 ///
 /// HAZARD: a copy shares the ledger with the original, so only the owner may step a replica. The
-/// type is not `~Copyable`, because checking the moves of its several hundred fields in every method
-/// doubles the time to compile this target.
+/// type is not `~Copyable`, because checking the moves of its several hundred fields in every
+/// method doubles the time to compile this target.
 package struct Replica {
   /// The settings of the replica, fixed at its start.
   package let configuration: ReplicaConfiguration

@@ -77,7 +77,7 @@ struct SharedOptions: ParsableArguments {
     guard toy || BuildMode.current == .release else {
       throw ValidationError(
         "The figures of a debug build mean nothing: build with "
-          + "'swift build -c release --static-swift-stdlib', or try the benchmarks with --toy.")
+          + "'tools/build.sh syncpay-bench', or try the benchmarks with --toy.")
     }
     HostMemory.keepFreed()
     if BuildMode.current == .debug {
