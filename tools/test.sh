@@ -112,7 +112,7 @@ awk '/^(◇|✔|✘|➜) / { left = 0 }
   left > 0 || /^✘ .*Test run|^(Fatal error|error:)/ { print substr($0, 1, 400); left-- }' \
   "$output" >&2
 tools/check_skips.sh <"$output" >&2 || status=1
-awk '/^. Test run / { next } /^✔ Test / { passed++ } /^✘ Test .* failed after / { failed++ }
+awk '/ Test run with / { next } /^✔ Test / { passed++ } /^✘ Test .* failed after / { failed++ }
   /^➜ / { skipped++ }
   END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped }' "$output"
 exit $status

@@ -214,11 +214,11 @@ private let stampText =
 private let membersText =
   #"[{"id":1,"name":"node1","role":"voter","peer":"10.0.0.1:6001","client":"10.0.0.1:5001","#
     + #"""
-    "public_key":null,"evidence_key":null,"health":"healthy","match_index":9,"lag_batches":0},\#
-    {"id":2,"name":"node2","role":"learner","peer":null,"client":null,"public_key":null,\#
-    "evidence_key":null,"health":"suspect","match_index":null,
+    "public_key":null,"evidence_key":null,"health":"healthy","match_index":9,"lag_batches":0,\#
+    "feature_level":null},{"id":2,"name":"node2","role":"learner","peer":null,"client":null,\#
+    "public_key":null,"evidence_key":null,"health":"suspect","match_index":null,\#
+    "lag_batches":null,"feature_level":null}]
     """#
-  + #""lag_batches":null}]"#
 
 @Suite struct HTTPAnswerTests {
   private static let payment =
@@ -414,8 +414,7 @@ private let membersText =
           """#
         + #""scrub":{"passes":0,"segments_checked":0,"segments_mended":0,"segments_damaged":[]},"#
         + #""disk":{"free_bytes":null,"reserve_bytes":0,"is_short":false,"full_in_seconds":null},"#
-        + #""checkpoint":null,"keys":{},"#
-        + #""consistency":"local"}"#)
+        + #""checkpoint":null,"keys":{},"consistency":"local"}"#)
   }
 
   @Test func `a receipt is text, and a rejected payment has none`() async throws {
