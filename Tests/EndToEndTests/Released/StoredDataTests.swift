@@ -6,8 +6,9 @@ extension EndToEnd {
   @Suite struct StoredDataTests {
     @Test func `the data of every release is there`() {
       let released = StoredData.archives(in: "released")
-      #expect(
-        Set(released).isSuperset(of: ["released/c65e216.tar.gz", "released/f1c1077d.tar.gz"]))
+      for commit in ["c65e216", "f1c1077d", "d0bd516b"] {
+        #expect(released.contains("released/\(commit).tar.gz"))
+      }
       #expect(StoredData.archives(in: "format-1").count >= 4)
     }
 
