@@ -230,3 +230,9 @@ let package = Package(
     tests("SourceTests", []),
   ]
 )
+
+// `tools/test.sh --only` names test targets here. SwiftPM links all others into the same program,
+// and so would build them with everything that they use.
+if let wanted = Context.environment["SYNCPAY_ONLY_TESTS"]?.split(separator: ","), !wanted.isEmpty {
+  package.targets.removeAll { $0.isTest && !wanted.contains($0.name[...]) }
+}

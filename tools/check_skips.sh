@@ -6,7 +6,7 @@ set -euo pipefail
 allowed=$(grep -v -e '^#' -e '^$' "$(dirname "${BASH_SOURCE[0]}")/../.ci/allowed-skips")
 status=0
 while IFS= read -r line; do
-  if [ "${CI:-}" = true ] && ! grep -qF -e "$allowed" <<<"$line"; then
+  if [ "${CI:-}" = true ] && ! grep -qE -e "$allowed" <<<"$line"; then
     printf 'error: not allowed with CI=true: %s\n' "$line"
     status=1
   else

@@ -1,17 +1,36 @@
 #!/usr/bin/env bash
 # Builds everything and runs all tests:
-#   tools/test.sh [--debug] [--filter REGEX | --skip REGEX]...
+#   tools/test.sh [--debug] [--only TARGET]... [--filter REGEX | --skip REGEX]...
 # The tests use the release build, so the programs that tools/quick_demo.sh built are not built
 # again. --debug uses a debug build: it has assertions, and compiles a change sooner.
+# --only builds and runs one test target, such as LedgerTests, and builds only what that needs.
+# Tests that print nothing for SYNCPAY_TEST_SILENCE seconds (600) are killed and named.
 # With CI=true a skipped test fails the run, unless .ci/allowed-skips has its reason.
 set -euo pipefail
 
 case ${1:-} in
-  -h | --help) sed -n '2,6s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" && exit 0 ;;
+  -h | --help) sed -n '2,8s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" && exit 0 ;;
 esac
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+
+options=("${release[@]}")
+only=()
+selection=()
+while [ $# -gt 0 ]; do
+  case $1 in
+    --debug) options=(-c debug "${common[@]}") ;;
+    --only)
+      [[ ${2:-} == *Tests && -d Tests/$2 ]] ||
+        { say "test: --only needs one of: $(cd Tests && echo *Tests)" && exit 64; }
+      only+=("$2")
+      shift
+      ;;
+    *) selection+=("$1") ;;
+  esac
+  shift
+done
 
 # unpack NAME PACKAGE...: downloads packages and unpacks their files to .build/NAME. The packages
 # are not installed, so no daemon on this machine is replaced or started.
@@ -53,15 +72,17 @@ if [ ${#wanted[@]} -gt 0 ]; then
     say "test: ${wanted[*]} could not be installed; tests that need them are skipped."
 fi
 
-options=("${release[@]}")
-if [ "${1:-}" = --debug ]; then
-  shift
-  options=(-c debug "${common[@]}")
+wanted=(--build-tests)
+if [ ${#only[@]} -gt 0 ]; then
+  SYNCPAY_ONLY_TESTS=$(IFS=, && echo "${only[*]}")
+  export SYNCPAY_ONLY_TESTS
+  # These two start the programs.
+  [[ " ${only[*]} " =~ \ (EndToEnd|Bench)Tests\  ]] || wanted=(--product syncpayPackageTests)
 fi
-say "Building everything with its tests. Log: .build/build.log"
+say "Building ${only[*]:-everything with its tests}. Log: .build/build.log"
 building=tests
-build "${options[@]}" --build-tests
-tests=("$(swift build "${options[@]}" --show-bin-path)/syncpayPackageTests.xctest"
+build "${options[@]}" "${wanted[@]}"
+tests=(tools/watch_tests.sh "$(swift build "${options[@]}" --show-bin-path)/syncpayPackageTests.xctest"
   --testing-library swift-testing)
 export NO_COLOR=1
 scratch=$(mktemp -d)
@@ -78,10 +99,15 @@ trap cleanup EXIT
 # their own, with the lowest priority.
 run_all() {
   local status=0 suite='^EndToEndTests\.EndToEnd/\w+/'
-  "${tests[@]}" --list-tests | grep -oE "$suite" | sort -u >"$scratch/suites"
-  [ -s "$scratch/suites" ] || fail "no end-to-end suite was found"
+  # Errors do not end a function that is called before ||.
+  "${tests[@]}" --list-tests >"$scratch/list" ||
+    { tail -n 20 "$scratch/list" >&2 && fail "the tests could not be listed"; }
+  grep -oE "$suite" "$scratch/list" | sort -u >"$scratch/suites" ||
+    fail "no end-to-end suite was found"
+  local others=("${tests[@]}" --skip "$suite")
+  grep -qvE "$suite" "$scratch/list" || others=(true)
   setsid bash -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' - \
-    "${tests[@]}" --skip "$suite" >"$scratch/others" 2>&1 &
+    "${others[@]}" >"$scratch/others" 2>&1 &
   groups+=($!)
   setsid xargs -a "$scratch/suites" -d '\n' -P "${SYNCPAY_TEST_JOBS:-3}" -I '{}' bash -c '
     log=$(mktemp -p "$1")
@@ -100,8 +126,8 @@ run_all() {
 }
 
 status=0
-if [ $# -gt 0 ]; then
-  "${tests[@]}" "$@" 2>&1 | tee "$output" || status=$?
+if [ ${#selection[@]} -gt 0 ] || [[ ${#only[@]} -gt 0 && " ${only[*]} " != *" EndToEndTests "* ]]; then
+  "${tests[@]}" "${selection[@]}" 2>&1 | tee "$output" || status=$?
 else
   run_all || status=$?
 fi

@@ -11,8 +11,11 @@ extension EndToEnd {
       ).status
     }
 
-    @Test(arguments: ["promtool is not installed", "ip: No such file or directory"])
-    func `a missing tool fails CI only`(reason: String) throws {
+    @Test(arguments: [
+      "promtool is not installed", "ip: No such file or directory", "chronyd: Permission denied",
+      "no network namespaces here: ip: No such file or directory",
+    ])
+    func `a missing or unusable tool fails CI only`(reason: String) throws {
       for line in [
         "➜ Test \"a\" skipped: \"\(reason)\"", "➜ Suite A skipped.", "skipped: \(reason)",
         "➜ Test \"a\" was cancelled after 0.1 seconds: \"\(reason)\"",
@@ -23,7 +26,11 @@ extension EndToEnd {
     }
 
     @Test func `a listed reason passes, and so does a test that only has the word`() throws {
-      for line in ["skipped: chaos.sh needs root", "✔ Test \"a snapshot is skipped\" passed"] {
+      for line in [
+        "skipped: chaos.sh needs root", "✔ Test \"a snapshot is skipped\" passed",
+        "skipped: no network namespaces here: mount --make-shared failed: Permission denied",
+        "skipped: file systems cannot be mounted here: mount: Operation not permitted",
+      ] {
         #expect(try status(of: line, isCI: true) == 0)
       }
     }
