@@ -78,6 +78,7 @@ enum PeerFrameSeeds {
       .digest(index: LogIndex(12), batches[0].header.hash),
       .batchesRequest(request),
       .batchesRequest(BatchesRequest(first: LogIndex(5), last: LogIndex(9))),
+      .batchesRequest(BatchesRequest(first: LogIndex(5), last: LogIndex(9), committedIn: Term(2))),
       .batches(BatchesAnswer(request, committed: batches)),
       .batches(BatchesAnswer(request, proven: batches)),
       .batches(BatchesAnswer(request, problem: .lost, end: nil)),

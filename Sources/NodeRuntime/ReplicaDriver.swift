@@ -152,7 +152,8 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
     let raft = replica.raft
     let ends = LogEnds(
       committed: replica.state.last.index,
-      durable: EntryID(index: raft.durable, term: raft.term(at: raft.durable) ?? .zero))
+      durable: EntryID(index: raft.durable, term: raft.term(at: raft.durable) ?? .zero)
+    ).informed(by: request)
     let isProvable = request.lastHash != nil
     if request.first <= ends.committed || (isProvable && request.last <= ends.durable.index) {
       return environment.readAndSend(request, ends: ends, to: peer)

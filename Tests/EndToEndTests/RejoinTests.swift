@@ -136,14 +136,25 @@ extension EndToEnd {
     @Test func `a majority with truncated logs votes only after the operator confirms a log`()
       async throws
     {
-      try await withCluster { cluster in
+      // Without clock reports the log stands still between payments.
+      try await withCluster(["time.report_seconds": 3600]) { cluster in
         let record = try await load(cluster, label: "ends", total: 400, clients: 20)
         try cluster.waitForAgreement()
-        // Wait until the hard states record the whole log as committed. Otherwise the nodes cannot
-        // detect the loss.
-        try await Task.sleep(for: .seconds(3))
+        let (hurt, intact) = (cluster.nodes.dropLast(), cluster.nodes[2])
+        let hardState = URL(fileURLWithPath: intact.data + "/hardstate")
+        let earlier = try Data(contentsOf: hardState)
+        try #require(try intact.post(#"{"sender":"y","receiver":"z","amount":1}"#).status == 200)
+        // Only a node whose hard state records the whole log as committed can detect the loss.
+        try eventually("the hard states record the last batch") {
+          let last = try cluster.waitForAgreement().index
+          return try hurt.allSatisfy { node in
+            try run("syncpay-audit", ["ledger", "--format", "json", node.data])
+              .json["committed", "index"].integer == last
+          }
+        }
         for node in cluster.nodes { node.kill() }
-        let hurt = cluster.nodes.dropLast()
+        // The intact node has the last batch, and does not know that it is committed.
+        try earlier.write(to: hardState)
         for node in hurt { try changeLastSegment(of: node) { $0.removeLast($0.count / 2) } }
         for node in cluster.nodes { try node.start() }
         // They fetch the batches that the third node has, but no leader can be elected: together

@@ -46,6 +46,13 @@ package struct LogEnds: Hashable, Sendable {
   package init(committed: LogIndex, durable: EntryID) {
     (self.committed, self.durable) = (committed, durable)
   }
+
+  /// The same log, with the batches that the request shows to be committed. Without a leader, this
+  /// node cannot learn that in another way.
+  func informed(by request: BatchesRequest) -> LogEnds {
+    guard let term = request.committedIn, durable.term >= term else { return self }
+    return LogEnds(committed: max(committed, min(request.last, durable.index)), durable: durable)
+  }
 }
 
 extension LogReader {

@@ -40,6 +40,8 @@ package struct NodeRepair<FileSystem: LogFileSystem>: ~Copyable {
   /// The last batch that the hard state or a snapshot records as committed and durable. Without it
   /// the log could not be opened.
   private let recordedDurable: LogIndex
+  /// The hard state before the repair. Its `knownDurable` was known in its term.
+  private let recorded: SegmentLog.HardState
   private let clusterID: ClusterID
   private var log: LogRepair<FileSystem>
   private var sources: RepairSources
@@ -115,7 +117,7 @@ package struct NodeRepair<FileSystem: LogFileSystem>: ~Copyable {
     let options = RecoveryOptions(knownDurable: max(durable, first.vouchedCommit))
     var repair = NodeRepair(
       files, directory, configuration, options, members: members, decisive: decisive,
-      term: hardState.state.term, recordedDurable: durable,
+      recorded: hardState.state, recordedDurable: durable,
       log: try LogRepair.inspect(
         files, directory: logDirectory, clusterID: configuration.cluster, recovery: options))
     try repair.noteSuspicion()
@@ -145,13 +147,14 @@ package struct NodeRepair<FileSystem: LogFileSystem>: ~Copyable {
   private init(
     _ files: FileSystem, _ directory: String, _ configuration: ReplicaConfiguration,
     _ options: RecoveryOptions, members: [ClusterMember], decisive: Set<NodeID>,
-    term: Term, recordedDurable: LogIndex, log: consuming LogRepair<FileSystem>
+    recorded: SegmentLog.HardState, recordedDurable: LogIndex, log: consuming LogRepair<FileSystem>
   ) {
     self.files = files
     self.directory = directory
     logDirectory = directory + "/log"
     clusterID = configuration.cluster
-    self.term = term
+    self.recorded = recorded
+    term = recorded.term
     self.recordedDurable = recordedDurable
     self.options = options
     certainThrough = options.knownDurable
@@ -189,6 +192,11 @@ package struct NodeRepair<FileSystem: LogFileSystem>: ~Copyable {
     if let first = proven.first?.header {
       request?.last = first.index.previous
       request?.lastHash = first.previousHash
+    }
+    if let last = request?.last, request?.lastHash == nil, last <= recorded.knownDurable,
+      recorded.term > .zero
+    {
+      request?.committedIn = recorded.term
     }
     return request
   }
@@ -336,12 +344,14 @@ package struct NodeRepair<FileSystem: LogFileSystem>: ~Copyable {
       throw .file(error)
     }
     let snapshots = "\(directory)/snapshots"
-    for name in (try? files.list(snapshots)) ?? []
-    where SnapshotID(fileName: name).map({ $0.applied >= index }) ?? false {
-      let target = "\(Self.keptDirectory(in: directory, from: index))/\(name)"
-      do throws(FileError) { try files.rename("\(snapshots)/\(name)", to: target) } catch {
-        throw .file(error)
+    let kept = Self.keptDirectory(in: directory, from: index)
+    do throws(FileError) {
+      for name in try files.listIfPresent(snapshots) ?? []
+      where SnapshotID(fileName: name).map({ $0.applied >= index }) ?? false {
+        try files.rename("\(snapshots)/\(name)", to: "\(kept)/\(name)")
       }
+    } catch {
+      throw .file(error)
     }
   }
 
@@ -354,7 +364,7 @@ package struct NodeRepair<FileSystem: LogFileSystem>: ~Copyable {
   /// was acknowledged. A partial copy of an interrupted run is replaced; a complete copy is kept.
   private func keepFiles(from index: LogIndex) throws(FileError) {
     let target = Self.keptDirectory(in: directory, from: index)
-    guard (try? files.list(target)) == nil else { return }
+    guard try files.listIfPresent(target) == nil else { return }
     let partial = target + ".partial"
     try files.createDirectory(partial)
     for name in try files.list(partial) { try files.remove("\(partial)/\(name)") }

@@ -10,13 +10,20 @@ package struct BatchesRequest: Hashable, Sendable {
   /// The hash of the last batch, as the next undamaged batch names it. It proves this batch and all
   /// before it, committed or not. Nil if the hash is unknown: then only committed batches help.
   package var lastHash: Digest256?
+  /// A term in which the sender knew all these batches to be committed; nil if it knows none. A log
+  /// that has an entry of this term or a later one holds no other batches at these indexes (Raft
+  /// §5.4.3, leader completeness), so its node may send them as committed. Invariant: not zero.
+  package var committedIn: Term?
 
   /// A request for the batches `first` through `last`. Precondition: `first <= last`.
-  package init(first: LogIndex, last: LogIndex, lastHash: Digest256? = nil) {
+  package init(
+    first: LogIndex, last: LogIndex, lastHash: Digest256? = nil, committedIn: Term? = nil
+  ) {
     precondition(first <= last, "first must not be after last")
     self.first = first
     self.last = last
     self.lastHash = lastHash
+    self.committedIn = committedIn
   }
 }
 

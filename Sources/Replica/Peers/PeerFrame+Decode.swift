@@ -89,6 +89,13 @@ extension PeerFrame {
       var request = try decodeRequest(&reader, bytes)
       let hash = try decodeDigest(&reader, bytes)
       request.lastHash = hash == .zero ? nil : hash
+      if reader.remaining > 0 {
+        let start = reader.offset
+        request.committedIn = Term(try reader.integer(UInt64.self, in: bytes))
+        guard request.committedIn != .zero else {
+          throw DecodeError.invalidField("request.committedIn", offset: start)
+        }
+      }
       return .batchesRequest(request)
     case .checkpoint: return .checkpoint(try decodeCheckpoint(&reader, bytes))
     case .signedByRecipient:

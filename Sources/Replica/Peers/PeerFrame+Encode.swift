@@ -43,6 +43,7 @@ extension PeerFrame {
         writer.integer(request.first.rawValue)
         writer.integer(request.last.rawValue)
         encode(request.lastHash ?? .zero, into: &writer)
+        if let term = request.committedIn { writer.integer(term.rawValue) }
       }
     case .refused(let refusal):
       encode(GreetingFrame.refusal(refusal, nil), into: &writer)

@@ -1,14 +1,16 @@
 /// The versions of the peer protocol. Each connection uses the highest one that both nodes support.
 ///
-/// A new frame, or a new form or value within one, gets a new version. It comes with a new feature
-/// level, so all members support a version once the log has its level.
+/// A new frame, or a new form or value within one, gets a new version. Unless earlier versions have
+/// an equivalent, it comes with a new feature level, so all members support it once it is used.
 package enum PeerVersion {
   /// The oldest version that this build supports.
   package static let oldest: UInt16 = 11
   /// The request to raise the feature level, and the answer that names a member.
   package static let levelRequests: UInt16 = 12
+  /// The term in which the batches of a request were committed.
+  package static let committedRequests: UInt16 = 13
   /// The newest version that this build supports.
-  package static let newest = levelRequests
+  package static let newest = committedRequests
 
   /// The version of a connection with a peer that supports these; nil if there is no common one.
   package static func agreed(with theirs: ClosedRange<UInt16>) -> UInt16? {
@@ -24,8 +26,10 @@ extension PeerMessage {
     case .operatorResponse(_, let result): result.version
     case .forwardRefused(let refusal): refusal.reason.version
     case .refused(let refusal): refusal.version
-    case .raft, .append, .forward, .digest, .batchesRequest, .batches, .clockRequest,
-      .clockResponse, .checkpoint, .signedByRecipient, .succession:
+    case .batchesRequest(let request):
+      request.committedIn == nil ? PeerVersion.oldest : PeerVersion.committedRequests
+    case .raft, .append, .forward, .digest, .batches, .clockRequest, .clockResponse, .checkpoint,
+      .signedByRecipient, .succession:
       PeerVersion.oldest
     }
   }
@@ -34,6 +38,10 @@ extension PeerMessage {
   /// equivalent there. Nil if there is none; the message then counts as lost.
   package func expressed(in agreed: UInt16) -> PeerMessage? {
     guard version > agreed else { return self }
+    if case .batchesRequest(var request) = self {
+      request.committedIn = nil
+      return .batchesRequest(request)
+    }
     guard case .operatorResponse(let context, .notUpgraded) = self else { return nil }
     return .operatorResponse(context: context, .refused(.membersTooOld))
   }

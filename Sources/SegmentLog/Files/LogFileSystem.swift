@@ -52,7 +52,7 @@ package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
 
   /// Whether the disk cannot return stored data: `EIO`, or `EBADMSG` and `EUCLEAN` of a damaged
   /// file system. Callers treat this like changed bytes.
-  var isUnreadable: Bool {
+  package var isUnreadable: Bool {
     switch operation {
     case .read, .open, .size: [5, 74, 117].contains(errno)
     case .list, .createDirectory, .write, .sync, .truncate, .preallocate, .remove, .rename, .link,
@@ -68,6 +68,13 @@ package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
 
   /// Whether the file does not exist (`ENOENT`).
   var isMissing: Bool { operation == .open && errno == 2 }
+
+  /// Whether nothing of the wanted type has this path (`ENOENT`, `ENOTDIR`). After any other error
+  /// it is unknown whether the file exists.
+  package var isAbsent: Bool { errno == 2 || errno == 20 }
+
+  /// Whether the user may not do this, or the disk is read-only (`EPERM`, `EACCES`, `EROFS`).
+  package var isDenied: Bool { [1, 13, 30].contains(errno) }
 
   /// The operation, the path and the system's reason.
   package var description: String {
@@ -114,6 +121,9 @@ package protocol LogFileSystem: Sendable {
   func link(_ path: String, to target: String) throws(FileError)
   /// Returns the target of a symbolic link, or nil if the file is not one.
   func linkTarget(_ path: String) throws(FileError) -> String?
+  /// Gives a file or directory the mode of `model` durably, and its owner and group as far as this
+  /// user may.
+  func copyPermissions(of model: String, to path: String) throws(FileError)
   /// Makes creations, removals and renames in a directory durable.
   func syncDirectory(_ directory: String) throws(FileError)
   /// Creates a file without a name for data that does not fit into memory. It is gone when it is
@@ -143,6 +153,25 @@ extension LogFileSystem {
 
   /// Default: no file is a link.
   package func linkTarget(_ path: String) throws(FileError) -> String? { nil }
+
+  /// Default: files have no permissions.
+  package func copyPermissions(of model: String, to path: String) throws(FileError) {}
+
+  /// The names in a directory; nil if there is no such directory.
+  package func listIfPresent(_ directory: String) throws(FileError) -> [String]? {
+    do { return try list(directory) } catch {
+      guard error.isAbsent else { throw error }
+      return nil
+    }
+  }
+
+  /// Opens a file for reading; nil if there is no such file.
+  package func openIfPresent(_ path: String) throws(FileError) -> File? {
+    do { return try open(path, .read) } catch {
+      guard error.isAbsent else { throw error }
+      return nil
+    }
+  }
 
   /// Default: there is none.
   package func temporaryFile() throws(FileError) -> File? { nil }
