@@ -22,6 +22,7 @@ extension EndToEnd {
           try run("syncpay", ["clock", "--format", "json"] + url(third)).json["nodes"].array.count
             == 3)
         first.kill()
+        _ = try cluster.waitForLeader()
         let two = try run("syncpay", ["status"] + url(second))
         #expect(two.status == 0 && two.output.contains("does not answer at"), "\(two)")
         // The result covers all members, also if only one was given.

@@ -49,15 +49,16 @@ struct StatusCommand: OperatorCommand {
       report.isReachable && voters.contains { $0.key == report.key && $0.name == report.name }
     }
     let serving = asked.filter(\.isServing).count
-    let paying = asked.filter(\.isReady).count
+    let paying = asked.filter(\.isReady).map(\.name.printable).joined(separator: ", ")
     guard serving * 2 > voters.count else {
-      throw CommandFailure(
-        .refused,
-        paying > 0
-          ? "only \(asked.count) of \(voters.count) voters could be asked; payments are taken."
-          : "only \(serving) of \(voters.count) voters serve; payments need a majority.")
+      let lack =
+        asked.count * 2 > voters.count
+        ? "\(serving) of \(voters.count) voters know a leader"
+        : "\(asked.count) of \(voters.count) voters answer"
+      let doubt = paying.isEmpty ? "" : " No majority confirms that \(paying) can take payments."
+      throw CommandFailure(.refused, "only \(lack); payments need a majority.\(doubt)")
     }
-    guard paying > 0 else { throw CommandFailure(.refused, "no voter takes payments.") }
+    guard !paying.isEmpty else { throw CommandFailure(.refused, "no voter takes payments.") }
   }
 }
 

@@ -1,0 +1,40 @@
+import CommandKit
+import Testing
+
+@testable import syncpay
+
+@Suite struct `The last line of status` {
+  /// `leaders`: the leader that each of three voters knows; "-" for none, nil for no answer.
+  private func verdict(_ leaders: [String?]) throws -> String? {
+    let members = (1...3).map {
+      #"{"id":\#($0),"name":"node\#($0)","role":"voter","public_key":"key\#($0)"}"#
+    }.joined(separator: ",")
+    let reports = try leaders.enumerated().map { place, leader in
+      let state =
+        leader == "-"
+        ? #""payments_refused":{"code":"no_leader"}"# : #""leader":"\#(leader ?? "")""#
+      let text = #"{"node_id":"node\#(place + 1)",\#(state),"members":[\#(members)]}"#
+      return NodeReport(
+        address: NodeAddress(url: "http://127.0.0.1:1", name: "node\(place + 1)"),
+        status: leader == nil ? nil : try JSONDocument(parsing: text), health: nil)
+    }
+    let voters = (1...3).map {
+      ClusterView.Member(name: "node\($0)", isVoter: true, url: nil, key: "key\($0)")
+    }
+    do { try StatusCommand.evaluate(reports, ClusterView(members: voters)) } catch {
+      return error.message
+    }
+    return nil
+  }
+
+  @Test func `it agrees with the rows and with the exit status`() throws {
+    #expect(try verdict([nil, "node3", "node3"]) == nil)
+    #expect(
+      try verdict([nil, "-", "-"]) == "only 0 of 3 voters know a leader; payments need a majority.")
+    #expect(
+      try verdict([nil, "-", "node1"])
+        == "only 1 of 3 voters know a leader; payments need a majority."
+        + " No majority confirms that node3 can take payments.")
+    #expect(try verdict([nil, nil, "-"]) == "only 1 of 3 voters answer; payments need a majority.")
+  }
+}
