@@ -5,7 +5,7 @@
 #     worlds    2,000 simulated clusters with new seeds, and 1,000 clocks
 #     chaos     10 minutes of faults on real nodes; needs root
 #     fuzz      one minute for each decoder
-#     upgrade   a rolling upgrade from release f1c1077d
+#     upgrade   a rolling upgrade from each of the releases f1c1077d and d0bd516b
 #     install   a fresh clone: installation, the demo, a package that uses SyncpayKit
 set -euo pipefail
 
@@ -31,7 +31,7 @@ for check in "$@"; do
       ;;
     chaos) tools/chaos.sh --minutes 10 ;;
     fuzz) tools/fuzz.sh all 60 ;;
-    upgrade) tools/upgrade_test.sh f1c1077d ;;
+    upgrade) for release in f1c1077d d0bd516b; do tools/upgrade_test.sh "$release"; done ;;
     install) tools/test_install.sh ;;
   esac
   say "test_slow: $check passed after $SECONDS s."

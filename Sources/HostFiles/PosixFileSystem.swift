@@ -132,6 +132,24 @@ package struct PosixFileSystem: LogFileSystem {
     return nil
   }
 
+  /// Copies mode, owner and group. Follows a link at `model`, and refuses one at `path`.
+  package func copyPermissions(of model: String, to path: String) throws(FileError) {
+    var status = stat()
+    try check(stat(model, &status), .open, model)
+    let descriptor = Int32(
+      try retrying(.open, path) { Glibc.open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) })
+    defer { close(descriptor) }
+    // Only root may give a file away. Other users may choose one of their own groups.
+    if fchown(descriptor, status.st_uid, status.st_gid) != 0 {
+      _ = fchown(descriptor, .max, status.st_gid)
+    }
+    // File systems without modes refuse a change.
+    if fchmod(descriptor, status.st_mode & 0o7777) != 0, errno != EPERM, errno != EOPNOTSUPP {
+      throw FileError(operation: .write, path: path, errno: errno)
+    }
+    try check(fsync(descriptor), .sync, path)
+  }
+
   /// Makes creations, removals and renames in a directory durable.
   package func syncDirectory(_ directory: String) throws(FileError) {
     let descriptor = try retrying(.syncDirectory, directory) {

@@ -26,8 +26,8 @@ package struct EvidenceArchive<Files: LogFileSystem>: Sendable {
   /// `last`. Also writes the trust policy of the members at that batch. Returns the number of files
   /// that are new in the archive.
   package func copy(through last: LogIndex) throws(FileError) -> Int {
-    guard let names = try? files.list(source) else { return 0 }
-    let present = Set((try? files.list(target)) ?? [])
+    guard let names = try files.listIfPresent(source) else { return 0 }
+    let present = Set(try files.listIfPresent(target) ?? [])
     var count = 0
     var members: SuccessionStep?
     for name in names {

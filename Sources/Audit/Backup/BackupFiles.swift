@@ -12,6 +12,14 @@ extension LogFileSystem {
     try file.sync()
   }
 
+  /// Throws if one of these files exists and cannot be opened. A fault of the disk passes: readers
+  /// report it as damage.
+  func requireAccess(_ paths: [String]) throws(FileError) {
+    for path in paths {
+      do { _ = try openIfPresent(path) } catch { if !error.isUnreadable { throw error } }
+    }
+  }
+
   /// Removes a file, or a directory with its content, as far as possible. Follows no link.
   func removeTree(_ path: String) {
     if (try? linkTarget(path)) == nil {
@@ -35,7 +43,9 @@ extension LogFileSystem {
   func cut(_ log: String, after index: LogIndex) throws(BackupProblem) {
     let scanner = SegmentScanner(self, directory: log)
     let ids = try reading(log) { () throws(LogError) in try scanner.segments() }
-    for id in ids where id.firstIndex > index { try? remove("\(log)/\(id.fileName)") }
+    try backing { () throws(FileError) in
+      for id in ids where id.firstIndex > index { try remove("\(log)/\(id.fileName)") }
+    }
     guard let last = ids.last(where: { $0.firstIndex <= index }),
       let segment = try reading(
         log,

@@ -77,14 +77,20 @@ package struct SignedCheckpoints: Sendable {
     if let policyPath { policy = try Self.policy(policyPath, in: files) }
     for path in successionPaths { steps += try Self.succession(path, in: files) }
     for path in paths { read(path, isGiven: true, files) }
-    for directory in directories { gather(EvidenceFiles(beside: directory, in: files), files) }
+    for directory in directories {
+      try filing { () throws(FileError) in
+        let names = try EvidenceFiles(beside: directory, in: files)
+        try files.requireAccess(names.paths)
+        gather(names, files)
+      }
+    }
     evaluate([:])
   }
 
   /// Reads only the newest checkpoints, and all signed membership changes, beside one log.
-  /// Evaluates them under the policy beside it.
+  /// Evaluates them under the policy beside it. ``LogSource`` has checked the access to the files.
   init(newestBeside directory: String, in files: some LogFileSystem) {
-    var names = EvidenceFiles(beside: directory, in: files)
+    guard var names = try? EvidenceFiles(beside: directory, in: files) else { return }
     names.keepNewest()
     gather(names, files)
     evaluate([:])
@@ -195,7 +201,9 @@ package struct SignedCheckpoints: Sendable {
   package static func succession(
     _ path: String, in files: some LogFileSystem
   ) throws(AuditError) -> [SuccessionStep] {
-    let names = EvidenceFiles(beside: LogSource.withoutTrailingSlashes(path), in: files).successions
+    let names = try filing { () throws(FileError) in
+      try EvidenceFiles(beside: LogSource.withoutTrailingSlashes(path), in: files).successions
+    }
     var steps: [SuccessionStep] = []
     for path in names.isEmpty ? [path] : names {
       do throws(EvidenceError) {
@@ -257,57 +265,6 @@ package struct SignedCheckpoints: Sendable {
     }
     return FoundCheckpoint(
       path: path, note: note, checkpoint: checkpoint, signers: signers, rejection: rejection)
-  }
-}
-
-/// The paths of the evidence files beside a log.
-private struct EvidenceFiles {
-  private(set) var policies: [String] = []
-  private(set) var checkpoints: [String] = []
-  private(set) var successions: [String] = []
-
-  /// Keeps only the last of the checkpoints made at segment ends.
-  mutating func keepNewest() {
-    let isNumbered = { (path: String) in
-      path.split(separator: "/").last?.first?.isNumber ?? false
-    }
-    let last = checkpoints.filter(isNumbered).max {
-      $0.split(separator: "/").last ?? "" < $1.split(separator: "/").last ?? ""
-    }
-    checkpoints.removeAll { isNumbered($0) && $0 != last }
-  }
-
-  /// Finds the files in a data directory (`evidence/`) or in a backup, and those that an upgrade
-  /// has kept there.
-  init(beside directory: String, in files: some LogFileSystem) {
-    add(directory, files)
-    // A converted backup has the same checkpoint and policy in both places.
-    if !checkpoints.contains("\(directory)/\(BackupLayout.checkpointName)") {
-      add("\(directory)/\(OtherVersion.originalsName)", files)
-    }
-  }
-
-  private mutating func add(_ directory: String, _ files: some LogFileSystem) {
-    let evidence = "\(directory)/evidence"
-    if let names = try? files.list(evidence) {
-      if names.contains("policy") { policies.append("\(evidence)/policy") }
-      checkpoints += names.filter { $0.hasSuffix(LogCheckpoint.fileSuffix) }
-        .map { "\(evidence)/\($0)" }
-      successions += names.filter { $0.hasSuffix(SuccessionStep.fileSuffix) }.sorted()
-        .map { "\(evidence)/\($0)" }
-    }
-    guard let names = try? files.list(directory), names.contains(BackupLayout.logName) else {
-      return
-    }
-    if names.contains(BackupLayout.checkpointName) {
-      checkpoints.append("\(directory)/\(BackupLayout.checkpointName)")
-    }
-    if names.contains(BackupLayout.policyName) {
-      policies.append("\(directory)/\(BackupLayout.policyName)")
-    }
-    if names.contains(BackupLayout.successionName) {
-      successions.append("\(directory)/\(BackupLayout.successionName)")
-    }
   }
 }
 

@@ -20,6 +20,7 @@ package struct LogSource: Hashable, Sendable {
       throw .otherVersion(version)
     }
     label = directory
+    try filing { () throws(FileError) in try Self.requireAccess(directory, names, in: files) }
     // A node that has never received a batch may have only a hard state.
     if names.contains("log") || names.contains("hardstate"),
       try Self.isDirectory("\(directory)/log", in: files)
@@ -54,14 +55,23 @@ package struct LogSource: Hashable, Sendable {
   private static func isDirectory(
     _ path: String, in files: some LogFileSystem
   ) throws(AuditError) -> Bool {
-    do throws(FileError) {
-      _ = try files.list(path)
-      return true
-    } catch {
-      // 2 is ENOENT, 20 is ENOTDIR.
-      guard error.errno == 2 || error.errno == 20 else { throw .file(error) }
-      return false
+    try filing { () throws(FileError) in try files.listIfPresent(path) } != nil
+  }
+
+  /// Throws if one of the files that show how far the log reaches exists and may not be read. A
+  /// report would take it for absent, and so miss that the log was cut.
+  private static func requireAccess(
+    _ directory: String, _ names: [String], in files: some LogFileSystem
+  ) throws(FileError) {
+    var paths = names.filter { $0 == UpgradeLayout.hardState }.map { "\(directory)/\($0)" }
+    _ = try files.listIfPresent("\(directory)/\(UpgradeLayout.snapshots)")
+    let journal = "\(directory)/\(UpgradeLayout.journal)"
+    if let last = try files.listIfPresent(journal)?.compactMap(SegmentID.init(fileName:)).last {
+      paths.append("\(journal)/\(last.fileName)")
     }
+    var evidence = try EvidenceFiles(beside: directory, in: files)
+    evidence.keepNewest()
+    try files.requireAccess(paths + evidence.paths)
   }
 
   /// The directory that contains `path`.

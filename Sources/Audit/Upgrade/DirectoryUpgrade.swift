@@ -35,13 +35,25 @@ package enum DirectoryUpgrade: Hashable, Sendable {
   /// Converts the directory at `path`, or finishes an interrupted conversion.
   ///
   /// After any failure or crash the directory has either all its originals in their places, or the
-  /// mark `upgrade.ready`, from which the next call continues. `heldCount`: number of payments that
-  /// stay in memory; nil: as many as fit.
+  /// mark `upgrade.ready`. The next call continues from there if an original has moved, and else
+  /// converts again. `heldCount`: number of payments that stay in memory; nil: as many as fit.
   package init(
     _ path: String, in files: some LogFileSystem, holding heldCount: Int? = nil,
     meter: ProgressMeter, lock: Lock
   ) throws(UpgradeProblem) {
     let directory = LogSource.withoutTrailingSlashes(path)
+    do throws(UpgradeProblem) {
+      self = try Self.run(directory, files, heldCount, meter, lock)
+    } catch {
+      guard case .audit(.file(let cause)) = error, cause.isDenied else { throw error }
+      throw .denied(directory, cause)
+    }
+  }
+
+  private static func run(
+    _ directory: String, _ files: some LogFileSystem, _ heldCount: Int?, _ meter: ProgressMeter,
+    _ lock: Lock
+  ) throws(UpgradeProblem) -> DirectoryUpgrade {
     var locks: [AnyObject] = []
     defer { withExtendedLifetime(locks) {} }
     func take(_ paths: some Sequence<String>, isOfNode: Bool = false) throws(UpgradeProblem) {
@@ -52,35 +64,47 @@ package enum DirectoryUpgrade: Hashable, Sendable {
         locks.append(held)
       }
     }
-    guard try Self.isNeeded(directory, files) else {
-      self = .unneeded
-      return
-    }
+    guard try isNeeded(directory, files) else { return .unneeded }
     let names = try upgrading { () throws(FileError) in try files.list(directory) }
     try take([directory])
-    if names.contains("lock") || names.contains(UpgradeLayout.hardState) {
+    if names.contains(UpgradeLayout.lock) || names.contains(UpgradeLayout.hardState) {
       try take([directory], isOfNode: true)
     }
     let exchange = UpgradeExchange(directory, in: files)
+    let isReopened = try upgrading { () throws(FileError) in
+      let now = try files.list(directory)
+      // The node must be able to open a lock file that was created here.
+      if now.contains(UpgradeLayout.lock), !names.contains(UpgradeLayout.lock) {
+        try files.copyPermissions(
+          of: "\(directory)/\(UpgradeLayout.hardState)", to: "\(directory)/\(UpgradeLayout.lock)")
+      }
+      guard now.contains(UpgradeLayout.ready) else { return false }
+      guard try !exchange.hasBegun() else { return try exchange.isReopened() }
+      try exchange.abandon()
+      return false
+    }
+    guard !isReopened else { throw .reopened(directory) }
+    let result: DirectoryUpgrade
     // Another upgrade may have ended before the locks were taken.
     switch OtherVersion(of: directory, in: files) {
     case .upgradeUnfinished?:
       try take(upgrading { () throws(FileError) in try exchange.archives() })
-      self = .finished
+      result = .finished
     case .older?:
       let kept = "\(directory)/\(UpgradeLayout.originals)"
-      guard (try? files.list(kept))?.isEmpty ?? true else { throw .originalsExist(kept) }
+      let found = try upgrading { () throws(FileError) in try files.listIfPresent(kept) }
+      guard found?.isEmpty ?? true else { throw .originalsExist(kept) }
       let staging = try UpgradeStaging(directory, in: files)
       try take(staging.archives)
-      self = .converted(try staging.run(holding: heldCount, meter: meter))
+      result = .converted(try staging.run(holding: heldCount, meter: meter))
     case .newer?, nil:
-      self = .unneeded
-      return
+      return .unneeded
     }
     try upgrading { () throws(FileError) in
       try files.syncDirectory(directory)
       try exchange.run()
     }
+    return result
   }
 
   /// Whether there is work to do. Throws if the directory is not one that can be converted.
@@ -88,7 +112,14 @@ package enum DirectoryUpgrade: Hashable, Sendable {
     _ directory: String, _ files: some LogFileSystem
   ) throws(UpgradeProblem) -> Bool {
     do throws(AuditError) {
-      try LogSource(directory, in: files).requireKnownHardState(in: files)
+      let source = try LogSource(directory, in: files)
+      try source.requireKnownHardState(in: files)
+      // The version of a file that cannot be read is unknown.
+      try filing { () throws(FileError) in
+        for name in try files.list(source.log) where SegmentID(fileName: name) != nil {
+          _ = try files.openIfPresent("\(source.log)/\(name)")?.read(at: 0, count: 1)
+        }
+      }
       return false
     } catch {
       guard case .otherVersion(let version) = error, !version.isNewer else { throw .audit(error) }

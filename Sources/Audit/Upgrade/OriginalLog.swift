@@ -59,7 +59,7 @@ struct OriginalLog: Sendable {
   static func segments(in directory: String, _ files: some LogFileSystem) throws(UpgradeProblem)
     -> [Segment]
   {
-    try upgrading { () throws(FileError) in try files.listIfPresent(directory) }.compactMap {
+    try upgrading { () throws(FileError) in try files.listIfPresent(directory) ?? [] }.compactMap {
       name in
       SegmentID(fileName: name).map { ($0, "\(directory)/\(name)") }
     }
@@ -90,15 +90,5 @@ extension LogFault {
   fileprivate init(_ fault: FormatOneFault, path: String) {
     self.init(
       path: path, offset: UInt64(fault.offset), index: fault.index, reason: fault.reason.sentence)
-  }
-}
-
-extension LogFileSystem {
-  /// The names in a directory; none if it does not exist (`ENOENT`).
-  func listIfPresent(_ directory: String) throws(FileError) -> [String] {
-    do { return try list(directory) } catch {
-      guard error.errno == 2 else { throw error }
-      return []
-    }
   }
 }

@@ -24,7 +24,14 @@ struct OriginalsCheck: Sendable {
     _ meter: ProgressMeter
   ) {
     directory = "\(data)/\(OtherVersion.originalsName)"
-    guard let names = try? files.list(directory), !log.isStopped else { return nil }
+    let names: [String]
+    do {
+      guard !log.isStopped, let found = try files.listIfPresent(directory) else { return nil }
+      names = found
+    } catch {
+      failure = error.sentence
+      return
+    }
     let path = names.contains(UpgradeLayout.log) ? "\(directory)/\(UpgradeLayout.log)" : directory
     do throws(UpgradeProblem) {
       let segments = try OriginalLog.segments(in: path, files)

@@ -23,11 +23,39 @@ struct UpgradeExchange<Files: LogFileSystem> {
   func archives() throws(FileError) -> Set<String> {
     var found: Set<String> = []
     let staged = "\(converted)/\(UpgradeLayout.log)"
-    for name in try files.listIfPresent(staged) {
+    for name in try files.listIfPresent(staged) ?? [] {
       guard let target = try files.linkTarget("\(staged)/\(name)") else { continue }
       found.insert(ArchiveLink.staged(target, log: log).link.directory)
     }
     return found
+  }
+
+  /// Whether an original has left its place. Until then the old version can use the directory, and
+  /// the conversion may be out of date.
+  func hasBegun() throws(FileError) -> Bool {
+    guard let names = try files.listIfPresent(kept) else { return true }
+    for name in names where !UpgradeLayout.shared.contains(name) {
+      guard UpgradeLayout.folders.contains(name),
+        try !files.list("\(kept)/\(name)").contains(where: UpgradeLayout.isOriginal)
+      else { return true }
+    }
+    return false
+  }
+
+  /// Whether a hard state is in its place again although originals are still being moved. The
+  /// exchange moves it first, so someone has put it there, and a node may have run with it.
+  func isReopened() throws(FileError) -> Bool {
+    guard try files.listIfPresent(kept) != nil,
+      try files.list(directory).contains(UpgradeLayout.hardState)
+    else { return false }
+    return try !isBlocked()
+  }
+
+  /// Gives the conversion up. Precondition: the exchange has not begun.
+  func abandon() throws(FileError) {
+    let partial = "\(directory)/\(UpgradeLayout.partial)"
+    files.removeTree(partial)
+    try move(ready, to: partial)
   }
 
   /// Runs the steps that are left.
@@ -46,8 +74,8 @@ struct UpgradeExchange<Files: LogFileSystem> {
 
   private func keepOriginals() throws(FileError) {
     // Without these two, older versions use neither a data directory nor a backup.
-    for name in try files.list(directory)
-    where name == BackupLayout.listName || (name == UpgradeLayout.hardState && !isBlocked) {
+    let marks = [BackupLayout.listName] + (try isBlocked() ? [] : [UpgradeLayout.hardState])
+    for name in try files.list(directory) where marks.contains(name) {
       try move("\(directory)/\(name)", to: "\(kept)/\(name)")
     }
     if try files.list(kept).contains(UpgradeLayout.hardState) {
@@ -57,7 +85,9 @@ struct UpgradeExchange<Files: LogFileSystem> {
       try files.rename("\(directory)/\(name)", to: "\(kept)/\(name)")
     }
     for folder in try files.list(kept) where UpgradeLayout.folders.contains(folder) {
-      for name in try files.list("\(directory)/\(folder)") { try keep(name, in: folder) }
+      for name in try files.list("\(directory)/\(folder)") where UpgradeLayout.isOriginal(name) {
+        try keep(name, in: folder)
+      }
       try files.syncDirectory("\(kept)/\(folder)")
       try files.syncDirectory("\(directory)/\(folder)")
     }
@@ -67,11 +97,11 @@ struct UpgradeExchange<Files: LogFileSystem> {
 
   private func keep(_ name: String, in folder: String) throws(FileError) {
     let relative = "\(folder)/\(name)"
-    guard relative != UpgradeLayout.key, !UpgradeLayout.shared.contains(relative) else { return }
     let (path, target) = ("\(directory)/\(relative)", "\(kept)/\(relative)")
     if folder == UpgradeLayout.log, let link = try ArchiveLink(name, in: log, files) {
-      if link.holdsOriginal(files) {
+      if try link.holdsOriginal(files) {
         try files.createDirectory(LogSource.parent(of: link.keptPath))
+        try files.copyPermissions(of: link.directory, to: LogSource.parent(of: link.keptPath))
         try move(link.path, to: link.keptPath)
       }
       try replaceLink(target, to: link.keptTarget)
@@ -107,13 +137,13 @@ struct UpgradeExchange<Files: LogFileSystem> {
     }
     // Sorted by name, the segments of an archive come first, and the two marks last.
     for name in names where !UpgradeLayout.folders.contains(name) {
-      if name == UpgradeLayout.hardState, isBlocked { try files.remove(hardState) }
+      if name == UpgradeLayout.hardState, try isBlocked() { try files.remove(hardState) }
       try move("\(converted)/\(name)", to: "\(directory)/\(name)")
     }
   }
 
   /// Whether a directory is in the place of the hard state.
-  private var isBlocked: Bool { (try? files.list(hardState)) != nil }
+  private func isBlocked() throws(FileError) -> Bool { try files.listIfPresent(hardState) != nil }
 
   /// Renames a file durably.
   private func move(_ path: String, to target: String) throws(FileError) {

@@ -14,13 +14,20 @@ enum UpgradeLayout {
   static let log = BackupLayout.logName
   static let journal = "journal"
   static let evidence = "evidence"
+  static let snapshots = "snapshots"
   static let hardState = "hardstate"
+  static let lock = "lock"
   /// The subdirectories whose files are originals.
-  static let folders = [log, journal, evidence, "snapshots"]
-  /// The private key stays where it is.
-  static let key = "\(evidence)/key"
+  static let folders = [log, journal, evidence, snapshots]
   /// Files that are valid in both formats. They stay, and the originals get a copy.
   static let shared = ["\(evidence)/policy", BackupLayout.checkpointName, BackupLayout.policyName]
+
+  /// Whether this entry of one of the ``folders`` moves to the originals. The private key stays,
+  /// and so does what no node wrote, such as `lost+found`.
+  static func isOriginal(_ name: String) -> Bool {
+    name.utf8.prefix { (0x30...0x39).contains($0) }.count == 20
+      || name.hasPrefix(OriginalEvidence.newestName)
+  }
 }
 
 /// A segment in an archive, which a symbolic link in the log's directory points to.
@@ -73,13 +80,17 @@ struct ArchiveLink {
   }
 
   /// Whether the archive's file is still the original, and not a converted one or missing.
-  func holdsOriginal(_ files: some LogFileSystem) -> Bool {
-    if case .older? = OtherVersion(segment: path, of: directory, files) { true } else { false }
+  func holdsOriginal(_ files: some LogFileSystem) throws(FileError) -> Bool {
+    // An error of reading is thrown here: `OtherVersion` would say nil.
+    _ = try files.openIfPresent(path)?.read(at: 0, count: SegmentHeader.byteCount)
+    guard case .older? = OtherVersion(segment: path, of: directory, files) else { return false }
+    return true
   }
 
   /// The path of the original: where it is kept, if another node has moved it there.
-  func originalPath(_ files: some LogFileSystem) -> String {
-    !holdsOriginal(files) && (try? files.open(keptPath, .read)) != nil ? keptPath : path
+  func originalPath(_ files: some LogFileSystem) throws(FileError) -> String {
+    guard try !holdsOriginal(files), try files.openIfPresent(keptPath) != nil else { return path }
+    return keptPath
   }
 
   private var kept: String {

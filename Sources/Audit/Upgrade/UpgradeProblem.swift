@@ -1,5 +1,5 @@
 import Bytes
-import SegmentLog
+package import SegmentLog
 
 /// Why a directory of format 1 cannot be converted.
 package enum UpgradeProblem: Error, Sendable {
@@ -19,6 +19,10 @@ package enum UpgradeProblem: Error, Sendable {
   case originalsExist(String)
   /// Files cannot be renamed between this directory and its parent.
   case otherFileSystem(String)
+  /// The user may not read or write a part of this directory.
+  case denied(String, FileError)
+  /// The directory has a hard state again, although the exchange had moved it.
+  case reopened(String)
   /// A file operation failed, or the directory is no log or is of a newer version.
   case audit(AuditError)
 
@@ -39,6 +43,14 @@ package enum UpgradeProblem: Error, Sendable {
     case .otherFileSystem(let path):
       "\(path) is on another file system than the rest of the directory. Copy the whole directory "
         + "to one file system, convert the copy, and copy it back."
+    case .denied(let path, let error):
+      "\(path) cannot be converted: \(error). Run the command as the user who owns its files. If "
+        + "they are read-only, convert a copy: `cp -RL \(OtherVersion.shellWord(path)) COPY && "
+        + "chmod -R u+w COPY && syncpay upgrade COPY`."
+    case .reopened(let path):
+      "\(path) has a hard state again, although an interrupted conversion had begun to move its "
+        + "files. Move the files of \(UpgradeLayout.ready)/\(UpgradeLayout.originals) that are "
+        + "missing in \(path) back, remove \(UpgradeLayout.ready), and convert again."
     case .audit(let error): error.description
     }
   }
@@ -51,7 +63,9 @@ package enum UpgradeProblem: Error, Sendable {
         + " Nothing was converted. Put an intact copy of the file in its place. Or start the "
         + "cluster with its old version, which repairs a log from the other nodes. A journal can "
         + "also be moved out of the directory."
-    case .backup, .inUse, .partOf, .withoutStart, .originalsExist, .otherFileSystem, .audit: reason
+    case .backup, .inUse, .partOf, .withoutStart, .originalsExist, .otherFileSystem, .denied,
+      .reopened, .audit:
+      reason
     }
   }
 

@@ -8,6 +8,8 @@ import SegmentLog
 struct UpgradeStaging<Files: LogFileSystem> {
   /// The LZ4 level of a directory that holds only segments: that of `syncpay-audit archive`.
   private static var archiveLevel: Int { 12 }
+  /// An empty file that exists for a moment in each folder.
+  private static var probeName: String { ".upgrade" }
 
   private let directory: String
   /// The directory of the log's segments: `log/`, or `directory` itself.
@@ -25,17 +27,18 @@ struct UpgradeStaging<Files: LogFileSystem> {
     let log = isWhole ? "\(directory)/\(UpgradeLayout.log)" : directory
     self.log = log
     if names.contains(BackupLayout.listName) {
+      try? files.remove("\(log)/\(Self.probeName)")
       do { _ = try BackupManifest(directory, in: files) } catch { throw .backup(error) }
     }
     evidence = try OriginalEvidence(in: directory, files)
     var links: [SegmentID: ArchiveLink] = [:]
     var segments = try OriginalLog.segments(in: log, files)
     for (place, segment) in segments.enumerated() where isWhole {
-      let link = try upgrading { () throws(FileError) in
-        try ArchiveLink(segment.id.fileName, in: log, files)
+      try upgrading { () throws(FileError) in
+        guard let link = try ArchiveLink(segment.id.fileName, in: log, files) else { return }
+        links[segment.id] = link
+        segments[place].path = try link.originalPath(files)
       }
-      links[segment.id] = link
-      segments[place].path = link?.originalPath(files) ?? segment.path
     }
     if let first = segments.first, first.id.firstIndex > LogIndex(1) {
       throw isWhole ? .fault(.missingStart(of: first)) : .withoutStart(directory)
@@ -61,6 +64,7 @@ struct UpgradeStaging<Files: LogFileSystem> {
       let result = try convert(holding: heldCount, meter)
       try upgrading { () throws(FileError) in
         if try files.list(directory).contains(BackupLayout.listName) { try writeList() }
+        try copyPermissions()
         for path in archives.sorted() + [convertedLog, converted, kept, partial] {
           try files.syncDirectory(path)
         }
@@ -90,18 +94,47 @@ struct UpgradeStaging<Files: LogFileSystem> {
       for path in [kept, convertedLog] + folders.map({ "\(kept)/\($0)" }) {
         try files.createDirectory(path)
       }
-      for name in UpgradeLayout.shared where (try? files.open("\(directory)/\(name)", .read)) != nil
+      for name in UpgradeLayout.shared where try files.openIfPresent("\(directory)/\(name)") != nil
       {
         try files.copy("\(directory)/\(name)", to: "\(kept)/\(name)")
         try files.syncDirectory(LogSource.parent(of: "\(kept)/\(name)"))
       }
     }
+    // The exchange must not stop halfway: try each of its moves with an empty file.
     for folder in folders {
-      // Linux reports `EXDEV` before it looks for the file, which does not exist.
-      do { try files.rename("\(directory)/\(folder)/.none", to: "\(kept)/.none") } catch {
-        if error.errno == 18 { throw .otherFileSystem("\(directory)/\(folder)") }
+      let probe = "\(directory)/\(folder)/\(Self.probeName)"
+      let moved = "\(kept)/\(folder)/\(Self.probeName)"
+      do throws(FileError) {
+        try files.replace(probe, [])
+        try files.rename(probe, to: moved)
+        try files.remove(moved)
+      } catch {
+        try? files.remove(probe)
+        // 18 is EXDEV.
+        throw error.errno == 18 ? .otherFileSystem("\(directory)/\(folder)") : .audit(.file(error))
       }
     }
+  }
+
+  /// Gives every new file and directory the owner, group and mode of the one that it stands for.
+  private func copyPermissions() throws(FileError) {
+    func copy(_ relative: String, below root: String) throws(FileError) {
+      let path = root + relative
+      // The converted segment in an archive; see below.
+      guard try files.linkTarget(path) == nil else { return }
+      for name in try files.listIfPresent(path) ?? [] {
+        try copy("\(relative)/\(name)", below: root)
+      }
+      try files.copyPermissions(of: directory + relative, to: path)
+    }
+    for root in [converted, kept] { try copy("", below: root) }
+    for segment in segments {
+      guard let staged = links[segment.id]?.stagedPath(owner),
+        try files.openIfPresent(staged) != nil
+      else { continue }
+      try files.copyPermissions(of: segment.path, to: staged)
+    }
+    try files.copyPermissions(of: directory, to: partial)
   }
 
   private func convert(holding heldCount: Int?, _ meter: ProgressMeter) throws(UpgradeProblem)

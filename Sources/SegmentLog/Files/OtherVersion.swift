@@ -27,17 +27,30 @@ package enum OtherVersion: Error, Hashable, Sendable {
       "\(directory) holds the originals that `syncpay upgrade` has kept: give its parent"
     case .older(let directory, let format):
       "\(directory) has format \(format), which an older version of syncpay wrote: stop all nodes,"
-        + " and convert it with `syncpay upgrade \(directory)`"
+        + " and convert it with `syncpay upgrade \(Self.shellWord(directory))`. If it cannot be"
+        + " written, convert a copy"
     case .upgradeUnfinished(let directory):
-      "the conversion of \(directory) has not finished: run `syncpay upgrade \(directory)` again"
+      "the conversion of \(directory) has not finished: run"
+        + " `syncpay upgrade \(Self.shellWord(directory))` again"
     case .newer(let place, let reason):
       "\(place) was written by a newer version of syncpay (\(reason)): use that version or a later"
         + " one"
     }
   }
 
+  /// A path as one word of a shell's command line.
+  package static func shellWord(_ path: String) -> String {
+    let isPlain = path.utf8.allSatisfy { byte in
+      (0x2B...0x3A).contains(byte) || (0x61...0x7A).contains(byte | 0x20) || byte == 0x5F
+        || byte > 0x7F
+    }
+    guard !isPlain else { return path }
+    let bytes = path.utf8.flatMap { $0 == 0x27 ? Array(#"'\''"#.utf8) : [$0] }
+    return "'\(String(decoding: bytes, as: UTF8.self))'"
+  }
+
   /// Finds the version of a data directory, a backup or a directory of segments from its hard state
-  /// and its first and last file headers. Nil if none of them is of another version.
+  /// and its first and last file headers. Nil if none that can be read is of another version.
   ///
   /// `prefersSegments`: reads the hard state only if there is no segment.
   package init?(
@@ -46,7 +59,7 @@ package enum OtherVersion: Error, Hashable, Sendable {
     let isInner = directory.hasSuffix("/log") || directory.hasSuffix("/journal")
     let outer = isInner ? directory.lastIndex(of: "/").map { String(directory[..<$0]) } : nil
     for path in [directory, outer].compactMap(\.self)
-    where (try? files.list(path + "/" + Self.unfinishedName)) != nil {
+    where (try? files.list(path))?.contains(Self.unfinishedName) == true {
       self = .upgradeUnfinished(directory: path)
       return
     }

@@ -39,8 +39,12 @@ struct CertificateDirectory {
   }
 
   /// Whether a certificate with this name exists.
-  func holds(_ name: String) -> Bool {
-    ((try? PosixFileSystem().list(path)) ?? []).contains("\(name).crt")
+  func holds(_ name: String) throws(CommandFailure) -> Bool { try names().contains("\(name).crt") }
+
+  private func names() throws(CommandFailure) -> [String] {
+    do { return try PosixFileSystem().listIfPresent(path) ?? [] } catch {
+      throw CommandFailure(.refused, "\(error).")
+    }
   }
 
   /// Reads a certificate and its key.
@@ -58,7 +62,7 @@ struct CertificateDirectory {
   func write(_ pair: CertifiedKey, _ name: String, replaces: Bool = false) throws(CommandFailure) {
     let files = PosixFileSystem()
     if !replaces {
-      let existing = Set((try? files.list(path)) ?? []).intersection(["\(name).crt", "\(name).key"])
+      let existing = try Set(names()).intersection(["\(name).crt", "\(name).key"])
       guard existing.isEmpty else {
         throw CommandFailure(
           .refused, "\(existing.sorted().map(file).joined(separator: " and ")) exists already.")

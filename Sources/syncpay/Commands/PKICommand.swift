@@ -218,7 +218,7 @@ struct PKIRenew: OperatorCommand {
   func perform() async throws {
     let files = CertificateDirectory(path: directory)
     for (authority, name) in holder.names {
-      if authority == .clients, !holder.isClient, !files.holds(name) { continue }
+      if authority == .clients, !holder.isClient, try !files.holds(name) { continue }
       let (issuer, old) = (try files.read(authority).authority, try files.pair(name))
       try PKICommand.write(name, to: files, replaces: true) {
         try issuer.renew(

@@ -56,7 +56,9 @@ struct UpgradeCommand: OperatorCommand {
       Terminal.line(text(result))
     }
     let attributes = try? FileManager.default.attributesOfItem(atPath: directory + "/.")
-    if result != .unneeded, let owner = attributes?[.ownerAccountID] as? UInt, owner != geteuid() {
+    if result != .unneeded, geteuid() != 0, let owner = attributes?[.ownerAccountID] as? UInt,
+      owner != geteuid()
+    {
       Terminal.note(
         "The new files belong to you, and \(directory) to user \(owner): give them to "
           + "that user (chown -R), also those in an archive.")

@@ -39,6 +39,10 @@ extension EndToEnd {
 
         try cluster.start()
         let node = cluster.nodes[min(1, cluster.nodes.count - 1)]
+        try eventually("the last step of an upgrade succeeds") {
+          try run("syncpay", ["cluster", "finalize", "--node", "127.0.0.1:\(node.httpPort)"]).status
+            == 0
+        }
         try data.expectOldAnswers(from: node)
         let old = try data.receipt(of: data.expected["applied"].array[1], from: node)
         for receipt in [try data.pay(at: node), old] {
