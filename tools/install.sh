@@ -11,6 +11,8 @@ case ${1:-} in
 esac
 [ $# -le 1 ] || { usage >&2 && exit 64; }
 
+# Without HOME, bash takes ~ from the user's account.
+[ -n "${HOME:-}" ] || { unset HOME && export HOME=~; }
 prefix=${1:-}
 if [ -z "$prefix" ]; then
   if [ "$(id -u)" -eq 0 ]; then prefix=/usr/local; else prefix=$HOME/.local; fi

@@ -34,13 +34,13 @@ import Testing
     defer { Files.remove(log) }
     try Files.write("before\n", to: log)
     let script = "cut -d' ' -f1,6 /proc/$$/stat; read x || echo empty; echo error >&2"
-    let pid = try await ChildProcess.launch("/bin/sh", ["-c", script], log: log)
+    let pid = try ChildProcess.launch("/bin/sh", ["-c", script], log: log)
     #expect(await ChildProcess.waitForEnd(of: pid, within: .seconds(20)))
     let lines = Files.lastLines(9, of: log)
     #expect(lines.count == 4 && [lines[0], lines[2], lines[3]] == ["before", "empty", "error"])
     #expect(lines[1].hasPrefix("\(pid) ") && lines[1] != "\(pid) \(getsid(0))")
-    await #expect(throws: CommandFailure.self) {
-      try await ChildProcess.launch("/nowhere/syncpayd", [], log: "/dev/null")
+    #expect(throws: CommandFailure.self) {
+      try ChildProcess.launch("/nowhere/syncpayd", [], log: "/dev/null")
     }
   }
 }

@@ -193,26 +193,6 @@ import Testing
     }
   }
 
-  @Test func `a process called syncpayd is found, killed, and found gone`() async throws {
-    try await withDirectory { directory in
-      let program = directory + "/syncpayd"
-      // This process must not copy the file: a file that one of its children still has open for
-      // writing cannot be executed.
-      _ = try await ChildProcess.run("cp", ["/bin/sleep", program])
-      let cluster = try LoopbackCluster(
-        files: NodeFile.all(in: repository + "/configs"), directory: directory, daemon: program)
-      let file = cluster.files[0]
-      let pid = try await ChildProcess.launch(program, ["60"], log: directory + "/log")
-      #expect(ProcessState.isRunning(pid), "\(Files.small(directory + "/log") ?? "")")
-      try Files.write("\(pid)\n", to: cluster.pidPath(file))
-      #expect(cluster.pid(file) == pid)
-      await #expect(throws: CommandFailure.self) { try await cluster.launch(file) }
-      #expect(await cluster.kill(file) == pid)
-      #expect(cluster.pid(file) == nil)
-      #expect(Files.small(cluster.pidPath(file)) == nil)
-    }
-  }
-
   @Test func `stop_cluster.sh without syncpay fails exactly if a node runs`() async throws {
     try await withDirectory { directory in
       for name in ["tools", "run"] { try Files.makeDirectory("\(directory)/\(name)") }
@@ -222,7 +202,7 @@ import Testing
       _ = try await ChildProcess.run("cp", ["/bin/sleep", program])
       let stop = ["PATH=/usr/bin:/bin", "bash", script]
       #expect(try await ChildProcess.run("env", stop).exitCode == 0)
-      let pid = try await ChildProcess.launch(program, ["60"], log: directory + "/log")
+      let pid = try ChildProcess.launch(program, ["60"], log: directory + "/log")
       defer { kill(pid, SIGKILL) }
       try Files.write("\(pid)\n", to: directory + "/run/node1.pid")
       let result = try await ChildProcess.run("env", stop)

@@ -1,4 +1,5 @@
 import Glibc
+import SegmentLog
 import Subprocess
 import SystemPackage
 
@@ -69,39 +70,60 @@ package enum ChildProcess {
   /// file `log`. `isDetached`: in its own session, so that it keeps running after this command and
   /// its terminal end. HAZARD: the kernel schedules each session as a group (sched(7), autogroup),
   /// which changes measurements.
-  ///
-  /// A shell starts the program in the background and exits. The program is then not a child of
-  /// this process, which does not need to collect its exit status.
   package static func launch(
     _ program: String, _ arguments: [String], log: String, isDetached: Bool = true
-  ) async throws(CommandFailure) -> Int32 {
-    guard access(program, X_OK) == 0 else {
+  ) throws(CommandFailure) -> Int32 {
+    try requireExecutable(program)
+    let output = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o666)
+    guard output >= 0 else {
+      throw CommandFailure(.refused, "\(log) cannot be written: \(systemErrorText(errno)).")
+    }
+    defer { close(output) }
+    var actions = posix_spawn_file_actions_t()
+    posix_spawn_file_actions_init(&actions)
+    defer { posix_spawn_file_actions_destroy(&actions) }
+    for target: Int32 in [1, 2] { posix_spawn_file_actions_adddup2(&actions, output, target) }
+    posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
+    // An inherited pipe would keep its reader waiting for as long as the program runs.
+    for descriptor in ProcessState.descriptors(of: getpid()) ?? [] where descriptor > 2 {
+      posix_spawn_file_actions_addclose(&actions, descriptor)
+    }
+    var attributes = posix_spawnattr_t()
+    posix_spawnattr_init(&attributes)
+    defer { posix_spawnattr_destroy(&attributes) }
+    var signals = sigset_t()
+    sigemptyset(&signals)
+    posix_spawnattr_setsigmask(&attributes, &signals)
+    sigfillset(&signals)
+    posix_spawnattr_setsigdefault(&attributes, &signals)
+    let flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | (isDetached ? newSession : 0)
+    posix_spawnattr_setflags(&attributes, Int16(flags))
+    let words = ([program] + arguments).map { strdup($0) }
+    defer { for word in words { free(word) } }
+    var pid: pid_t = 0
+    let code = posix_spawn(&pid, program, &actions, &attributes, words + [nil], environ)
+    guard code == 0 else {
+      throw CommandFailure(.refused, "\(program) cannot be started: \(systemErrorText(code)).")
+    }
+    return pid
+  }
+
+  /// `POSIX_SPAWN_SETSID`, which Glibc declares with _GNU_SOURCE only.
+  private static let newSession: Int32 = 0x80
+
+  /// Throws a usage failure unless the path is that of an executable file.
+  package static func requireExecutable(_ program: String) throws(CommandFailure) {
+    guard access(program, X_OK) == 0, access(program + "/.", F_OK) != 0 else {
       throw CommandFailure(.usage, "\(program) does not exist or is not executable.")
     }
-    let script = #"log=$1; shift; "$@" </dev/null >>"$log" 2>&1 & echo $!"#
-    var options = PlatformOptions()
-    options.createSession = isDetached
-    let output: String?
-    do {
-      output = try await Subprocess.run(
-        .path("/bin/sh"), arguments: Arguments(["-c", script, "sh", log, program] + arguments),
-        platformOptions: options, input: .none, output: .string(limit: 64), error: .discarded
-      ).standardOutput
-    } catch {
-      throw CommandFailure(.refused, "\(program) cannot be started: \(error)")
-    }
-    guard let pid = output.flatMap({ Int32($0.prefix { $0.isNumber }) }) else {
-      throw CommandFailure(.refused, "\(program) cannot be started (output: \(log)).")
-    }
-    // The process has the shell's name until the forked shell executes the program.
-    let name = program.split(separator: "/").last.map {
-      String(decoding: $0.utf8.prefix(15), as: UTF8.self)
-    }
-    let deadline = ContinuousClock.now + .seconds(5)
-    while let state = ProcessState.of(pid), !state.isEnded, state.command != name,
-      ContinuousClock.now < deadline
-    { try? await Task.sleep(for: .milliseconds(1)) }
-    return pid
+  }
+
+  /// Collects a launched program that has ended, and returns its exit status, or 128 + the number
+  /// of the signal that ended it. Nil while it runs, and once it is collected.
+  package static func collect(_ pid: Int32) -> Int32? {
+    var status: Int32 = 0
+    guard waitpid(pid, &status, WNOHANG) == pid else { return nil }
+    return status & 0x7F == 0 ? (status >> 8) & 0xFF : 128 + (status & 0x7F)
   }
 
   /// Waits until a process has ended. Returns false if it still runs after `limit`.
@@ -111,6 +133,7 @@ package enum ChildProcess {
       guard ContinuousClock.now < deadline else { return false }
       try? await Task.sleep(for: .milliseconds(5))
     }
+    _ = collect(pid)
     return true
   }
 }

@@ -67,6 +67,18 @@ package enum Files {
   /// Removes a file if it exists.
   package static func remove(_ path: String) { unlink(path) }
 
+  /// Whether something may have this path: false only if it certainly does not exist.
+  package static func mayExist(_ path: String) -> Bool {
+    access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR)
+  }
+
+  /// Whether both paths lead to one file or directory.
+  package static func areSame(_ one: String, _ other: String) -> Bool {
+    var (first, second) = (stat(), stat())
+    return stat(one, &first) == 0 && stat(other, &second) == 0
+      && (first.st_dev, first.st_ino) == (second.st_dev, second.st_ino)
+  }
+
   /// The absolute path.
   package static func absolute(_ path: String) -> String {
     path.hasPrefix("/") ? path : FileManager.default.currentDirectoryPath + "/" + path

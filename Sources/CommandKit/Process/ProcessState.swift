@@ -1,3 +1,4 @@
+import FoundationEssentials
 import Glibc
 
 /// The state of a process according to `/proc` (proc(5)).
@@ -35,6 +36,27 @@ package struct ProcessState: Equatable, Sendable {
 
   /// Whether the process is running.
   package static func isRunning(_ pid: Int32) -> Bool { of(pid).map { !$0.isEnded } ?? false }
+
+  /// The ids of all processes.
+  package static func all() -> [Int32] { numbers(in: "/proc") ?? [] }
+
+  /// The command line of a process; empty if it has ended.
+  package static func arguments(of pid: Int32) -> [String] {
+    (Files.small("/proc/\(pid)/cmdline") ?? "").utf8.split(separator: 0)
+      .map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  /// The open file descriptors of a process; nil if it has ended or belongs to another user.
+  package static func descriptors(of pid: Int32) -> [Int32]? { numbers(in: "/proc/\(pid)/fd") }
+
+  /// Whether a process has this file open, under whichever name.
+  package static func hasOpen(_ path: String, _ pid: Int32) -> Bool {
+    descriptors(of: pid)?.contains { Files.areSame(path, "/proc/\(pid)/fd/\($0)") } ?? false
+  }
+
+  private static func numbers(in directory: String) -> [Int32]? {
+    (try? FileManager.default.contentsOfDirectory(atPath: directory))?.compactMap { Int32($0) }
+  }
 
   /// Peak resident memory of a process, bytes (`VmHWM`); 0 if it cannot be read.
   package static func residentByteCountMax(of process: String = "self") -> Int {

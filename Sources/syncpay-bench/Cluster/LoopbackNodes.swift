@@ -93,7 +93,7 @@ final class LoopbackNodes: Sendable {
 
   /// Starts a node that does not run.
   func start(_ position: Int) async throws(CommandFailure) {
-    processes[position] = try await ChildProcess.launch(
+    processes[position] = try ChildProcess.launch(
       commands[position][0], Array(commands[position].dropFirst()),
       log: Self.log(position + 1, directory.path), isDetached: false)
   }

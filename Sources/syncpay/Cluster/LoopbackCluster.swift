@@ -1,13 +1,12 @@
 import CommandKit
-import FoundationEssentials
 import Glibc
+import HostFiles
 import PlainText
 
 /// A cluster of processes on this machine, with its configuration files, pid files and logs.
 struct LoopbackCluster: Sendable {
-  /// The kernel's name for the node program. A process with another name is not a node, even if a
-  /// pid file names it.
-  static let daemonName = "syncpayd"
+  /// A process that this command has started.
+  typealias Launched = (file: NodeFile, pid: pid_t)
 
   /// Ordered by id.
   let files: [NodeFile]
@@ -19,7 +18,7 @@ struct LoopbackCluster: Sendable {
   init(files: [NodeFile], directory: String, daemon: String?) {
     self.files = files
     self.directory = directory
-    self.daemon = daemon ?? Files.sibling(Self.daemonName)
+    self.daemon = daemon.map(Files.absolute) ?? Files.sibling("syncpayd")
   }
 
   var addresses: [NodeAddress] { files.map(\.address) }
@@ -27,24 +26,68 @@ struct LoopbackCluster: Sendable {
   func pidPath(_ file: NodeFile) -> String { "\(directory)/\(file.name).pid" }
   func logPath(_ file: NodeFile) -> String { "\(directory)/\(file.name).log" }
 
-  /// The process id in the node's pid file; nil unless that process is running and is a node.
+  /// The node's process: the one that holds the lock of its data directory, or that was started for
+  /// this directory and has no lock yet. A pid file alone proves nothing: it may be old or a copy.
   func pid(_ file: NodeFile) -> pid_t? {
-    guard let text = Files.small(pidPath(file)),
-      let pid = pid_t(text.prefix { $0.isNumber }), pid > 1,
-      let state = ProcessState.of(pid), !state.isEnded, state.command == Self.daemonName
-    else { return nil }
-    return pid
+    let lock = "\(file.dataDirectory)/\(DirectoryLock.fileName)"
+    let named = Files.small(pidPath(file)).flatMap { pid_t($0.prefix { $0.isNumber }) }
+    if let named, Self.isNode(named) {
+      if ProcessState.hasOpen(lock, named) { return named }
+      if ProcessState.arguments(of: named).contains(Self.dataSetting(file)) { return named }
+      // The files of another user's process cannot be listed.
+      if ProcessState.descriptors(of: named) == nil, DirectoryLock.isHeld(file.dataDirectory) {
+        return named
+      }
+    }
+    return ProcessState.all().first { Self.isNode($0) && ProcessState.hasOpen(lock, $0) }
+  }
+
+  /// Whether a process has the arguments of a node. `syncpay upgrade` takes the same lock.
+  private static func isNode(_ pid: pid_t) -> Bool {
+    ProcessState.arguments(of: pid).contains { word in
+      word == "-c" || word.hasPrefix("--config=") || word == "--config" || word.hasPrefix("--set")
+    }
+  }
+
+  private static func dataSetting(_ file: NodeFile) -> String {
+    "node.data_directory=\(Files.absolute(file.dataDirectory))"
+  }
+
+  private func arguments(_ file: NodeFile) -> [String] {
+    ["--config", Files.absolute(file.path), "--set", Self.dataSetting(file)]
+  }
+
+  /// Throws if the node is running.
+  func requireStopped(_ file: NodeFile) throws(CommandFailure) {
+    guard let pid = pid(file) else { return }
+    throw CommandFailure(
+      .refused,
+      "\(file.name) is already running (pid \(pid)); stop it with 'syncpay cluster stop'.")
+  }
+
+  /// Throws if the program or the node's settings would prevent a start. The node may be running.
+  func check(_ file: NodeFile) async throws(CommandFailure) {
+    try ChildProcess.requireExecutable(daemon)
+    try saveBuiltInFiles()
+    let result = try await ChildProcess.run(
+      daemon, arguments(file) + ["--check"], within: .seconds(60))
+    guard result.exitCode != 0 else { return }
+    let lines = result.output.split(separator: "\n").map { "\n  " + String($0).printable }
+    throw CommandFailure(
+      Self.reason(of: result.exitCode),
+      "\(file.name) would not start with \(daemon), so nothing was changed:\(lines.joined())")
+  }
+
+  private func saveBuiltInFiles() throws(CommandFailure) {
+    try Files.makeDirectory(directory)
+    for file in files where !Files.mayExist(file.path) { try file.save() }
   }
 
   /// Starts a node's process and writes its pid file. Built-in node files are saved first.
   ///
   /// - Throws: `CommandFailure` if it is already running or cannot be started.
-  func launch(_ file: NodeFile) async throws(CommandFailure) -> pid_t {
-    if let pid = pid(file) {
-      throw CommandFailure(
-        .refused,
-        "\(file.name) is already running (pid \(pid)); stop it with 'syncpay cluster stop'.")
-    }
+  func launch(_ file: NodeFile) throws(CommandFailure) -> Launched {
+    try requireStopped(file)
     // The answers of another cluster on that port would be taken for those of this node.
     guard file.host != "127.0.0.1" || Ports.isFree(file.port) else {
       throw CommandFailure(
@@ -52,27 +95,31 @@ struct LoopbackCluster: Sendable {
         "port \(file.port) of \(file.name) is in use. If a cluster runs in another directory, stop"
           + " it there with 'syncpay cluster stop'.")
     }
-    try Files.makeDirectory(directory)
-    for file in files where !FileManager.default.fileExists(atPath: file.path) { try file.save() }
-    let pid = try await ChildProcess.launch(
-      daemon, ["--config", Files.absolute(file.path)], log: logPath(file))
-    try Files.write("\(pid)\n", to: pidPath(file))
-    return pid
+    try saveBuiltInFiles()
+    let pid = try ChildProcess.launch(daemon, arguments(file), log: logPath(file))
+    do { try Files.write("\(pid)\n", to: pidPath(file)) } catch {
+      Glibc.kill(pid, SIGKILL)
+      throw error
+    }
+    return (file, pid)
   }
 
   /// Sends a signal to the node's process, if it is running.
-  @discardableResult
-  func send(_ signal: Int32, to file: NodeFile) -> pid_t? {
-    guard let pid = pid(file), Glibc.kill(pid, signal) == 0 else { return nil }
-    return pid
+  func send(_ signal: Int32, to file: NodeFile) {
+    if let pid = pid(file) { Glibc.kill(pid, signal) }
   }
 
   /// Kills a node with SIGKILL, which simulates a crash, and waits until the process has ended.
   func kill(_ file: NodeFile) async -> pid_t? {
-    guard let pid = send(SIGKILL, to: file) else { return nil }
-    _ = await isGone(file, within: .seconds(5))
-    Files.remove(pidPath(file))
+    guard let pid = pid(file), await kill((file, pid)) else { return nil }
     return pid
+  }
+
+  private func kill(_ node: Launched) async -> Bool {
+    guard Glibc.kill(node.pid, SIGKILL) == 0 else { return false }
+    _ = await ChildProcess.waitForEnd(of: node.pid, within: .seconds(5))
+    Files.remove(pidPath(node.file))
+    return true
   }
 
   /// Sends SIGTERM to all these nodes at once. Kills the nodes that are still running after
@@ -80,47 +127,48 @@ struct LoopbackCluster: Sendable {
   ///
   /// - Returns: the names of the killed nodes.
   func stop(_ files: [NodeFile], grace: Duration) async -> [String] {
-    for file in files { send(SIGTERM, to: file) }
-    let deadline = ContinuousClock.now + grace
-    var killed: [String] = []
-    for file in files {
-      let left = ContinuousClock.now.duration(to: deadline)
-      if await !isGone(file, within: max(left, .zero)), await kill(file) != nil {
-        killed.append(file.name)
-      }
-      if pid(file) == nil { Files.remove(pidPath(file)) }
-    }
+    let running = files.compactMap { file in pid(file).map { (file, $0) } }
+    let killed = await stop(processes: running, grace: grace)
+    for file in files where pid(file) == nil { Files.remove(pidPath(file)) }
     return killed
   }
 
-  private func isGone(_ file: NodeFile, within timeout: Duration) async -> Bool {
-    let deadline = ContinuousClock.now + timeout
-    while pid(file) != nil {
-      guard ContinuousClock.now < deadline else { return false }
-      try? await Task.sleep(for: .milliseconds(20))
+  /// The same for these processes only.
+  func stop(processes: [Launched], grace: Duration) async -> [String] {
+    let running = processes.filter { ProcessState.isRunning($0.pid) }
+    for node in running { Glibc.kill(node.pid, SIGTERM) }
+    let deadline = ContinuousClock.now + grace
+    var killed: [String] = []
+    for node in processes {
+      let left = max(ContinuousClock.now.duration(to: deadline), .zero)
+      if await ChildProcess.waitForEnd(of: node.pid, within: left) {
+        Files.remove(pidPath(node.file))
+      } else if await kill(node) {
+        killed.append(node.file.name)
+      }
     }
-    return true
+    return killed
   }
 
   /// Waits until all these nodes answer and, if requested, one of them leads and the other nodes
   /// know it.
   ///
-  /// - Throws: `CommandFailure` if a process ends meanwhile, with the end of its log, or if the
-  ///   time is up.
+  /// - Throws: `CommandFailure` if a process ends meanwhile, with its exit status and the end of
+  ///   its log, or if the time is up.
   func waitUntilReady(
-    _ files: [NodeFile], needsLeader: Bool, client: NodeClient, within timeout: Duration
+    _ nodes: [Launched], needsLeader: Bool, client: NodeClient, within timeout: Duration
   ) async throws(CommandFailure) -> [NodeReport] {
-    let start = ContinuousClock.now
+    let (start, files) = (ContinuousClock.now, nodes.map(\.file))
     while true {
       let reports = await NodeReport.all(
         of: files.map(\.localAddress), client: client, within: .seconds(1))
+      for node in nodes where !ProcessState.isRunning(node.pid) { throw ended(node) }
       let answering = reports.filter(\.isReachable).count
       let leads = reports.contains(where: \.isLeader) && reports.allSatisfy(\.isReady)
       if answering == files.count, leads || !needsLeader {
         Terminal.endProgress()
         return reports
       }
-      for file in files where pid(file) == nil { throw ended(file) }
       guard ContinuousClock.now - start < timeout else {
         let reasons = reports.compactMap { $0.status?["payments_refused"]?["reason"]?.text }
         let missing =
@@ -136,9 +184,17 @@ struct LoopbackCluster: Sendable {
     }
   }
 
-  private func ended(_ file: NodeFile) -> CommandFailure {
-    let lines = Files.lastLines(10, of: logPath(file)).map { "\n  " + $0 }.joined()
+  private func ended(_ node: Launched) -> CommandFailure {
+    let (status, log) = (ChildProcess.collect(node.pid), logPath(node.file))
+    let lines = Files.lastLines(10, of: log).map { "\n  " + $0 }.joined()
+    let how = status.map { " with exit status \($0)" } ?? ""
     return CommandFailure(
-      .refused, "\(file.name) ended while it started; the end of \(logPath(file)):\(lines)")
+      Self.reason(of: status),
+      "\(node.file.name) ended\(how) while it started; the end of \(log):\(lines)")
+  }
+
+  /// A node's exit status as that of this command.
+  private static func reason(of status: Int32?) -> ExitReason {
+    status.flatMap(ExitReason.init(rawValue:)) ?? .refused
   }
 }

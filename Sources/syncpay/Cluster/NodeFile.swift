@@ -10,8 +10,9 @@ struct NodeFile: Equatable, Sendable {
   let name: String
   let host: String
   let port: Int
-  /// The path as in the file: relative to the directory in which the node runs.
-  let dataDirectory: String
+  /// The path as in the file, or where ``located(in:isBuiltIn:)`` found the data. A relative path
+  /// starts at the working directory.
+  var dataDirectory: String
   /// The complete document, to print it and to create copies with other directories and ports.
   let document: JSONDocument
 
@@ -81,15 +82,25 @@ struct NodeFile: Equatable, Sendable {
         ? "There is no node*.json in \(directory)." : "The directory \(directory) cannot be read.")
   }
 
-  /// The same, but nil if the directory does not exist or has no such file.
-  static func allIfAny(in directory: String) throws(CommandFailure) -> [NodeFile]? {
-    guard FileManager.default.fileExists(atPath: directory + "/.") else { return nil }
+  /// The same, but nil if the directory does not exist or has no such file. `isShared`: other tools
+  /// may use the directory too, so a file such as `nodemon.json` counts only if it looks like ours.
+  static func allIfAny(
+    in directory: String, isShared: Bool = false
+  ) throws(CommandFailure) -> [NodeFile]? {
+    guard Files.mayExist(directory + "/.") else { return nil }
     guard let names = try? FileManager.default.contentsOfDirectory(atPath: directory) else {
       throw CommandFailure(.usage, "The directory \(directory) cannot be read.")
     }
     var files: [NodeFile] = []
     for name in names.sorted() where name.hasPrefix("node") && name.hasSuffix(".json") {
-      files.append(try NodeFile(path: directory + "/" + name))
+      let path = directory + "/" + name
+      let isNumbered = Int(name.dropFirst("node".count).dropLast(".json".count)) != nil
+      if isShared, !isNumbered, Files.small(path)?.contains(#""cluster""#) == false,
+        (try? NodeFile(path: path)) == nil
+      {
+        continue
+      }
+      files.append(try NodeFile(path: path))
     }
     files.sort { $0.id < $1.id }
     guard !files.isEmpty else { return nil }

@@ -1,6 +1,5 @@
 import ArgumentParser
 import CommandKit
-import FoundationEssentials
 
 /// Where the node files of a cluster on this machine come from: a directory, or built-in defaults.
 struct NodeFileSource: ParsableArguments {
@@ -45,23 +44,48 @@ struct NodeFileSource: ParsableArguments {
   func lasting(
     in directory: String, usual: String = "configs"
   ) throws(CommandFailure) -> [NodeFile] {
-    if let configs { return try NodeFile.all(in: configs) }
+    if let configs {
+      return try NodeFile.all(in: configs).map { $0.located(in: directory, isBuiltIn: false) }
+    }
     if let saved = try NodeFile.allIfAny(in: NodeFile.directoryBuiltIn(in: directory)) {
       try requireCount(saved.count, in: directory)
-      return try given(usual, count: saved.count) ?? saved
+      let own = saved.map { $0.located(in: directory, isBuiltIn: true) }
+      return replacement(for: own, in: directory, usual: usual) ?? own
     }
-    if let files = try given(usual, count: nodes) { return files }
+    if let files = try given(usual, count: nodes) {
+      let hasData = files.contains { Files.mayExist("\(directory)/\($0.name)/data") }
+      return files.map { $0.located(in: directory, isBuiltIn: hasData) }
+    }
     // Node files that are kept elsewhere may have used the same data directories.
     let used = try NodeFile.builtIn(5, in: directory)
-      .count { FileManager.default.fileExists(atPath: $0.dataDirectory) }
+      .count { Files.mayExist($0.dataDirectory) }
     if used > 0 { try requireCount(used, in: directory) }
     return try NodeFile.builtIn(nodes ?? Self.countUsual, in: directory)
+  }
+
+  /// The files of `usual`, if they take the place of the saved ones: they lie beside `directory`,
+  /// have as many nodes, and leave no data behind for empty directories.
+  private func replacement(
+    for saved: [NodeFile], in directory: String, usual: String
+  ) -> [NodeFile]? {
+    let isBeside = !directory.hasPrefix("/") && !directory.hasPrefix("..")
+    guard isBeside || Files.areSame("\(usual)/..", "\(directory)/..") else { return nil }
+    do {
+      guard let files = try given(usual, count: saved.count) else { return nil }
+      let leavesData = zip(saved, files).contains {
+        Files.mayExist($0.dataDirectory) && !Files.mayExist($1.dataDirectory)
+      }
+      return leavesData ? nil : files
+    } catch {
+      Terminal.note("\(error.message) The node files that are saved in \(directory) are used.")
+      return nil
+    }
   }
 
   /// The files of `--configs`, or those of `usual` if their number is `count` or that is nil.
   private func given(_ usual: String, count: Int?) throws(CommandFailure) -> [NodeFile]? {
     if let configs { return try NodeFile.all(in: configs) }
-    guard let files = try NodeFile.allIfAny(in: usual) else { return nil }
+    guard let files = try NodeFile.allIfAny(in: usual, isShared: true) else { return nil }
     return files.count == count ?? files.count ? files : nil
   }
 

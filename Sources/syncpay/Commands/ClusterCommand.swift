@@ -1,7 +1,9 @@
 import ArgumentParser
 import CommandKit
 import Glibc
+import HostFiles
 import PlainText
+import SegmentLog
 
 /// `syncpay cluster`: the loopback cluster as processes on this machine.
 struct ClusterCommand: AsyncParsableCommand {
@@ -15,10 +17,11 @@ struct ClusterCommand: AsyncParsableCommand {
 
       Without such files, built-in ones are used: --nodes 1, 3 or 5 on the ports from 5001 and \
       6001, with their data in --directory. The first start saves them in run/configs, where later \
-      commands find them and you can edit them.
+      commands find them and you can edit them. With --directory such a cluster is found from \
+      anywhere, also after its folder was moved.
 
-      Signals are sent only to processes that a pid file names, that are running, and that are \
-      syncpayd.
+      Signals are sent only to the node that holds the lock of the data directory, or that was \
+      started for it. Commands that change one cluster wait for each other.
       """,
     subcommands: [
       ClusterStart.self, ClusterStop.self, ClusterStatus.self, ClusterRestart.self,
@@ -83,6 +86,27 @@ struct ClusterOptions: ParsableArguments {
   func cluster() throws(CommandFailure) -> LoopbackCluster {
     LoopbackCluster(files: try source.lasting(in: directory), directory: directory, daemon: daemon)
   }
+
+  /// Runs `body` while no other command starts or stops nodes of the directory.
+  func changingCluster(_ body: (LoopbackCluster) async throws -> Void) async throws {
+    let deadline = ContinuousClock.now + waitDuration + graceDuration
+    // Without the directory, no start has begun.
+    while Files.mayExist(directory) {
+      let lock: DirectoryLock
+      do throws(FileError) { lock = try DirectoryLock(withoutFile: directory) } catch {
+        guard DirectoryLock.isTaken(error) else { throw CommandFailure(.refused, "\(error).") }
+        guard ContinuousClock.now < deadline else {
+          throw CommandFailure(.refused, "another command still works in \(directory).")
+        }
+        try await Task.sleep(for: .milliseconds(50))
+        continue
+      }
+      try await body(cluster())
+      _ = consume lock
+      return
+    }
+    try await body(cluster())
+  }
 }
 
 /// `syncpay cluster start`.
@@ -93,8 +117,8 @@ struct ClusterStart: OperatorCommand {
     discussion: """
       The nodes run in their own sessions and keep running after this command ends. It returns \
       when every node answers and a leader is elected. It fails if a node is already running. If a \
-      node ends during the start, the end of its log is shown and the nodes started by this \
-      command are stopped.
+      node ends during the start, the end of its log is shown, the nodes started by this command \
+      are stopped, and the exit code is that of the node.
 
       With --only NODE, only that node is started; the command returns when it answers.
       """)
@@ -105,39 +129,35 @@ struct ClusterStart: OperatorCommand {
   var only: String?
 
   func perform() async throws {
-    let cluster = try options.cluster()
-    let files = try only.map { name throws(CommandFailure) in [try cluster.files.named(name)] }
-    let chosen = files ?? cluster.files
-    for file in chosen {
-      if let pid = cluster.pid(file) {
-        throw CommandFailure(
-          .refused,
-          "\(file.name) is already running (pid \(pid)); stop it with 'syncpay cluster stop'.")
+    // An invalid command line must leave no directory behind.
+    if !Files.mayExist(options.directory) { _ = try options.cluster().chosen(only) }
+    try Files.makeDirectory(options.directory)
+    try await options.changingCluster { cluster in
+      let chosen = try cluster.chosen(only)
+      for file in chosen { try cluster.requireStopped(file) }
+      var started: [LoopbackCluster.Launched] = []
+      do {
+        let reports = try await options.withClient { client in
+          for file in chosen { started.append(try cluster.launch(file)) }
+          return try await cluster.waitUntilReady(
+            started, needsLeader: only == nil, client: client, within: options.waitDuration)
+        }
+        for (file, report) in zip(chosen, reports) {
+          options.show(file, report.role, pid: cluster.pid(file), url: true)
+        }
+      } catch {
+        _ = await cluster.stop(processes: started, grace: options.graceDuration)
+        throw error
       }
-    }
-    let reports = try await start(chosen, of: cluster, needsLeader: only == nil)
-    for (file, report) in zip(chosen, reports) {
-      options.show(file, report.role, pid: cluster.pid(file), url: true)
     }
   }
+}
 
-  private func start(
-    _ files: [NodeFile], of cluster: LoopbackCluster, needsLeader: Bool
-  ) async throws -> [NodeReport] {
-    var started: [NodeFile] = []
-    do {
-      for file in files {
-        _ = try await cluster.launch(file)
-        started.append(file)
-      }
-      return try await options.withClient { client in
-        try await cluster.waitUntilReady(
-          files, needsLeader: needsLeader, client: client, within: options.waitDuration)
-      }
-    } catch {
-      _ = await cluster.stop(started, grace: options.graceDuration)
-      throw error
-    }
+extension LoopbackCluster {
+  /// The node of `--only`, or all.
+  fileprivate func chosen(_ only: String?) throws(CommandFailure) -> [NodeFile] {
+    guard let only else { return files }
+    return [try files.named(only)]
   }
 }
 
@@ -157,10 +177,10 @@ struct ClusterStop: OperatorCommand {
   @Option(help: ArgumentHelp("Stop only this node, by name or number.", valueName: "node"))
   var only: String?
 
-  func perform() async throws {
-    let cluster = try options.cluster()
-    let chosen: [NodeFile]
-    if let only { chosen = [try cluster.files.named(only)] } else { chosen = cluster.files }
+  func perform() async throws { try await options.changingCluster(stop) }
+
+  private func stop(_ cluster: LoopbackCluster) async throws {
+    let chosen = try cluster.chosen(only)
     let running = Set(chosen.filter { cluster.pid($0) != nil }.map(\.name))
     let killed = await cluster.stop(chosen, grace: options.graceDuration)
     let alive = chosen.filter { cluster.pid($0) != nil }
@@ -229,7 +249,10 @@ struct ClusterRestart: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "restart",
     abstract: "Stop one node and start it again.",
-    discussion: "Returns when the node answers. A node that does not run is started.")
+    discussion: """
+      Checks the program and the node's settings first. Returns when the node answers. A node that \
+      does not run is started.
+      """)
 
   @OptionGroup var options: ClusterOptions
 
@@ -237,18 +260,19 @@ struct ClusterRestart: OperatorCommand {
   var node: String
 
   func perform() async throws {
-    let cluster = try options.cluster()
-    let file = try cluster.files.named(node)
-    if await !cluster.stop([file], grace: options.graceDuration).isEmpty {
-      Terminal.complain(
-        "warning: \(file.name) did not end within \(options.grace) s and was killed.")
+    try await options.changingCluster { cluster in
+      let file = try cluster.files.named(node)
+      try await cluster.check(file)
+      try await options.withClient { client in
+        if await !cluster.stop([file], grace: options.graceDuration).isEmpty {
+          Terminal.complain(
+            "warning: \(file.name) did not end within \(options.grace) s and was killed.")
+        }
+        _ = try await cluster.waitUntilReady(
+          [cluster.launch(file)], needsLeader: false, client: client, within: options.waitDuration)
+      }
+      options.show(file, "restarted", pid: cluster.pid(file))
     }
-    let pid = try await cluster.launch(file)
-    _ = try await options.withClient { client in
-      try await cluster.waitUntilReady(
-        [file], needsLeader: false, client: client, within: options.waitDuration)
-    }
-    options.show(file, "restarted", pid: pid)
   }
 }
 
@@ -258,7 +282,7 @@ struct ClusterKill: OperatorCommand {
     commandName: "kill",
     abstract: "Kill one node (SIGKILL), to test that the cluster survives.",
     discussion: """
-      Kills only the process that the node's pid file names, and only if it is syncpayd.
+      Kills only the process that runs on the node's data directory.
       """)
 
   @OptionGroup var options: ClusterOptions

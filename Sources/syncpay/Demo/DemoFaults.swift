@@ -84,9 +84,9 @@ struct DemoFaults: OperatorCommand {
     } catch let failure as CommandFailure {
       narrator.check(false, failure.message)
     }
-    _ = try await stage.cluster.launch(file)
     _ = try await stage.cluster.waitUntilReady(
-      [file], needsLeader: false, client: stage.client, within: stage.patience)
+      [stage.cluster.launch(file)], needsLeader: false, client: stage.client, within: stage.patience
+    )
     narrator.check(true, "\(file.name) runs again")
     narrator.check(await rejoins(file, stage), "\(file.name) follows the leader again")
   }

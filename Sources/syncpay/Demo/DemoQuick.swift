@@ -91,7 +91,7 @@ struct DemoQuick: OperatorCommand {
 
     if let killed {
       narrator.begin("The killed node comes back from its own disk and catches up.")
-      _ = try await stage.cluster.launch(killed)
+      _ = try stage.cluster.launch(killed)
       narrator.check(await stage.caughtUp(files), "all \(files.count) nodes applied the same index")
       try await stage.checkNothingLost(report, plan: plan, on: [killed], narrator)
     }
@@ -113,9 +113,9 @@ struct DemoQuick: OperatorCommand {
         ? "Start one node on empty data; it elects itself."
         : "Start \(files.count) nodes on empty data; they elect a leader.")
     let start = ContinuousClock.now
-    for file in files { _ = try await stage.cluster.launch(file) }
     let reports = try await stage.cluster.waitUntilReady(
-      files, needsLeader: true, client: stage.client, within: .seconds(30))
+      files.map(stage.cluster.launch), needsLeader: true, client: stage.client, within: .seconds(30)
+    )
     let seconds = ReportText.fixed((ContinuousClock.now - start).seconds, decimals: 1)
     let leader = reports.first(where: \.isLeader)
     narrator.check(
@@ -177,7 +177,7 @@ struct DemoQuick: OperatorCommand {
     let isNeeded = stage.cluster.files.count < 3
     if isNeeded {
       narrator.say("No majority is left, so \(leader.name) starts again from its own disk.")
-      _ = try await stage.cluster.launch(leader)
+      _ = try stage.cluster.launch(leader)
     }
     let report = await running
     narrator.say(report.summary)

@@ -35,19 +35,25 @@ enum FreshCluster {
   }
 
   private static func empty(_ root: String, names: [String]) throws(CommandFailure) {
-    let found = (try? FileManager.default.contentsOfDirectory(atPath: root)) ?? []
+    guard Files.mayExist(root) else { return }
+    guard let found = try? FileManager.default.contentsOfDirectory(atPath: root) else {
+      throw CommandFailure(.usage, "The directory \(root) cannot be read.")
+    }
     guard !found.isEmpty else { return }
     guard found.contains(marker) else {
       throw CommandFailure(
         .usage, "\(root) contains files that are not from a demo; use another --directory.")
     }
-    let files = (try? NodeFile.all(in: root + "/configs")) ?? []
+    let files = ((try? NodeFile.all(in: root + "/configs")) ?? [])
+      .map { $0.located(in: root, isBuiltIn: true) }
     let old = LoopbackCluster(files: files, directory: root, daemon: nil)
     if let running = files.first(where: { old.pid($0) != nil }) {
       throw CommandFailure(.refused, "\(running.name) of an earlier demo still runs in \(root).")
     }
     for name in found where name != marker {
-      try? FileManager.default.removeItem(atPath: root + "/" + name)
+      do { try FileManager.default.removeItem(atPath: root + "/" + name) } catch {
+        throw CommandFailure(.refused, "\(root)/\(name) cannot be removed.")
+      }
     }
   }
 }
