@@ -97,6 +97,8 @@ package struct ClockDiscipline: Hashable, Sendable {
   var errorGrowth: Int64
   /// Added to the bound after a disruption until the next estimate, nanoseconds.
   var disruptionAllowance: Int64 = 0
+  /// The leap second that is announced or under way.
+  var leap: LeapSecond?
   /// raw − monotonic when this value was created, nanoseconds. A jump from it is a step.
   var rawMinusMonotonic: Int64
   /// When this value was created, monotonic nanoseconds. If no newer value follows for long, the
@@ -163,6 +165,10 @@ package struct ClockDiscipline: Hashable, Sendable {
         + disruptionAllowance + (isStep ? max(jump, 0) : 0)
     }
     bound = min(bound, ClockLimits.spanNanosecondsMax)
+    if let leap, leap.mayHaveBegun(latest: corrected + min(bound, ClockSample.errorNanosecondsMax))
+    {
+      bound = min(bound + LeapSecond.jumpNanoseconds, ClockLimits.spanNanosecondsMax)
+    }
     return ClockReading(
       rawNanoseconds: raw, correctionNanoseconds: corrected - raw, boundNanoseconds: bound,
       epoch: epoch, status: isDisrupted ? .disrupted : status, reference: reference)
@@ -179,7 +185,7 @@ package struct ClockDiscipline: Hashable, Sendable {
   ) -> PeerClockAnswer {
     let transmit = receivedRawNanoseconds + max(now - receivedMonotonicNanoseconds, 0)
     let reading = reading(rawNanoseconds: transmit, monotonicNanoseconds: now)
-    return PeerClockAnswer(
+    var answer = PeerClockAnswer(
       nonce: nonce, receiveNanoseconds: receivedRawNanoseconds, transmitNanoseconds: transmit,
       claim: PeerClockClaim(
         correctionNanoseconds: min(
@@ -187,6 +193,14 @@ package struct ClockDiscipline: Hashable, Sendable {
           ClockLimits.spanNanosecondsMax),
         boundNanoseconds: reading.boundNanoseconds, status: reading.status,
         reference: reading.reference, isDirect: isDirect))
+    // Otherwise two nodes could keep an announcement alive between them.
+    if isDirect { answer.leap = leapIndicator(at: reading.correctedNanoseconds) }
+    return answer
+  }
+
+  /// The leap indicator to pass on at a corrected time (RFC 5905 §9.2).
+  package func leapIndicator(at time: Int64) -> NTPPacket.Leap {
+    leap?.indicator(at: time) ?? .none
   }
 }
 

@@ -50,6 +50,8 @@ package struct ClockSample: Hashable, Sendable {
   package let remoteErrorNanoseconds: Int64
   /// A peer's statement about its corrected clock; `nil` for a time server.
   package let claim: PeerClockClaim?
+  /// The leap second that the source announces.
+  package var leap = NTPPacket.Leap.none
 
   /// Creates a sample from the times of one exchange, nanoseconds. t1 and t4 are on the local
   /// monotonic clock, t2 and t3 on the remote's clock.

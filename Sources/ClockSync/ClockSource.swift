@@ -73,6 +73,8 @@ package struct PeerClockAnswer: Hashable, Sendable {
   package var transmitNanoseconds: Int64
   /// The node's statement about its clock at t3.
   package var claim: PeerClockClaim
+  /// The leap second that the peer's own references announce. Invariant: not `unsynchronized`.
+  package var leap = NTPPacket.Leap.none
 
   /// Creates a response from its fields.
   package init(
@@ -98,7 +100,8 @@ package struct PeerClockAnswer: Hashable, Sendable {
     writer.integer(receiveNanoseconds)
     writer.integer(transmitNanoseconds)
     let direct: UInt8 = claim.isDirect ? 1 << 4 : 0
-    writer.integer(claim.status.rawValue | claim.reference.rawValue << 2 | direct)
+    writer.integer(
+      claim.status.rawValue | claim.reference.rawValue << 2 | direct | leap.rawValue << 5)
     writer.signedVarint(claim.correctionNanoseconds)
     writer.varint(UInt64(bitPattern: claim.boundNanoseconds))
   }
@@ -112,7 +115,8 @@ package struct PeerClockAnswer: Hashable, Sendable {
     let receive = try reader.integer(Int64.self, in: bytes)
     let transmit = try reader.integer(Int64.self, in: bytes)
     let clock = try reader.integer(UInt8.self, in: bytes)
-    guard clock < 32, let status = ClockStatus(rawValue: clock & 3),
+    guard let leap = NTPPacket.Leap(rawValue: clock >> 5), leap != .unsynchronized,
+      let status = ClockStatus(rawValue: clock & 3),
       let reference = ClockReference(rawValue: clock >> 2 & 3)
     else { throw .invalidField("answer.clock", offset: start) }
     let correction = try reader.signedVarint(in: bytes)
@@ -125,6 +129,7 @@ package struct PeerClockAnswer: Hashable, Sendable {
       claim: PeerClockClaim(
         correctionNanoseconds: correction, boundNanoseconds: Int64(bound), status: status,
         reference: reference, isDirect: clock & 16 != 0))
+    self.leap = leap
   }
 }
 

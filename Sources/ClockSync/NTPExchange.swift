@@ -124,12 +124,13 @@ package struct ClockExchange: Hashable, Sendable {
     let distance = packet.rootDistanceNanoseconds
     guard distance <= ClockSample.errorNanosecondsMax else { throw .rootDistanceTooLong }
     do {
-      return .sample(
-        try ClockSample(
-          sentMonotonicNanoseconds: sentMonotonicNanoseconds, receiveNanoseconds: receive,
-          transmitNanoseconds: transmit, monotonicNanoseconds: monotonicNanoseconds,
-          rawNanoseconds: rawNanoseconds, remoteErrorNanoseconds: distance,
-          stratum: packet.stratum))
+      var sample = try ClockSample(
+        sentMonotonicNanoseconds: sentMonotonicNanoseconds, receiveNanoseconds: receive,
+        transmitNanoseconds: transmit, monotonicNanoseconds: monotonicNanoseconds,
+        rawNanoseconds: rawNanoseconds, remoteErrorNanoseconds: distance,
+        stratum: packet.stratum)
+      sample.leap = packet.leap
+      return .sample(sample)
     } catch { throw .sample(error) }
   }
 
@@ -139,12 +140,14 @@ package struct ClockExchange: Hashable, Sendable {
   ) throws(NTPRefusal) -> ClockSample {
     guard answer.nonce == nonce else { throw .originMismatch }
     do {
-      return try ClockSample(
+      var sample = try ClockSample(
         sentMonotonicNanoseconds: sentMonotonicNanoseconds,
         receiveNanoseconds: answer.receiveNanoseconds,
         transmitNanoseconds: answer.transmitNanoseconds,
         monotonicNanoseconds: monotonicNanoseconds, rawNanoseconds: rawNanoseconds,
         claim: answer.claim)
+      sample.leap = answer.leap
+      return sample
     } catch { throw .sample(error) }
   }
 }

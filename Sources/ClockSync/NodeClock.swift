@@ -20,7 +20,7 @@ package struct NodeClock: Sendable {
   /// The clock's settings.
   package private(set) var configuration: ClockConfiguration
   /// The corrected clock that the runtime publishes.
-  package private(set) var discipline: ClockDiscipline
+  package internal(set) var discipline: ClockDiscipline
   /// Peers in order of number, then servers in order of number, then the kernel.
   var sources: [ClockSourceState]
   /// Verdict of the last estimate on the host's own system clock.
@@ -180,6 +180,7 @@ package struct NodeClock: Sendable {
       disrupt(monotonic: now)
     }
     lastPollMonotonic = now
+    if followLeapSecond(monotonic: now) { disrupt(monotonic: now) }
     host.record(rawNanoseconds: raw, atMonotonic: now)
     switch estimate(raw: raw, monotonic: now) {
     case .agreed(let agreement): follow(agreement, monotonic: now)
@@ -212,8 +213,10 @@ extension NodeClock {
     let servers = configuration.servers.sorted { $0.number < $1.number }.map {
       state(.server($0.number), $0.name, configuration.serverPolling, configuration.trueLimits)
     }
-    let kernel = state(
-      .kernel, "kernel", configuration.serverPolling, configuration.trueLimits)
+    // The kernel's estimate is best just after its daemon's update, and asking costs nothing.
+    var often = configuration.serverPolling
+    often.intervalNanosecondsMax = often.intervalNanosecondsMin
+    let kernel = state(.kernel, "kernel", often, configuration.trueLimits)
     return peers + servers + (configuration.usesKernel ? [kernel] : [])
   }
 

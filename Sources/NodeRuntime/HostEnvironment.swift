@@ -23,8 +23,7 @@ package struct HostTime: Hashable, Sendable {
 /// The kernel's estimate of the host clock's error, maintained by the daemon that disciplines the
 /// clock (adjtimex(2)).
 package struct KernelClock: Hashable, Sendable {
-  /// An estimate with a larger error is not used. The kernel increases the error by 500 ppm since
-  /// the daemon's last update, and a running daemon keeps it below this limit.
+  /// An estimate with a larger error is not used: its daemon has poor sources, or has stopped.
   package static let errorNanosecondsMax: Int64 = 100_000_000
 
   /// Both clocks at the time of the query.
@@ -32,6 +31,8 @@ package struct KernelClock: Hashable, Sendable {
   /// Error bound of the system clock against true time, ± nanoseconds. It contains the daemon's
   /// maximum error, its growth in the kernel since then, and the remaining slew.
   package var errorNanoseconds: Int64
+  /// The leap second that the daemon has announced to the kernel.
+  package var leap = NTPPacket.Leap.none
 
   /// Creates an estimate from its fields.
   package init(time: HostTime, errorNanoseconds: Int64) {

@@ -101,10 +101,11 @@ struct ClockDriver<Environment: HostEnvironment> {
     }
     let (raw, now) = (answer.time.rawNanoseconds, answer.time.monotonicNanoseconds)
     do {
-      let sample = try ClockSample(
+      var sample = try ClockSample(
         sentMonotonicNanoseconds: now, receiveNanoseconds: raw, transmitNanoseconds: raw,
         monotonicNanoseconds: now, rawNanoseconds: raw,
         remoteErrorNanoseconds: answer.errorNanoseconds)
+      sample.leap = answer.leap
       record(sample, from: .kernel, at: answer.time)
     } catch {
       clock.recordFailure(.sample(error), from: .kernel)

@@ -1,4 +1,5 @@
 import CHost
+import ClockSync
 import Glibc
 package import NodeRuntime
 import Synchronization
@@ -31,6 +32,7 @@ package struct HostClock: Sendable {
   private let distortion: ClockDistortion?
   private let startNanoseconds: Int64
   private let suspension = Suspension()
+  private let kernelError = SharedKernelError()
 
   /// The host's clocks, with the error that a test requests.
   package init(_ distortion: ClockDistortion? = nil) {
@@ -78,13 +80,18 @@ package struct HostClock: Sendable {
   package func kernel() -> KernelClock? {
     var state = timex()
     let result = adjtimex(&state)
-    guard result >= 0, result != TIME_ERROR, state.status & STA_UNSYNC == 0, state.maxerror >= 0
-    else { return nil }
-    let offset = Int64(state.offset) * (state.status & STA_NANO == 0 ? 1000 : 1)
-    let error = Int64(state.maxerror).multipliedReportingOverflow(by: 1000)
-    guard !error.overflow else { return nil }
-    return KernelClock(
-      time: now(), errorNanoseconds: error.partialValue + Int64(clamping: offset.magnitude))
+    guard result >= 0, result != TIME_ERROR else { return nil }
+    let time = now()
+    let error = kernelError.state.withLock { $0.nanoseconds(state, at: time.monotonicNanoseconds) }
+    guard let error else { return nil }
+    var clock = KernelClock(time: time, errorNanoseconds: error)
+    // The flags stay set for a while after the leap second.
+    if result == TIME_INS {
+      clock.leap = .insert
+    } else if result == TIME_DEL {
+      clock.leap = .delete
+    }
+    return clock
   }
 
   private static let attemptsMax = 3
@@ -115,4 +122,8 @@ private final class Suspension: Sendable {
     let difference = total - HostClock.read(CLOCK_MONOTONIC)
     return largest.max(difference, ordering: .relaxed).newValue
   }
+}
+
+private final class SharedKernelError: Sendable {
+  let state = Mutex(KernelError())
 }

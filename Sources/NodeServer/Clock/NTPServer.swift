@@ -26,6 +26,8 @@ final class NTPServer: @unchecked Sendable {
     var stratum: UInt8
     /// Corrected time of the last clock estimate, nanoseconds since 1970.
     var estimatedNanoseconds: Int64
+    /// The leap second that the node's sources announce.
+    var leap = NTPPacket.Leap.none
   }
 
   init(
@@ -86,7 +88,7 @@ final class NTPServer: @unchecked Sendable {
         time.reading.reference == .external
         && (time.reading.status == .synchronized || time.reading.status == .holdover)
       return NTPPacket.ServerState(
-        leap: isTrue ? .none : .unsynchronized, stratum: isTrue ? time.stratum : 16,
+        leap: isTrue ? time.leap : .unsynchronized, stratum: isTrue ? time.stratum : 16,
         rootDelayNanoseconds: 0, rootDispersionNanoseconds: time.reading.boundNanoseconds,
         // "SYNC". Clients detect loops by comparing this id with the IPv4 addresses of servers.
         // These four letters are not such an address.

@@ -327,7 +327,8 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
     }
     return NTPServer.ServedTime(
       reading: reading, stratum: discipline.stratum,
-      estimatedNanoseconds: discipline.estimatedNanoseconds)
+      estimatedNanoseconds: discipline.estimatedNanoseconds,
+      leap: discipline.leapIndicator(at: reading.correctedNanoseconds))
   }
 
   func snapshotIfPublished() -> RuntimeStatus? { snapshot.withLock { $0 } }
