@@ -53,7 +53,9 @@ def policy(path):
         if words[0] == "log":
             logs.append(key(words[1]))
         elif words[0] == "witness":
-            members[words[1]] = key(words[2])
+            # A witness with another type of key, such as ML-DSA, is a group that never holds.
+            known = base64.b64decode(words[2].split("+", 2)[2], validate=True)[0] in (1, 4)
+            members[words[1]] = key(words[2]) if known else (1, [])
         elif words[0] == "group":
             count = {"all": len(words) - 3, "any": 1}.get(words[2]) or int(words[2])
             members[words[1]] = (count, words[3:])
@@ -130,7 +132,9 @@ def voters(record, origin):
 
     def skip():
         nonlocal at
-        at += record[at] + 1
+        count = number("B")
+        count = number("H") if count == 255 else count
+        at += count
 
     clock, *_ = number("B"), varint(), varint(), number("q"), varint(), varint(), varint(), varint()  # the stamp
     if clock & 16:
@@ -180,8 +184,23 @@ def succession(text, trust, first):
             origin = verified(signed_note, chain[-1][3])[0]
         except Unproven:
             continue  # This step is before the policy's members, who did not sign it.
-        chain.append((*named, batch(signed_note), voters(record, origin)))
+        chain.append((*named, batch(signed_note), with_outside(voters(record, origin), trust, origin)))
     return chain
+
+
+def with_outside(new, first, origin):
+    """Adds what the first policy requires of witnesses that are not nodes. Its nodes count as present."""
+    if first[2] == "none":
+        return new
+    members = dict(new[1])
+    for name, member in first[1].items():
+        if len(member) == 2:
+            member = (member[0], ["policy's " + n for n in member[1]])
+        elif member[0].startswith(origin + "/node"):
+            member = (0, [])
+        members["policy's " + name] = member
+    members["both"] = (2, [new[2], "policy's " + first[2]])
+    return new[0], members, "both"
 
 
 def batch(text):

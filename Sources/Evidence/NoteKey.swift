@@ -46,6 +46,16 @@ package struct NoteKey: Hashable, Sendable {
     self = key
   }
 
+  /// Whether a text is a well-formed key of a signature type that is no ``Kind``.
+  static func isOfOtherType(_ text: String) -> Bool {
+    let parts = text.split(separator: "+", maxSplits: 2, omittingEmptySubsequences: false)
+    guard parts.count == 3, isName(parts[0]), let bytes = [UInt8](base64: String(parts[2])),
+      bytes.count > 1, Kind(rawValue: bytes[0]) == nil
+    else { return false }
+    // Each type defines its own id.
+    return parts[1].utf8.count == 8 && UInt32(parts[1], radix: 16) != nil
+  }
+
   /// The form `name+id+key`, as in trust policies.
   package var description: String {
     "\(name)+\(idText)+\(([kind.rawValue] + publicKey).base64)"

@@ -20,6 +20,8 @@ package enum EvidenceError: Error, Hashable, Sendable {
   case otherLog(origin: String)
   /// Fewer trusted nodes have signed the checkpoint than the policy requires.
   case tooFewSignatures
+  /// The quorum needs a witness whose type of key cannot be verified here.
+  case unverifiableWitness
   /// The proof does not show that the older log is a prefix of the newer one.
   case notConsistent
   /// The file cannot be read as text.

@@ -30,6 +30,8 @@ package struct TrustPolicy: Hashable, Sendable {
   /// The meaning of a name in the policy.
   enum Member: Hashable, Sendable {
     case witness(NoteKey)
+    /// A witness with a type of key that is not verified here, such as ML-DSA. It never counts.
+    case unverifiable(key: String)
     case group(threshold: Int, members: [Name])
   }
 
@@ -120,9 +122,11 @@ package struct TrustPolicy: Hashable, Sendable {
   }
 
   private mutating func addWitness(_ words: [String]) throws(PolicyProblem) {
-    guard (3...4).contains(words.count), isFree(words[1]),
-      let key = try? NoteKey(parsing: words[2]), key.kind == .cosignature
-    else { throw PolicyProblem() }
+    guard (3...4).contains(words.count), isFree(words[1]) else { throw PolicyProblem() }
+    if NoteKey.isOfOtherType(words[2]) { return add(Name(words[1]), .unverifiable(key: words[2])) }
+    guard let key = try? NoteKey(parsing: words[2]), key.kind == .cosignature else {
+      throw PolicyProblem()
+    }
     for case .witness(let other) in members.values where other.publicKey == key.publicKey {
       throw PolicyProblem()
     }
@@ -173,6 +177,7 @@ package struct TrustPolicy: Hashable, Sendable {
     for name in names {
       switch members[name] {
       case .witness(let key): lines.append("witness \(name.text) \(key.description)")
+      case .unverifiable(let key): lines.append("witness \(name.text) \(key)")
       case .group(let threshold, let listed):
         lines.append(
           "group \(name.text) \(threshold) " + listed.map(\.text).joined(separator: " "))
@@ -207,8 +212,9 @@ package struct TrustPolicy: Hashable, Sendable {
       witnesses.append((name.text, time))
       present.insert(name)
     }
-    if let quorum {
-      guard hasWitnessed(quorum, present) else { throw .tooFewSignatures }
+    if let quorum, !hasWitnessed(quorum, present) {
+      let others = names.filter { if case .unverifiable? = members[$0] { true } else { false } }
+      throw hasWitnessed(quorum, present.union(others)) ? .unverifiableWitness : .tooFewSignatures
     }
     return TrustedCheckpoint(checkpoint: checkpoint, witnesses: witnesses)
   }
@@ -217,10 +223,39 @@ package struct TrustPolicy: Hashable, Sendable {
   /// contain only names defined before it.
   private func hasWitnessed(_ name: Name, _ present: Set<Name>) -> Bool {
     switch members[name] {
-    case .witness: present.contains(name)
+    case .witness, .unverifiable: present.contains(name)
     case .group(let threshold, let listed):
       listed.count { hasWitnessed($0, present) } >= threshold
     case nil: false
     }
+  }
+}
+
+extension TrustPolicy {
+  /// This policy, and also what `earlier` requires of witnesses that are not replaced by it.
+  /// The replaced witnesses count as present in the earlier quorum.
+  package func keepingQuorum(of earlier: TrustPolicy, isReplaced: (NoteKey) -> Bool) -> TrustPolicy
+  {
+    var result = self
+    func add(_ name: Name, _ member: Member) -> Name {
+      var free = name
+      while result.members[free] != nil { free = Name(free.text + "'") }
+      result.add(free, member)
+      return free
+    }
+    /// Copies a requirement; nil if the replaced witnesses satisfy it.
+    func copy(_ name: Name) -> Name? {
+      guard let member = earlier.members[name] else { return nil }
+      if case .witness(let key) = member, isReplaced(key) { return nil }
+      guard case .group(let threshold, let listed) = member else { return add(name, member) }
+      let rest = listed.compactMap(copy)
+      let missing = threshold - (listed.count - rest.count)
+      return missing > 0 ? add(name, .group(threshold: missing, members: rest)) : nil
+    }
+    guard let kept = earlier.quorum.flatMap(copy) else { return self }
+    let all = [quorum, kept].compactMap(\.self)
+    let both = add(Name("all"), .group(threshold: all.count, members: all))
+    result.quorum = both
+    return result
   }
 }

@@ -9,7 +9,8 @@ package import SegmentLog
 /// The policy's quorum must have signed the first step. A majority of the voters that a step names
 /// must have signed the next step, and the checkpoints that name that step's event. A checkpoint is
 /// refused if it names an older members event than a verified step that precedes it: its signers
-/// may have left the cluster.
+/// may have left the cluster. Steps replace only the cluster's nodes: what the policy requires of
+/// other witnesses applies to every step and checkpoint.
 package struct MemberTrust: Sendable {
   /// The initial trust policy.
   package let policy: TrustPolicy
@@ -33,7 +34,8 @@ package struct MemberTrust: Sendable {
           rest.append(step)
           continue
         }
-        reached[step.members] = voters
+        let nodes = LogCheckpoint.origin(of: step.checkpoint.cluster) + "/node"
+        reached[step.members] = voters.keepingQuorum(of: policy) { $0.name.hasPrefix(nodes) }
         self.steps.append(step)
         hasGrown = true
       }
@@ -117,7 +119,7 @@ package struct MemberTrust: Sendable {
     case .untrustedLog, .tooFewSignatures: break
     case .malformedNote, .malformedCheckpoint, .malformedProof, .malformedKey, .malformedPolicy,
       .falseSignature, .otherLog, .notConsistent, .unreadable, .malformedSuccession, .outOfDate,
-      .superseded, .notIncluded, .newerVersion:
+      .superseded, .notIncluded, .newerVersion, .unverifiableWitness:
       throw first
     }
     let prefix = LogCheckpoint.origin(of: log.cluster) + "/node"

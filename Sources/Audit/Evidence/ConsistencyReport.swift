@@ -89,7 +89,7 @@ extension AuditError {
   package var proofStatus: AuditStatus {
     guard case .evidence(_, let error) = self else { return .unreadable }
     switch error {
-    case .tooFewSignatures, .untrustedLog: return .notSignedEnough
+    case .tooFewSignatures, .untrustedLog, .unverifiableWitness: return .notSignedEnough
     case .outOfDate: return .policyOutOfDate
     case .otherLog: return .otherLog
     case .newerVersion: return .newerVersion

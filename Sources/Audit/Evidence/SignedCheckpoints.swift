@@ -325,6 +325,8 @@ extension EvidenceError {
       "no key that the policy trusts has signed for the log \(origin)"
     case .otherLog(let origin):
       "it belongs to the log \(origin), which the trust policy does not name"
+    case .unverifiableWitness:
+      "the policy's quorum needs a witness whose key is not Ed25519, which cannot be verified here"
     case .tooFewSignatures: "fewer trusted nodes have signed it than the policy requires"
     case .notIncluded:
       "this receipt does not prove it: the event or the proof was changed, or they do not belong "

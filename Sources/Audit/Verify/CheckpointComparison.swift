@@ -115,7 +115,7 @@ extension EvidenceError {
     case .falseSignature: true
     case .malformedNote, .malformedCheckpoint, .malformedProof, .malformedKey, .malformedPolicy,
       .malformedSuccession, .untrustedLog, .otherLog, .tooFewSignatures, .notConsistent,
-      .unreadable, .superseded, .outOfDate, .notIncluded, .newerVersion:
+      .unreadable, .superseded, .outOfDate, .notIncluded, .newerVersion, .unverifiableWitness:
       false
     }
   }
