@@ -33,7 +33,7 @@ package enum HostThread {
   package static func beside(
     _ work: @escaping @Sendable () -> Void, isAlone: Bool = false
   ) -> @Sendable () -> Void {
-    guard !isAlone, cores > 1, let thread = thread(work) else {
+    guard !isAlone, HostProcessors.count > 1, let thread = thread(work) else {
       work()
       return {}
     }
@@ -58,11 +58,9 @@ package enum HostThread {
 
   /// Starts work that nobody waits for. If the system cannot create a thread, the work is done
   /// before this returns.
-  static func detached(_ work: @escaping @Sendable () -> Void) {
+  package static func detached(_ work: @escaping @Sendable () -> Void) {
     if let thread = thread(work) { pthread_detach(thread) } else { work() }
   }
-
-  private static var cores: Int { Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))) }
 
   /// Starts a thread. The caller must join or detach it. Nil if the system cannot create it.
   private static func thread(_ body: @escaping @Sendable () -> Void) -> pthread_t? {

@@ -265,12 +265,15 @@ package final class PosixFile: LogFile {
       throw FileError(operation: .map, path: path, errno: errno)
     }
     madvise(address, size, MADV_SEQUENTIAL)
+    let mapping = UnsafeRawBufferPointer(start: address, count: size)
+    MappingGuard.add(mapping)
     return MappedBytes(
-      UnsafeRawBufferPointer(start: address, count: size),
+      mapping,
       rest: { mapped in
         madvise(UnsafeMutableRawPointer(mutating: mapped.baseAddress), mapped.count, MADV_DONTNEED)
       },
       release: { mapped in
+        MappingGuard.remove(mapped)
         munmap(UnsafeMutableRawPointer(mutating: mapped.baseAddress), mapped.count)
       })
   }

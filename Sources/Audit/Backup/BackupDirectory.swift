@@ -80,14 +80,27 @@ package enum BackupLayout {
 package struct BackupDirectory<Files: LogFileSystem> {
   private let making: PartialDirectory<Files>
   private let files: Files
+  /// Whether an interrupted run has left segments.
+  package let isResumed: Bool
 
   /// Starts a backup at `path`, or continues an interrupted one. Throws if a finished backup or
   /// anything else exists at `path`.
   package init(making path: String, in files: Files) throws(BackupProblem) {
     self.files = files
     making = try PartialDirectory(path, in: files)
-    let log = log
-    try backing { () throws(FileError) in try files.createDirectory(log) }
+    let log = "\(making.partial)/\(BackupLayout.logName)"
+    isResumed = try backing { () throws(FileError) in
+      try files.createDirectory(log)
+      return try !files.list(log).isEmpty
+    }
+  }
+
+  /// Removes the segments that were copied so far.
+  package func discardSegments() throws(BackupProblem) {
+    let (files, log) = (files, log)
+    try backing { () throws(FileError) in
+      for name in try files.list(log) { try files.remove("\(log)/\(name)") }
+    }
   }
 
   /// The directory's path while the backup is incomplete.
@@ -135,6 +148,7 @@ package struct BackupDirectory<Files: LogFileSystem> {
     try backing { () throws(FileError) in
       try files.replace(checkpointPath, Array(note.description.utf8))
       try files.replace(policyPath, Array(policy.utf8))
+      if try files.openIfPresent(successionPath) != nil { try files.remove(successionPath) }
       if let succession { try files.replace(successionPath, Array(succession.utf8)) }
     }
     _ = try files.prove(

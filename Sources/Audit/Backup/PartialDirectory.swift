@@ -24,7 +24,8 @@ struct PartialDirectory<Files: LogFileSystem> {
     let found: Result<[String], FileError> = Result { () throws(FileError) in try files.list(path) }
     switch found {
     case .success(let names):
-      guard names.allSatisfy({ $0 == Self.innerName }) else { throw .taken(path) }
+      // A new file system has `lost+found`.
+      guard names.allSatisfy([Self.innerName, "lost+found"].contains) else { throw .taken(path) }
       (partial, isThere) = ("\(path)/\(Self.innerName)", true)
     case .failure(let error):
       // 2 is ENOENT. A dangling link gives ENOENT too, although the name exists.

@@ -361,10 +361,17 @@ package struct NodeRepair<FileSystem: LogFileSystem>: ~Copyable {
   }
 
   /// Copies the files that will be cut. On a node without other members, only they can show what
-  /// was acknowledged. A partial copy of an interrupted run is replaced; a complete copy is kept.
+  /// was acknowledged. A partial copy of an interrupted run is replaced. A complete copy is kept
+  /// under another name, since it may be of an earlier cut at the same index.
   private func keepFiles(from index: LogIndex) throws(FileError) {
     let target = Self.keptDirectory(in: directory, from: index)
-    guard try files.listIfPresent(target) == nil else { return }
+    if let earlier = try files.listIfPresent(target) {
+      guard !earlier.isEmpty else { return }
+      let taken = try files.list("\(directory)/cut")
+      var number = 1
+      while taken.contains("\(index.rawValue).earlier-\(number)") { number += 1 }
+      try files.rename(target, to: "\(target).earlier-\(number)")
+    }
     let partial = target + ".partial"
     try files.createDirectory(partial)
     for name in try files.list(partial) { try files.remove("\(partial)/\(name)") }

@@ -15,6 +15,10 @@ package struct MovedSegment: Hashable, Sendable {
 /// segment. The original is replaced only after its copy is durable and was compared with it byte
 /// by byte. Segments are only moved, never deleted.
 ///
+/// No file in the archive is replaced. If a segment's name is taken by other content, as after a
+/// restore from an older backup, this and all later segments go to `history-2` in the archive, then
+/// to `history-3`.
+///
 /// HAZARD: if the archive is not mounted, its segments are missing from the log. A running node
 /// fetches those that it needs from the other nodes. A stopped node does not start, because the
 /// whole archive may not fit on the log's disk.
@@ -22,6 +26,7 @@ package final class SegmentMover<FS: LogFileSystem>: Sendable {
   /// Subdirectory of the archive for segments whose retention time has passed.
   package static var expiredName: String { "expired" }
   private static var partialSuffix: String { ".partial" }
+  private static var historyPrefix: String { "history-" }
   private static var linkSuffix: String { ".link" }
 
   private let fileSystem: FS
@@ -50,19 +55,49 @@ package final class SegmentMover<FS: LogFileSystem>: Sendable {
       try fileSystem.list(log).compactMap { SegmentID(fileName: $0) }.sorted()
     }
     var moved: [MovedSegment] = []
+    var history = 1
     for id in ids.dropLast(2) where moved.count < countMax {
       let from = try files { () throws(FileError) in
         try fileSystem.linkTarget("\(log)/\(id.fileName)")
       }
-      let expired = "\(archive)/\(Self.expiredName)/\(id.fileName)"
+      if let from { history = self.history(of: from) }
       if from != nil, expiry == nil { continue }
       guard let newest = try newestTime(in: id), newest < time else { continue }
-      let target = newest < expiry ?? .min ? expired : "\(archive)/\(id.fileName)"
+      let isExpired = newest < expiry ?? .min
+      guard from != path(id, history, isExpired: isExpired) else { continue }
+      while try isTaken(id, history) { history += 1 }
+      let target = path(id, history, isExpired: isExpired)
       guard from != target else { continue }
       try move(id, to: target, from: from)
       moved.append(MovedSegment(segment: id, path: target))
     }
     return moved
+  }
+
+  private func path(_ id: SegmentID, _ history: Int, isExpired: Bool) -> String {
+    archive + (history == 1 ? "" : "/\(Self.historyPrefix)\(history)")
+      + (isExpired ? "/\(Self.expiredName)" : "") + "/\(id.fileName)"
+  }
+
+  /// The number of the history to which a link leads.
+  private func history(of target: String) -> Int {
+    let prefix = "\(archive)/\(Self.historyPrefix)"
+    guard target.hasPrefix(prefix) else { return 1 }
+    return UInt16(target.dropFirst(prefix.count).prefix { $0 != "/" }).map(Int.init) ?? 1
+  }
+
+  /// Whether this history has other content under the segment's name.
+  private func isTaken(_ id: SegmentID, _ history: Int) throws(LogError) -> Bool {
+    for isExpired in [false, true] {
+      let path = path(id, history, isExpired: isExpired)
+      if try exists(path), try !isSame("\(log)/\(id.fileName)", path) { return true }
+    }
+    return false
+  }
+
+  private func exists(_ path: String) throws(LogError) -> Bool {
+    let fileSystem = fileSystem
+    return try files { () throws(FileError) in try fileSystem.openIfPresent(path) } != nil
   }
 
   /// Nil if the segment is not sealed.
@@ -80,10 +115,6 @@ package final class SegmentMover<FS: LogFileSystem>: Sendable {
     let (fileSystem, log) = (fileSystem, log)
     let place = "\(log)/\(id.fileName)"
     try copy(place, to: target)
-    // EIO: the archive's disk did not return what was written to it.
-    guard try isSame(place, target) else {
-      throw .file(FileError(operation: .read, path: target, errno: 5))
-    }
     try files { () throws(FileError) in
       let link = place + Self.linkSuffix
       // An interrupted move may have left it. If it stays, the next step fails.
@@ -100,14 +131,21 @@ package final class SegmentMover<FS: LogFileSystem>: Sendable {
     let fileSystem = fileSystem
     let slash = target.lastIndex(of: "/") ?? target.startIndex
     let directory = String(target[..<slash])
-    try files { () throws(FileError) in
-      try fileSystem.createDirectory(directory)
-      let partial = target + Self.partialSuffix
-      try? fileSystem.remove(partial)
-      try fileSystem.copy(path, to: partial)
-      try fileSystem.rename(partial, to: target)
-      try fileSystem.syncDirectory(directory)
+    let partial = target + Self.partialSuffix
+    // An interrupted move, or another node that shares the archive, may have made the copy.
+    if try !exists(target) {
+      try files { () throws(FileError) in
+        try fileSystem.createDirectory(directory)
+        try? fileSystem.remove(partial)
+        try fileSystem.copy(path, to: partial)
+      }
+      // EIO: the archive's disk did not return what was written to it.
+      guard try isSame(path, partial) else {
+        throw .file(FileError(operation: .read, path: target, errno: 5))
+      }
+      try files { () throws(FileError) in try fileSystem.rename(partial, to: target) }
     }
+    try files { () throws(FileError) in try fileSystem.syncDirectory(directory) }
   }
 
   private func isSame(_ left: String, _ right: String) throws(LogError) -> Bool {

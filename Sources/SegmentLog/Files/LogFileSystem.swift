@@ -110,8 +110,8 @@ package protocol LogFileSystem: Sendable {
   func open(_ path: String, _ mode: FileMode) throws(FileError) -> File
   /// Returns all bytes of a file, for scanning.
   ///
-  /// HAZARD: if a mapped file is truncated or its disk fails, reading the missing part ends the
-  /// process. Map only files that are never truncated; read live ones.
+  /// HAZARD: if a mapped file is truncated or its disk fails, the missing part reads as zeros.
+  /// Map only files that are never truncated; read live ones.
   func map(_ path: String) throws(FileError) -> MappedBytes
   /// Removes a file.
   func remove(_ path: String) throws(FileError)
