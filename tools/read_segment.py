@@ -53,6 +53,7 @@ class Fields:
         return value | byte << shift
     def signed(self): return ((n := self.varint()) >> 1) ^ -(n & 1)
     def text(self, count): return self.take(count).decode()
+    def name(self): return self.text(count if (count := self.number("B")) < 255 else self.number("H"))
     def stamp(self):
         clock, node, epoch, raw = self.number("B"), self.varint(), self.varint(), self.number("q")
         correction, bound, ahead, logical = self.signed(), self.varint(), self.signed(), self.varint()
@@ -70,7 +71,7 @@ def payment(fields):
     event = {"stamp": stamp, "transaction_id": name, "currency": currency, "minor_units": minor,
              "exponent": flags >> 2 & 7, "sender": fields.text(fields.varint()), "receiver": fields.text(fields.varint())}
     if flags & 2: event["reference"] = fields.text(fields.varint())
-    return event | ({"principal": fields.text(fields.number("B"))} if flags & 32 else {})
+    return event | ({"principal": fields.name()} if flags & 32 else {})
 def clock_report(fields):
     event = {"stamp": fields.stamp(), "drift_ppb": fields.signed()}
     return event | {"sources": [[fields.number("B"), fields.varint(), fields.signed(), fields.varint(),
@@ -79,10 +80,10 @@ def membership(fields):
     event = {"stamp": fields.stamp()}
     for name in ("voters", "outgoing", "learners"):
         event[name] = [fields.number("H") for _ in range(fields.number("B"))]
-    event["members"] = [[fields.number("H"), fields.text(fields.number("B")), fields.text(fields.number("B")),
+    event["members"] = [[fields.number("H"), fields.name(), fields.name(),
                          fields.number("Q"), fields.take(fields.number("B")).hex()] for _ in range(fields.number("B"))]
     more = fields.number("B") if fields.at < len(fields.data) else 0
-    if more & 2: event["names"] = [fields.text(fields.number("B")) for _ in event["members"]]
+    if more & 2: event["names"] = [fields.name() for _ in event["members"]]
     if more & 4: event["evidence_keys"] = [fields.take(fields.number("B")).hex() for _ in event["members"]]
     return event | ({"forced": True} if more & 1 else {})
 def log_progress(fields):
@@ -96,13 +97,13 @@ def log_progress(fields):
         marks.append(clock + at)
     return event | {"marks": marks}
 def access(fields):
-    event = {"stamp": fields.stamp(), "by": fields.text(fields.number("B")), "action": fields.number("B")}
+    event = {"stamp": fields.stamp(), "by": fields.name(), "action": fields.number("B")}
     if event["action"] == 1:
-        return event | {"principal": fields.text(fields.number("B")), "rules": [
+        return event | {"principal": fields.name(), "rules": [
             [fields.number("B"), fields.text(fields.number("B"))] for _ in range(fields.number("B"))]}
     event["id"] = fields.number("Q")
     if event["action"] == 2:
-        event |= {"principal": fields.text(fields.number("B")), "secret_sha256": fields.take(32).hex(), "expires": fields.number("q")}
+        event |= {"principal": fields.name(), "secret_sha256": fields.take(32).hex(), "expires": fields.number("q")}
     return event
 KINDS = {1: ("payment", payment), 2: ("clock_report", clock_report), 3: ("beacon", lambda f: {"stamp": f.stamp()}),
          5: ("members", membership), 6: ("policy", lambda f: {"stamp": f.stamp(), "key": f.number("H"), "value": f.signed()}),

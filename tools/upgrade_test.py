@@ -43,6 +43,31 @@ def finalize_names_an_old_member(cluster: Cluster) -> None:
         require(done.returncode == 1 and is_named, f"finalize at {node.name}: {done}")
 
 
+def add_with_a_long_address(cluster: Cluster, node: Node) -> subprocess.CompletedProcess[str]:
+    """Asks a node to add a learner whose address needs level 4, and is no valid host name."""
+    return cluster.ask_at(node, "members", "add", "9", "--peer", "x" * 253 + ":6009")
+
+
+def a_long_address_is_refused(cluster: Cluster) -> None:
+    """No node logs an address that an old member could not read."""
+    if cluster.old_level >= 4:
+        return
+    for node in cluster.running():
+        done = add_with_a_long_address(cluster, node)
+        # An old node refuses the text itself.
+        is_named = node.programs == cluster.old or f"has level {cluster.old_level}" in done.stderr
+        require(done.returncode == 1 and is_named, f"add at {node.name}: {done}")
+
+
+def a_long_address_is_logged(cluster: Cluster) -> None:
+    """A member with such an address can be added and removed."""
+    node = cluster.nodes[1]
+    done = add_with_a_long_address(cluster, node)
+    require(done.returncode == 0, f"members add: {done}")
+    done = cluster.ask_at(node, "members", "remove", "9")
+    require(done.returncode == 0, f"members remove: {done}")
+
+
 def every_node_has_the_new_level(cluster: Cluster) -> None:
     """The log has the level of the new version."""
     for node in cluster.running():
@@ -71,9 +96,17 @@ def reports(node: Node, problem: str) -> Callable[[], bool]:
 
 
 # Run under each version's leader, while all three nodes run and not all are upgraded.
-WHILE_MIXED: list[Check] = [finalize_names_an_old_member, the_level_stays]
+WHILE_MIXED: list[Check] = [
+    finalize_names_an_old_member,
+    a_long_address_is_refused,
+    the_level_stays,
+]
 # Run once, under load.
-AFTER_FINALIZE: list[Check] = [every_node_has_the_new_level, an_old_node_cannot_join]
+AFTER_FINALIZE: list[Check] = [
+    every_node_has_the_new_level,
+    an_old_node_cannot_join,
+    a_long_address_is_logged,
+]
 
 
 def check_mixed(cluster: Cluster) -> None:

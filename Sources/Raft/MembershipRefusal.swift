@@ -14,7 +14,7 @@ package enum MembershipRefusal: Error, Hashable, Sendable {
   /// The node is not a member yet. A node must be a learner before it becomes a voter, so that it
   /// does not have to catch up while its vote is needed (thesis §4.2.1).
   case notLearner(NodeID)
-  /// The learner lacks so many entries that it would delay commits.
+  /// The learner does not answer, or lacks so many entries that it would delay commits.
   case behind(NodeID, entryCount: UInt64)
   /// Too few of the new voters are reachable and hold an entry of this term: the cluster could stop
   /// committing.

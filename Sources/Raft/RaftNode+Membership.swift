@@ -38,8 +38,6 @@ extension RaftNode {
     _ leader: LeaderState, _ target: Membership
   ) throws(MembershipRefusal) {
     var heard: UInt64 = 0
-    // Set if a new voter is reachable but still lacks this term's first entry.
-    var nearly: MembershipRefusal?
     let counted = VoterSet(target, own: id)
     for voter in target.voters {
       guard let position = voterSet.position(of: voter), membership.members.contains(voter) else {
@@ -48,18 +46,14 @@ extension RaftNode {
       let progress = leader.progress[position]
       // Learners receive entries when they are committed.
       let lag = commit.rawValue - min(progress.match, commit).rawValue
-      if !membership.voters.contains(voter), lag > Self.promotionLagMax {
+      let canVote = voter == id || canVote(progress, in: leader)
+      // In an idle or young cluster, a learner that is down has a small lag too.
+      if !membership.voters.contains(voter), lag > Self.promotionLagMax || !canVote {
         throw .behind(voter, entryCount: lag)
       }
-      let canVote = voter == id || canVote(progress, in: leader)
       if canVote, let position = counted.position(of: voter) { heard |= 1 << position }
-      if !canVote, !membership.voters.contains(voter),
-        progress.ticksSilent < configuration.electionTicksMin
-      {
-        nearly = nearly ?? .behind(voter, entryCount: lag)
-      }
     }
-    guard counted.outcome(granted: heard, refused: 0) == .won else { throw nearly ?? .wouldStop }
+    guard counted.outcome(granted: heard, refused: 0) == .won else { throw .wouldStop }
   }
 
   /// Appends an entry with `membership` to the log, uses that configuration at once, and sends the

@@ -63,7 +63,9 @@ extension Replica {
   /// proved.
   private func key(of peer: NodeID, _ known: ClusterMember?) -> [UInt8]? {
     let configured = configuration.members.first { $0.id == peer }?.publicKey
-    let logged = isRebuilding ? nil : known?.publicKey
+    var logged = isRebuilding ? nil : known?.publicKey
+    // A node that is to be added reads the log from its start, where keys may precede a restore.
+    if takesUnlisted, known != nil { logged = configured == nil ? introduced[peer] ?? logged : nil }
     let keys = [logged, configured, configuration.earlierKeys[peer], identities[peer]?.publicKey]
     return keys.compactMap { $0 }.first { !$0.isEmpty }
   }

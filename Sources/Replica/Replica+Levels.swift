@@ -121,6 +121,7 @@ extension Replica {
   mutating func mayLogOwn(_ event: some EventContent, into effects: inout [ReplicaEffect]) -> Bool {
     let needed = event.featureLevel
     guard needed > appliedLevel else { return true }
+    guard needed > logLevel else { return false }
     if levels.reportedMissing != needed {
       effects.append(.note(.levelMissing(needed, kind: type(of: event).name)))
     }

@@ -175,7 +175,7 @@ extension Replica {
       learners.append(member.id)
       members.append(member)
     case .promote(let node):
-      guard learners.contains(node) else { throw .notLearner }
+      try requireRunningLearner(node)
       learners.removeAll { $0 == node }
       voters.append(node)
     case .demote(let node):
@@ -188,7 +188,7 @@ extension Replica {
       learners.removeAll { $0 == node }
     case .replace(let old, let new):
       guard voters.contains(old) else { throw .unknownMember }
-      guard learners.contains(new) else { throw .notLearner }
+      try requireRunningLearner(new)
       voters.removeAll { $0 == old }
       learners.removeAll { $0 == new }
       voters.append(new)
@@ -203,6 +203,13 @@ extension Replica {
       throw OperatorRefusal(error)
     }
     return try self.change(to: membership, members, stamp)
+  }
+
+  /// Consensus notices a dead learner only after an election timeout; its connection ends sooner.
+  private func requireRunningLearner(_ node: NodeID) throws(OperatorRefusal) {
+    guard raft.membership.learners.contains(node) else { throw .notLearner }
+    let isLost = identities[node] != nil && levels.connected[node] == nil
+    guard !isLost else { throw .behind }
   }
 
   /// The change of members that gives a member a new evidence key.
@@ -282,9 +289,13 @@ extension Replica {
       return
     }
     let stamp = batchStamp(reading)
-    guard let change = try? change(to: membership, changes.current, stamp),
-      mayLogOwn(change, into: &effects)
-    else { return }
+    guard let change = try? change(to: membership, changes.current, stamp) else {
+      if !levels.hasReportedUnfit { effects.append(.note(.membersUnfit)) }
+      levels.hasReportedUnfit = true
+      return
+    }
+    levels.hasReportedUnfit = false
+    guard mayLogOwn(change, into: &effects) else { return }
     namesWritten = tick
     _ = propose(.membership(change), reading: reading, into: &effects)
   }

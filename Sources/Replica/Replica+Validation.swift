@@ -249,7 +249,8 @@ extension Replica {
   }
 
   /// Whether a change of members can follow the configuration before it: it keeps the voters,
-  /// begins a joint change or ends it, and no member's key or directory changes.
+  /// begins a joint change or ends it, and no member's directory changes. Nor does a key, unless
+  /// the change precedes this node's own key: a cluster restored from a backup gets new keys.
   private func follows(
     _ change: MembershipChange, _ before: Membership, _ members: [ClusterMember]
   ) -> Bool {
@@ -269,12 +270,20 @@ extension Replica {
     } else {
       isStep = after.voters == before.voters
     }
+    let isEarlier = isBeforeOwnKey(members)
     let isSame = change.members.allSatisfy { member in
       guard let known = members.first(where: { $0.id == member.id }) else { return true }
       return (known.directoryID == 0 || known.directoryID == member.directoryID)
-        && (known.publicKey.isEmpty || known.publicKey == member.publicKey
-          || configuration.isRestored)
+        && (known.publicKey.isEmpty || known.publicKey == member.publicKey || isEarlier)
     }
     return isStep && isSame
+  }
+
+  /// Whether these members are from before this node was added, or before it was restored with the
+  /// key that it has now.
+  private func isBeforeOwnKey(_ members: [ClusterMember]) -> Bool {
+    guard let own = members.first(where: { $0.id == id }) else { return true }
+    guard !configuration.publicKey.isEmpty else { return false }
+    return own.publicKey != configuration.publicKey
   }
 }

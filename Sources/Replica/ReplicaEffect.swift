@@ -40,6 +40,8 @@ package enum ReplicaNote: Hashable, Sendable {
   case levelRaised(Int64)
   /// This node cannot log an event of its own of this kind, because it needs this feature level.
   case levelMissing(Int64, kind: String)
+  /// The change of members that this node must write as the leader does not fit into a record.
+  case membersUnfit
   /// The last batch of a segment was applied.
   case segmentClosed(first: LogIndex, last: LogIndex)
 }

@@ -10,7 +10,7 @@ package import SegmentLog
 /// hash.
 package struct SuccessionStep: Hashable, Sendable {
   /// Most bytes of a step as text: a record of at most 4,096 bytes in base 64, and a note.
-  package static let byteCountMax = 8192 + SignedNote.byteCountMax
+  package static let byteCountMax = 2 * MembershipChange.byteCountMax + SignedNote.byteCountMax
   static let head = "syncpay-succession/v1"
 
   /// The record of the change of members, including its length field.

@@ -189,7 +189,10 @@ import Testing
     node.take(.propose(count: 126))
     for peer in [nodeB, nodeC] { node.takeAck(129, from: peer) }
     #expect(refusal(node, three + [nodeD]) == .behind(nodeD, entryCount: 129))
+    // A small lag is not enough: the learner must hold an entry of this term.
     node.takeAck(1, from: nodeD)
+    #expect(refusal(node, three + [nodeD]) == .behind(nodeD, entryCount: 128))
+    node.takeAck(2, from: nodeD)
     #expect(refusal(node, three + [nodeD]) == nil)
   }
 

@@ -15,7 +15,7 @@ public enum AccessAction: Hashable, Sendable {
   /// Most rules of one principal.
   public static let ruleCountMax = 32
 
-  /// Whether a text is valid as a principal's name: 1 to 64 visible ASCII characters.
+  /// Whether a text is valid as a principal's name: 1 to 300 visible ASCII characters.
   public static func isPrincipal(_ name: String) -> Bool {
     !name.isEmpty && ClusterMember.isText(name)
   }

@@ -12,14 +12,16 @@ package import JSONText
 /// | voters, outgoing, learners | each: u8 count, then u16 node numbers, ascending |
 /// | members | u8 count, then each member, ascending by number |
 /// | more | u8: bit 0 if ``isForced``, bit 1 if names follow, bit 2 if keys do; absent if 0 |
-/// | names | only if a member has a name, each member's: u8 length and bytes |
+/// | names | only if a member has a name, each member's as a text |
 /// | keys | only if a member has an evidence key, each member's: u8 length (0 or 32) and bytes |
 ///
-/// A member: u16 number; both addresses, each as u8 length and bytes; u64 directory id; u8 length
-/// (0 or 32) and bytes of the public key.
+/// A member: u16 number; both addresses, each as a text; u64 directory id; u8 length (0 or 32) and
+/// bytes of the public key. A text: u8 length, or 255 and u16 length; then the bytes.
 public struct MembershipChange: Hashable, Sendable {
   /// Most bytes of the record.
-  package static let byteCountMax = 4096
+  package static let byteCountMax = 24 << 10
+  /// The same below feature level 4.
+  private static let shortByteCountMax = 4096
   /// Most nodes in each of the three lists.
   public static let listCountMax = 15
 
@@ -68,6 +70,7 @@ public struct MembershipChange: Hashable, Sendable {
       + members.reduce(0) {
         $0 + 14 + $1.peerAddress.utf8.count + $1.clientAddress.utf8.count + $1.name.utf8.count
           + $1.publicKey.count + 1 + $1.evidenceKey.count
+          + ($1.featureLevel < FeatureLevel.longTexts ? 0 : 6)
       }
   }
 
@@ -161,7 +164,9 @@ extension MembershipChange: EventContent {
   package static var name: String { "membership" }
   package static var writer: EventWriter { .leader }
   package static var changesCluster: Bool { true }
-  package var featureLevel: Int64 { FeatureLevel.of(members) }
+  package var featureLevel: Int64 {
+    byteCount > Self.shortByteCountMax ? FeatureLevel.longTexts : FeatureLevel.of(members)
+  }
 
   package func change(_ cluster: inout ClusterFacts, at sequence: EventSequence) {
     cluster.setMembership(self, at: sequence)
@@ -199,6 +204,9 @@ extension MembershipChange: EventContent {
       MembershipChange(
         stamp: stamp, voters: [NodeID(1), NodeID(4)], outgoing: [], learners: [],
         members: [signing, ClusterMember(id: NodeID(4), name: "four")]),
+      MembershipChange(
+        stamp: stamp, voters: [NodeID(1)], outgoing: [], learners: [],
+        members: [ClusterMember(id: NodeID(1), peerAddress: String(repeating: "h", count: 255))]),
     ]
   }
 }

@@ -126,7 +126,11 @@ public struct TransferView: Hashable, Sendable {
   public func principal(in bytes: borrowing RawSpan) -> Range<Int> {
     let start = texts.upperBound + 1
     guard hasPrincipal else { return start..<start }
-    return start..<start + Int(bytes.unsafeLoad(fromByteOffset: start - 1, as: UInt8.self))
+    let length = bytes.unsafeLoad(fromByteOffset: start - 1, as: UInt8.self)
+    guard length == ClusterMember.longMark else { return start..<start + Int(length) }
+    let long = UInt16(
+      littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: start, as: UInt16.self))
+    return start + 2..<start + 2 + Int(long)
   }
 
   /// Checks the principal's name. Not inlined, because few payments have one.
@@ -135,7 +139,7 @@ public struct TransferView: Hashable, Sendable {
     _ reader: inout ByteReader, in bytes: borrowing RawSpan
   ) throws(DecodeError) {
     let start = reader.offset
-    let length = Int(try reader.integer(UInt8.self, in: bytes))
+    let length = try ClusterMember.textByteCount(from: &reader, in: bytes)
     let range = try reader.skip(length)
     guard length >= 1, length <= ClusterMember.addressByteCountMax,
       TransactionID.isVisibleASCII(range, in: bytes)

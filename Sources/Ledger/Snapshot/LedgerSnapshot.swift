@@ -12,9 +12,8 @@ package enum LedgerSnapshot {
   /// Most bytes of the ``ClusterFacts`` piece: every rule, what clients may do, one change of
   /// members, and the former members.
   static let factsByteCountMax =
-    10 + PolicyKey.allCases.count * 12 + MembershipChange.byteCountMax + ClusterFacts.formerCountMax
-    * 128
-    + AccessTable.byteCountMax
+    10 + PolicyKey.allCases.count * 12 + MembershipChange.byteCountMax + AccessTable.byteCountMax
+    + ClusterFacts.formerCountMax * (64 + 3 * ClusterMember.addressByteCountMax)
   /// Size of an account without its name.
   static let accountByteCountMin = 22
 

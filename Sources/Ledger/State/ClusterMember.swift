@@ -2,8 +2,11 @@ public import Bytes
 
 /// A member of the cluster with its addresses and identity.
 public struct ClusterMember: Hashable, Sendable {
-  /// Most bytes of an address or a name.
-  public static let addressByteCountMax = 64
+  /// Most bytes of an address or a principal: room for the longest host name (RFC 1035 §2.3.4) with
+  /// a scheme and a port, and for the longest subject of a token with its prefix.
+  public static let addressByteCountMax = 300
+  /// Most bytes of such a text below feature level 4, and of the name that a node announces.
+  package static let shortTextByteCountMax = 64
 
   /// The member's number, never reused for another node.
   public var id: NodeID
@@ -82,17 +85,33 @@ public struct ClusterMember: Hashable, Sendable {
     guard isWellFormed else { throw .invalidField("member", offset: start) }
   }
 
-  /// Appends a text's length as u8, then its bytes.
-  static func encode(_ text: String, into writer: inout ByteWriter) {
-    writer.integer(UInt8(text.utf8.count))
+  /// The length byte after which the length follows as u16.
+  static let longMark: UInt8 = 255
+
+  /// Appends a text's length, then its bytes. The length is a u8 if it is below 255, and else 255
+  /// and a u16.
+  package static func encode(_ text: String, into writer: inout ByteWriter) {
+    writer.integer(UInt8(clamping: text.utf8.count))
+    if text.utf8.count >= longMark { writer.integer(UInt16(text.utf8.count)) }
     writer.append(contentsOf: text.utf8)
   }
 
   /// Reads what ``encode(_:into:)`` wrote.
-  static func text(
+  package static func text(
     from reader: inout ByteReader, in bytes: borrowing RawSpan
   ) throws(DecodeError) -> String {
-    let count = Int(try reader.integer(UInt8.self, in: bytes))
+    let count = try textByteCount(from: &reader, in: bytes)
     return String(decoding: try reader.array(count, in: bytes), as: UTF8.self)
+  }
+
+  /// Reads the length of a text.
+  static func textByteCount(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> Int {
+    let (start, short) = (reader.offset, try reader.integer(UInt8.self, in: bytes))
+    guard short == longMark else { return Int(short) }
+    let long = try reader.integer(UInt16.self, in: bytes)
+    guard long >= longMark else { throw .invalidField("text.length", offset: start) }
+    return Int(long)
   }
 }

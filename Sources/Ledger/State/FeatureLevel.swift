@@ -9,9 +9,10 @@
 /// | 1 | payments, members, rules |
 /// | 2 | principals, API keys |
 /// | 3 | every node checks records against the log's level, and takes requests to raise it |
+/// | 4 | addresses and principals of over 64 bytes |
 public enum FeatureLevel {
   /// The level of this version.
-  public static let current: Int64 = 3
+  public static let current: Int64 = 4
 
   /// The level of a log in which no event has set one.
   package static let first: Int64 = 1
@@ -19,9 +20,13 @@ public enum FeatureLevel {
   package static let access: Int64 = 2
   /// Requests to raise the level, and version 12 of the peer protocol, which carries them.
   package static let levelRequests: Int64 = 3
+  /// Long addresses and principals, and the longer changes of members that hold them.
+  package static let longTexts: Int64 = 4
 
   /// The limits of addresses, names and principals, ascending, each with the level that allows it.
-  private static let textLimits: [(byteCountMax: Int, level: Int64)] = [(64, first)]
+  private static let textLimits: [(byteCountMax: Int, level: Int64)] = [
+    (ClusterMember.shortTextByteCountMax, first), (ClusterMember.addressByteCountMax, longTexts),
+  ]
 
   /// The level that an address, a name or a principal of this length needs. No level allows a text
   /// above all limits.

@@ -130,7 +130,7 @@ struct OperatorLog {
       logger.error(
         "a peer's ledger differs from this node's",
         metadata: ["peer": "\(name(peer))", "index": "\(index.rawValue)"])
-    case .levelRaised, .levelMissing: writeLevel(note)
+    case .levelRaised, .levelMissing, .membersUnfit: writeLevel(note)
     case .segmentClosed(let first, let last):
       logger.info(
         "segment sealed", metadata: ["first": "\(first.rawValue)", "last": "\(last.rawValue)"])
@@ -143,10 +143,16 @@ struct OperatorLog {
     } else if case .levelMissing(let level, let kind) = note {
       logger.warning(
         """
-        an event of this node is not logged, because it needs a higher feature level: upgrade all \
-        members, then run syncpay cluster finalize
+        an event of this node is not logged, because it needs a higher feature level: start all \
+        members with this version, then run syncpay cluster finalize
         """,
         metadata: ["kind": "\(kind)", "feature_level": "\(level)"])
+    } else if case .membersUnfit = note {
+      logger.error(
+        """
+        the members cannot be written into the log, because their addresses are invalid or too \
+        long together: correct cluster.members and http.advertise
+        """)
     }
   }
 

@@ -24,7 +24,7 @@ package enum OperatorAction: Hashable, CaseIterable {
 package struct OperatorBody {
   /// JSON limits. An address has at most 64 bytes; longer strings are read so that the error can
   /// name the field.
-  static let limits = JSONLimits(depthMax: 2, stringByteCountMax: 256, numberByteCountMax: 32)
+  static let limits = JSONLimits(depthMax: 2, stringByteCountMax: 512, numberByteCountMax: 32)
 
   /// Names and values in the order of the body. Numbers are kept as digits, strings are decoded. A
   /// list is one field for each element.
@@ -111,7 +111,8 @@ package struct OperatorBody {
   private func principal() throws(HTTPProblem) -> String {
     let name = try text("principal")
     guard AccessAction.isPrincipal(name) else {
-      throw Self.invalid("principal", "must be 1 to 64 visible ASCII characters")
+      throw Self.invalid(
+        "principal", "must be 1 to \(ClusterMember.addressByteCountMax) visible ASCII characters")
     }
     return name
   }

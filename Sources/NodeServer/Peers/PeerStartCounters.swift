@@ -19,7 +19,7 @@ final class PeerStartCounters: Sendable {
   private static let fileName = "peers"
   /// Maximum number of remembered peers.
   private static let countMax = 256
-  private static let fileByteCountMax = countMax * 1200
+  private static let fileByteCountMax = countMax * 2400
 
   private struct Known: Hashable {
     let signed: SignedGreetings

@@ -20,6 +20,8 @@ struct KnownLevels {
   var isFounding = false
   /// The level that this node, as leader, last reported as missing for a proposal of its own.
   var reportedMissing: Int64?
+  /// Whether the node has reported that its change of members fits no level.
+  var hasReportedUnfit = false
 
   mutating func connect(_ peer: NodeID, level: Int64) {
     connected[peer] = level

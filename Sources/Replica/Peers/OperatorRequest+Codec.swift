@@ -35,8 +35,7 @@ extension OperatorRequest {
       writer.integer(value)
     case .changeAccess(let action, let requester):
       write(.changeAccess)
-      writer.integer(UInt8(requester.utf8.count))
-      writer.append(contentsOf: requester.utf8)
+      ClusterMember.encode(requester, into: &writer)
       action.encode(into: &writer)
     case .raiseLevel(let level):
       write(.raiseLevel)
@@ -75,8 +74,7 @@ extension OperatorRequest {
       }
       self = .setPolicy(key, to: try reader.integer(Int64.self, in: bytes))
     case .changeAccess:
-      let count = Int(try reader.integer(UInt8.self, in: bytes))
-      let requester = String(decoding: try reader.array(count, in: bytes), as: UTF8.self)
+      let requester = try ClusterMember.text(from: &reader, in: bytes)
       guard ClusterMember.isText(requester) else {
         throw .invalidField("request.by", offset: start)
       }

@@ -145,7 +145,7 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
 /// cannot deny it, and other nodes cannot forge it.
 package struct SignedGreetings: Hashable, Sendable {
   /// Most bytes of both greetings together.
-  package static let transcriptByteCountMax = 600
+  package static let transcriptByteCountMax = 1100
 
   /// The frames of both greetings, that of the dialling node first.
   package var transcript: [UInt8]
@@ -276,7 +276,7 @@ package enum GreetingFrame: Hashable, Sendable {
 
 extension PeerFrame {
   /// Most bytes in a greeting, proof or refusal, without the length field.
-  package static let greetingByteCountMax = 1024
+  package static let greetingByteCountMax = 1280
   /// Most bytes in a succession frame, without the length field. Such a frame is read only after a
   /// valid proof.
   package static let successionByteCountMax = 64 << 10
@@ -300,11 +300,14 @@ extension PeerFrame {
         writer.append(contentsOf: greeting.identity.publicKey)
         writer.append(contentsOf: greeting.nonce)
         writer.append(contentsOf: greeting.certificate.bytes)
-        for text in [greeting.identity.name, greeting.identity.clientAddress] {
-          writer.integer(UInt8(clamping: text.utf8.count))
-          writer.append(contentsOf: text.utf8.prefix(Int(UInt8.max)))
+        // Earlier versions refuse a long address in its usual place, and skip it at the end.
+        let address = greeting.identity.clientAddress
+        let isLong = address.utf8.count > ClusterMember.shortTextByteCountMax
+        for text in [greeting.identity.name, isLong ? "" : address] {
+          ClusterMember.encode(text, into: &writer)
         }
         writer.integer(UInt16(clamping: greeting.identity.featureLevel))
+        if isLong { ClusterMember.encode(address, into: &writer) }
       }
     case .proof(let signature):
       frame(.proof, into: &writer) { $0.append(contentsOf: signature) }
@@ -360,11 +363,13 @@ extension PeerFrame {
     }
   }
 
-  private static func text(_ reader: inout ByteReader, _ bytes: borrowing RawSpan) throws -> String
-  {
-    let count = Int(try reader.integer(UInt8.self, in: bytes))
-    let text = String(decoding: try reader.array(count, in: bytes), as: UTF8.self)
-    guard ClusterMember.isText(text) else { throw PeerFrameError.notAGreeting }
+  private static func text(
+    _ reader: inout ByteReader, _ bytes: borrowing RawSpan, isLong: Bool = false
+  ) throws -> String {
+    let text = try ClusterMember.text(from: &reader, in: bytes)
+    guard ClusterMember.isText(text),
+      isLong == (text.utf8.count > ClusterMember.shortTextByteCountMax)
+    else { throw PeerFrameError.notAGreeting }
     return text
   }
 
@@ -405,6 +410,9 @@ extension PeerFrame {
       // The first version had no such field.
       identity.featureLevel =
         reader.isAtEnd ? 1 : Int64(try reader.integer(UInt16.self, in: bytes))
+      if identity.clientAddress.isEmpty, let long = try? text(&reader, bytes, isLong: true) {
+        identity.clientAddress = long
+      }
     }
     return PeerGreeting(
       cluster: cluster, node: node, recipient: recipient, versions: low...high,

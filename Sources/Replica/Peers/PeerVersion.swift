@@ -1,3 +1,5 @@
+import ClockSync
+
 /// The versions of the peer protocol. Each connection uses the highest one that both nodes support.
 ///
 /// A new frame, or a new form or value within one, gets a new version. Unless earlier versions have
@@ -7,10 +9,10 @@ package enum PeerVersion {
   package static let oldest: UInt16 = 11
   /// The request to raise the feature level, and the answer that names a member.
   package static let levelRequests: UInt16 = 12
-  /// The term in which the batches of a request were committed.
-  package static let committedRequests: UInt16 = 13
+  /// The term in which requested batches were committed, leap seconds, and long client addresses.
+  package static let additions: UInt16 = 13
   /// The newest version that this build supports.
-  package static let newest = committedRequests
+  package static let newest = additions
 
   /// The version of a connection with a peer that supports these; nil if there is no common one.
   package static func agreed(with theirs: ClosedRange<UInt16>) -> UInt16? {
@@ -27,8 +29,10 @@ extension PeerMessage {
     case .forwardRefused(let refusal): refusal.reason.version
     case .refused(let refusal): refusal.version
     case .batchesRequest(let request):
-      request.committedIn == nil ? PeerVersion.oldest : PeerVersion.committedRequests
-    case .raft, .append, .forward, .digest, .batches, .clockRequest, .clockResponse, .checkpoint,
+      request.committedIn == nil ? PeerVersion.oldest : PeerVersion.additions
+    case .clockResponse(let answer):
+      answer.leap == .none ? PeerVersion.oldest : PeerVersion.additions
+    case .raft, .append, .forward, .digest, .batches, .clockRequest, .checkpoint,
       .signedByRecipient, .succession:
       PeerVersion.oldest
     }
@@ -41,6 +45,10 @@ extension PeerMessage {
     if case .batchesRequest(var request) = self {
       request.committedIn = nil
       return .batchesRequest(request)
+    }
+    if case .clockResponse(var answer) = self {
+      answer.leap = .none
+      return .clockResponse(answer)
     }
     guard case .operatorResponse(let context, .notUpgraded) = self else { return nil }
     return .operatorResponse(context: context, .refused(.membersTooOld))

@@ -58,7 +58,7 @@ package enum OperatorRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
   case noVoters
   /// Only a learner can become a voter.
   case notLearner
-  /// The learner has not caught up.
+  /// The learner is down, or has not caught up.
   case behind
   /// Too few of the new voters are up: the cluster could stop committing.
   case wouldStop
@@ -94,7 +94,7 @@ package enum OperatorRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
         + " most 15 voters and 15 learners, and a new number is at most 100 above the greatest one"
     case .noVoters: "The last voter cannot be removed"
     case .notLearner: "Only a learner can become a voter; add it as a learner first"
-    case .behind: "The learner has not caught up with the log yet; ask again later"
+    case .behind: "The learner is down, or has not caught up with the log yet; ask again later"
     case .wouldStop: "Too few of the voters after this change are up: the cluster could stop"
     case .unchanged: "The requested state is already in effect"
     case .unknownMember: "No member has that number"

@@ -96,7 +96,8 @@ extension World {
 extension SimulatedHost {
   /// The newest version of the peer protocol that its node supports.
   var peerVersion: UInt16 {
-    level >= FeatureLevel.levelRequests ? PeerVersion.newest : PeerVersion.oldest
+    guard level < FeatureLevel.longTexts else { return PeerVersion.newest }
+    return level >= FeatureLevel.levelRequests ? PeerVersion.levelRequests : PeerVersion.oldest
   }
 }
 
