@@ -38,6 +38,11 @@ package struct Answer: Sendable {
   /// is always safe to send one again.
   package var isWorthRetrying: Bool { [408, 425, 429].contains(status) || status >= 500 }
 
+  /// Whether a node refuses the client's credentials, or their use for this request.
+  package var isDenial: Bool {
+    isOfNode && ([401, 403].contains(status) || body?["code"]?.text == "too_many_failures")
+  }
+
   /// The node's error message with its code.
   package var sentence: String {
     let sentence = body?["error"]?.text ?? "the node answered \(status)"
@@ -52,10 +57,13 @@ package struct NoAnswer: Error, Equatable {
   package let reason: String
   /// Whether the node certainly did not receive the request.
   package let isUnsent: Bool
+  /// Whether the node has answered, and refuses the client's credentials.
+  package let isDenial: Bool
 
   /// A failure from its parts.
-  package init(reason: String, isUnsent: Bool = false) {
+  package init(reason: String, isUnsent: Bool = false, isDenial: Bool = false) {
     self.reason = reason
+    self.isDenial = isDenial
     self.isUnsent = isUnsent
   }
 }
@@ -113,6 +121,12 @@ package struct ClientTLSFiles: Sendable {
   /// The configuration of TLS with these files.
   fileprivate func configuration() throws(CommandFailure) -> TLSConfiguration {
     var tls = TLSConfiguration.makeClientConfiguration()
+    // The library's default lacks Ed25519 and P-521. The last three are for proxies with TLS 1.2.
+    tls.verifySignatureAlgorithms = [
+      .ecdsaSecp256R1Sha256, .ecdsaSecp384R1Sha384, .ecdsaSecp521R1Sha512, .ed25519,
+      .rsaPssRsaeSha256, .rsaPssRsaeSha384, .rsaPssRsaeSha512, .rsaPkcs1Sha256, .rsaPkcs1Sha384,
+      .rsaPkcs1Sha512,
+    ]
     func read<Value>(_ path: String, _ read: (String) throws -> Value) throws(CommandFailure)
       -> Value
     {
@@ -191,17 +205,32 @@ package struct NodeClient: Sendable {
       wire.body = .bytes(ByteBuffer(bytes: body))
     }
     do {
-      let response = try await http.execute(wire, timeout: TimeAmount(timeout))
-      let body = try await response.body.collect(upTo: Self.answerBytesMax)
-      let seconds = response.headers.first(name: "retry-after").flatMap { Int($0) }
-      return Answer(
-        status: Int(response.status.code),
-        body: try? JSONDocument(parsing: Array(body.readableBytesView)),
-        text: String(buffer: body), bytes: Array(body.readableBytesView),
-        retryAfter: seconds.map { .seconds(min(max($0, 0), 3_600)) })
+      // The library's own time limit ends with the head of the answer.
+      return try await withThrowingTaskGroup { [wire] group in
+        group.addTask { try await answer(to: wire, within: timeout) }
+        group.addTask {
+          // A little later than that limit, whose error says whether the request was sent.
+          try await Task.sleep(for: timeout + .milliseconds(50))
+          throw HTTPClientError.deadlineExceeded
+        }
+        defer { group.cancelAll() }
+        guard let answer = try await group.next() else { throw HTTPClientError.cancelled }
+        return answer
+      }
     } catch {
       throw Self.noAnswer(error)
     }
+  }
+
+  private func answer(to wire: HTTPClientRequest, within timeout: Duration) async throws -> Answer {
+    let response = try await http.execute(wire, timeout: TimeAmount(timeout))
+    let body = try await response.body.collect(upTo: Self.answerBytesMax)
+    let seconds = response.headers.first(name: "retry-after").flatMap { Int($0) }
+    return Answer(
+      status: Int(response.status.code),
+      body: try? JSONDocument(parsing: Array(body.readableBytesView)),
+      text: String(buffer: body), bytes: Array(body.readableBytesView),
+      retryAfter: seconds.map { .seconds(min(max($0, 0), 3_600)) })
   }
 
   private static func noAnswer(_ error: any Error) -> NoAnswer {
@@ -225,12 +254,16 @@ package struct NodeClient: Sendable {
     }
     if text.contains("CERTIFICATE_VERIFY_FAILED") || text.contains("unableToValidateCertificate") {
       return NoAnswer(
-        reason: "its certificate is not for this address, or not of an authority that is trusted"
-          + " here: name the authority's file with --ca",
+        reason: "its certificate has expired, is not for this address, or is not of an authority"
+          + " that is trusted here: name the authority's file with --ca",
         isUnsent: true)
     }
     if text.contains("handshakeFailed") {
-      return NoAnswer(reason: "the node does not use TLS here: write http://", isUnsent: true)
+      // An alert comes from a node that uses TLS.
+      let alert = text.firstRange(of: "ALERT_").map { text[$0.upperBound...].prefix { $0 != " " } }
+      return NoAnswer(
+        reason: alert.map { "the node ends the TLS handshake with the alert \($0.lowercased())" }
+          ?? "the node does not use TLS here: write http://", isUnsent: true)
     }
     return NoAnswer(reason: String(text.prefix(120)).printable)
   }

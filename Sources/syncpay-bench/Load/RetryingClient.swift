@@ -1,20 +1,16 @@
-import Bytes
 import CommandKit
 import NIOCore
 import PlainText
 
 /// A client that retries as the API guide recommends. It uses the same transaction id until the
 /// payment is acknowledged. If a node does not answer, or answers 503 or 507, it tries the next
-/// node immediately. After each round over all nodes it pauses. The pause doubles from 50 ms to 1
-/// s, and half of it is random.
+/// node as the commands do (`NodeRounds`), but on the benchmarks' own connections.
 struct RetryingClient {
   private static let attemptLimit = TimeAmount.seconds(6)
-  private static let pauseMilliseconds = 50...1000
 
   private let addresses: [NodeAddress]
   private let loop: any EventLoop
   private var requests: PaymentRequests
-  private var random: SeededGenerator
   /// Position of the node in use: the one that answered last.
   private var position: Int
   private var connection: RequestConnection?
@@ -32,7 +28,6 @@ struct RetryingClient {
     requests = PaymentRequests(
       to: addresses[position], accounts: 1_000, seed: seed, stream: stream,
       unixMilliseconds: unixMilliseconds)
-    random = SeededGenerator(seed: seed ^ UInt64(stream))
   }
 
   /// Sends the next payment and returns when it is acknowledged.
@@ -41,16 +36,10 @@ struct RetryingClient {
   ///   within `limit`.
   mutating func pay(within limit: Duration = .seconds(60)) async throws {
     requests.next(into: &request)
-    let deadline = ContinuousClock.now + limit
-    var pause = Self.pauseMilliseconds.lowerBound
-    while ContinuousClock.now < deadline {
-      for _ in addresses.indices {
-        if try await attempt() { return }
-        position = (position + 1) % addresses.count
-      }
-      try await Task.sleep(
-        for: .milliseconds(Int.random(in: pause / 2...pause, using: &random)))
-      pause = min(2 * pause, Self.pauseMilliseconds.upperBound)
+    var rounds = NodeRounds(addresses, startingAt: position, RetryPolicy(total: limit))
+    while let next = await rounds.next() {
+      position = addresses.firstIndex { $0.url == next.node.url } ?? position
+      if try await attempt() { return }
     }
     throw CommandFailure(.refused, "A payment was not acknowledged within \(limit).")
   }

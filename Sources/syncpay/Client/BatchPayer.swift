@@ -1,6 +1,5 @@
 import CommandKit
 import PlainText
-import Synchronization
 
 /// What became of a payment of a file.
 enum FileOutcome: Sendable {
@@ -11,27 +10,6 @@ enum FileOutcome: Sendable {
   case refused(reason: String)
   /// There was no definite answer in time. `mayBeMade`: whether a node may have recorded it.
   case undecided(reason: String, mayBeMade: Bool)
-}
-
-/// The nodes that did not answer their last request. They are asked last, so that a node that hangs
-/// does not delay each request.
-final class SilentNodes: Sendable {
-  /// Their positions.
-  private let places = Mutex<Set<Int>>([])
-
-  /// Notes whether a node answered.
-  func note(_ place: Int, isSilent: Bool) {
-    places.withLock { places in
-      if isSilent { places.insert(place) } else { places.remove(place) }
-    }
-  }
-
-  /// The positions of `count` nodes in the order in which to ask them, from `first` on.
-  func order(of count: Int, startingAt first: Int) -> [Int] {
-    let places = places.withLock { $0 }
-    let all = (0..<count).map { (first + $0) % count }
-    return all.filter { !places.contains($0) } + all.filter(places.contains)
-  }
 }
 
 /// Sends many payments in one request, until each has a definite outcome or the time is up.
@@ -76,72 +54,49 @@ struct BatchPayer: Sendable {
   func pay(
     _ payments: [FilePayment], startingAt first: Int
   ) async -> ([FileOutcome], refusal: CommandFailure?) {
-    let clock = ContinuousClock()
-    let deadline = clock.now + policy.total
     var all = payments.map { Open(payment: $0) }
     // A node may accept fewer payments in a request than others.
     var countMax = max(payments.count, 1)
-    var round = 0
-    while true {
-      var retryAfter: Duration?
-      let order = silent.order(of: nodes.count, startingAt: first)
-      var step = 0
-      while step < order.count {
-        let places = Array(all.indices.filter { !all[$0].isDone }.prefix(countMax))
-        guard !places.isEmpty else { return (all.map(\.known), nil) }
-        let left = clock.now.duration(to: deadline)
-        guard left > .zero, !Task.isCancelled else { return (all.map(\.known), nil) }
-        let node = nodes[order[step]]
-        let request = NodeRequest(
-          method: "POST", path: "/v1/payments",
-          body: places.flatMap { all[$0].payment.body + [UInt8(ascii: "\n")] },
-          contentType: "application/x-ndjson")
-        /// Marks the payments of the request as undecided.
-        func fail(_ reason: String, mayBeMade: Bool) {
-          for place in places {
-            all[place].reason = "\(node.name): \(reason)"
-            all[place].mayBeMade = all[place].mayBeMade || mayBeMade
-          }
-          step += 1
-        }
-        let answer: Answer
-        do throws(NoAnswer) {
-          answer = try await client.send(request, to: node, within: min(left, policy.attempt))
-          silent.note(order[step], isSilent: false)
-        } catch {
-          silent.note(order[step], isSilent: true)
-          fail(error.reason, mayBeMade: !error.isUnsent)
-          continue
-        }
-        let lines = answer.bytes.split(separator: UInt8(ascii: "\n"))
-        if answer.isSuccess, lines.count == places.count {
-          for (place, line) in zip(places, lines) { Self.take(Array(line), &all[place]) }
-          // The next part goes to the same node, unless this one must be sent again.
-          if !places.allSatisfy({ all[$0].isDone }) { step += 1 }
-        } else if answer.status == 413, places.count > 1 {
-          countMax = (places.count + 1) / 2
-        } else if answer.status == 413, let place = places.first {
-          all[place].refuse(because: answer.sentence)
-          // Only this one was too long.
-          countMax = payments.count
-        } else if answer.isWorthRetrying || !answer.isOfNode {
-          retryAfter = answer.retryAfter ?? retryAfter
-          // All other refusals of a node say that the request recorded nothing.
-          let isOpen = !answer.isOfNode || answer.body?["code"]?.text == "outcome_unknown"
-          fail(
-            answer.isOfNode ? answer.sentence : "no syncpay node answers there",
-            mayBeMade: isOpen || answer.status == 500)
-        } else {
-          return (
-            all.map(\.known), CommandFailure(.refused, "\(node.name): \(answer.sentence)")
-          )
+    var rounds = NodeRounds(nodes, startingAt: first, policy, silent: silent)
+    while !all.allSatisfy(\.isDone), let attempt = await rounds.next() {
+      let places = Array(all.indices.filter { !all[$0].isDone }.prefix(countMax))
+      let request = NodeRequest(
+        method: "POST", path: "/v1/payments",
+        body: places.flatMap { all[$0].payment.body + [UInt8(ascii: "\n")] },
+        contentType: "application/x-ndjson")
+      /// Marks the payments of the request as undecided.
+      func fail(_ reason: String, mayBeMade: Bool) {
+        for place in places {
+          all[place].reason = "\(attempt.node.name): \(reason)"
+          all[place].mayBeMade = all[place].mayBeMade || mayBeMade
         }
       }
-      let pause = policy.pause(afterRound: round, retryAfter: retryAfter)
-      round += 1
-      let left = clock.now.duration(to: deadline)
-      try? await clock.sleep(for: min(left, pause * Double.random(in: 0.5...1)))
+      let answer: Answer
+      do throws(NoAnswer) { answer = try await rounds.send(request, attempt, with: client) } catch {
+        fail(error.reason, mayBeMade: !error.isUnsent)
+        continue
+      }
+      let lines = answer.bytes.split(separator: UInt8(ascii: "\n"))
+      if answer.isSuccess, lines.count == places.count {
+        for (place, line) in zip(places, lines) { Self.take(Array(line), &all[place]) }
+        // The next part goes to the same node, unless this one must be sent again.
+        if places.allSatisfy({ all[$0].isDone }) { rounds.stay(at: attempt) }
+      } else if answer.status == 413, let place = places.first {
+        if places.count == 1 { all[place].refuse(because: answer.sentence) }
+        // If a single payment was too long, the others may fit together.
+        countMax = places.count == 1 ? payments.count : (places.count + 1) / 2
+        rounds.stay(at: attempt)
+      } else if answer.isWorthRetrying || !answer.isOfNode {
+        fail(
+          answer.isOfNode ? answer.sentence : "no syncpay node answers there",
+          mayBeMade: answer.mayHaveRecorded)
+      } else {
+        return (
+          all.map(\.known), CommandFailure(.refused, "\(attempt.node.name): \(answer.sentence)")
+        )
+      }
     }
+    return (all.map(\.known), nil)
   }
 
   /// Reads the outcome of one payment.

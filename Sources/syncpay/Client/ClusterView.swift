@@ -18,6 +18,8 @@ struct ClusterView: Sendable {
   var nodes: [NodeAddress] = []
   /// Given addresses that did not answer, with the reasons.
   var silent: [(node: NodeAddress, reason: String)] = []
+  /// Why a given node refuses this client's credentials; nil if none does.
+  var denial: String?
   /// Given addresses that belong to another cluster than the first node that answered.
   var foreign: [NodeAddress] = []
   /// URLs of members at which a node with another key answered.
@@ -53,7 +55,9 @@ extension NodeClient {
     var isNear = false
     for (seed, answer) in zip(seeds, await self.lists(of: seeds, within: limit, patience)) {
       switch answer {
-      case .failure(let error): view.silent.append((seed, error.reason))
+      case .failure(let error):
+        view.silent.append((seed, error.reason))
+        if error.isDenial { view.denial = view.denial ?? "\(seed.name): \(error.reason)" }
       case .success(let list) where lists.first.map({ !$0.isSameCluster(as: list) }) ?? false:
         view.foreign.append(seed)
       case .success(let list):
@@ -126,8 +130,8 @@ extension NodeClient {
     do throws(NoAnswer) {
       let answer = try await send(.get("/v1/members"), to: node, within: limit)
       guard answer.isSuccess, let list = answer.body.flatMap(MemberList.init) else {
-        return .failure(
-          NoAnswer(reason: answer.isOfNode ? answer.sentence : "no syncpay node answers there"))
+        let reason = answer.isOfNode ? answer.sentence : "no syncpay node answers there"
+        return .failure(NoAnswer(reason: reason, isDenial: answer.isDenial))
       }
       return .success(list)
     } catch {
@@ -140,9 +144,12 @@ extension NodeOptions {
   /// The cluster that the addresses belong to.
   ///
   /// - Throws: `CommandFailure` if they belong to several clusters: a repeated payment would be
-  ///   made in each.
-  func reach(_ client: NodeClient) async throws(CommandFailure) -> ClusterView {
-    let view = await client.cluster(from: try addresses(), within: timeoutDuration)
+  ///   made in each. Also if no node answers and one refuses the credentials: that is no outage.
+  func reach(
+    _ client: NodeClient, within limit: Duration? = nil
+  ) async throws(CommandFailure) -> ClusterView {
+    let view = await client.cluster(from: try addresses(), within: limit ?? timeoutDuration)
+    if view.nodes.isEmpty, let denial = view.denial { throw CommandFailure(.refused, denial) }
     guard view.foreign.isEmpty else {
       let (own, others) = (view.nodes.map(\.name), view.foreign.map(\.name))
       throw CommandFailure(
@@ -153,14 +160,17 @@ extension NodeOptions {
     return view
   }
 
-  /// Repeats ``reach(_:)`` until a node answers or the time is up.
+  /// Repeats ``reach(_:within:)`` until a node answers or the time is up.
   func reachOne(_ client: NodeClient) async throws(CommandFailure) -> ClusterView {
-    let end = ContinuousClock.now + timeoutDuration
-    while true {
-      let view = try await reach(client)
-      guard view.nodes.isEmpty, ContinuousClock.now + .milliseconds(300) < end else { return view }
-      try? await Task.sleep(for: .milliseconds(300))
+    var rounds = NodeRounds(try addresses(), RetryPolicy(total: timeoutDuration))
+    var view = try await reach(client)
+    while view.nodes.isEmpty {
+      // Each try asks all nodes. One without the time for an answer would hide the reasons.
+      rounds.endRound()
+      guard await rounds.next() != nil, rounds.timeLeft > .milliseconds(100) else { break }
+      view = try await reach(client, within: rounds.timeLeft)
     }
+    return view
   }
 }
 

@@ -3,8 +3,7 @@ import PlainText
 
 /// Sends an operator's requests to the cluster. Any node accepts a request and forwards it.
 struct OperatorClient: Sendable {
-  /// Pause between two rounds over the nodes, if no node sends `Retry-After`.
-  static let pause = Duration.milliseconds(300)
+  private static let attemptMin = Duration.milliseconds(300)
 
   let client: NodeClient
   let nodes: [NodeAddress]
@@ -18,48 +17,38 @@ struct OperatorClient: Sendable {
   /// - Throws: `CommandFailure`: refused, with the node's message; or unreachable, also if it is
   ///   unknown whether the request was carried out.
   func send(_ request: NodeRequest) async throws -> JSONDocument {
-    let clock = ContinuousClock()
-    let deadline = clock.now + timeout
-    var reasons: [String] = []
-    while true {
-      reasons.removeAll()
-      // The answer of a node that is not the one that must carry out the request.
-      var misdirected: String?
-      for node in nodes {
-        let left = clock.now.duration(to: deadline)
-        guard left > .zero else { break }
-        let answer: Answer
-        do throws(NoAnswer) {
-          answer = try await client.send(request, to: node, within: left)
-        } catch {
-          guard error.isUnsent else { throw Self.inDoubt("\(node.name): \(error.reason)") }
-          reasons.append("\(node.name): \(error.reason)")
-          continue
-        }
-        if answer.isSuccess, let body = answer.body { return body }
-        if answer.body?["code"]?.text == "in_doubt" { throw Self.inDoubt(answer.sentence) }
-        if answer.body?["code"]?.text == "path_unknown" {
-          throw CommandFailure(
-            .refused, "\(node.name) runs an earlier version, which has no such request: upgrade it."
-          )
-        }
-        if answer.status == 421 {
-          misdirected = "\(node.name): \(answer.sentence)"
-          continue
-        }
-        guard answer.retryAfter != nil else {
-          throw CommandFailure(.refused, "\(node.name): \(answer.sentence)")
-        }
-        reasons.append("\(node.name): \(answer.sentence)")
-        // The next node would forward it to the same leader.
-        if answer.status == 409 { break }
+    var rounds = NodeRounds(nodes, RetryPolicy(total: timeout, attempt: timeout))
+    // The last reason of each node, and the nodes that are not the one that must carry it out.
+    var reasons: [String: String] = [:]
+    var misdirected: Set<String> = []
+    // A try with hardly any time left would end in doubt.
+    while let attempt = await rounds.next(), reasons.isEmpty || attempt.limit > Self.attemptMin {
+      let node = attempt.node
+      let answer: Answer
+      do throws(NoAnswer) { answer = try await rounds.send(request, attempt, with: client) } catch {
+        guard error.isUnsent else { throw Self.inDoubt("\(node.name): \(error.reason)") }
+        reasons[node.url] = "\(node.name): \(error.reason)"
+        continue
       }
-      if let misdirected, reasons.isEmpty { throw CommandFailure(.refused, misdirected) }
-      guard clock.now + Self.pause < deadline else { break }
-      try await Task.sleep(for: Self.pause)
+      if answer.isSuccess, let body = answer.body { return body }
+      if answer.body?["code"]?.text == "in_doubt" { throw Self.inDoubt(answer.sentence) }
+      if answer.body?["code"]?.text == "path_unknown" {
+        throw CommandFailure(
+          .refused, "\(node.name) runs an earlier version, which has no such request: upgrade it.")
+      }
+      if answer.status == 421 {
+        misdirected.insert(node.url)
+        guard nodes.allSatisfy({ misdirected.contains($0.url) }) else { continue }
+      }
+      guard answer.retryAfter != nil, answer.status != 421 else {
+        throw CommandFailure(.refused, "\(node.name): \(answer.sentence)")
+      }
+      reasons[node.url] = "\(node.name): \(answer.sentence)"
+      // The next node would forward it to the same leader.
+      if answer.status == 409 { rounds.endRound() }
     }
-    throw CommandFailure(
-      .unreachable, "nothing was done within the time: " + reasons.joined(separator: "; ") + ".")
+    let all = nodes.compactMap { reasons[$0.url] }.joined(separator: "; ")
+    throw CommandFailure(.unreachable, "nothing was done within the time: \(all).")
   }
 
   private static func inDoubt(_ reason: String) -> CommandFailure {
@@ -78,13 +67,15 @@ struct OperatorClient: Sendable {
         group.addTask {
           do throws(NoAnswer) {
             let answer = try await client.send(.get(path), to: node, within: limit)
-            return (position, answer.isSuccess ? answer.body : nil, answer.sentence)
+            return (
+              position, answer.isSuccess ? answer.body : nil, answer.sentence, answer.isDenial
+            )
           } catch {
-            return (position, nil, error.reason)
+            return (position, nil, error.reason, false)
           }
         }
       }
-      var answers: [(position: Int, body: JSONDocument?, reason: String)] = []
+      var answers: [(position: Int, body: JSONDocument?, reason: String, isDenied: Bool)] = []
       for await answer in group { answers.append(answer) }
       return answers.sorted { $0.position < $1.position }
     }
@@ -93,6 +84,9 @@ struct OperatorClient: Sendable {
     let leaders = bodies.filter { $0["leader"]?.text != nil && $0["leader"] == $0["node_id"] }
     let latest = leaders.max { ($0["term"]?.integer ?? 0) < ($1["term"]?.integer ?? 0) }
     if let body = latest ?? bodies.first { return body }
+    if let denial = answers.first(where: \.isDenied) {
+      throw CommandFailure(.refused, "\(nodes[denial.position].name): \(denial.reason)")
+    }
     let reasons = answers.map { "\(nodes[$0.position].name): \($0.reason)" }
     throw CommandFailure(
       .unreachable, "no node answered: " + reasons.joined(separator: "; ") + ".")

@@ -25,24 +25,6 @@ struct PaymentOrder: Sendable, Equatable {
   }
 }
 
-/// How a payment is sent again: with the same id to the next node. After each round over all nodes
-/// there is a pause that doubles from `backoffMin` to `backoffMax`; half of it is random. A node's
-/// `Retry-After` lengthens the pause up to `backoffMax`.
-struct RetryPolicy: Sendable {
-  /// Time limit for all tries together.
-  var total: Duration = .seconds(10)
-  /// Time limit for one try.
-  var attempt: Duration = .seconds(4)
-  var backoffMin: Duration = .milliseconds(50)
-  var backoffMax: Duration = .seconds(1)
-
-  /// The pause after a round, before its random part is subtracted. Rounds count from 0.
-  func pause(afterRound round: Int, retryAfter: Duration?) -> Duration {
-    let doubled = backoffMin * (1 << min(round, 16))
-    return min(backoffMax, max(doubled, retryAfter ?? .zero))
-  }
-}
-
 /// The result of a payment.
 enum PaymentResult: Sendable {
   case acknowledged(Answer)
@@ -58,63 +40,53 @@ struct Payer: Sendable {
   /// Invariant: not empty.
   let nodes: [NodeAddress]
   let policy: RetryPolicy
-  /// Finds the nodes again if none has recorded the payment. They must belong to the same cluster.
-  var refresh: (@Sendable () async -> [NodeAddress])?
+  /// Finds the nodes again after each round, within a time. They must belong to the same cluster.
+  var refresh: (@Sendable (Duration) async -> [NodeAddress])?
 
   /// - Parameter first: position in `nodes` of the node that is tried first.
   /// - Returns: the result and the number of tries.
   func pay(_ order: PaymentOrder, startingAt first: Int = 0) async -> (PaymentResult, tries: Int) {
-    let clock = ContinuousClock()
-    let deadline = clock.now + policy.total
     let request = NodeRequest.post("/payment", order.body)
     var reason = "no try was made"
     var tries = 0
-    var round = 0
     var mayBeMade = false
-    var nodes = nodes
-    while true {
-      var retryAfter: Duration?
-      for step in nodes.indices {
-        let left = clock.now.duration(to: deadline)
-        guard left > .zero, !Task.isCancelled else {
-          return (.undecided(reason: reason, mayBeMade: mayBeMade), tries)
+    var rounds = NodeRounds(nodes, startingAt: first, policy)
+    while let attempt = await rounds.next() {
+      let name = attempt.node.name
+      tries += 1
+      do throws(NoAnswer) {
+        let answer = try await rounds.send(request, attempt, with: client)
+        if answer.isSuccess, answer.body?["transaction_id"]?.text == order.id {
+          return (.acknowledged(answer), tries)
         }
-        let node = nodes[(first + step) % nodes.count]
-        tries += 1
-        do throws(NoAnswer) {
-          let answer = try await client.send(request, to: node, within: min(left, policy.attempt))
-          if answer.isSuccess, answer.body?["transaction_id"]?.text == order.id {
-            return (.acknowledged(answer), tries)
-          }
-          guard answer.isOfNode || answer.isWorthRetrying else {
-            reason = "\(node.name): no syncpay node answers there"
-            continue
-          }
-          guard answer.isWorthRetrying else {
-            // A conflict (409) concerns this id itself. Any other refusal says nothing about an
-            // earlier try.
-            guard mayBeMade, answer.status != 409 else { return (.refused(answer), tries) }
-            return (
-              .undecided(reason: "\(node.name): \(answer.sentence)", mayBeMade: true), tries
-            )
-          }
-          retryAfter = answer.retryAfter ?? retryAfter
-          // All other refusals of a node say that the request recorded nothing.
-          mayBeMade =
-            mayBeMade || answer.body?["code"]?.text == "outcome_unknown" || answer.status == 500
-            || !answer.isOfNode
-          reason = "\(node.name): \(answer.sentence)"
-        } catch {
-          reason = "\(node.name): \(error.reason)"
-          mayBeMade = mayBeMade || !error.isUnsent
+        if answer.isWorthRetrying {
+          mayBeMade = mayBeMade || answer.mayHaveRecorded
+          reason = "\(name): \(answer.sentence)"
+        } else if answer.isOfNode {
+          // A conflict (409) concerns this id itself. Any other refusal says nothing about an
+          // earlier try.
+          guard mayBeMade, answer.status != 409 else { return (.refused(answer), tries) }
+          return (.undecided(reason: "\(name): \(answer.sentence)", mayBeMade: true), tries)
+        } else {
+          reason = "\(name): no syncpay node answers there"
         }
+      } catch {
+        reason = "\(name): \(error.reason)"
+        mayBeMade = mayBeMade || !error.isUnsent
       }
-      if let found = await refresh?(), !found.isEmpty { nodes = found }
-      let pause = policy.pause(afterRound: round, retryAfter: retryAfter)
-      round += 1
-      let left = clock.now.duration(to: deadline)
-      try? await clock.sleep(for: min(left, pause * Double.random(in: 0.5...1)))
+      if rounds.isRoundOver, let found = await refresh?(rounds.timeLeft), !found.isEmpty {
+        rounds.nodes = found
+      }
     }
+    return (.undecided(reason: reason, mayBeMade: mayBeMade), tries)
+  }
+}
+
+extension Answer {
+  /// Whether a payment may be recorded despite this error. All other refusals of a node say that
+  /// the request recorded nothing.
+  var mayHaveRecorded: Bool {
+    !isOfNode || status == 500 || body?["code"]?.text == "outcome_unknown"
   }
 }
 

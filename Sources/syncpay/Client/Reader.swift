@@ -5,21 +5,20 @@ struct Reader: Sendable {
   let client: NodeClient
   let nodes: [NodeAddress]
   let timeout: Duration
+  let silent = SilentNodes()
 
   /// Asks the nodes in turn until one gives a definite answer.
   ///
   /// - Throws: `CommandFailure`: refused, with the node's message, or unreachable.
   func get(_ path: String, _ query: [(String, String?)] = []) async throws -> JSONDocument {
-    let clock = ContinuousClock()
-    let deadline = clock.now + timeout
+    let policy = RetryPolicy(total: timeout, attempt: timeout / max(nodes.count, 1))
+    var rounds = NodeRounds(nodes, policy, silent: silent)
     var reasons: [String] = []
-    for (position, node) in nodes.enumerated() {
-      let left = clock.now.duration(to: deadline)
-      guard left > .zero else { break }
-      let share = left / (nodes.count - position)
+    while !rounds.isRoundOver, let attempt = await rounds.next() {
+      let node = attempt.node
       let answer: Answer
       do throws(NoAnswer) {
-        answer = try await client.send(.get(path, query), to: node, within: share)
+        answer = try await rounds.send(.get(path, query), attempt, with: client)
       } catch {
         reasons.append("\(node.name): \(error.reason)")
         continue

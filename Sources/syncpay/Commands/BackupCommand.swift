@@ -139,15 +139,23 @@ struct LogCopy {
     let total = segments.reduce(0) { $0 + $1.byteCount }
     do {
       let backup = try BackupDirectory(making: path, in: PosixFileSystem())
-      var done: UInt64 = 0
-      for segment in segments {
-        try await copy(segment, to: backup, before: done, of: total)
-        if done == 0 { try refuseOlderFormat(in: backup.partial) }
-        done += segment.byteCount
+      func fill() async throws {
+        var done: UInt64 = 0
+        for segment in segments {
+          try await copy(segment, to: backup, before: done, of: total)
+          if done == 0 { try refuseOlderFormat(in: backup.partial) }
+          done += segment.byteCount
+        }
+        try backup.finish(
+          note, policy: policy, succession: succession, meter: Terminal.meter("verified"))
       }
-      try backup.finish(
-        note, policy: policy, succession: succession,
-        meter: Terminal.meter("verified"))
+      do { try await fill() } catch let problem as BackupProblem where backup.isResumed {
+        // A full disk would only fill again. Every other failure may come from the old bytes.
+        if case .audit(.file(let error)) = problem, error.operation == .write { throw problem }
+        Terminal.note("What an earlier run left in \(backup.partial) is unusable: copying again.")
+        try backup.discardSegments()
+        try await fill()
+      }
     } catch let lost as SourceLost {
       throw lost
     } catch let problem as BackupProblem {
@@ -240,6 +248,9 @@ struct LogCopy {
       answer = try await client.send(.get(path), to: node, within: timeout)
     } catch {
       throw .unreachable(error.reason)
+    }
+    if answer.isDenial {
+      throw .final(CommandFailure(.refused, "\(node.name): \(answer.sentence)"))
     }
     guard answer.isSuccess else { throw .unreachable(answer.sentence) }
     return answer

@@ -119,8 +119,8 @@ struct PayCommand: OperatorCommand {
       }
       let left = nodes.timeoutDuration - (ContinuousClock.now - start)
       var payer = Payer(client: client, nodes: view.nodes, policy: RetryPolicy(total: left))
-      payer.refresh = { [nodes] in
-        let again = try? await nodes.reach(client)
+      payer.refresh = { [nodes] left in
+        let again = try? await nodes.reach(client, within: left)
         return again.flatMap { $0.isSameCluster(as: view) ? $0.nodes : nil } ?? []
       }
       return await payer.pay(order)

@@ -90,7 +90,7 @@ struct NodeReport: Sendable {
   var term: Int { status?["term"]?.integer ?? 0 }
   var applied: Int? { status?["applied_index"]?.integer }
   /// Whether the node answers and knows a leader.
-  var isServing: Bool { isReachable && (isLeader || leader != nil || isLimited) }
+  var isServing: Bool { isReachable && (isLeader || leader != nil || (isLimited && key == nil)) }
   /// Why the node accepts no payments; nil if it accepts them.
   var refusal: JSONDocument? {
     let refusal = status?["payments_refused"] ?? .null
@@ -116,6 +116,18 @@ struct NodeReport: Sendable {
     let timeout = min(options.timeoutDuration, .seconds(5))
     let view = try await options.reach(client)
     var reports = await all(of: view.nodes, client: client, within: timeout)
+    // A balancer may pass each request to another node, so its address stands for no single one.
+    let keys = Set(reports.compactMap(\.key))
+    let unasked = view.members.filter { !keys.contains($0.key ?? "") }.compactMap { member in
+      member.url.flatMap { NodeAddress(typed: $0, name: member.name) }
+    }.filter { node in
+      view.refusals[node.url] == nil && !view.nodes.contains { $0.url == node.url }
+        && !view.silent.contains { $0.node.url == node.url }
+    }
+    reports += await all(of: unasked, client: client, within: min(timeout, .seconds(1)))
+      .filter { report in view.members.contains { $0.key != nil && $0.key == report.key } }
+    var shown: Set<String> = []
+    reports = reports.filter { $0.key.map { shown.insert($0).inserted } ?? true }
     addMissing(of: view, to: &reports)
     // A default address that is no member's, as in a cluster of one node, is not worth a row.
     if options.usesDefaults && !view.members.isEmpty { return (view, reports) }
@@ -183,7 +195,12 @@ struct NodeReport: Sendable {
       async let health = try? client.send(.get("/health"), to: address, within: timeout)
       let answer = try await client.send(.get("/status"), to: address, within: timeout)
       if [401, 403].contains(answer.status), let health = await health?.body {
-        var report = NodeReport(address: address, status: health, health: health)
+        // Every principal may list the members. The list has the node's key and its leader.
+        let list = try? await client.send(.get("/v1/members"), to: address, within: timeout)
+        let known = ["leader", "term", "members"].reduce(health) { known, name in
+          list?.body?[name].map { known.setting([name], to: $0) } ?? known
+        }
+        var report = NodeReport(address: address, status: known, health: health)
         report.isLimited = true
         report.remark = "shows only its health: this client needs the role operate"
         return report
@@ -224,7 +241,7 @@ struct NodeReport: Sendable {
       correction.map { ReportText.duration($0, signed: true) } ?? "-",
       clock?["bound"]?.nanoseconds.map { "± " + ReportText.bound($0) } ?? "-",
       refusal.map { $0["code"]?.text ?? "refused" } ?? "taken",
-      remark.isEmpty ? peers : "\(peers); \(remark)",
+      remark.isEmpty ? peers : isLimited ? remark : "\(peers); \(remark)",
     ]
   }
 

@@ -1,0 +1,123 @@
+import Synchronization
+
+/// How a request is sent again: to the next node. After each round over all nodes there is a pause
+/// that doubles from `backoffMin` to `backoffMax`; half of it is random. A node's `Retry-After`
+/// lengthens the pause up to `backoffMax`.
+package struct RetryPolicy: Sendable {
+  /// Time limit for all tries together.
+  package var total: Duration
+  /// Time limit for one try.
+  package var attempt: Duration
+  /// The first pause.
+  package var backoffMin: Duration = .milliseconds(50)
+  /// The longest pause.
+  package var backoffMax: Duration = .seconds(1)
+
+  /// A policy with these time limits.
+  package init(total: Duration = .seconds(10), attempt: Duration = .seconds(4)) {
+    (self.total, self.attempt) = (total, attempt)
+  }
+
+  /// The pause after a round, before its random part is subtracted. Rounds count from 0.
+  package func pause(afterRound round: Int, retryAfter: Duration?) -> Duration {
+    let doubled = backoffMin * (1 << min(round, 16))
+    return min(backoffMax, max(doubled, retryAfter ?? .zero))
+  }
+}
+
+/// The nodes that did not answer their last request. They are asked last, so that a node that hangs
+/// does not delay each request.
+package final class SilentNodes: Sendable {
+  private let urls = Mutex<Set<String>>([])
+
+  /// Begins with no silent node.
+  package init() {}
+
+  fileprivate func note(_ node: NodeAddress, isSilent: Bool) {
+    urls.withLock { urls in
+      if isSilent { urls.insert(node.url) } else { urls.remove(node.url) }
+    }
+  }
+
+  /// The nodes in the order in which to ask them, from `first` on.
+  fileprivate func order(of nodes: [NodeAddress], startingAt first: Int) -> [NodeAddress] {
+    let urls = urls.withLock { $0 }
+    let all = nodes.indices.map { nodes[(first + $0) % nodes.count] }
+    return all.filter { !urls.contains($0.url) } + all.filter { urls.contains($0.url) }
+  }
+}
+
+/// The tries of one request: which node is next, how long it may take, and the pauses between
+/// rounds. Every command and benchmark retries through it; the caller judges the answers.
+package struct NodeRounds {
+  /// One try.
+  package struct Attempt: Sendable {
+    /// The node to ask.
+    package let node: NodeAddress
+    /// Its time limit.
+    package let limit: Duration
+  }
+
+  /// The nodes of the next round. Invariant: not empty.
+  package var nodes: [NodeAddress]
+  private let first: Int
+  private let policy: RetryPolicy
+  private let silent: SilentNodes
+  private let deadline: ContinuousClock.Instant
+  /// The nodes that are left in this round.
+  private var left: ArraySlice<NodeAddress>
+  private var round = 0
+  private var retryAfter: Duration?
+
+  /// Starts the time. `first`: the position of the first node. `silent` may outlast the request.
+  package init(
+    _ nodes: [NodeAddress], startingAt first: Int = 0, _ policy: RetryPolicy,
+    silent: SilentNodes = SilentNodes()
+  ) {
+    (self.nodes, self.first, self.policy, self.silent) = (nodes, first, policy, silent)
+    deadline = .now + policy.total
+    left = silent.order(of: nodes, startingAt: first)[...]
+  }
+
+  /// The time until the limit for all tries.
+  package var timeLeft: Duration { max(deadline - .now, .zero) }
+
+  /// Whether every node was tried in this round.
+  package var isRoundOver: Bool { left.isEmpty }
+
+  /// The next try, after a pause if a round is over. Nil when the time is up or the task is
+  /// cancelled.
+  package mutating func next() async -> Attempt? {
+    if isRoundOver {
+      let pause =
+        policy.pause(afterRound: round, retryAfter: retryAfter) * Double.random(in: 0.5...1)
+      try? await Task.sleep(for: min(pause, timeLeft))
+      (round, retryAfter) = (round + 1, nil)
+      left = silent.order(of: nodes, startingAt: first)[...]
+    }
+    let time = timeLeft
+    guard time > .zero, !Task.isCancelled, let node = left.popFirst() else { return nil }
+    return Attempt(node: node, limit: min(time, policy.attempt))
+  }
+
+  /// Makes a try, and notes whether the node answered and how long it asks to wait.
+  package mutating func send(
+    _ request: NodeRequest, _ attempt: Attempt, with client: NodeClient
+  ) async throws(NoAnswer) -> Answer {
+    do {
+      let answer = try await client.send(request, to: attempt.node, within: attempt.limit)
+      silent.note(attempt.node, isSilent: false)
+      retryAfter = answer.retryAfter ?? retryAfter
+      return answer
+    } catch {
+      silent.note(attempt.node, isSilent: true)
+      throw error
+    }
+  }
+
+  /// Gives the node of this try the next one too.
+  package mutating func stay(at attempt: Attempt) { left = [attempt.node] + left }
+
+  /// Skips the other nodes of this round.
+  package mutating func endRound() { left = [] }
+}
