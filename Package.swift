@@ -11,6 +11,7 @@ let house: [SwiftSetting] = [
 ]
 
 let crypto = Target.Dependency.product(name: "Crypto", package: "swift-crypto")
+let cryptoExtras = Target.Dependency.product(name: "CryptoExtras", package: "swift-crypto")
 let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
 let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
 let nioHTTP1 = Target.Dependency.product(name: "NIOHTTP1", package: "swift-nio")
@@ -102,7 +103,7 @@ let package = Package(
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
     library("FormatOne", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
     library("Trust", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
-    library("Certificates", ["Bytes", crypto, x509, asn1]),
+    library("Certificates", ["Bytes", crypto, cryptoExtras, x509, asn1]),
     library("Timeline", ["Bytes", "HybridTime", heap]),
     library(
       "Replica",
@@ -216,7 +217,7 @@ let package = Package(
       [
         "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
         "Trust", "Telemetry", "Certificates", "HostFiles", "Replica", "NodeRuntime", "NodeServer",
-        "Audit", "CommandKit", nioCore, nioPosix, x509, crypto, lifecycle, logging,
+        "Audit", "CommandKit", "CHost", nioCore, nioPosix, x509, crypto, lifecycle, logging,
       ]),
     tests("FuzzingTests", ["Fuzzing"]),
     tests("SyncpayKitTests", ["SyncpayKit"]),

@@ -6,11 +6,12 @@
 #     chaos     10 minutes of faults on real nodes; needs root
 #     fuzz      one minute for each decoder
 #     upgrade   a rolling upgrade from each of the releases f1c1077d and d0bd516b
+#     clients   payments by real HTTP clients, directly and through nginx
 #     install   a fresh clone: installation, the demo, a package that uses SyncpayKit
 set -euo pipefail
 
-usage() { sed -n '2,9s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
-all=(debug worlds chaos fuzz upgrade install)
+usage() { sed -n '2,10s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
+all=(debug worlds chaos fuzz upgrade clients install)
 for check in "$@"; do
   case $check in -h | --help) usage && exit 0 ;; esac
   [[ " ${all[*]} " == *" $check "* ]] || { usage >&2 && exit 64; }
@@ -32,6 +33,7 @@ for check in "$@"; do
     chaos) tools/chaos.sh --minutes 10 ;;
     fuzz) tools/fuzz.sh all 60 ;;
     upgrade) for release in f1c1077d d0bd516b; do tools/upgrade_test.sh "$release"; done ;;
+    clients) tools/test_clients.sh ;;
     install) tools/test_install.sh ;;
   esac
   say "test_slow: $check passed after $SECONDS s."

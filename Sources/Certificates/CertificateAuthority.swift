@@ -15,7 +15,7 @@ package struct CertifiedKey: Sendable {
   /// Reads both from PEM files (RFC 7468). Nil if one is malformed, or if they do not match.
   package init?(certificatePEM: String, keyPEM: String) {
     guard let certificate = Certificate.list(pem: certificatePEM)?.first,
-      let key = try? Certificate.PrivateKey(pemEncoded: keyPEM),
+      let key = try? Certificate.PrivateKey.read(pem: keyPEM).0,
       key.publicKey == certificate.publicKey
     else { return nil }
     (self.certificate, self.key) = (certificate, key)

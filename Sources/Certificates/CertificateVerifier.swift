@@ -13,6 +13,10 @@ package enum CertificateRefusal: Error, Hashable, Sendable, CustomStringConverti
   case chainTooLong
   /// No trusted authority has issued it.
   case unknownAuthority
+  /// It is signed with RSASSA-PSS, and no trusted authority's signature could be verified.
+  case unverifiedPSS
+  /// It has a critical extension with this identifier, whose meaning is unknown here.
+  case criticalExtension(String)
   /// It, or an authority above it, expired at this time, seconds since 1970.
   case expired(Int64)
   /// It, or an authority above it, is valid only from this time, seconds since 1970.
@@ -33,6 +37,10 @@ package enum CertificateRefusal: Error, Hashable, Sendable, CustomStringConverti
     case .malformed: "the certificate cannot be decoded"
     case .chainTooLong: "too many certificates were presented"
     case .unknownAuthority: "no trusted authority has issued the certificate"
+    case .unverifiedPSS:
+      "no trusted authority has issued the certificate, or its RSA-PSS signature has another hash"
+        + " than SHA-2 or a salt of another length than the hash"
+    case .criticalExtension(let name): "the certificate has the unknown critical extension \(name)"
     case .expired(let time): "the certificate expired at \(Self.text(time))"
     case .notYetValid(let time): "the certificate is not valid before \(Self.text(time))"
     case .wrongPurpose: "the certificate may not be used for this purpose"
@@ -73,16 +81,31 @@ package struct CertificateVerifier: Sendable {
     _ chain: [Certificate], at time: ClosedRange<Int64>, for purpose: Purpose
   ) async throws(CertificateRefusal) -> CertificateParty {
     guard let leaf = chain.first else { throw .missing }
+    if let name = leaf.unknownCriticalExtension { throw .criticalExtension(name) }
+    var (chain, roots) = (chain, roots)
+    if chain.contains(where: { PSSCertificate($0) != nil && !roots.contains($0) }) {
+      guard let path = try? Certificate.resignedPath(of: chain, to: roots) else {
+        throw .unverifiedPSS
+      }
+      (chain, roots) = (path.dropLast(), path.suffix(1))
+    }
     var verifier = Verifier(rootCertificates: CertificateStore(roots)) {
       RFC5280Policy.withValidityCheckDisabled()
       ValidityPolicy(time: time)
     }
     let result = await verifier.validate(
-      leaf: leaf, intermediates: CertificateStore(chain.dropFirst()))
-    if case .couldNotValidate(let failures) = result {
-      throw Self.refusal(failures, at: time)
+      leaf: chain[0], intermediates: CertificateStore(chain.dropFirst()))
+    switch result {
+    case .couldNotValidate(let failures):
+      let name = chain.lazy.compactMap(\.unknownCriticalExtension).first
+      throw name.map { .criticalExtension($0) } ?? Self.refusal(failures, at: time)
+    case .validCertificate(let path):
+      // An authority's purposes bind only if they are critical (RFC 5280 §4.2.1.12).
+      let bound = path.filter {
+        $0.extensions[oid: .X509ExtensionID.extendedKeyUsage]?.critical == true
+      }
+      guard ([leaf] + bound).allSatisfy({ $0.mayBeUsed(for: purpose) }) else { throw .wrongPurpose }
     }
-    guard leaf.mayBeUsed(for: purpose) else { throw .wrongPurpose }
     guard let party = leaf.party else { throw .noParty }
     return party
   }
@@ -102,7 +125,13 @@ package struct CertificateVerifier: Sendable {
 private struct ValidityPolicy: VerifierPolicy, Sendable {
   let time: ClosedRange<Int64>
 
-  let verifyingCriticalExtensions: [ASN1ObjectIdentifier] = []
+  /// The verifier reads the first two itself. The third is `certificatePolicies`: any policy is
+  /// acceptable (RFC 5280 §6.1.1 c).
+  static let knownExtensions: [ASN1ObjectIdentifier] = [
+    .X509ExtensionID.extendedKeyUsage, .X509ExtensionID.subjectAlternativeName, [2, 5, 29, 32],
+  ]
+
+  var verifyingCriticalExtensions: [ASN1ObjectIdentifier] { Self.knownExtensions }
 
   func chainMeetsPolicyRequirements(chain: UnverifiedCertificateChain) -> PolicyEvaluationResult {
     guard let refusal = refusal(of: chain) else { return .meetsPolicy }
@@ -128,9 +157,7 @@ extension Certificate {
   /// When the certificate or the authority that issued it expires, whichever is first, seconds
   /// since 1970. Authorities that are not among `authorities` do not count.
   package func end(issuedBy authorities: [Certificate]) -> Int64 {
-    let issuers = authorities.filter {
-      $0.subject == issuer && $0.publicKey.isValidSignature(signature, for: self)
-    }
+    let issuers = authorities.filter(isIssued)
     return min(validity.upperBound, issuers.map(\.validity.upperBound).max() ?? .max)
   }
 
@@ -143,6 +170,13 @@ extension Certificate {
     return Digest256Hasher.digest(serializer.serializedBytes.span.bytes)
   }
 
+  fileprivate var unknownCriticalExtension: String? {
+    let known =
+      ValidityPolicy.knownExtensions
+      + RFC5280Policy.withValidityCheckDisabled().verifyingCriticalExtensions
+    return extensions.first { $0.critical && !known.contains($0.oid) }.map { "\($0.oid)" }
+  }
+
   /// Whether the certificate allows this use. One without the extension allows all.
   fileprivate func mayBeUsed(for purpose: CertificateVerifier.Purpose) -> Bool {
     guard let usages = try? extensions.extendedKeyUsage else { return true }
@@ -152,17 +186,18 @@ extension Certificate {
     }
   }
 
-  /// Decodes a certificate in DER; nil if it is malformed.
+  /// Decodes a certificate in DER; nil if it is malformed. One that is signed with RSASSA-PSS gives
+  /// a stand-in, which must not be encoded again.
   package init?(der: [UInt8]) {
-    guard let certificate = try? Certificate(derEncoded: der) else { return nil }
+    guard let certificate = (try? Certificate(derEncoded: der)) ?? PSSCertificate(der: der)?.standIn
+    else { return nil }
     self = certificate
   }
 
-  /// Decodes all certificates of a PEM file (RFC 7468), in their order. Other parts of the file are
-  /// ignored. Nil if a certificate is malformed.
+  /// Decodes all certificates of a PEM file (RFC 7468), in their order, for code that may encode
+  /// them again. Other parts of the file are ignored. Nil if a certificate is malformed.
   package static func list(pem text: String) -> [Certificate]? {
-    guard let documents = try? PEMDocument.parseMultiple(pemString: text) else { return nil }
-    return try? documents.filter { $0.discriminator == Certificate.defaultPEMDiscriminator }
-      .map { try Certificate(pemDocument: $0) }
+    try? PEMBlock.all(in: text).filter { $0.label == defaultPEMDiscriminator }
+      .map { try Certificate(derEncoded: $0.der ?? []) }
   }
 }

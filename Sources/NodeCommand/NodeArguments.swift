@@ -27,7 +27,7 @@ package struct NodeArguments: ParsableArguments {
   @Option(help: "How --settings and --metrics print: table or json.")
   var format = OutputFormat.table
 
-  @Flag(help: "Checks the settings, and exits.")
+  @Flag(help: "Checks the settings and the certificates and keys that they name, and exits.")
   var check = false
 
   @Flag(
@@ -65,10 +65,14 @@ package struct NodeArguments: ParsableArguments {
     if metrics {
       return isJSON ? Terminal.data(NodeMetrics.json) : Terminal.line(NodeMetrics.text)
     }
+    let environment = ProcessInfo.processInfo.environment
+    for warning in SettingsEnvironment(environment).warnings {
+      Terminal.complain("warning: \(warning)")
+    }
     var loaded: NodeSettings
     do {
       loaded = try await SettingsLoader(
-        file: config, environment: ProcessInfo.processInfo.environment, flags: overrides
+        file: config, environment: environment, flags: overrides
       ).load()
     } catch {
       throw failure("\(error)")
@@ -76,7 +80,10 @@ package struct NodeArguments: ParsableArguments {
     loaded.isLogVouchedFor = vouchForLog
     loaded.isForced = forceNewCluster
     loaded.distortion = distortion
-    if check { return Terminal.line("the settings are valid") }
+    if check {
+      do { try await loaded.checkFiles() } catch { throw failure("\(error)") }
+      return Terminal.line("the settings are valid")
+    }
     raiseDescriptorLimit()
     if let problem = descriptorProblem { throw failure(problem) }
     HostMemory.keepFreed()

@@ -89,7 +89,7 @@ struct NodeAssembly: Sendable {
       starts: PeerStartCounters(settings.dataDirectory, pool: pools.evidence, logger: logger),
       clock: clock, logger: logger, counters: counters, openers: pools.batches)
     let timeServers = NTPClient(
-      settings, loop: loop, resolvers: pools.readers, clock: clock, logger: logger)
+      loop: loop, servers: settings.timeServers, clock: clock, logger: logger)
     let reader = recovered.reader
     let storage = StorageQueue(
       loop: loop, pool: pools.storage, indexer: pools.indexer, worker: recovered.takeWorker(),
@@ -357,7 +357,7 @@ extension NodeAssembly {
       ? nil
       : Authenticator(
         settings.authentication, tokens: tokens, counters: environment.counters
-      ) { clock.trueSeconds }
+      ) { clock.clientSeconds }
     let isListening = Atomic(false)
     let server = try makeHTTPServer(
       configuration: configuration, tls: tls, authenticator: authenticator, node: node,
@@ -434,7 +434,7 @@ private struct NodePools: Sendable {
   let lists = started(1)
   /// Looks up ids for readers.
   let lookups = started(1)
-  /// Reads single payments for clients. Also resolves names and checks free disk space.
+  /// Reads single payments for clients. Also checks free disk space.
   let readers = started(2)
   /// Reads the log for lists of payments and for backups, and writes the text of pages.
   let scans = started(2)

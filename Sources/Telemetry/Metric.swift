@@ -40,9 +40,10 @@ package struct Metric: Hashable, Sendable {
 
   /// A metric from its fields; `name` excludes the prefix `syncpay_`.
   package init(
-    _ kind: Kind, _ name: String, unit: String = "", _ help: String, labels: [Label] = []
+    _ kind: Kind, _ name: String, unit: String = "", _ help: String, labels: [Label] = [],
+    prefix: String = "syncpay_"
   ) {
-    self.name = "syncpay_" + name
+    self.name = prefix + name
     self.kind = kind
     self.unit = unit
     self.help = help

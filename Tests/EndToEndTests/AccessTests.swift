@@ -67,6 +67,75 @@ extension EndToEnd {
       #"{"amount":1,"sender":"\#(sender)","receiver":"bob","transaction_id":"\#(id)"}"#
     }
 
+    @Test func `tokens of a node without a time source expire, also with the longest subject`()
+      async throws
+    {
+      try await withCluster(nodes: 1, isStarted: false) { cluster in
+        let (node, provider) = (cluster.nodes[0], try Provider())
+        defer { try? FileManager.default.removeItem(atPath: provider.directory) }
+        try node.start(
+          node.authenticationFlags + [
+            "--set", "http.jwt_keys=\(provider.keys)", "--set", "http.jwt_issuer=idp",
+            "--set", "http.jwt_audience=payments",
+          ])
+        let subject = String(repeating: "s", count: 255)
+        try node.syncpay("access", "set", "jwt:" + subject, "pay", at: node.socketOption)
+        let token = try provider.token(for: subject)
+        for _ in 0..<2 { #expect(try node.pay("valid", key: token).status == 200) }
+        let list = #"[{"sender":"a","receiver":"b","amount":1}]"#
+        #expect(
+          try node.ask("POST", "/v1/payments", list, key: token).body.contains("sequence"))
+        #expect(try node.pay("old", key: provider.token(for: subject, seconds: -300)).status == 401)
+
+        try Data(#"{"keys":[]}"#.utf8).write(to: URL(filePath: provider.keys))
+        try eventually("the keys are revoked") { try node.pay("valid", key: token).status == 401 }
+        node.kill()
+        let timeline = try run("syncpay-audit", ["timeline", node.data, "--format", "json"])
+        #expect(timeline.output.contains(#""principal":"jwt:\#(subject)""#), "\(timeline)")
+        #expect(try SecondReader.read(node.data).output.ranges(of: subject).count == 3)
+      }
+    }
+
+    @Test func `no read shows a client whether another's payment exists`() async throws {
+      try await withCluster(nodes: 1, isStarted: false) { cluster in
+        let node = cluster.nodes[0]
+        try node.start(node.authenticationFlags)
+        let local = node.socketOption
+        try node.syncpay("access", "set", "bank", "pay", at: local)
+        try node.syncpay(
+          "access", "set", "shop", "pay=shop/", "read:events=shop/", "read:balance=shop/", at: local
+        )
+        let bank = try node.syncpay("keys", "create", "bank", at: local)
+        let shop = try node.syncpay("keys", "create", "shop", at: local)
+        #expect(try node.pay("applied", key: bank).status == 200)
+        try node.syncpay("policy", "set", "accounts.overdraft", "no", at: local)
+        #expect(try node.pay("rejected", key: bank).json["code"].string == "insufficient_funds")
+        #expect(
+          try node.pay("own", from: "shop/1", key: shop).json["code"].string == "insufficient_funds"
+        )
+
+        let page = SecondReader.repository + "/Sources/Manual/HTTPAPI.md"
+        let routes = try String(contentsOfFile: page, encoding: .utf8)
+          .matches(of: #/\n\| `GET (\S*\{\w+\}\S*)`/#).map { String($0.1) }
+        try #require(routes.count >= 3)
+        let targets =
+          routes.map { $0.replacing(#/\{\w+\}/#, with: "NAME") } + [
+            "/transactions/NAME?consistency=linearizable", "/transactions?account=NAME",
+            "/get_ledger?account=NAME",
+          ]
+        for target in targets {
+          func answer(_ name: String) throws -> String {
+            let reply = try node.ask("GET", target.replacing("NAME", with: name), key: shop)
+            return "\(reply.status) \(reply.body)".replacing(name, with: "NAME")
+          }
+          for name in ["applied", "rejected", "alice"] {
+            #expect(try answer(name) == answer("absent"), "\(target)")
+          }
+        }
+        #expect(try node.ask("GET", "/v1/payments/own/receipt", key: shop).status != 404)
+      }
+    }
+
     @Test func `a key allows what its principal's rules say, until it is revoked`() async throws {
       try await withCluster(isStarted: false) { cluster in
         func socket(_ node: TestNode) -> String { "/tmp/syncpay-\(node.httpPort).sock" }

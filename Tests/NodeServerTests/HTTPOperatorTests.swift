@@ -121,11 +121,11 @@ private func request(
       (.members, #"{"action":"add","id":4,"peer":"[ab]c:1"}"#, "field_invalid"),
       (
         .members,
-        #"{"action":"add","id":4,"peer":""# + String(repeating: "a", count: 63) + #":1"}"#,
+        #"{"action":"add","id":4,"peer":""# + String(repeating: "a", count: 299) + #":1"}"#,
         "field_invalid"
       ),
       (
-        .members, #"{"action":""# + String(repeating: "a", count: 300) + #""}"#,
+        .members, #"{"action":""# + String(repeating: "a", count: 600) + #""}"#,
         "json_string_too_long"
       ),
       (.members, #"{"action":{"x":{"y":{}}}}"#, "field_invalid"),

@@ -127,14 +127,21 @@ import Testing
     #expect(await Self.refusal(verifier, token) == nil)
     #expect(try await !verifier.reload())
     for content in [
-      "", "{}", #"{"keys":[]}"#, #"{"keys":[{"kty":"oct","k":"c2VjcmV0","kid":"a"}]}"#,
-      #"{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"a","x":"AA"}]}"#,
+      "{}", #"{"keys":["#, #"{"keys":[{"kty":"oct","k":"c2VjcmV0","kid":"a"}]}"#,
       #"{"keys":[{"kty":"OKP","crv":"Ed25519","x":"AA","d":"AA"}]}"#,
-      #"{"keys":[{"kty":"RSA","alg":"RSA-OAEP","kid":"a","n":"AQAB","e":"AQAB"}]}"#,
     ] {
       try Data(content.utf8).write(to: URL(filePath: provider.file))
       await #expect(throws: TokenKeysProblem.self, "\(content)") { try await verifier.reload() }
       #expect(await Self.refusal(verifier, token) == nil)
+    }
+    // A set that no longer has the key revokes it, also if it has no other usable one.
+    for content in [
+      "", #"{"keys":[]}"#, #"{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"a","x":"AA"}]}"#,
+      #"{"keys":[{"kty":"RSA","alg":"RSA-OAEP","kid":"a","n":"AQAB","e":"AQAB"}]}"#,
+    ] {
+      try Data(content.utf8).write(to: URL(filePath: provider.file))
+      #expect(try await verifier.reload())
+      #expect(await Self.refusal(verifier, token) == .unknownKey)
     }
     // Keys of other kinds in the same file do not disturb.
     let x = Self.text(provider.key.publicKey.rawRepresentation)

@@ -39,6 +39,17 @@ final class CorrectedClock: Sendable {
 
   func setLogTime(nanoseconds: Int64) { logNanoseconds.store(nanoseconds, ordering: .relaxed) }
 
+  /// Most seconds by which a client's token, key or certificate may be outside its validity (RFC
+  /// 7519 §4.1.4).
+  private static let leewaySecondsMax: Int64 = 120
+
+  /// The times at which a client's credentials may be valid, seconds since 1970: corrected time
+  /// with its bound, but never more than the leeway. Unlike peers, clients cannot correct a clock.
+  var clientSeconds: ClosedRange<Int64> {
+    let now = seconds
+    return trueSeconds.clamped(to: now - Self.leewaySecondsMax...now + Self.leewaySecondsMax)
+  }
+
   /// The interval that contains the true time, seconds since 1970.
   ///
   /// While no source confirms the clock, the interval extends to the log's newest time. Otherwise a

@@ -4,29 +4,33 @@ import NIOPosix
 import NodeRuntime
 
 /// Sends requests to NTP servers over UDP (RFC 5905). Each server has its own connected socket, so
-/// the kernel drops datagrams from other addresses.
+/// the kernel drops datagrams from other addresses. If an address stays silent, the server's name
+/// is resolved again and another of its addresses is used, as a pool needs (RFC 4330 §10).
 ///
 /// `@unchecked Sendable`: everything after `init` happens on `loop`.
 final class NTPClient: @unchecked Sendable {
   private let loop: any EventLoop
-  private let resolvers: NIOThreadPool
   private let servers: [HostPort]
   private let clock: HostClock
   private let logger: Logger
   private var channels: [UInt16: any Channel] = [:]
   /// Servers whose name is being resolved.
   private var resolving: Set<UInt16> = []
+  /// Requests since each server's last answer.
+  private var unanswered: [UInt16: Int] = [:]
+  /// The addresses of each server that were tried in this round.
+  private var tried: [UInt16: Set<SocketAddress>] = [:]
+  private var isClosed = false
   /// Called on `loop` with each received datagram.
   var answered: ((UInt16, [UInt8], HostTime) -> Void)?
 
-  /// `resolvers`: threads for resolving names, which may block as long as a name server does not
-  /// answer.
-  init(
-    loop: any EventLoop, resolvers: NIOThreadPool, servers: [HostPort], clock: HostClock,
-    logger: Logger
-  ) {
+  /// Number of requests without an answer after which an address is given up.
+  private static let unansweredCountMax = 2
+  /// Time that a request waits for the name server. It lengthens the measured delay.
+  private static let patience = TimeAmount.milliseconds(200)
+
+  init(loop: any EventLoop, servers: [HostPort], clock: HostClock, logger: Logger) {
     self.loop = loop
-    self.resolvers = resolvers
     self.servers = servers
     self.clock = clock
     self.logger = logger
@@ -36,28 +40,32 @@ final class NTPClient: @unchecked Sendable {
   /// the next request tries again.
   func ask(_ server: UInt16, datagram: [UInt8]) {
     loop.preconditionInEventLoop()
+    if unanswered[server, default: 0] >= Self.unansweredCountMax {
+      channels.removeValue(forKey: server)?.close(promise: nil)
+    }
     if let channel = channels[server], channel.isActive {
       send(datagram, on: channel, server)
       return
     }
-    guard resolving.insert(server).inserted else { return }
+    guard !isClosed, resolving.insert(server).inserted else { return }
     let address = servers[Int(server)]
-    resolvers.runIfActive(eventLoop: loop) {
-      try SocketAddress.makeAddressResolvingHost(address.host, port: address.port)
-    }.flatMap { resolved in
-      DatagramBootstrap(group: self.loop)
+    HostNames.addresses(of: address, on: loop, patience: Self.patience).flatMap { resolved in
+      guard !self.isClosed else {
+        return self.loop.makeFailedFuture(ChannelError.ioOnClosedChannel)
+      }
+      return DatagramBootstrap(group: self.loop)
         .channelInitializer { channel in
           channel.eventLoop.makeCompletedFuture {
             try channel.pipeline.syncOperations.addHandler(
               Receiver(client: self, server: server))
           }
         }
-        .connect(to: resolved)
-    }.whenComplete { result in
+        .connect(to: self.choose(from: resolved, for: server))
+    }.whenComplete { (result: Result<any Channel, any Error>) in
       self.resolving.remove(server)
       switch result {
       case .success(let channel):
-        self.channels[server] = channel
+        (self.channels[server], self.unanswered[server]) = (channel, 0)
         self.send(datagram, on: channel, server)
       case .failure(let error):
         self.logger.debug(
@@ -66,7 +74,18 @@ final class NTPClient: @unchecked Sendable {
     }
   }
 
+  /// The first address that was not tried; if all were, the round begins again. Precondition:
+  /// `addresses` is not empty.
+  private func choose(from addresses: [SocketAddress], for server: UInt16) -> SocketAddress {
+    var known = tried[server, default: []].intersection(addresses)
+    let fresh = addresses.first { !known.contains($0) }
+    if fresh == nil { known = [] }
+    tried[server] = known.union([fresh ?? addresses[0]])
+    return fresh ?? addresses[0]
+  }
+
   func close() {
+    isClosed = true
     for channel in channels.values { channel.close(promise: nil) }
   }
 
@@ -74,6 +93,7 @@ final class NTPClient: @unchecked Sendable {
     guard let remote = channel.remoteAddress else { return }
     let envelope = AddressedEnvelope(
       remoteAddress: remote, data: channel.allocator.buffer(bytes: datagram))
+    unanswered[server, default: 0] += 1
     channel.writeAndFlush(envelope, promise: nil)
   }
 
@@ -90,6 +110,7 @@ final class NTPClient: @unchecked Sendable {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
       let time = client.clock.now()
       let bytes = Array(unwrapInboundIn(data).data.readableBytesView)
+      client.unanswered[server] = 0
       client.answered?(server, bytes, time)
     }
 

@@ -131,14 +131,3 @@ extension PeerTransport {
     )
   }
 }
-
-extension NTPClient {
-  /// The client for the time servers in these settings.
-  convenience init(
-    _ settings: NodeSettings, loop: any EventLoop, resolvers: NIOThreadPool, clock: HostClock,
-    logger: Logger
-  ) {
-    self.init(
-      loop: loop, resolvers: resolvers, servers: settings.timeServers, clock: clock, logger: logger)
-  }
-}

@@ -24,6 +24,9 @@ struct Scrape: Sendable {
   let identity: NodeIdentity
   /// Monotonic clock at this instant, nanoseconds.
   let monotonicNanoseconds: Int64
+
+  /// Whether a node is a present member other than this one.
+  func isPeer(_ id: NodeID) -> Bool { id != identity.id && node.membership.members.contains(id) }
 }
 
 /// Definition of a metric, and the function that reads its samples.
@@ -33,9 +36,10 @@ struct NodeMetric: Sendable {
 
   init(
     _ kind: Metric.Kind, _ name: String, unit: String = "", _ help: String,
-    by labels: [Metric.Label] = [], _ read: @escaping @Sendable (Scrape) -> [Sample]
+    by labels: [Metric.Label] = [], prefix: String = "syncpay_",
+    _ read: @escaping @Sendable (Scrape) -> [Sample]
   ) {
-    metric = Metric(kind, name, unit: unit, help, labels: labels)
+    metric = Metric(kind, name, unit: unit, help, labels: labels, prefix: prefix)
     self.read = read
   }
 }
@@ -196,7 +200,7 @@ package enum NodeMetrics {
     NodeMetric(
       .gauge, "raft_peer_match_lag", "Batches that a peer is behind; only on a leader", by: [peer]
     ) { scrape in
-      scrape.node.progress.map { progress in
+      scrape.node.progress.filter { scrape.isPeer($0.id) }.map { progress in
         let last = scrape.node.last.index
         return Sample(
           last.rawValue - min(progress.match, last).rawValue,
@@ -204,7 +208,7 @@ package enum NodeMetrics {
       }
     },
     NodeMetric(.gauge, "peer_up", "Whether a peer answers", by: [peer]) { scrape in
-      scrape.node.peers.map {
+      scrape.node.peers.filter { scrape.isPeer($0.id) }.map {
         Sample($0.health == .healthy ? 1 : 0, labels: [scrape.identity.name(of: $0.id)])
       }
     },
@@ -214,7 +218,8 @@ package enum NodeMetrics {
       by: [peer]
     ) { scrape in
       scrape.node.clock.sources.compactMap { source in
-        guard case .peer(let peer) = source.source, source.lastHeardMonotonicNanoseconds != nil
+        guard case .peer(let peer) = source.source, scrape.isPeer(peer),
+          source.lastHeardMonotonicNanoseconds != nil
         else { return nil }
         return Sample(seconds(source.delayNanoseconds), labels: [scrape.identity.name(of: peer)])
       }
@@ -223,7 +228,7 @@ package enum NodeMetrics {
       .counter, "peer_bytes_total", unit: "bytes", "Bytes to and from a peer",
       by: [peer, Metric.Label("direction", "sent, received", atMost: 2)]
     ) { scrape in
-      scrape.counters.peerBytes.all.map { key, count in
+      scrape.counters.peerBytes.all.filter { scrape.isPeer($0.key.peer) }.map { key, count in
         Sample(
           count,
           labels: [scrape.identity.name(of: key.peer), key.isReceived ? "received" : "sent"])
@@ -370,23 +375,35 @@ package enum NodeMetrics {
     },
   ]
 
-  private static let process = [
-    NodeMetric(.gauge, "uptime_seconds", unit: "seconds", "Time since the process started") {
-      [Sample(seconds($0.monotonicNanoseconds - ProcessFacts.startMonotonicNanoseconds))]
-    },
-    NodeMetric(
-      .counter, "process_cpu_seconds_total", unit: "seconds", "Processor time, user and system"
-    ) { _ in [Sample(ProcessFacts.processorSeconds)] },
-    NodeMetric(
-      .gauge, "process_resident_memory_bytes", unit: "bytes", "Resident memory"
-    ) { _ in ProcessFacts.residentByteCount.map { [Sample($0)] } ?? [] },
-    NodeMetric(.gauge, "process_open_fds", "Open files and connections") { _ in
-      ProcessFacts.openFileCount.map { [Sample($0)] } ?? []
-    },
-    NodeMetric(.gauge, "process_max_fds", "Limit of open files and connections") { _ in
-      [Sample(descriptorLimit())]
-    },
-  ]
+  private static let process =
+    [
+      NodeMetric(.gauge, "uptime_seconds", unit: "seconds", "Time since the process started") { _ in
+        [Sample(ProcessFacts.uptimeSeconds)]
+      },
+      NodeMetric(
+        .gauge, "process_start_time_seconds", unit: "seconds",
+        "Start of the process, since 1970", prefix: ""
+      ) { _ in [Sample(ProcessFacts.startSeconds)] },
+    ] + usage(prefix: "syncpay_") + usage(prefix: "")
+
+  /// Dashboards expect these without a prefix, as Prometheus' client libraries name them.
+  private static func usage(prefix: String) -> [NodeMetric] {
+    [
+      NodeMetric(
+        .counter, "process_cpu_seconds_total", unit: "seconds", "Processor time, user and system",
+        prefix: prefix
+      ) { _ in [Sample(ProcessFacts.processorSeconds)] },
+      NodeMetric(
+        .gauge, "process_resident_memory_bytes", unit: "bytes", "Resident memory", prefix: prefix
+      ) { _ in ProcessFacts.residentByteCount.map { [Sample($0)] } ?? [] },
+      NodeMetric(.gauge, "process_open_fds", "Open files and connections", prefix: prefix) { _ in
+        ProcessFacts.openFileCount.map { [Sample($0)] } ?? []
+      },
+      NodeMetric(.gauge, "process_max_fds", "Limit of open files and connections", prefix: prefix) {
+        _ in [Sample(descriptorLimit())]
+      },
+    ]
+  }
 
   private static func seconds(_ nanoseconds: Int64) -> Double { Double(nanoseconds) / 1e9 }
 

@@ -1,15 +1,33 @@
 import CHost
 import Glibc
 import HostFiles
+import SegmentLog
 
 /// Resource usage of this process, from the kernel.
 enum ProcessFacts {
-  /// Monotonic clock at the node's start, nanoseconds. It is read at the first use of this value.
-  static let startMonotonicNanoseconds: Int64 = {
-    var time = timespec()
-    clock_gettime(CLOCK_MONOTONIC, &time)
-    return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
+  /// Time from the host's boot to the start of the process, seconds: field 22 of its `stat`, which
+  /// follows the name in parentheses (proc_pid_stat(5)). Without `/proc`, to the first use.
+  private static let bootToStartSeconds: Double = {
+    let bytes = try? PosixFileSystem().open("/proc/self/stat", .read).read(at: 0, count: 1024)
+    let fields = bytes?.split(separator: UInt8(ascii: ")")).last?.split(separator: 0x20) ?? []
+    let ticks = fields.dropFirst(19).first.flatMap { Double(String(decoding: $0, as: UTF8.self)) }
+    return ticks.map { $0 / Double(sysconf(Int32(_SC_CLK_TCK))) } ?? seconds(of: CLOCK_BOOTTIME)
   }()
+
+  /// Time since the process started, seconds.
+  static var uptimeSeconds: Double {
+    let start = bootToStartSeconds
+    return max(0, seconds(of: CLOCK_BOOTTIME) - start)
+  }
+
+  /// The start of the process, seconds since 1970. It is constant, since alerts count its changes.
+  static let startSeconds = seconds(of: CLOCK_REALTIME) - uptimeSeconds
+
+  private static func seconds(of clock: clockid_t) -> Double {
+    var time = timespec()
+    clock_gettime(clock, &time)
+    return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
+  }
 
   /// Processor time in user and system mode, seconds.
   static var processorSeconds: Double {

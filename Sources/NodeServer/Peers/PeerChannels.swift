@@ -37,12 +37,23 @@ struct PeerChannels: Sendable {
   }
 
   /// Connects to a peer. `prepare` adds a connection to the channel for each address that the host
-  /// name resolves to. `isPlain`: without TLS, although this node has a certificate.
+  /// name resolves to. `isPlain`: without TLS, although this node has a certificate. `patience`:
+  /// the time to wait for the name server; a later answer serves the next attempt.
   func dial(
-    _ address: HostPort, isPlain: Bool = false,
+    _ address: HostPort, isPlain: Bool = false, patience: TimeAmount = .milliseconds(500),
     _ prepare: @escaping @Sendable (any Channel) throws -> PeerConnection? = { _ in nil }
   ) -> EventLoopFuture<any Channel> {
+    HostNames.addresses(of: address, on: loop, patience: patience).flatMap { resolved in
+      connect(address, resolved, isPlain: isPlain, prepare)
+    }
+  }
+
+  private func connect(
+    _ address: HostPort, _ resolved: [SocketAddress], isPlain: Bool,
+    _ prepare: @escaping @Sendable (any Channel) throws -> PeerConnection?
+  ) -> EventLoopFuture<any Channel> {
     ClientBootstrap(group: loop)
+      .resolver(ResolvedAddresses(addresses: resolved, loop: loop))
       .connectTimeout(Self.connectTimeout)
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
       .channelInitializer { channel in
@@ -56,7 +67,7 @@ struct PeerChannels: Sendable {
 
   /// Whether the address accepts connections.
   func isListening(at address: HostPort) async -> Bool {
-    guard let channel = try? await dial(address).get() else { return false }
+    guard let channel = try? await dial(address, patience: .seconds(30)).get() else { return false }
     try? await channel.close()
     return true
   }

@@ -95,8 +95,8 @@ extension SettingKey {
       + " kinds are allowed, while a running cluster is changed to TLS.")
   static let certificateDays = SettingKey(
     "peer.unsynchronized_days", .integer(default: 7, 0...3650),
-    "While this node's clock is unsynchronized, certificates are accepted that are valid within so"
-      + " many days before or after its time.")
+    "While this node's clock is unsynchronized, peers' certificates are accepted that are valid"
+      + " within so many days before or after its time.")
   static let httpHost = SettingKey(
     "http.host", .text(default: "127.0.0.1"),
     "Address that the HTTP listener binds.")

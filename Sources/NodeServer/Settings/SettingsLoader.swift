@@ -14,7 +14,7 @@ package struct SettingsLoader: Sendable {
   ) async throws(SettingsProblem) {
     var providers: [any ConfigProvider] = [try Self.flagProvider(flags)]
     providers.append(
-      EnvironmentVariablesProvider(environmentVariables: environment)
+      EnvironmentVariablesProvider(environmentVariables: SettingsEnvironment(environment).settings)
         .prefixKeys(with: "syncpay"))
     if let file { providers.append(Self.provider("file", try SettingsFile.read(file))) }
     reader = ConfigReader(providers: providers)
@@ -52,11 +52,13 @@ package struct SettingsLoader: Sendable {
     let members = try Self.members(texts)
     guard let own = members.first(where: { $0.id == id }) else { throw .notAMember(number) }
     let name = try await text(.nodeName, emptyMeans: "node\(number)")
-    guard ClusterMember.isText(name), !name.hasPrefix("."), !name.contains("/") else {
+    guard ClusterMember.isText(name), name.utf8.count <= ClusterMember.shortTextByteCountMax,
+      !name.hasPrefix("."), !name.contains("/")
+    else {
       throw .wrongKind(
         key: SettingKey.nodeName.name,
         reason:
-          "must be 1 to \(ClusterMember.addressByteCountMax) visible ASCII characters, without /"
+          "must be 1 to \(ClusterMember.shortTextByteCountMax) visible ASCII characters, without /"
           + " and without a leading ."
       )
     }
@@ -267,6 +269,11 @@ package struct SettingsLoader: Sendable {
         number <= NodeID.countMax,
         let address = HostPort(String(parts[1].prefix { $0 != "#" }))
       else { throw .malformedMember(text) }
+      guard ClusterMember.isText(address.description) else {
+        throw .contradiction(
+          "cluster.members: the address of node \(number) must have at most"
+            + " \(ClusterMember.addressByteCountMax) visible ASCII characters")
+      }
       guard !members.contains(where: { $0.id == NodeID(number) }) else {
         throw .memberRepeated(Int(number))
       }
@@ -311,6 +318,8 @@ package struct SettingsLoader: Sendable {
       guard let key = SettingKey.all.first(where: { $0.name == name }) else {
         throw .unknownKey(name, nearest: SettingKey.nearest(to: name))
       }
+      // An empty flag restores a default, but an unset `$VALUE` must not open the node to all.
+      if text.isEmpty, name == SettingKey.httpAuthentication.name { continue }
       let content: ConfigContent
       switch key.kind {
       case .integer:

@@ -53,9 +53,10 @@ final class CertificateWatch: @unchecked Sendable {
   func start() {
     loop.preconditionInEventLoop()
     task = loop.scheduleRepeatedAsyncTask(initialDelay: .zero, delay: Self.pause) { _ in
-      self.pool.runIfActive(eventLoop: self.loop) { [identities = self.all.map(\.identity)] in
+      self.pool.runIfActive(eventLoop: self.loop) {
+        [identities = self.all.map(\.identity), now = self.clock.seconds] in
         identities.map { identity in
-          Result { () throws(TLSFileProblem) in try identity.reload() }
+          Result { () throws(TLSFileProblem) in try identity.reload(at: now) }
         }
       }.map { results in
         for (position, result) in results.enumerated() { self.note(result, &self.all[position]) }
@@ -92,7 +93,14 @@ final class CertificateWatch: @unchecked Sendable {
     let end = watched.identity.current.end
     counters.certificateEnds.withLock { $0[watched.listener] = end }
     let days = (end - clock.seconds) / 86_400
-    if let limit = Self.warningDays.first(where: { days < $0 }), limit < watched.warnedDays {
+    if end < clock.seconds {
+      if watched.warnedDays > 0 {
+        logger.error(
+          "this node's certificate, or the authority that issued it, has expired: renew it",
+          metadata: ["certificate": "\(path)"])
+      }
+      watched.warnedDays = 0
+    } else if let limit = Self.warningDays.first(where: { days < $0 }), limit < watched.warnedDays {
       watched.warnedDays = limit
       logger.warning(
         """

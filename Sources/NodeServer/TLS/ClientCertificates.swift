@@ -16,10 +16,14 @@ final class ClientCertificates: Sendable {
 
   /// A certificate with its last verdict.
   private final class Presented: Sendable {
-    let certificate: Certificate
+    /// Nil if it cannot be decoded.
+    let certificate: Certificate?
+    let intermediates: [Certificate]
     let last = Mutex<(verdict: Verdict, nanoseconds: Int64)?>(nil)
 
-    init(_ certificate: Certificate) { self.certificate = certificate }
+    init(_ certificate: Certificate?, intermediates: [Certificate]) {
+      (self.certificate, self.intermediates) = (certificate, intermediates)
+    }
   }
 
   private let identity: TLSIdentity
@@ -27,7 +31,15 @@ final class ClientCertificates: Sendable {
   private let clock: CorrectedClock
   private let counters: NodeCounters
   private let presented = Mutex<[ObjectIdentifier: Presented]>([:])
+  /// The intermediate authorities of connections whose handshake is under way.
+  private let offered = Mutex<[ObjectIdentifier: [Certificate]]>([:])
+  /// Those of accepted certificates. A resumed session has only the client's own certificate.
+  private let accepted = Mutex<[Certificate: [Certificate]]>([:])
 
+  /// Most intermediate authorities that are used. The verification tries all orders of them.
+  private static let intermediateCountMax = 4
+  /// Most certificates whose intermediate authorities are remembered.
+  private static let acceptedCountMax = 10_000
   /// Time for which a verdict stays valid, nanoseconds.
   private static let ageNanosecondsMax: Int64 = 5_000_000_000
 
@@ -41,18 +53,27 @@ final class ClientCertificates: Sendable {
     cluster = settings.clusterName
   }
 
+  /// Remembers what a client has sent after its own certificate, during the TLS handshake.
+  func note(intermediates: ArraySlice<NIOSSLCertificate>, of channel: ObjectIdentifier) {
+    let decoded = intermediates.prefix(Self.intermediateCountMax).compactMap(Certificate.init)
+    offered.withLock { $0[channel] = decoded }
+  }
+
   /// Remembers the certificate of a connection, if its client has presented one. On the channel's
   /// event loop, after the TLS handshake.
   func note(_ channel: any Channel) {
     let handler = try? channel.pipeline.syncOperations.handler(type: NIOSSLServerHandler.self)
-    guard let bytes = try? handler?.peerCertificate?.toDERBytes(),
-      let certificate = Certificate(der: bytes)
-    else { return }
-    presented.withLock { $0[ObjectIdentifier(channel)] = Presented(certificate) }
+    guard let own = handler?.peerCertificate else { return }
+    let (id, certificate) = (ObjectIdentifier(channel), Certificate(own))
+    let intermediates =
+      offered.withLock { $0.removeValue(forKey: id) }
+      ?? certificate.flatMap { certificate in accepted.withLock { $0[certificate] } }
+    presented.withLock { $0[id] = Presented(certificate, intermediates: intermediates ?? []) }
   }
 
   /// Forgets a closed connection.
   func forget(_ channel: any Channel) {
+    offered.withLock { $0[ObjectIdentifier(channel)] = nil }
     presented.withLock { $0[ObjectIdentifier(channel)] = nil }
   }
 
@@ -63,20 +84,34 @@ final class ClientCertificates: Sendable {
     if let last = presented.last.withLock({ $0 }), now - last.nanoseconds < Self.ageNanosecondsMax {
       return last.verdict
     }
-    let verdict = await verify(presented.certificate)
+    let verdict = await verify(presented)
     if case .failure = verdict { counters.authenticationFailures.add("client_certificate") }
     presented.last.withLock { $0 = (verdict, now) }
     return verdict
   }
 
-  private func verify(_ certificate: Certificate) async -> Verdict {
+  private func verify(_ presented: Presented) async -> Verdict {
+    guard let certificate = presented.certificate else { return .failure(.malformed) }
     do throws(CertificateRefusal) {
       let party = try await identity.current.verifier.verify(
-        [certificate], at: clock.trueSeconds, for: .client)
+        [certificate] + presented.intermediates, at: clock.clientSeconds, for: .client)
       guard case .client(cluster, _) = party else { return .failure(.otherParty(party)) }
+      accepted.withLock { accepted in
+        guard !presented.intermediates.isEmpty else { return }
+        if accepted.count >= Self.acceptedCountMax { accepted = [:] }
+        accepted[certificate] = presented.intermediates
+      }
       return .success(party)
     } catch {
       return .failure(error)
     }
+  }
+}
+
+extension Certificate {
+  /// Decodes a certificate of a handshake; nil if it is malformed.
+  init?(_ presented: NIOSSLCertificate) {
+    guard let der = try? presented.toDERBytes() else { return nil }
+    self.init(der: der)
   }
 }

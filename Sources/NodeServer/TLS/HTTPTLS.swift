@@ -32,17 +32,19 @@ final class HTTPTLS: Sendable {
   func protect(_ pipeline: ChannelPipeline.SynchronousOperations) throws {
     let refuse: (ChannelHandlerContext) -> Void = { self.refuse($0) }
     let detector = TLSDetector(onPlain: isRequired ? refuse : nil) { channel in
-      try channel.pipeline.syncOperations.addHandler(self.handler(), position: .first)
+      try channel.pipeline.syncOperations.addHandler(self.handler(channel), position: .first)
     }
     try pipeline.addHandler(detector, position: .first)
   }
 
   /// Accepts every certificate in the handshake: ``ClientCertificates`` verifies it later, so that
   /// the client receives the reason of a refusal.
-  private func handler() -> NIOSSLServerHandler {
+  private func handler(_ channel: any Channel) -> NIOSSLServerHandler {
     let context = identity.current.context
-    guard clients != nil else { return NIOSSLServerHandler(context: context) }
-    return NIOSSLServerHandler(context: context) { _, promise in
+    guard let clients else { return NIOSSLServerHandler(context: context) }
+    return NIOSSLServerHandler(context: context) {
+      [id = ObjectIdentifier(channel)] chain, promise in
+      clients.note(intermediates: chain.dropFirst(), of: id)
       promise.succeed(.certificateVerified)
     }
   }

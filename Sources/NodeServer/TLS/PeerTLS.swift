@@ -71,9 +71,7 @@ final class PeerTLS: Sendable {
       // HAZARD: a certificate that cannot be decoded must not be skipped: the next one would count
       // as the peer's, and anybody may present that. Long chains take too long to verify.
       let isLong = presented.count > Self.chainCountMax
-      let chain =
-        isLong
-        ? [] : presented.compactMap { (try? $0.toDERBytes()).flatMap(Certificate.init(der:)) }
+      let chain = isLong ? [] : presented.compactMap(Certificate.init)
       guard chain.count == presented.count else {
         certificate.refuse(isLong ? .chainTooLong : .malformed)
         return promise.succeed(.failed)

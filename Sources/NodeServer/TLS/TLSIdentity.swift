@@ -23,8 +23,12 @@ package struct TLSFiles: Hashable, Sendable {
 package enum TLSFileProblem: Error, CustomStringConvertible {
   /// A file cannot be read.
   case file(FileError)
-  /// A file has no certificate, or one that is malformed.
-  case noCertificate(path: String)
+  /// A file has no usable certificate or key.
+  case content(path: String, PEMProblem)
+  /// A new certificate is not valid now, and the one in use is.
+  case notValidNow(path: String, CertificateRefusal)
+  /// The TLS library refuses the certificate or the key.
+  case refused(TLSFiles, reason: String)
   /// The certificate identifies another party than this node.
   case otherParty(path: String, CertificateParty?)
   /// The key file has no private key that belongs to the certificate.
@@ -34,13 +38,15 @@ package enum TLSFileProblem: Error, CustomStringConvertible {
   package var description: String {
     switch self {
     case .file(let error): "\(error)"
-    case .noCertificate(let path): "\(path) holds no readable certificate in PEM form"
+    case .content(let path, let problem): "\(path) \(problem)"
+    case .notValidNow(let path, let refusal): "\(path): \(refusal)"
+    case .refused(let files, let reason):
+      "\(files.certificate) and \(files.key) cannot be used for TLS 1.3: \(reason)"
     case .otherParty(let path, let party):
       "\(path) identifies \(party.map { "\($0)" } ?? "nobody"): node.id and cluster.name must be"
         + " those of the certificate"
     case .otherKey(let files):
-      "\(files.key) does not hold the private key of the certificate in \(files.certificate), in"
-        + " PEM form"
+      "\(files.key) does not hold the private key of the certificate in \(files.certificate)"
     }
   }
 }
@@ -82,11 +88,17 @@ final class TLSIdentity: Sendable {
   }
 
   /// Reads the files again. Returns whether they have changed. After an error the last content
-  /// stays in use.
-  func reload() throws(TLSFileProblem) -> Bool {
+  /// stays in use. `now`: the time in seconds since 1970, at which a valid certificate is replaced
+  /// only by a valid one.
+  func reload(at now: Int64? = nil) throws(TLSFileProblem) -> Bool {
     let bytes = try Self.bytes(of: files)
     guard Self.digest(bytes) != current.digest else { return false }
     let new = try Self.content(of: bytes, files, party)
+    let start = new.certificate.validity.lowerBound
+    if let now, current.certificate.validity.lowerBound <= now, now <= current.end {
+      guard now <= new.end else { throw .notValidNow(path: files.certificate, .expired(new.end)) }
+      guard start <= now else { throw .notValidNow(path: files.certificate, .notYetValid(start)) }
+    }
     content.withLock { $0 = new }
     return true
   }
@@ -110,23 +122,32 @@ final class TLSIdentity: Sendable {
   private static func content(
     of all: [[UInt8]], _ files: TLSFiles, _ party: CertificateParty?
   ) throws(TLSFileProblem) -> Content {
-    let texts = all.map { String(decoding: $0, as: UTF8.self) }
-    guard let chain = Certificate.list(pem: texts[0]), let own = chain.first else {
-      throw .noCertificate(path: files.certificate)
+    func read<Value>(
+      _ position: Int, _ path: String, _ read: (String) throws(PEMProblem) -> Value
+    ) throws(TLSFileProblem) -> Value {
+      do { return try read(String(decoding: all[position], as: UTF8.self)) } catch {
+        throw .content(path: path, error)
+      }
     }
+    let presented = try read(0, files.certificate, Certificate.read)
+    let (chain, own) = (presented.map(\.0), presented[0].0)
     guard party == nil || own.party == party else {
       throw .otherParty(path: files.certificate, own.party)
     }
-    var roots: [Certificate] = []
-    if let path = files.authorities {
-      roots = Certificate.list(pem: texts[2]) ?? []
-      guard !roots.isEmpty else { throw .noCertificate(path: path) }
+    let trusted = try files.authorities.map { path throws(TLSFileProblem) in
+      try read(2, path, Certificate.read)
     }
-    guard CertifiedKey(certificatePEM: texts[0], keyPEM: texts[1]) != nil,
-      let context = try? context(
-        chain: all[0], key: all[1], roots: all.count > 2 ? all[2] : nil,
+    let roots = trusted?.map(\.0) ?? []
+    let key = try read(1, files.key, Certificate.PrivateKey.read)
+    guard key.0.publicKey == own.publicKey else { throw .otherKey(files) }
+    let context: NIOSSLContext
+    do {
+      context = try Self.context(
+        chain: presented.map(\.der), key: Array(key.pem.utf8), roots: trusted?.map(\.der),
         isOptional: files.isPeerOptional)
-    else { throw .otherKey(files) }
+    } catch {
+      throw .refused(files, reason: "\(error)")
+    }
     return Content(
       certificate: own,
       end: min(
@@ -139,16 +160,24 @@ final class TLSIdentity: Sendable {
   /// A context for TLS 1.3. With `roots` the other side is asked for a certificate. NIOSSL does not
   /// verify it, because it would use the host's clock: each connection has a callback for that.
   private static func context(
-    chain: [UInt8], key: [UInt8], roots: [UInt8]?, isOptional: Bool
+    chain: [[UInt8]], key: [UInt8], roots: [[UInt8]]?, isOptional: Bool
   ) throws -> NIOSSLContext {
+    func decoded(_ all: [[UInt8]]) throws -> [NIOSSLCertificate] {
+      try all.map { try NIOSSLCertificate(bytes: $0, format: .der) }
+    }
     var configuration = TLSConfiguration.makeServerConfiguration(
-      certificateChain: try NIOSSLCertificate.fromPEMBytes(chain).map { .certificate($0) },
+      certificateChain: try decoded(chain).map { .certificate($0) },
       privateKey: .privateKey(try NIOSSLPrivateKey(bytes: key, format: .pem)))
     if let roots {
-      configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(roots))
+      configuration.trustRoots = .certificates(try decoded(roots))
       configuration.certificateVerification =
         isOptional ? .optionalVerification : .noHostnameVerification
     }
+    // The library's default lacks Ed25519 and P-521.
+    configuration.verifySignatureAlgorithms = [
+      .ecdsaSecp256R1Sha256, .ecdsaSecp384R1Sha384, .ecdsaSecp521R1Sha512, .ed25519,
+      .rsaPssRsaeSha256, .rsaPssRsaeSha384, .rsaPssRsaeSha512,
+    ]
     configuration.minimumTLSVersion = .tlsv13
     // A peer that is gone does not answer the end of the connection.
     configuration.shutdownTimeout = .milliseconds(100)

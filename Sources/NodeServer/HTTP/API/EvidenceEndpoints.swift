@@ -71,11 +71,12 @@ extension Endpoint {
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let id = try TransactionID(given: request.name)
-    var found = try await node.lookup(id)
-    if let first = found, first.known == .unknown, !first.isPending {
+    // A limited party gets the same steps, and so the same errors, whether or not the id exists.
+    var found = request.party.isLimited ? nil : try await node.lookup(id, for: request.party)
+    if request.party.isLimited || found.map({ $0.known == .unknown && !$0.isPending }) == true {
       // Another node may have received this payment a moment ago.
       try await node.confirm(.linearizable)
-      found = try await node.lookup(id)
+      found = try await node.lookup(id, for: request.party)
     }
     guard let found else { throw HTTPProblem(ReadProblem.stopping) }
     switch found.known {
@@ -86,7 +87,9 @@ extension Endpoint {
       } catch {
         throw HTTPProblem(error)
       }
-    case .rejected(_, let code): throw .notApplied(code)
+    case .rejected(let sequence, let code):
+      try await node.require(request.party, mayRead: sequence, id, .linearizable)
+      throw .notApplied(code)
     case .unknown:
       throw found.isPending ? .unsigned : .transactionUnknown(id.text, .linearizable)
     }

@@ -52,7 +52,7 @@ extension Endpoint {
     // If the node cannot look the payment up, the payment is in doubt: the answer must not say that
     // sending it again is safe.
     let pending = HTTPAnswer(200, node.text.pending(id, consistency))
-    guard let found = try await node.lookup(id) else { return pending }
+    guard let found = try await node.lookup(id, for: request.party) else { return pending }
     switch found.known {
     case .applied(let sequence):
       guard let record = await node.ledger.record(at: sequence) else {
@@ -100,10 +100,25 @@ extension NodeResources {
   }
 
   /// Looks up an id; nil if the node cannot.
+  ///
+  /// A party that may know only some accounts waits for the outcome of a pending payment, because
+  /// only the log shows whose it is.
   func lookup(
-    _ id: TransactionID
+    _ id: TransactionID, for party: RequestParty
   ) async throws(HTTPProblem) -> (known: TransactionLookup, isPending: Bool)? {
-    do throws(ReadProblem) { return try await ledger.lookup(id) } catch { throw HTTPProblem(error) }
+    let deadline = ContinuousClock.now + .nanoseconds(Authenticator.leaderlessNanosecondsMax)
+    while true {
+      let found: (known: TransactionLookup, isPending: Bool)?
+      do throws(ReadProblem) { found = try await ledger.lookup(id) } catch {
+        throw HTTPProblem(error)
+      }
+      guard party.isLimited, found?.known == .unknown, found?.isPending == true else {
+        return found
+      }
+      // By then a node without a leader gives this answer for every id.
+      guard ContinuousClock.now < deadline, (try? await Task.sleep(for: .milliseconds(20))) != nil
+      else { throw .accessUnknown }
+    }
   }
 
   /// Answers as for an unknown payment unless the party's rules cover the one at `sequence`.

@@ -160,7 +160,7 @@ extension HTTPProblem {
     "The Authorization field and the client certificate belong to different principals; send only"
       + " one")
 
-  fileprivate static let accessUnknown = HTTPProblem(
+  static let accessUnknown = HTTPProblem(
     503, "access_unknown",
     "This node may have missed changes of clients' rights, because it knows no leader; "
       + "send the request to another node", retryAfterSeconds: 1)

@@ -111,7 +111,13 @@ final class TokenVerifier: Sendable {
   static func reading(_ settings: TokenSettings?) async throws(StartProblem) -> TokenVerifier? {
     guard let settings else { return nil }
     do throws(TokenKeysProblem) {
-      return TokenVerifier(settings, try await state(of: try content(settings.keys), settings.keys))
+      let state = try await state(of: try content(settings.keys), settings.keys)
+      guard !state.keys.isEmpty else {
+        throw .malformed(
+          path: settings.keys,
+          reason: "it has no public key for signatures, with a kid, of a known kind")
+      }
+      return TokenVerifier(settings, state)
     } catch { throw .tokenKeys(error) }
   }
 
@@ -137,11 +143,14 @@ final class TokenVerifier: Sendable {
 
   private func logKeys(_ logger: Logger) {
     let ids = state.withLock { $0.keys.keys.sorted() }
+    guard !ids.isEmpty else {
+      return logger.warning("the file with the keys for clients' tokens has none: all are refused")
+    }
     logger.notice("clients' tokens are checked with these keys", metadata: ["kid": "\(ids)"])
   }
 
   /// Reads the keys again. Returns whether they have changed. After an error the last keys stay in
-  /// use.
+  /// use. A file that is empty, or a set without usable keys, revokes them all.
   func reload() async throws(TokenKeysProblem) -> Bool {
     let content = try Self.content(settings.keys)
     guard Self.digest(content) != state.withLock({ $0.digest }) else { return false }
@@ -187,6 +196,9 @@ extension TokenVerifier {
     of content: [UInt8], _ path: String
   ) async throws(TokenKeysProblem) -> State {
     var keys: [String: Key] = [:]
+    guard content.contains(where: { $0 > 0x20 }) else {
+      return State(digest: digest(content), keys: keys)
+    }
     do {
       for element in try JSONDecoder().decode(TokenKeySet.self, from: Data(content)).keys {
         guard !element.isSecret else {
@@ -200,10 +212,6 @@ extension TokenVerifier {
         keys[id] = Key(algorithm: algorithm.rawValue, collection: collection)
       }
     } catch { throw .malformed(path: path, reason: "\(error)") }
-    guard !keys.isEmpty else {
-      throw .malformed(
-        path: path, reason: "it has no public key for signatures, with a kid, of a known kind")
-    }
     return State(digest: digest(content), keys: keys)
   }
 

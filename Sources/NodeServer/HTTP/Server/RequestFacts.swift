@@ -10,7 +10,12 @@ struct RequestFacts: Sendable {
   /// The method, as a label for metrics.
   let method: String
   /// Whether the connection is used again after the answer (RFC 9112 §9.3).
-  let isKeptAlive: Bool
+  private(set) var isKeptAlive: Bool
+  /// Whether the request asks for another protocol. None is offered, but the parser reads nothing
+  /// after such a request, so its connection is closed.
+  private(set) var leavesHTTP: Bool
+  /// Whether the client speaks HTTP/1.0, and so expects a close unless the answer says otherwise.
+  let isOldVersion: Bool
   private var contentType: String?
   private var contentEncoding: String?
   private var contentLength: Int?
@@ -18,12 +23,15 @@ struct RequestFacts: Sendable {
 
   init(_ head: HTTPRequestHead) {
     method = head.method.rawValue
+    leavesHTTP = head.method == .CONNECT
     isKeptAlive = head.isKeepAlive
+    isOldVersion = head.version.minor == 0
     // Earlier versions have no `Host` field. Some load balancers probe with HTTP/1.0.
     var hostCount = 0
-    let needsHost = head.version.major == 1 && head.version.minor > 0
     defer {
-      if needsHost ? hostCount != 1 : hostCount > 1 { target = .failure(.hostsWrong(hostCount)) }
+      if isOldVersion ? hostCount > 1 : hostCount != 1 { target = .failure(.hostsWrong(hostCount)) }
+      // HTTP/1.0 has no chunks, so the end of such a body is in doubt (RFC 9112 §6.1).
+      if leavesHTTP || (isOldVersion && isChunked) { isKeptAlive = false }
     }
     do throws(HTTPProblem) {
       let found = try EndpointTable.find(method: method, target: Self.originForm(head.uri))
@@ -41,7 +49,9 @@ struct RequestFacts: Sendable {
       case .contentEncoding: contentEncoding = value
       case .contentLength: contentLength = Int(value)
       case .transferEncoding: isChunked = true
-      case .expect: expectsContinue = value.lowercased() == "100-continue"
+      // A client of HTTP/1.0 would take the interim answer for the final one (RFC 9110 §10.1.1).
+      case .expect: expectsContinue = !isOldVersion && value.lowercased() == "100-continue"
+      case .upgrade: leavesHTTP = true
       case nil: break
       }
     }
@@ -49,7 +59,7 @@ struct RequestFacts: Sendable {
 
   /// The fields that matter here.
   private enum Name: String, CaseIterable {
-    case host, authorization, expect
+    case host, authorization, expect, upgrade
     case contentType = "content-type"
     case contentEncoding = "content-encoding"
     case contentLength = "content-length"

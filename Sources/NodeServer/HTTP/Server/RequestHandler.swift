@@ -76,6 +76,9 @@ final class RequestHandler: ChannelDuplexHandler {
   private var closes = false
   private var waiting = CircularBuffer<Input>(initialCapacity: 0)
   private var isReadHeld = false
+  /// Whether the parser has stopped after a request for another protocol. It would keep all further
+  /// bytes in memory.
+  private var hasLeftHTTP = false
   /// Works on the present request; nil if none does.
   private(set) var task: Task<Void, Never>?
 
@@ -132,7 +135,7 @@ final class RequestHandler: ChannelDuplexHandler {
   /// Whether no more is read for now, because it would have to wait in memory.
   private var holdsReads: Bool {
     if case .admission? = exchange?.step { return true }
-    return !waiting.isEmpty
+    return !waiting.isEmpty || hasLeftHTTP
   }
 
   private func accept(_ input: Input) {
@@ -275,6 +278,7 @@ extension RequestHandler {
 
   private func finishReading() {
     exchange?.isRead = true
+    if exchange?.facts.leavesHTTP == true { hasLeftHTTP = true }
     switch exchange?.step {
     case nil, .admission, .answer: break
     case .body: answer()
@@ -353,7 +357,11 @@ extension RequestHandler {
         facts.route, facts.method, code: answer.status,
         nanoseconds: (NIODeadline.now() - exchange.start).nanoseconds)
     }
-    context.write(wrapOutboundOut(.head(responder.head(of: answer, closes: closes))), promise: nil)
+    var head = responder.head(of: answer, closes: closes)
+    if !closes, exchange?.facts.isOldVersion == true {
+      head.headers.add(name: "Connection", value: "keep-alive")
+    }
+    context.write(wrapOutboundOut(.head(head)), promise: nil)
     if !isHead { unwritten = ByteBuffer(bytes: answer.body) }
     exchange?.step = .answer
     writeBody()
