@@ -123,7 +123,10 @@ let package = Package(
       ]),
     library(
       "SyncpayKit",
-      ["Bytes", "Audit", "Evidence", "HostFiles", "HybridTime", "Ledger", "SegmentLog"]),
+      [
+        "Bytes", "Audit", "Evidence", "HostFiles", "HybridTime", "Ledger", "PlainText",
+        "SegmentLog",
+      ]),
     library(
       "CommandKit",
       [
@@ -134,7 +137,7 @@ let package = Package(
       "NodeServer",
       [
         "CHost", "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger",
-        "SegmentLog", "Trust", "Telemetry", "Certificates",
+        "SegmentLog", "Trust", "Telemetry", "Certificates", "PlainText",
         "HostFiles", "Replica", "NodeRuntime", nioCore, nioPosix, nioHTTP1, nioSSL,
         x509, jwt, hummingbird, lifecycle,
         logging, configuration,
@@ -166,7 +169,8 @@ let package = Package(
         "SegmentLog", "Audit", "HostFiles", "Certificates", "CommandKit", x509, arguments,
       ]),
     command(
-      "syncpay-audit", ["Bytes", "HybridTime", "Audit", "HostFiles", "CommandKit", arguments]),
+      "syncpay-audit",
+      ["Bytes", "HybridTime", "Ledger", "Audit", "HostFiles", "CommandKit", arguments]),
     command(
       "syncpay-bench",
       [
@@ -221,7 +225,7 @@ let package = Package(
       ]),
     tests("FuzzingTests", ["Fuzzing"]),
     tests("SyncpayKitTests", ["SyncpayKit"]),
-    tests("PlainTextTests", ["PlainText"]),
+    tests("PlainTextTests", ["Bytes", "JSONText", "PlainText", "Telemetry"]),
     tests("CommandKitTests", ["Audit", "CommandKit", "JSONText", "PlainText", arguments]),
     tests(
       "syncpayCommandTests",

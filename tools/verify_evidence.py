@@ -13,7 +13,7 @@ SUCCESSION (GET /v1/succession) contains the signed membership changes since the
 The script prints what is proven and exits with 0, or prints why it is not proven and exits with 1.
 If nothing could be checked (a file or the package is missing), it exits with 2.
 """
-import argparse, base64, hashlib, signal, struct, sys
+import argparse, base64, hashlib, re, signal, struct, sys
 
 try:
     from cryptography.exceptions import InvalidSignature
@@ -24,6 +24,20 @@ except ImportError:
 
 class Unproven(Exception):
     pass
+
+
+def signed_text(path: str) -> str:
+    """A file as it was signed, before mail or an editor changed its encoding or its line ends."""
+    with open(path, "rb") as file:
+        raw = file.read()
+    if raw[:2] in (b"\xff\xfe", b"\xfe\xff"):
+        text = raw.decode("utf-16")
+    elif b"\0" in raw[:2]:
+        text = raw.decode("utf-16-le" if raw[0] else "utf-16-be")
+    else:
+        text = raw.decode("utf-8-sig")
+    text = re.sub("\r*\n|\r", "\n", text).lstrip("\n").rstrip("\n \t")
+    return text + "\n" if text else ""
 
 
 def sha256(*parts):
@@ -46,7 +60,7 @@ def key(text):
 def policy(path):
     """Parses a tlog-policy: log keys, witnesses and groups by name, and the name of the quorum."""
     logs, members, quorum = [], {}, None
-    for line in open(path, encoding="utf-8"):
+    for line in signed_text(path).split("\n"):
         words = line.split()
         if not words or words[0].startswith("#"):
             continue
@@ -68,7 +82,7 @@ def policy(path):
 
 def members_event(path):
     """The event number of a policy's membership change (its comment `# members N`), or 0."""
-    for line in open(path, encoding="utf-8"):
+    for line in signed_text(path).split("\n"):
         words = line.split()
         if words[:2] == ["#", "members"] and len(words) == 3:
             return int(words[2])
@@ -288,8 +302,8 @@ def consistency(old, size, path, root):
 
 def main(command, *files):
     count = 2 if command == "consistency" else 1
-    text = [open(name, encoding="utf-8").read() for name in files[:count]]
-    steps = "".join(open(name, encoding="utf-8").read() for name in files[count + 1 :])
+    text = [signed_text(name) for name in files[:count]]
+    steps = "".join(signed_text(name) for name in files[count + 1 :])
     trust = succession(steps, policy(files[count]), members_event(files[count]))
     if command == "receipt":
         head, tail = text[0].split("\n\n", 1)

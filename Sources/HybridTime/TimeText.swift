@@ -4,12 +4,16 @@ package enum TimeTextError: Error, Hashable, Sendable {
   case malformed
   /// A time that 64 bits of nanoseconds since 1970 cannot hold.
   case outOfRange
+  /// A number that is more likely a year, a month or a day than seconds since 1970.
+  case likeDate
 
   /// What is wrong, for the text `written` that a person gave.
   package func sentence(_ written: String) -> String {
     switch self {
     case .malformed:
       "'\(written)' is not a time: write 2026-01-02T03:04:05Z, 2026-01-02, or seconds since 1970"
+    case .likeDate:
+      "'\(written)' looks like a date, but would be seconds since 1970: write it like 2026-01-02"
     case .outOfRange:
       """
       '\(written)' is out of range: times are from \
@@ -69,9 +73,11 @@ package enum TimeText {
   ///
   /// - RFC 3339 §5.6: `2026-01-02T03:04:05.5+02:00`. A space may replace the `T`, and the
   ///   `+` of an offset, because form decoders convert `+` to a space. A comma may replace the
-  ///   point. Missing seconds are `:00`; a missing offset is UTC.
-  /// - A date, `2026-01-02`: its midnight in UTC.
-  /// - Seconds since 1970, `1727123456.789`, negative before.
+  ///   point. Missing seconds are `:00`; a missing offset is UTC. An offset may also be `+0200`,
+  ///   `+02` or `UTC`, and may follow a space.
+  /// - A date, `2026-01-02` or `20260102`: its midnight in UTC.
+  /// - Seconds since 1970, `1727123456.789`, negative before. Numbers that look like a part of a
+  ///   date, such as `2026` and `12.2026`, are refused.
   ///
   /// Decimals after the ninth are cut off. A leap second, `:60`, counts as the second after it.
   package static func nanoseconds(_ text: String) throws(TimeTextError) -> Int64 {
@@ -84,7 +90,28 @@ package enum TimeText {
     if let time = dateScanner.dateTime(), dateScanner.isAtEnd { return try joined(time) }
     var secondsScanner = TimeScanner(utf8)
     guard let time = secondsScanner.seconds(), secondsScanner.isAtEnd else { throw .malformed }
+    guard !isLikeDate(utf8) else { throw .likeDate }
     return try joined(time)
+  }
+
+  /// Whether a number has the form of a year, of a month with its year or day, or of a date
+  /// without separators. As seconds, all these are before 1974.
+  private static func isLikeDate(_ number: [UInt8]) -> Bool {
+    func has(_ digits: ArraySlice<UInt8>, _ count: Int, _ range: ClosedRange<Int>) -> Bool {
+      digits.count == count && range.contains(Int(String(decoding: digits, as: UTF8.self)) ?? -1)
+    }
+    let isYear = { (digits: ArraySlice<UInt8>) in has(digits, 4, TimeScanner.years) }
+    let parts = number.split { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: ",") }
+    guard let whole = parts.first, let last = parts.last, whole.first != UInt8(ascii: "-") else {
+      return false
+    }
+    guard parts.count == 1 else {
+      return (whole.count <= 2 && isYear(last)) || (isYear(whole) && last.count <= 2)
+        || (has(whole, 2, 1...31) && has(last, 2, 1...31))
+    }
+    guard [4, 6, 8].contains(whole.count) else { return false }
+    return isYear(whole.prefix(4)) || isYear(whole.suffix(4))
+      || (whole.count == 6 && has(whole.dropFirst(2).prefix(2), 2, 1...12))
   }
 
   private static func joined(
@@ -112,6 +139,8 @@ package enum TimeText {
 private struct TimeScanner {
   /// Most digits that are added up; a longer number is out of range.
   private static let secondsDigitCountMax = 18
+  /// What is taken for a year in a number without separators.
+  static let years = 1900...2999
   private let bytes: [UInt8]
   private var offset = 0
 
@@ -121,7 +150,9 @@ private struct TimeScanner {
 
   /// A date and its time, or the date alone: seconds since 1970, and nanoseconds.
   mutating func dateTime() -> (seconds: Int, nanoseconds: Int)? {
-    guard let year = digits(4), take("-"), let month = digits(2), take("-"),
+    let isCompact = bytes.count == 8
+    guard let year = digits(4), isCompact ? Self.years.contains(year) : take("-"),
+      let month = digits(2), isCompact || take("-"),
       let day = digits(2), let date = CivilDate(year: year, month: month, day: day)
     else { return nil }
     let midnight = date.daysSince1970 * 86_400
@@ -185,12 +216,17 @@ private struct TimeScanner {
     return value
   }
 
-  /// Z, ±hh:mm or nothing, in seconds east of UTC.
+  /// Z, UTC, ±hh:mm, ±hhmm, ±hh or nothing, in seconds east of UTC.
   private mutating func zone() -> Int? {
     if isAtEnd || take("Z") || take("z") { return 0 }
+    let isSpaced = take(" ")
+    if bytes[offset...].elementsEqual("UTC".utf8) {
+      offset = bytes.count
+      return 0
+    }
     let isWest = take("-")
-    guard isWest || take("+") || take(" "), let hour = digits(2), take(":"), let minute = digits(2),
-      hour < 24, minute < 60
+    guard isWest || take("+") || take(" ") || isSpaced, let hour = digits(2),
+      let minute = take(":") || !isAtEnd ? digits(2) : 0, hour < 24, minute < 60
     else { return nil }
     let seconds = hour * 3600 + minute * 60
     return isWest ? -seconds : seconds

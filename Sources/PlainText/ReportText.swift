@@ -105,6 +105,12 @@ package enum ReportText {
     return "\(decimal(scaled, decimals: 1)) \(units.first ?? "")"
   }
 
+  /// A character by its number: `U+00A0`.
+  package static func codePoint(_ scalar: UInt32) -> String {
+    let digits = String(scalar, radix: 16, uppercase: true)
+    return "U+" + String(repeating: "0", count: max(0, 4 - digits.utf8.count)) + digits
+  }
+
   /// A count with its noun: `1 event`, `2 events`.
   package static func count(_ value: some BinaryInteger, _ noun: String) -> String {
     "\(grouped(value)) \(noun)\(value == 1 ? "" : "s")"

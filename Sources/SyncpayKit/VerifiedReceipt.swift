@@ -2,6 +2,7 @@ import Audit
 import Bytes
 import Evidence
 import Ledger
+import PlainText
 
 /// A payment proved by a receipt: it is in the log that the trusted nodes have signed.
 ///
@@ -18,8 +19,11 @@ public struct VerifiedReceipt: Sendable {
   /// The nodes whose signatures count, by their names in the policy.
   public let signers: [String]
 
-  /// Verifies a receipt. Throws if the receipt does not prove its event.
+  /// Verifies a receipt. Throws if the receipt does not prove its event. A byte order mark and
+  /// other line ends, as mail and Windows leave them, do not matter.
   public init(receipt: String, policy: String) throws(SyncpayError) {
+    let receipt = SavedText.lines(Array(receipt.utf8)) ?? receipt
+    let policy = SavedText.lines(Array(policy.utf8)) ?? policy
     let report: ReceiptReport
     do throws(EvidenceError) {
       report = try ReceiptReport(receipt, under: try TrustPolicy(parsing: policy))

@@ -51,12 +51,13 @@ package enum MetricText {
   private static func escaped(_ text: String, quotes: Bool) -> String {
     guard text.utf8.contains(where: { $0 == 0x5c || $0 == 0x0a || $0 == 0x22 }) else { return text }
     var escaped = ""
-    for character in text {
-      switch character {
+    // Not characters: a combining mark would hide the quotation mark before it.
+    for scalar in text.unicodeScalars {
+      switch scalar {
       case "\\": escaped += #"\\"#
       case "\n": escaped += #"\n"#
       case "\"" where quotes: escaped += #"\""#
-      default: escaped.append(character)
+      default: escaped.unicodeScalars.append(scalar)
       }
     }
     return escaped

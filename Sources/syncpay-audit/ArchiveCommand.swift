@@ -35,6 +35,8 @@ struct ArchiveCommand: ParsableCommand {
   @Option(help: "Output format: table, json, csv or html.")
   var format = ReportFormat.table
 
+  @OptionGroup var text: TextOptions
+
   func validate() throws {
     guard (1...12).contains(level) else {
       throw ValidationError("--level is from 1 to 12.")
@@ -52,7 +54,7 @@ struct ArchiveCommand: ParsableCommand {
     }
     Terminal.endProgress()
     try syncpay_audit.run { () throws(AuditError) in
-      try report.write(format, to: Terminal.writer())
+      try report.write(format, to: text.writer())
     }
   }
 }

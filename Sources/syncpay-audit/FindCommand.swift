@@ -3,6 +3,7 @@ import Audit
 import Bytes
 import CommandKit
 import HostFiles
+import Ledger
 
 /// `syncpay-audit find`.
 struct FindCommand: ParsableCommand {
@@ -55,6 +56,8 @@ struct FindCommand: ParsableCommand {
   @Option(help: "Output format: table, json or csv.")
   var format = RowFormat.table
 
+  @OptionGroup var text: TextOptions
+
   func validate() throws {
     guard [id != nil, sequence != nil, moment != nil, account != nil].count(where: { $0 }) == 1
     else {
@@ -72,7 +75,7 @@ struct FindCommand: ParsableCommand {
     }
     if let sequence { return .sequence(EventSequence(sequence)) }
     if let moment { return .time(moment) }
-    return .account(Array((account ?? "").utf8))
+    return .account(Array(NameText.trimmed(account ?? "").utf8))
   }
 
   func run() throws {
@@ -83,7 +86,7 @@ struct FindCommand: ParsableCommand {
         isInUse: DirectoryLock.isHeld)
     }
     try syncpay_audit.run { () throws(AuditError) in
-      try report.write(format.report, to: Terminal.writer())
+      try report.write(format.report, to: text.writer())
     }
     if report.isIncomplete { throw ExitCode(AuditStatus.unreadable) }
   }

@@ -2,6 +2,7 @@ import ArgumentParser
 import Audit
 import Bytes
 import CommandKit
+import Ledger
 
 /// `syncpay-audit ledger`.
 struct LedgerCommand: ParsableCommand {
@@ -58,13 +59,13 @@ struct LedgerCommand: ParsableCommand {
   func run() throws {
     var options = LedgerOptions()
     options.moment = at
-    options.account = account.map { Array($0.utf8) }
+    options.account = account.map { Array(NameText.trimmed($0).utf8) }
     options.format = shared.format
     options.includesUncommitted = includeUncommitted
     let log = try shared.open()
     defer { printNotes(log) }
     let summary = try syncpay_audit.run { () throws(AuditError) in
-      try log.writeLedger(options, to: Terminal.writer())
+      try log.writeLedger(options, to: shared.text.writer())
     }
     if !summary.isBalanced { throw ExitCode(AuditStatus.fault) }
   }

@@ -25,6 +25,8 @@ struct MeasurementsCommand: ParsableCommand {
   @Option(help: "Output format: table, json or csv.")
   var format = RowFormat.table
 
+  @OptionGroup var text: TextOptions
+
   @Flag(
     help: "JSON: add a last line with version, inputs and digests. Tables always have it.")
   var provenance = false
@@ -35,7 +37,7 @@ struct MeasurementsCommand: ParsableCommand {
       // If the directory contains no journal/, it is taken as the journal itself.
       let log = try AgreedLog([source.journal ?? source.log], in: hostFiles)
       _ = try log.writeMeasurements(
-        format.report, to: Terminal.writer(), showsProvenance: provenance || format == .table)
+        format.report, to: text.writer(), showsProvenance: provenance || format == .table)
     }
   }
 }

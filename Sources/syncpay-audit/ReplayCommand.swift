@@ -27,7 +27,7 @@ struct ReplayCommand: ParsableCommand {
     defer { printNotes(log) }
     try syncpay_audit.run { () throws(AuditError) in
       let summary = try log.replaySummary(through: atIndex.map { LogIndex($0) })
-      try log.report(summary).write(shared.format, to: Terminal.writer())
+      try log.report(summary).write(shared.format, to: shared.text.writer())
     }
   }
 }

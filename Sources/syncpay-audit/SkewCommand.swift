@@ -139,7 +139,7 @@ struct SkewCommand: ParsableCommand {
       }
     }
     try syncpay_audit.run { () throws(AuditError) in
-      try report.write(shared.format, to: Terminal.writer())
+      try report.write(shared.format, to: shared.text.writer())
     }
     switch failOn {
     case .violation? where report.verdict.isViolation:

@@ -70,12 +70,27 @@ struct LogArguments: ParsableArguments {
   }
 }
 
+/// How a report is written.
+struct TextOptions: ParsableArguments {
+  @Flag(help: "In CSV, put no apostrophe before texts that begin with = + - or @.")
+  var rawText = false
+
+  /// A writer for standard output.
+  func writer() -> BufferedOutput {
+    let writer = Terminal.writer()
+    writer.isTextRaw = rawText
+    return writer
+  }
+}
+
 /// Options that most commands share.
 struct SharedOptions: ParsableArguments {
   @OptionGroup var log: LogArguments
 
   @Option(help: "Output format: table, json, csv (the first table) or html.")
   var format = ReportFormat.table
+
+  @OptionGroup var text: TextOptions
 
   /// The nodes' data directories.
   var directories: [String] { log.directories }

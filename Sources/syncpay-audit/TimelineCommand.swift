@@ -3,6 +3,7 @@ import Audit
 import Bytes
 import CommandKit
 import HybridTime
+import Ledger
 
 /// `syncpay-audit timeline`.
 struct TimelineCommand: ParsableCommand {
@@ -28,6 +29,8 @@ struct TimelineCommand: ParsableCommand {
 
   @Option(help: "Output format: table, json or csv.")
   var format = RowFormat.table
+
+  @OptionGroup var text: TextOptions
 
   @Option(help: "Order by corrected, hlc, raw, earliest or log.")
   var order = TimelineOrder.corrected
@@ -95,7 +98,7 @@ struct TimelineCommand: ParsableCommand {
     options.format = format.report
     options.from = from ?? .min
     options.to = to ?? .max
-    options.account = account.map { Array($0.utf8) }
+    options.account = account.map { Array(NameText.trimmed($0).utf8) }
     options.node = node.map { NodeID($0) }
     options.limit = limit ?? .max
     options.windowNanoseconds = Int64(window * 1e9)
@@ -106,7 +109,7 @@ struct TimelineCommand: ParsableCommand {
     let log = try logs.open(showsProgress: false)
     defer { printNotes(log) }
     try syncpay_audit.run { () throws(AuditError) in
-      let summary = try log.writeTimeline(options, to: Terminal.writer())
+      let summary = try log.writeTimeline(options, to: self.text.writer())
       // If the timeline stopped at its limit, the rest of the log does not matter.
       if !summary.hasMore { try log.requireEnd() }
     }

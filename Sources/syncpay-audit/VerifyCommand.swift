@@ -82,7 +82,7 @@ struct VerifyCommand: ParsableCommand {
     report.elapsed = ContinuousClock.now - start
     let result = report
     try syncpay_audit.run { () throws(AuditError) in
-      try result.write(shared.format, to: Terminal.writer())
+      try result.write(shared.format, to: shared.text.writer())
     }
     if report.status != .intact { throw ExitCode(report.status.rawValue) }
   }

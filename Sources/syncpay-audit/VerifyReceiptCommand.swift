@@ -45,6 +45,8 @@ struct VerifyReceiptCommand: ParsableCommand {
   @Option(help: "Output format: table, json, csv or html.")
   var format = ReportFormat.table
 
+  @OptionGroup var text: TextOptions
+
   func run() throws {
     let report: ReceiptReport
     do throws(AuditError) {
@@ -56,7 +58,7 @@ struct VerifyReceiptCommand: ParsableCommand {
       throw ExitCode(error.proofStatus.rawValue)
     }
     try syncpay_audit.run { () throws(AuditError) in
-      try report.write(format, to: Terminal.writer())
+      try report.write(format, to: text.writer())
     }
   }
 }

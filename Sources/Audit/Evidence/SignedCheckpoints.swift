@@ -1,6 +1,7 @@
 package import Bytes
 package import Evidence
 import Ledger
+import PlainText
 package import SegmentLog
 package import Trust
 
@@ -238,14 +239,15 @@ package struct SignedCheckpoints: Sendable {
     }
   }
 
-  /// Reads an evidence file as text. Throws `unreadable` if it cannot be read or is not UTF-8.
+  /// Reads an evidence file as it was signed, before mail or an editor changed its encoding or its
+  /// line ends. Throws `unreadable` if it cannot be read or is not text.
   static func text(
     _ path: String, in files: some LogFileSystem, succession: Bool = false
   ) throws(EvidenceError) -> String {
     let limit = succession ? SuccessionFile.byteCountMax : fileByteCountMax
     guard let file = try? files.open(path, .read),
       let bytes = try? file.read(at: 0, count: limit),
-      let text = String(validating: bytes, as: UTF8.self)
+      let text = SavedText.lines(bytes)
     else { throw .unreadable }
     return text
   }

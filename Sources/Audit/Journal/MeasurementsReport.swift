@@ -26,7 +26,7 @@ extension AgreedLog {
     var summary = MeasurementsSummary()
     var line = TextLine()
     var json = JSONWriter(capacity: 512)
-    var csv = CSVLine()
+    var csv = CSVLine(for: writer)
     if format == .csv { writer.text.append(contentsOf: CSVLine(ClockMeasurement.columns).bytes) }
     if format == .table {
       try writing { () throws(OutputError) in
@@ -98,7 +98,7 @@ extension ClockMeasurement {
     csv.removeAll()
     csv.field(time: stamp.reading.rawNanoseconds)
     csv.field(stamp.node.rawValue)
-    csv.field(sourceName)
+    csv.field(text: sourceName)
     for value in [
       offsetNanoseconds, delayNanoseconds, monotonicNanoseconds, errorNanoseconds, bound,
       Int64(stratum),

@@ -11,7 +11,7 @@ struct AccountStatement {
   private let format: ReportFormat
   private let writer: BufferedOutput
   private var json = JSONWriter(capacity: 512)
-  private var csv = CSVLine()
+  private var csv: CSVLine
   /// Running balance for each currency, in order of first use.
   private var running: [(currency: Currency, minorUnits: Int128)] = []
   private(set) var count: UInt64 = 0
@@ -20,6 +20,7 @@ struct AccountStatement {
     account = options.account
     format = options.format
     self.writer = writer
+    csv = CSVLine(for: writer)
   }
 
   /// Writes a payment if it concerns the account.
@@ -167,7 +168,7 @@ private struct Posting {
     csv.field(draft.currency.code)
     csv.field(remark == nil ? money(balance) : "")
     csv.field(name: otherParty)
-    csv.field(draft.id.text)
+    csv.field(text: draft.id.text)
     csv.field(certainty.rawValue)
     csv.field(time: payment.moment.earliest)
     csv.field(time: payment.moment.latest)

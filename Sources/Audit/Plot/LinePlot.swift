@@ -116,7 +116,7 @@ package struct LinePlot: Sendable {
     var bare = self
     bare.hasHeading = false
     bare.size.height -= area.top - bare.area.top
-    let note = note.isEmpty ? "" : " \(PlotText.escaped(note))"
+    let note = note.isEmpty ? "" : " \(Escaping.markup(note))"
     let keys = named.map { series in
       let color = series.color % Self.colors.count
       let mark =
@@ -126,9 +126,9 @@ package struct LinePlot: Sendable {
         case .dots: "dot f\(color)"
         case .band: "band f\(color)"
         }
-      return "<span class=\"key\"><i class=\"\(mark)\"></i>\(PlotText.escaped(series.name))</span>"
+      return "<span class=\"key\"><i class=\"\(mark)\"></i>\(Escaping.markup(series.name))</span>"
     }
-    return "<figure>\n<figcaption><b>\(PlotText.escaped(title))</b>\(note)"
+    return "<figure>\n<figcaption><b>\(Escaping.markup(title))</b>\(note)"
       + (keys.isEmpty ? "" : "<br>\n\(keys.joined(separator: "\n"))")
       + "</figcaption>\n<div class=\"scroll\">\(bare.picture(style: ""))</div>\n</figure>\n"
   }
@@ -146,7 +146,7 @@ package struct LinePlot: Sendable {
       + #" height="\#(PlotText.coordinate(size.height))" viewBox="0 0"#
       + #" \#(PlotText.coordinate(size.width)) \#(PlotText.coordinate(size.height))" role="img""#
       + #" font-family="sans-serif" font-size="12">"#
-      + #"<title>\#(PlotText.escaped(title))</title>"#
+      + #"<title>\#(Escaping.markup(title))</title>"#
       + style + #"<rect width="100%" height="100%" class="paper"/>"# + elements + "</svg>\n"
   }
 
@@ -194,7 +194,7 @@ package struct LinePlot: Sendable {
     let center = PlotText.coordinate((area.top + area.bottom) / 2)
     lines.append(
       #"<text transform="translate(16,\#(center)) rotate(-90)" text-anchor="middle" class="ink">"#
-        + "\(PlotText.escaped(y.title))</text>")
+        + "\(Escaping.markup(y.title))</text>")
     return lines
   }
 
@@ -283,7 +283,7 @@ package struct LinePlot: Sendable {
   ) -> String {
     #"<text x="\#(PlotText.coordinate(x))" y="\#(PlotText.coordinate(y))" text-anchor="\#(anchor)""#
       + #" font-size="\#(size)" font-weight="\#(weight)" class="ink">"#
-      + PlotText.escaped(text) + "</text>"
+      + Escaping.markup(text) + "</text>"
   }
 }
 

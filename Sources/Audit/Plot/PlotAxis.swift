@@ -140,21 +140,6 @@ enum PlotText {
     return text
   }
 
-  /// Escapes the characters that are markup in SVG and HTML.
-  static func escaped(_ text: String) -> String {
-    var result = ""
-    for character in text {
-      switch character {
-      case "&": result += "&amp;"
-      case "<": result += "&lt;"
-      case ">": result += "&gt;"
-      case "\"": result += "&quot;"
-      default: result.append(character)
-      }
-    }
-    return result
-  }
-
   /// The decimal logarithm, precise enough for a plot.
   static func log10(_ value: Double) -> Double {
     // value = significand × 2^exponent, 1 ≤ significand < 2: an artanh series in (s − 1) / (s + 1)

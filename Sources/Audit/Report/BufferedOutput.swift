@@ -17,6 +17,8 @@ package final class BufferedOutput {
   package var text: [UInt8] = []
   /// Columns of the terminal that receives the text; nil for any other output, which has no limit.
   package let width: Int?
+  /// Whether CSV has texts as they are, also those that a spreadsheet takes for formulas.
+  package var isTextRaw = false
   private let write: ([UInt8]) throws(OutputError) -> Void
   /// Output for the summary of JSON or CSV rows; nil if the summary follows the rows on this
   /// output.

@@ -7,11 +7,16 @@ import PlainText
 struct CSVLine {
   private(set) var bytes: [UInt8] = []
   private var isEmpty = true
+  /// Whether texts are written as they are, also those that a spreadsheet takes for formulas.
+  private let isTextRaw: Bool
 
-  /// A line of fields, with its end.
-  init(_ fields: [String] = []) {
-    guard !fields.isEmpty else { return }
-    for text in fields { field(text) }
+  /// An empty line for an output.
+  init(for writer: BufferedOutput) { isTextRaw = writer.isTextRaw }
+
+  /// A line of titles, with its end.
+  init(_ titles: [String]) {
+    isTextRaw = true
+    for title in titles { field(title) }
     end()
   }
 
@@ -20,18 +25,16 @@ struct CSVLine {
     isEmpty = true
   }
 
-  /// Appends a field. Quoted if it contains a quotation mark, a comma or a line break.
-  mutating func field(_ text: String) {
+  /// Appends a number, or a word of ours.
+  mutating func field(_ text: String) { field(text, guardsFormula: false) }
+
+  /// Appends a text that a client or an operator may have chosen.
+  mutating func field(text: String) { field(text, guardsFormula: !isTextRaw) }
+
+  private mutating func field(_ text: String, guardsFormula: Bool) {
     if !isEmpty { bytes.append(UInt8(ascii: ",")) }
     isEmpty = false
-    let quote = UInt8(ascii: "\"")
-    let isQuoted = text.utf8.contains { [quote, UInt8(ascii: ","), 0x0a, 0x0d].contains($0) }
-    if isQuoted { bytes.append(quote) }
-    for byte in text.utf8 {
-      if byte == quote { bytes.append(quote) }
-      bytes.append(byte)
-    }
-    if isQuoted { bytes.append(quote) }
+    Escaping.appendCSV(text, guardsFormula: guardsFormula, to: &bytes)
   }
 
   mutating func field(_ value: some BinaryInteger) { field(String(value)) }
@@ -39,7 +42,7 @@ struct CSVLine {
   mutating func field(_ value: Bool) { field(value ? "true" : "false") }
 
   /// Appends a name from the log.
-  mutating func field(name: [UInt8]) { field(ReportText.safe(name)) }
+  mutating func field(name: [UInt8]) { field(text: ReportText.safe(name)) }
 
   /// Appends a time with nine decimals; an empty field if it is unknown.
   mutating func field(time nanoseconds: Int64?) { field(nanoseconds.map(TimeText.exact) ?? "") }
@@ -64,11 +67,11 @@ extension CSVLine {
       let content = try record.content(in: records)
       field(content.jsonKind)
       for _ in 1...6 { field("") }
-      return field(content.text)
+      return field(text: content.text)
     }
     let draft = try TransferView(record, in: records).draft(in: records)
     field("payment")
-    field(draft.id.text)
+    field(text: draft.id.text)
     field(name: draft.sender)
     field(name: draft.receiver)
     field(Amount.text(minorUnits: Int128(draft.amountMinorUnits), currency: draft.currency))

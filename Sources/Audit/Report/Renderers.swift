@@ -51,13 +51,18 @@ struct CSVRenderer {
       let unit = table.rows.lazy.compactMap { $0[column].unit }.first
       return name + (unit.map { $0 == name ? "" : " (\($0))" } ?? "")
     }
-    try write(titles + table.constants.map(\.name))
-    let constants = table.constants.map(\.value.exact)
-    for row in table.rows { try write(row.map(\.exact) + constants) }
+    try write((titles + table.constants.map(\.name)).map(ReportCell.text))
+    let constants = table.constants.map(\.value)
+    for row in table.rows { try write(row + constants) }
   }
 
-  private func write(_ fields: [String]) throws(OutputError) {
-    writer.text.append(contentsOf: CSVLine(fields).bytes)
+  private func write(_ cells: [ReportCell]) throws(OutputError) {
+    var csv = CSVLine(for: writer)
+    for cell in cells {
+      if case .text(let text) = cell { csv.field(text: text) } else { csv.field(cell.exact) }
+    }
+    csv.end()
+    writer.text.append(contentsOf: csv.bytes)
     try writer.spill()
   }
 }
@@ -69,7 +74,7 @@ enum HTMLRenderer {
 
   static func page(_ title: (heading: String, kind: String), _ sections: [ReportSection]) -> String
   {
-    let (heading, kind) = (PlotText.escaped(title.heading), PlotText.escaped(title.kind))
+    let (heading, kind) = (Escaping.markup(title.heading), Escaping.markup(title.kind))
     let verdicts = sections.filter(\.isVerdict)
     let leads = sections.filter(\.isLead) + sections.filter(\.isSummary)
     let footers = sections.filter(\.isFooter)
@@ -95,7 +100,7 @@ enum HTMLRenderer {
   }
 
   private static func paragraph(_ sentence: String) -> String {
-    "<p>\(PlotText.escaped(sentence))</p>"
+    "<p>\(Escaping.markup(sentence))</p>"
   }
 
   private static func html(_ section: ReportSection) -> String {
@@ -106,13 +111,13 @@ enum HTMLRenderer {
         "<div class=\"\(tone.rawValue)\">\n"
         + "\(sentences.map(paragraph).joined(separator: "\n"))\n</div>\n"
     case .lead:
-      return "<p class=\"lead\">\(sentences.map(PlotText.escaped).joined(separator: " "))</p>\n"
+      return "<p class=\"lead\">\(sentences.map(Escaping.markup).joined(separator: " "))</p>\n"
     case .facts: return ""
     case .pictures(let draw):
       return draw().map(\.figure).joined()
     case .plain, .summary, .footer: break
     }
-    let heading = section.heading.map { "<h2>\(PlotText.escaped($0))</h2>\n" } ?? ""
+    let heading = section.heading.map { "<h2>\(Escaping.markup($0))</h2>\n" } ?? ""
     let table = section.table.map { html($0, limit: section.isLong ? shownMax : .max) } ?? ""
     return heading + sentences.map { paragraph($0) + "\n" }.joined() + table
       + section.closing.map { paragraph($0) + "\n" }.joined()
@@ -122,7 +127,7 @@ enum HTMLRenderer {
     func cells(_ tag: String, _ row: [String]) -> String {
       zip(table.columns, row).map { column, cell in
         let style = column.alignment == .right ? " class=\"n\"" : ""
-        return "<\(tag)\(style)>\(PlotText.escaped(cell))</\(tag)>"
+        return "<\(tag)\(style)>\(Escaping.markup(cell))</\(tag)>"
       }.joined()
     }
     let rows = table.rows.prefix(limit).map { "<tr>\(cells("td", $0.map(\.text)))</tr>" }

@@ -145,7 +145,7 @@ package struct SearchReport: Sendable {
     let records = event.record.span.bytes
     var cursor = RecordCursor(records)
     guard let record = try cursor.next(in: records) else { return }
-    var csv = CSVLine()
+    var csv = CSVLine(for: writer)
     csv.field(time: event.stamp.correctedNanoseconds)
     csv.field(event.sequence.rawValue)
     csv.field(event.index.rawValue)

@@ -11,7 +11,7 @@ struct TimelinePrinter {
   private let options: TimelineOptions
   private let writer: BufferedOutput
   private var json = JSONWriter(capacity: 1024)
-  private var csv = CSVLine()
+  private var csv: CSVLine
   private var line = TextLine()
   private var identifier: [UInt8] = []
   private var newest = EventSequence.zero
@@ -29,6 +29,7 @@ struct TimelinePrinter {
     self.pendingReason = pendingReason
     self.options = options
     self.writer = writer
+    csv = CSVLine(for: writer)
   }
 
   /// Whether the maximum number of events has been shown, and there is at least one more.

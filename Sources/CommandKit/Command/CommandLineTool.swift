@@ -3,6 +3,7 @@ import BuildInfo
 import Bytes
 import Glibc
 import Ledger
+import PlainText
 import SegmentLog
 
 /// The format in which a command prints its result.
@@ -35,7 +36,20 @@ package enum CommandLineTool {
       Terminal.complain(sentence)
       exit(ExitReason.usage.rawValue)
     }
+    refuseWithoutEcho(arguments, of: root)
     await root.main(arguments)
+  }
+
+  /// Ends the process if an invalid command line has control characters. ArgumentParser would
+  /// repeat them in its message, and the terminal would obey them.
+  private static func refuseWithoutEcho(_ arguments: [String], of root: any ParsableCommand.Type) {
+    guard arguments.contains(where: { $0.printable.utf8.count != $0.utf8.count }) else { return }
+    do { _ = try root.parseAsRoot(arguments) } catch {
+      let status = root.exitCode(for: error)
+      guard !status.isSuccess else { return }
+      Terminal.note(root.fullMessage(for: error))
+      exit(status.rawValue)
+    }
   }
 
   /// Ends the process if an argument is not UTF-8. Swift would replace the invalid bytes, and two
@@ -63,31 +77,14 @@ package enum CommandLineTool {
     if let position = names.firstIndex(of: word) {
       return misspelling(arguments.dropFirst(), of: configuration.subcommands[position])
     }
-    let near = names.map { ($0, distance(word, $0)) }.filter { $0.1 <= 2 && $0.1 < $0.0.count }
+    let near = names.map { ($0, Spelling.distance(word, $0)) }.filter {
+      $0.1 <= 2 && $0.1 < $0.0.count
+    }
     let best = near.min { $0.1 < $1.1 }?.0
     // The word may be an argument of the default subcommand.
     guard best != nil || configuration.defaultSubcommand == nil else { return nil }
     let hint =
       best.map { "Did you mean '\($0)'?" } ?? "There are: \(names.joined(separator: ", "))."
     return "there is no command '\(word)'. \(hint)"
-  }
-
-  /// The number of insertions, deletions, replacements and swaps of adjacent characters that turn
-  /// one word into the other (Damerau, 1964).
-  static func distance(_ left: String, _ right: String) -> Int {
-    let (left, right) = (Array(left), Array(right))
-    var rows = [Array(0...right.count)]
-    for (i, a) in left.enumerated() {
-      var row = [i + 1]
-      for (j, b) in right.enumerated() {
-        var best = min(row[j] + 1, rows[i][j + 1] + 1, rows[i][j] + (a == b ? 0 : 1))
-        if i > 0, j > 0, a == right[j - 1], left[i - 1] == b {
-          best = min(best, rows[i - 1][j - 1] + 1)
-        }
-        row.append(best)
-      }
-      rows.append(row)
-    }
-    return rows[left.count][right.count]
   }
 }

@@ -83,10 +83,13 @@ package enum Terminal {
   /// Writes an error message to standard error, with the program's name as prefix.
   package static func complain(_ text: String) { note("\(program): \(text)") }
 
-  /// Writes a line to standard error, no wider than the terminal.
+  /// Writes lines to standard error, no wider than the terminal. Messages repeat what was typed or
+  /// read, so control characters are shown, not sent.
   package static func note(_ text: String) {
     endProgress()
-    write(folded(text, to: errorWidth) + "\n")
+    let lines = text.unicodeScalars.split(separator: "\n", omittingEmptySubsequences: false)
+    let shown = lines.map { String($0).printable }.joined(separator: "\n")
+    write(folded(shown, to: errorWidth) + "\n")
   }
 
   private static let errorWidth = width(of: STDERR_FILENO)

@@ -33,6 +33,13 @@ public enum NameText {
     return range.count == bytes.count ? bytes : Array(bytes[range])
   }
 
+  /// A typed name without White_Space at both ends, as a payment would store it.
+  package static func trimmed(_ name: String) -> String {
+    let bytes = Array(name.utf8)
+    guard let range = try? trimmedRange(bytes.span.bytes) else { return name }
+    return String(decoding: bytes[range], as: UTF8.self)
+  }
+
   /// Whether the bytes at `range` are an account name as ``accountName(_:)`` returns it.
   @inline(__always)
   static func isAccountName(_ range: Range<Int>, in bytes: borrowing RawSpan) -> Bool {

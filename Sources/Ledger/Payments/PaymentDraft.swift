@@ -83,7 +83,9 @@ public struct PaymentDraft: Hashable, Sendable {
     reference = try Self.reference(request.reference)
     if let text = request.transactionID {
       do { id = try TransactionID(validating: text.span.bytes) } catch {
-        throw .transactionIDInvalid
+        let scalars = String(decoding: text, as: UTF8.self).unicodeScalars.map(\.value)
+        let refused = scalars.first { !(0x21...0x7e).contains($0) }
+        throw refused.map { .forbiddenScalar(.transactionID, $0) } ?? .transactionIDInvalid
       }
     } else {
       id = makeID()
@@ -141,7 +143,8 @@ extension PaymentProblem {
     switch problem {
     case .empty: self = .empty(field)
     case .tooLong: self = .tooLong(field)
-    case .notUTF8, .forbiddenScalar: self = .invalid(field)
+    case .notUTF8: self = .invalid(field)
+    case .forbiddenScalar(let scalar): self = .forbiddenScalar(field, scalar)
     }
   }
 }

@@ -1,3 +1,5 @@
+import PlainText
+
 /// A field of a payment request, by its name in the API.
 public enum PaymentField: String, Sendable, CaseIterable {
   /// The amount of money.
@@ -12,6 +14,21 @@ public enum PaymentField: String, Sendable, CaseIterable {
   case transactionID = "transaction_id"
   /// Free text that goes with the payment.
   case reference
+
+  /// The field that a key means if case, `_`, `-` and spaces do not count: `transactionId`.
+  package init?(loosely key: String) {
+    guard let field = Self.bySimpleName[Self.simpleName(key)] else { return nil }
+    self = field
+  }
+
+  /// A key or the name of a column in lower case, without `_`, `-` and white space.
+  package static func simpleName(_ key: String) -> String {
+    let scalars = key.lowercased().unicodeScalars
+    return String(scalars.filter { $0 != "_" && $0 != "-" && !$0.properties.isWhitespace })
+  }
+
+  private static let bySimpleName = Dictionary(
+    uniqueKeysWithValues: allCases.map { (simpleName($0.rawValue), $0) })
 }
 
 /// The reason why a payment was refused before it was logged. ``code`` is stable; ``sentence`` is
@@ -25,8 +42,11 @@ public enum PaymentProblem: Error, Hashable, Sendable {
   case empty(PaymentField)
   /// A name or reference has too many Unicode scalars.
   case tooLong(PaymentField)
-  /// A name or reference contains characters that ``NameText`` forbids.
+  /// A name or reference is not UTF-8.
   case invalid(PaymentField)
+  /// A name or reference has a character that ``NameText`` forbids, or an id one that is not
+  /// visible ASCII.
+  case forbiddenScalar(PaymentField, UInt32)
   /// The amount is not a JSON number.
   case amountNotANumber
   /// The amount is zero or less.
@@ -49,7 +69,7 @@ public enum PaymentProblem: Error, Hashable, Sendable {
     case .notText(let field): "\(field.rawValue)_not_text"
     case .empty(let field): "\(field.rawValue)_empty"
     case .tooLong(let field): "\(field.rawValue)_too_long"
-    case .invalid(let field): "\(field.rawValue)_invalid"
+    case .invalid(let field), .forbiddenScalar(let field, _): "\(field.rawValue)_invalid"
     case .amountNotANumber: "amount_not_a_number"
     case .amountNotPositive: "amount_not_positive"
     case .amountTooPrecise: "amount_too_precise"
@@ -64,7 +84,7 @@ public enum PaymentProblem: Error, Hashable, Sendable {
   public var field: PaymentField {
     switch self {
     case .missing(let field), .notText(let field), .empty(let field), .tooLong(let field),
-      .invalid(let field):
+      .invalid(let field), .forbiddenScalar(let field, _):
       field
     case .amountNotANumber, .amountNotPositive, .amountTooPrecise, .amountTooLarge: .amount
     case .sameAccount: .receiver
@@ -84,13 +104,18 @@ public enum PaymentProblem: Error, Hashable, Sendable {
       "\(field.label) must have at most \(field.scalarCountMax) characters; shorten it"
     case .invalid(let field):
       "\(field.label) must be text without control or invisible characters; remove them"
+    case .forbiddenScalar(.transactionID, let scalar):
+      "\(Self.transactionIDInvalid.sentence); it has \(ReportText.codePoint(scalar))"
+    case .forbiddenScalar(let field, let scalar):
+      "\(field.label) must be text without control or invisible characters; remove "
+        + ReportText.codePoint(scalar)
     case .amountNotANumber: "Amount must be a JSON number such as 150.75, without quotes"
     case .amountNotPositive: "Amount must be positive"
     case .amountTooPrecise(let currency):
       "Amount must have at most \(currency.exponent) decimals in \(currency.code); round it"
     case .amountTooLarge(let currency, let limit):
       "Amount must be at most \(Amount.text(minorUnits: Int128(limit), currency: currency)) "
-        + "\(currency.code); split the payment"
+        + "\(currency.code) (the setting payment.amount_max); split the payment"
     case .sameAccount: "Sender and receiver must be different accounts"
     case .currencyUnknown:
       "Currency must be an active ISO 4217 code in three upper-case letters, such as USD"

@@ -2,6 +2,7 @@ import Bytes
 import Configuration
 import HostFiles
 import JSONText
+import PlainText
 import SegmentLog
 
 /// Reads and validates a settings file.
@@ -22,7 +23,9 @@ struct SettingsFile {
   static func read(_ path: String) throws(SettingsProblem) -> [String: ConfigContent] {
     let bytes: [UInt8]
     let files = GivenFiles()
-    do throws(FileError) { bytes = try files.content(path, byteCountMax: byteCountMax) } catch {
+    do throws(FileError) {
+      bytes = SavedText.utf8(try files.content(path, byteCountMax: byteCountMax))
+    } catch {
       throw .unreadable(path: path, reason: "\(error)")
     }
     var file = SettingsFile(path: path, bytes: bytes, scanner: JSONScanner(bytes.span.bytes))
@@ -114,7 +117,10 @@ struct SettingsFile {
   }
 
   private func problem(_ error: JSONError) -> SettingsProblem {
-    problem(at: error.offset, "this is not JSON (RFC 8259): \(error.explanation)")
+    let rest = bytes.dropFirst(error.offset)
+    let isComment = ["//", "/*", "#"].contains { rest.starts(with: $0.utf8) }
+    let cause = isComment ? "JSON has no comments; remove this one" : error.explanation
+    return problem(at: error.offset, "this is not JSON (RFC 8259): \(cause)")
   }
 
   /// `offset`: position in bytes. White space at this position is skipped.

@@ -1,3 +1,5 @@
+import PlainText
+
 /// A chart of grouped bars: one group for each case, with one bar for each series.
 struct BarPanel: Sendable {
   struct Series: Sendable {
@@ -103,7 +105,7 @@ struct BarChart: Sendable {
   private func label(
     _ content: String, x: Double, y: Double, anchor: String = "start", size: Int = 12
   ) -> String {
-    let escaped = content.replacing("&", with: "&amp;").replacing("<", with: "&lt;")
+    let escaped = Escaping.markup(content)
     return #"<text x="\#(text(x))" y="\#(text(y))" text-anchor="\#(anchor)" font-size="\#(size)">"#
       + "\(escaped)</text>"
   }

@@ -38,7 +38,7 @@ struct NodeFile: Equatable, Sendable {
     }
     let document: JSONDocument
     do {
-      document = try JSONDocument(parsing: Array(data))
+      document = try JSONDocument(parsing: SavedText.utf8(Array(data)))
     } catch {
       throw CommandFailure(.usage, "\(path) is not JSON. \(error.sentence)")
     }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandKit
+import Ledger
 import PlainText
 
 /// `syncpay balance`: the balances of accounts.
@@ -34,7 +35,8 @@ struct BalanceCommand: OperatorCommand {
       let reader = Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
       guard !accounts.isEmpty else { return try await reader.ledger(account: nil, consistency) }
       var rows: [LedgerRow] = []
-      for account in accounts {
+      for typed in accounts {
+        let account = NameText.trimmed(typed)
         let found = try await reader.ledger(account: account, consistency).filter {
           $0.account == account
         }

@@ -34,6 +34,9 @@ struct ExportCommand: OperatorCommand {
   @Option(help: "Continue an earlier export at this cursor.")
   var cursor: String?
 
+  @Flag(help: "In CSV, put no apostrophe before texts that begin with = + - or @.")
+  var rawText = false
+
   func validate() throws {
     guard nodes.format == .table else {
       throw ValidationError("--output csv or --output ndjson chooses the form.")
@@ -89,7 +92,7 @@ struct ExportCommand: OperatorCommand {
       (column, column == "sequence" ? transaction["event"]?["sequence"] : transaction[column])
     }
     guard output == .ndjson else {
-      return values.map { CSVReader.field($0.1?.text ?? "") }.joined(separator: ",")
+      return Escaping.csv(values.map { $0.1?.text ?? "" }, guardsFormulas: !rawText)
     }
     return JSONDocument.object(
       values.compactMap { name, value in value.map { .init(name: name, value: $0) } }
