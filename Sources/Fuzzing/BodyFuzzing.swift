@@ -62,14 +62,17 @@ enum BodyFuzzing {
     let span = bytes.span.bytes
     var scanner = JSONScanner(span, limits: PaymentBody.limits)
     guard case .object = try scanner.value(in: span) else { return nil }
+    var found: [UInt8]?
     while let key = try scanner.member(in: span) {
-      let value = try scanner.value(in: span)
-      if key.text(in: span) == "amount", case .number(let number) = value {
-        return number.text(in: span)
+      let (name, value) = (key.text(in: span), try scanner.value(in: span))
+      if PaymentField(loosely: name) == .amount {
+        if case .number(let number) = value { found = number.text(in: span) }
+        if case .string(let digits) = value { found = digits.utf8(in: span) }
+        if name == "amount" { break }
       }
       try scanner.skipRest(of: value, in: span)
     }
-    return nil
+    return found
   }
 
   /// Checks that an accepted payment can be encoded as a record and decoded again.

@@ -17,7 +17,7 @@ struct AnswerText {
   /// `isTimeCertain`: whether the latest time of its stamp has passed; nil if the client did not
   /// ask.
   func settled(
-    _ record: PaymentRecord, duplicate: Bool, isTimeCertain: Bool? = nil
+    _ record: PaymentRecord, duplicate: Bool, isTimeCertain: Bool? = nil, ignored: [String] = []
   ) -> [UInt8] {
     var json = JSONWriter(capacity: 768)
     json.beginObject()
@@ -28,6 +28,7 @@ struct AnswerText {
       json.key("time_certain")
       json.boolean(isTimeCertain)
     }
+    json.ignoredFields(ignored)
     json.endObject()
     return json.bytes
   }

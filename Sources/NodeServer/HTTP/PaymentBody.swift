@@ -13,19 +13,23 @@ package enum PaymentBody {
   static let memberCountMax = 64
 
   /// Parses and validates a payment.
-  ///
-  /// Unknown fields are ignored, as in the earlier system. A repeated key is an error.
   package static func draft(
     _ bytes: borrowing RawSpan, rules: PaymentRules, makeID: () -> TransactionID
   ) throws(HTTPProblem) -> PaymentDraft {
-    try draft(request(bytes), rules: rules, makeID: makeID)
+    try draft(request(bytes).request, rules: rules, makeID: makeID)
   }
 
-  /// Parses a payment without validating it.
-  static func request(_ bytes: borrowing RawSpan) throws(HTTPProblem) -> PaymentRequest {
+  /// Parses a payment without validating it. A repeated key is an error.
+  ///
+  /// A key that differs from a field only in case, `_` or `-` is that field, if it is absent. Other
+  /// keys are ignored, as in the earlier system, and returned.
+  static func request(
+    _ bytes: borrowing RawSpan
+  ) throws(HTTPProblem) -> (request: PaymentRequest, ignored: [String]) {
     var reader = PaymentBodyReader(bytes)
     try reader.read(bytes)
-    return reader.request
+    let ignored = try reader.adoptOthers(bytes)
+    return (reader.request, ignored)
   }
 
   /// The id of a payment that ``request(_:)`` refused, as the client wrote it; nil if it has none
@@ -56,6 +60,17 @@ package enum PaymentBody {
   }
 }
 
+extension JSONWriter {
+  /// Adds the keys of a payment that were not read to its answer, if there are any.
+  mutating func ignoredFields(_ keys: [String]) {
+    guard !keys.isEmpty else { return }
+    key("ignored_fields")
+    beginArray()
+    for name in keys { string(name) }
+    endArray()
+  }
+}
+
 /// Parser state for one body.
 private struct PaymentBodyReader {
   private var scanner: JSONScanner
@@ -65,8 +80,8 @@ private struct PaymentBodyReader {
   private var field: PaymentField?
   /// Known fields that were read, one bit each.
   private var seen: UInt8 = 0
-  /// Keys of the ignored fields, to detect repetitions.
-  private var others: [JSONString] = []
+  /// The members whose keys are not exactly those of fields.
+  private var others: [(key: JSONString, value: JSONValue)] = []
   private var memberCount = 0
 
   init(_ bytes: borrowing RawSpan) {
@@ -84,7 +99,10 @@ private struct PaymentBodyReader {
             .tooManyMembers(limit: PaymentBody.memberCountMax), at: key.range.lowerBound - 1))
       }
       if let known = Self.field(key, in: bytes) {
-        try readField(known, key, bytes)
+        field = known
+        try claim(known, key)
+        try set(known, to: try self.value(bytes), bytes)
+        field = nil
       } else {
         try skipOther(key, bytes)
       }
@@ -92,14 +110,32 @@ private struct PaymentBodyReader {
     do { try scanner.finish(in: bytes) } catch { throw problem(error) }
   }
 
-  private mutating func readField(
-    _ known: PaymentField, _ key: JSONString, _ bytes: borrowing RawSpan
+  /// Reads absent fields from keys in another spelling. Returns the keys that remain ignored.
+  mutating func adoptOthers(_ bytes: borrowing RawSpan) throws(HTTPProblem) -> [String] {
+    let exact = seen
+    var ignored: [String] = []
+    for (key, value) in others {
+      let name = key.text(in: bytes)
+      guard let known = PaymentField(loosely: name), exact & Self.bit(known) == 0, value != .null
+      else {
+        ignored.append(name)
+        continue
+      }
+      field = known
+      try claim(known, key)
+      try set(known, to: value, bytes)
+    }
+    return ignored
+  }
+
+  private mutating func claim(_ known: PaymentField, _ key: JSONString) throws(HTTPProblem) {
+    guard seen & Self.bit(known) == 0 else { throw duplicate(key) }
+    seen |= Self.bit(known)
+  }
+
+  private mutating func set(
+    _ known: PaymentField, to value: JSONValue, _ bytes: borrowing RawSpan
   ) throws(HTTPProblem) {
-    field = known
-    let bit = Self.bit(known)
-    guard seen & bit == 0 else { throw duplicate(key) }
-    seen |= bit
-    let value = try value(bytes)
     if known == .amount {
       switch value {
       case .number(let number): request.amount = number.text(in: bytes)
@@ -111,15 +147,15 @@ private struct PaymentBodyReader {
       guard case .string(let string) = value else { throw HTTPProblem(.notText(known)) }
       set(known, to: string.utf8(in: bytes))
     }
-    field = nil
   }
 
   private mutating func skipOther(
     _ key: JSONString, _ bytes: borrowing RawSpan
   ) throws(HTTPProblem) {
-    for other in others where other.equals(key, in: bytes) { throw duplicate(key) }
-    others.append(key)
-    do { try scanner.skip(in: bytes) } catch { throw problem(error) }
+    for other in others where other.key.equals(key, in: bytes) { throw duplicate(key) }
+    let value = try value(bytes)
+    others.append((key, value))
+    do { try scanner.skipRest(of: value, in: bytes) } catch { throw problem(error) }
   }
 
   private mutating func set(_ known: PaymentField, to text: [UInt8]) {

@@ -19,18 +19,22 @@ struct PaymentList {
   private(set) var ids: [TransactionID?] = []
   /// The other payments, by their position in the request.
   private(set) var refusals: [Int: Refusal] = [:]
+  /// The keys that were not read, by the position of their payment.
+  private var ignored: [Int: [String]] = [:]
 
   private let party: RequestParty
+  private let key: IdempotencyKey
   private let rules: PaymentRules
   private let countMax: Int
   private let makeID: () -> TransactionID
 
   /// No payments yet. `party`: who sent them. `countMax`: most payments of one request.
   init(
-    from party: RequestParty, rules: PaymentRules, countMax: Int,
+    from party: RequestParty, key: IdempotencyKey, rules: PaymentRules, countMax: Int,
     makeID: @escaping () -> TransactionID
   ) {
     self.party = party
+    self.key = key
     self.rules = rules
     self.countMax = countMax
     self.makeID = makeID
@@ -96,7 +100,11 @@ struct PaymentList {
   private mutating func add(_ payment: borrowing RawSpan) {
     var id: [UInt8]?
     do throws(HTTPProblem) {
-      let request = try PaymentBody.request(payment)
+      var (request, others) = try PaymentBody.request(payment)
+      if !others.isEmpty { ignored[ids.count] = others }
+      if request.transactionID == nil {
+        request.transactionID = try key.id(position: ids.count + 1)
+      }
       id = request.transactionID
       var draft = try PaymentBody.draft(request, rules: rules, makeID: makeID)
       try party.require(draft.sender, field: "sender")
@@ -130,6 +138,7 @@ extension PaymentList {
       } else if let refusal = refusals[position] {
         write(refusal.problem, refusal.id, to: &json)
       }
+      json.ignoredFields(ignored[position] ?? [])
       json.endObject()
       if isLines { json.endLine() }
     }

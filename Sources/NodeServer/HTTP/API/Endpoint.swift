@@ -76,6 +76,8 @@ struct EndpointRequest: Sendable {
   var body = ByteBuffer()
   /// The form of the body.
   var content = BodyContent.json
+  /// The id of payments that have none.
+  var idempotencyKey = IdempotencyKey()
 
   /// Parses the body with `read`.
   func read<Value>(

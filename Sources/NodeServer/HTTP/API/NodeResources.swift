@@ -65,19 +65,20 @@ extension NodeResources {
   /// Answers a request after its body was read.
   func answer(
     _ target: EndpointTarget, from party: RequestParty = .anyone, body: ByteBuffer = ByteBuffer(),
-    content: BodyContent = .json
+    content: BodyContent = .json, key: IdempotencyKey = IdempotencyKey()
   ) async -> HTTPAnswer {
     let endpoint = target.endpoint
     guard endpoint.isShort else {
       return await withTaskExecutorPreference(globalConcurrentExecutor) {
-        await answer(target, party, body, content)
+        await answer(target, party, body, content, key)
       }
     }
-    return await answer(target, party, body, content)
+    return await answer(target, party, body, content, key)
   }
 
   private func answer(
-    _ target: EndpointTarget, _ party: RequestParty, _ body: ByteBuffer, _ content: BodyContent
+    _ target: EndpointTarget, _ party: RequestParty, _ body: ByteBuffer, _ content: BodyContent,
+    _ key: IdempotencyKey
   ) async -> HTTPAnswer {
     let endpoint = target.endpoint
     do throws(HTTPProblem) {
@@ -88,7 +89,8 @@ extension NodeResources {
         ? QueryText() : try QueryText(target.query, known: endpoint.parameters)
       return try await endpoint.answer(
         EndpointRequest(
-          name: target.name, query: query, party: party, body: body, content: content), self)
+          name: target.name, query: query, party: party, body: body, content: content,
+          idempotencyKey: key), self)
     } catch {
       return HTTPAnswer(error)
     }

@@ -51,7 +51,7 @@ extension Endpoint {
     let isLines = request.content == .jsonLines
     let list = try request.read { body throws(HTTPProblem) in
       var list = PaymentList(
-        from: request.party, rules: node.identity.rules,
+        from: request.party, key: request.idempotencyKey, rules: node.identity.rules,
         countMax: node.identity.requestPaymentsMax, makeID: node.makeTransactionID)
       if isLines { try list.readLines(body) } else { try list.readArray(body) }
       return list
@@ -80,10 +80,12 @@ extension Endpoint {
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let wait = try PaymentWaitOption(request.query)
-    var draft = try request.read { body throws(HTTPProblem) in
-      try PaymentBody.draft(
-        body, rules: node.identity.rules, makeID: node.makeTransactionID)
+    var (fields, ignored) = try request.read { body throws(HTTPProblem) in
+      try PaymentBody.request(body)
     }
+    if fields.transactionID == nil { fields.transactionID = try request.idempotencyKey.id() }
+    var draft = try PaymentBody.draft(
+      fields, rules: node.identity.rules, makeID: node.makeTransactionID)
     try request.party.require(draft.sender, field: "sender")
     draft.principal = request.party.principal
     let record: PaymentRecord
@@ -106,7 +108,8 @@ extension Endpoint {
       case .certain: await node.payments.awaitPassed(record.stamp)
       }
     var answer = HTTPAnswer(
-      200, node.text.settled(record, duplicate: isDuplicate, isTimeCertain: isCertain))
+      200,
+      node.text.settled(record, duplicate: isDuplicate, isTimeCertain: isCertain, ignored: ignored))
     answer.isIdempotencyHit = isDuplicate
     return answer
   }

@@ -67,7 +67,8 @@ final class HTTPResponder: Sendable {
       switch facts.content(limit: byteCountMax(of: target.endpoint)) {
       case .failure(let problem): answer = HTTPAnswer(problem)
       case .success(let content):
-        answer = await node.answer(target, from: party, body: body, content: content)
+        answer = await node.answer(
+          target, from: party, body: body, content: content, key: facts.idempotencyKey)
       }
     case .success(let target): answer = await node.answer(target, from: party)
     }

@@ -6,6 +6,7 @@ struct RequestFacts: Sendable {
   /// What the client asked for, even if it may not use it.
   private let endpoint: Endpoint?
   private(set) var authorization: String?
+  private(set) var idempotencyKey = IdempotencyKey()
   private(set) var expectsContinue = false
   /// The method, as a label for metrics.
   let method: String
@@ -51,6 +52,7 @@ struct RequestFacts: Sendable {
       case .transferEncoding: isChunked = true
       // A client of HTTP/1.0 would take the interim answer for the final one (RFC 9110 §10.1.1).
       case .expect: expectsContinue = !isOldVersion && value.lowercased() == "100-continue"
+      case .idempotencyKey: idempotencyKey.values.append(value)
       case .upgrade: leavesHTTP = true
       case nil: break
       }
@@ -63,6 +65,7 @@ struct RequestFacts: Sendable {
     case contentType = "content-type"
     case contentEncoding = "content-encoding"
     case contentLength = "content-length"
+    case idempotencyKey = "idempotency-key"
     case transferEncoding = "transfer-encoding"
 
     private static let byLength: [[Name]] = (0...17).map { length in
