@@ -100,6 +100,7 @@ let package = Package(
     library("Telemetry"),
     library("Ledger", ["CCacheLine", "Bytes", "HybridTime", "JSONText", "PlainText"]),
     library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
+    library("PaymentFiles", ["JSONText", "PlainText", "Ledger", "SegmentLog"]),
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
     library("FormatOne", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
     library("Trust", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
@@ -152,7 +153,7 @@ let package = Package(
       "Fuzzing",
       [
         "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
-        "FormatOne", "Replica", "NodeServer",
+        "FormatOne", "PaymentFiles", "Replica", "NodeServer",
       ]),
     library(
       "NodeCommand",
@@ -166,7 +167,8 @@ let package = Package(
       "syncpay",
       [
         "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence", "Ledger",
-        "SegmentLog", "Audit", "HostFiles", "Certificates", "CommandKit", x509, arguments,
+        "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit", x509,
+        arguments,
       ]),
     command(
       "syncpay-audit",
@@ -190,6 +192,9 @@ let package = Package(
     tests("RaftTests", ["Bytes", "Raft"]),
     tests("LedgerTests", ["Bytes", "HybridTime", "JSONText", "Ledger"]),
     tests("SegmentLogTests", ["Bytes", "Evidence", "HybridTime", "SegmentLog", "HostFiles"]),
+    tests(
+      "PaymentFilesTests",
+      ["HostFiles", "Ledger", "PaymentFiles", "SegmentLog"]),
     tests("CertificatesTests", ["Certificates", "Bytes", x509]),
     tests("TimelineTests", ["Bytes", "HybridTime", "Timeline"]),
     tests(
@@ -223,7 +228,7 @@ let package = Package(
         "Trust", "Telemetry", "Certificates", "HostFiles", "Replica", "NodeRuntime", "NodeServer",
         "Audit", "CommandKit", "CHost", nioCore, nioPosix, x509, crypto, lifecycle, logging,
       ]),
-    tests("FuzzingTests", ["Fuzzing"]),
+    tests("FuzzingTests", ["Bytes", "Fuzzing"]),
     tests("SyncpayKitTests", ["SyncpayKit"]),
     tests("PlainTextTests", ["Bytes", "JSONText", "PlainText", "Telemetry"]),
     tests("CommandKitTests", ["Audit", "CommandKit", "JSONText", "PlainText", arguments]),

@@ -12,6 +12,7 @@ there is no answer, run the same command again: the ids prevent that anything is
 
 import csv
 import decimal
+import re
 import struct
 import sys
 import urllib.error
@@ -87,6 +88,14 @@ def fields(payment):
         yield "reference", text(reference)
 
 
+def unguarded(row: dict[str, str]) -> dict[str, str]:
+    """A row without the apostrophes that `syncpay export` puts before formulas."""
+    if "processed_by" not in row:
+        return row
+    return {name: re.sub("^'(?='*[-=+@])", "", text) if isinstance(text, str) else text
+            for name, text in row.items()}
+
+
 def requests(payments):
     """Divides payments into request bodies; yields each with its payments.
 
@@ -154,7 +163,7 @@ def main():
         sys.exit(__doc__)
     is_complete = True
     with open(sys.argv[2], newline="", encoding="utf-8-sig") as file:
-        for body, batch in requests(csv.DictReader(file)):
+        for body, batch in requests(map(unguarded, csv.DictReader(file))):
             if body is None:
                 is_complete = False
                 print(batch[0].get("transaction_id"), f"not sent: {batch[1]}", 0, sep="\t")

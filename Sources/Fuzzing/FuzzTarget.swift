@@ -15,6 +15,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
   case evidence
   /// A segment, a hard state or the records of a batch in format 1.
   case formatOne = "format-1"
+  /// A file with payments, in CSV or JSON.
+  case paymentFile = "payment-file"
 
   /// Decodes `bytes` and checks the properties that must hold for every input.
   public func run(_ bytes: UnsafeRawBufferPointer) {
@@ -26,6 +28,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .httpBody: BodyFuzzing.run(input)
     case .evidence: EvidenceFuzzing.run(input)
     case .formatOne: FormatOneFuzzing.run(input)
+    case .paymentFile: PaymentFileFuzzing.run(input)
     }
   }
 
@@ -38,6 +41,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .httpBody: BodySeeds.all
     case .evidence: EvidenceSeeds.all
     case .formatOne: FormatOneSeeds.all
+    case .paymentFile: PaymentFileSeeds.all
     }
   }
 }

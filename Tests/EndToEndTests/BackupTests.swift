@@ -111,12 +111,10 @@ extension EndToEnd {
           to: URL(fileURLWithPath: log + "/00000000000000000001.lz4"))
         let unfinished = try restore(path + ".partial", folder.path + "/none")
         #expect(unfinished.status == 1 && unfinished.errors.contains("not a complete backup"))
-        // A later run continues an interrupted backup, and detects files that do not belong to the
-        // log.
-        let wrong = try backup(cluster, path)
-        #expect(wrong.status == 1 && !files.fileExists(atPath: path), "\(wrong)")
-        try files.removeItem(atPath: path + ".partial")
-        try #require(try backup(cluster, path).status == 0)
+        // A later run detects files that do not belong to the log, and begins anew.
+        let anew = try backup(cluster, path)
+        try #require(anew.status == 0 && anew.errors.contains("copying again"), "\(anew)")
+        #expect(!files.fileExists(atPath: path + ".partial"))
         #expect(try backup(cluster, path).status == 1, "the backup already exists")
 
         let segment = path + "/log/00000000000000000001.lz4"

@@ -207,21 +207,21 @@ extension EndToEnd {
         try Data("transaction_id,sender,receiver,amount\nq,a,b,1\nq2,a".utf8)
           .write(to: URL(filePath: broken))
         let partly = try run("syncpay", ["pay", "--file", broken] + nodes)
-        #expect(partly.status == 64 && partly.output.contains("1 payments: 1 made"), "\(partly)")
+        #expect(partly.status == 64 && partly.errors.contains("Nothing was paid"), "\(partly)")
         let again = try run("syncpay", ["pay", "--file", file] + nodes)
         #expect(again.output.contains("20000 made before, 2 refused"), "\(again)")
         let exported = try run("syncpay", ["export"] + nodes)
-        #expect(exported.status == 0 && exported.lines.count == 20_002, "\(exported.errors)")
+        #expect(exported.status == 0 && exported.lines.count == 20_001, "\(exported.errors)")
         try Data(exported.output.utf8).write(to: URL(filePath: file))
         let copied = try run("syncpay", ["pay", "--file", file] + nodes)
-        #expect(copied.output.contains("20001 payments: 0 made, 20001 made before"), "\(copied)")
+        #expect(copied.output.contains("20000 payments: 0 made, 20000 made before"), "\(copied)")
         // The second implementation of the packed form means the same payments.
         if let python = SecondReader.python {
           let tool = SecondReader.repository + "/tools/pay_batches.py"
           let packed = try run(
             python, [tool, "http://127.0.0.1:\(cluster.nodes[1].httpPort)", file])
           #expect(packed.status == 0, "\(packed.errors)")
-          #expect(packed.lines.count { $0.contains("applied before") } == 20_001)
+          #expect(packed.lines.count { $0.contains("applied before") } == 20_000)
         }
         #expect(try cluster.nodes[2].balances()["bob, the \"best\""] == "200.00")
       }
@@ -300,14 +300,14 @@ extension EndToEnd {
           .write(to: URL(filePath: file))
         let without = try run("syncpay", ["pay", "--file", file] + nodes)
         #expect(without.status == 64 && without.errors.contains("--ids"), "\(without)")
-        let first = try run("syncpay", ["pay", "--file", file, "--ids", "may"] + nodes)
+        let first = try run("syncpay", ["pay", "--file", file, "--ids", "wage"] + nodes)
         #expect(first.status == 1 && first.output.contains("2 made, 1 refused"), "\(first)")
-        let again = try run("syncpay", ["pay", "--file", file, "--ids", "may"] + nodes)
+        let again = try run("syncpay", ["pay", "--file", file, "--ids", "wage"] + nodes)
         #expect(again.status == 64 && again.errors.contains("exists"), "\(again)")
         // The refused line is removed.
         let copy = file + ".with-ids"
         let lines = try String(contentsOfFile: copy, encoding: .utf8).split(separator: "\n")
-        try #require(lines.count == 4 && lines[1].hasPrefix("may-2,firm,firm"), "\(lines)")
+        try #require(lines.count == 4 && lines[1].hasPrefix("wage-2,firm,firm"), "\(lines)")
         try Data((lines.prefix(1) + lines.dropFirst(2)).joined(separator: "\n").utf8)
           .write(to: URL(filePath: copy))
         let corrected = try run("syncpay", ["pay", "--file", copy] + nodes)
@@ -317,7 +317,7 @@ extension EndToEnd {
         let more = cluster.nodes[0].data + "/bonus.csv"
         let rows = lines.prefix(1) + lines.dropFirst(2) + [",firm,ben,4,,"]
         try Data(rows.joined(separator: "\n").utf8).write(to: URL(filePath: more))
-        let added = try run("syncpay", ["pay", "--file", more, "--ids", "may"] + nodes)
+        let added = try run("syncpay", ["pay", "--file", more, "--ids", "wage"] + nodes)
         #expect(added.output.contains("1 made, 2 made before"), "\(added)")
         #expect(try cluster.nodes[0].balances()["ben"] == "8.00")
         let latin = cluster.nodes[0].data + "/latin.csv"

@@ -1,6 +1,14 @@
 import CommandKit
 import PlainText
 
+/// A payment of a file.
+struct FilePayment: Sendable {
+  /// The line on which it begins, from 1.
+  let line: Int
+  /// The request, a JSON object in one line.
+  let body: [UInt8]
+}
+
 /// What became of a payment of a file.
 enum FileOutcome: Sendable {
   /// It was made. `isRepeated`: it had been made before; nil if an earlier request of this command,

@@ -11,6 +11,13 @@ struct Reader: Sendable {
   ///
   /// - Throws: `CommandFailure`: refused, with the node's message, or unreachable.
   func get(_ path: String, _ query: [(String, String?)] = []) async throws -> JSONDocument {
+    try await answer(path, query).body ?? .null
+  }
+
+  /// Like ``get(_:_:)``, but also returns a node's refusal that has one of these statuses.
+  func answer(
+    _ path: String, _ query: [(String, String?)], or statuses: [Int] = []
+  ) async throws -> Answer {
     let policy = RetryPolicy(total: timeout, attempt: timeout / max(nodes.count, 1))
     var rounds = NodeRounds(nodes, policy, silent: silent)
     var reasons: [String] = []
@@ -23,7 +30,8 @@ struct Reader: Sendable {
         reasons.append("\(node.name): \(error.reason)")
         continue
       }
-      if answer.isSuccess, let body = answer.body { return body }
+      if answer.isSuccess, answer.body != nil { return answer }
+      if answer.isOfNode, statuses.contains(answer.status) { return answer }
       guard answer.isWorthRetrying || answer.isSuccess || !answer.isOfNode else {
         throw CommandFailure(.refused, "\(node.name): \(answer.sentence)")
       }

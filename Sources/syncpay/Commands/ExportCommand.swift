@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandKit
+import PaymentFiles
 import PlainText
 import Synchronization
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandKit
 import Ledger
+import PaymentFiles
 import PlainText
 import Synchronization
 
@@ -20,23 +21,26 @@ struct PayCommand: OperatorCommand {
 
       With --file, the payments of a file are made, thousands in each request. It is CSV with a \
       header line (transaction_id, sender, receiver, amount, currency, reference; in any order), \
-      or has a JSON object in each line. The lines that were refused are printed, with the \
-      reason. Run the command again after an interruption: no payment is made twice, because each \
-      has its id. If the file has no ids, --ids NAME first writes a copy with ids, FILE.with-ids, \
-      and pays that; use the copy from then on. --timeout is the limit for each request.
+      or JSON. The whole file is read first: if something in it is ambiguous, nothing is paid. The \
+      lines that were refused are printed, with the reason. Run the command again after an \
+      interruption: no payment is made twice, because each has its id. If the file has no ids, \
+      --ids NAME first writes a copy with ids, FILE.with-ids, and pays that; use the copy from \
+      then on. --timeout is the limit for each request. PaymentFiles.md says how files are read.
 
       Exit codes: 0 the payment is on stable storage on a majority; 1 refused, with the node's \
       message; 2 no definite answer in time: run the command again with the printed --id; 64 the \
-      command line is invalid, or a line of the file cannot be read (those before it were sent); \
-      74 made, but standard output could not be written.
+      command line is invalid, or the file is ambiguous or cannot be read; 74 made, but standard \
+      output could not be written.
 
       Examples: syncpay pay --from alice --to bob --amount 150.75
         syncpay pay --file salaries.csv --ids salaries-2026-12
+        syncpay pay --file payouts.csv --from shop --column receiver=Payee --dry-run
       """)
 
   @OptionGroup var nodes: NodeOptions
 
-  @Option(name: .customLong("from"), help: "The account that pays.")
+  @Option(
+    name: .customLong("from"), help: "The account that pays; with --file, where it names none.")
   var sender: String?
 
   @Option(name: .customLong("to"), help: "The account that is paid.")
@@ -45,7 +49,7 @@ struct PayCommand: OperatorCommand {
   @Option(parsing: .unconditional, help: "The amount in digits: 150.75.")
   var amount: String?
 
-  @Option(help: "The currency's ISO 4217 code; default: the node's (USD).")
+  @Option(help: "The currency's ISO 4217 code; default: USD. With --file, where it names none.")
   var currency: String?
 
   @Option(help: "The transaction id, to send an earlier payment again.")
@@ -57,47 +61,52 @@ struct PayCommand: OperatorCommand {
   @Option(help: "Make the payments of this file; - for standard input.")
   var file: String?
 
-  @Option(
-    name: .customLong("ids"),
-    help: "With --file: write a copy of the file with ids that begin with this, and pay that.")
-  var idPrefix: String?
+  @Option(help: "The decimal mark of amounts, if one like 1.250 is ambiguous.")
+  var decimalMark: DecimalMark?
 
-  @Option(
-    help: ArgumentHelp(
-      "With --file: number of requests at a time. With more than one the payments are not made in"
-        + " the order of the file, which matters where accounts may not be overdrawn.",
-      valueName: "requests"))
-  var parallel = 1
+  @OptionGroup(title: "With --file") var fileOptions: FileOptions
 
-  func validate() throws {
-    guard (1...64).contains(parallel) else {
-      throw ValidationError("--parallel must be 1 to 64.")
-    }
+  mutating func validate() throws {
+    currency = currency.map { NameText.trimmed($0).uppercased() }
     guard file == nil else {
-      let others = [sender, receiver, amount, currency, id, reference]
-      guard others.allSatisfy({ $0 == nil }) else {
+      guard [receiver, amount, id, reference].allSatisfy({ $0 == nil }) else {
         throw ValidationError("with --file, the file says what is paid.")
       }
       return
     }
-    guard idPrefix == nil else { throw ValidationError("--ids is for payments of a --file.") }
+    if let option = fileOptions.given {
+      throw ValidationError("\(option) is for payments of a --file.")
+    }
     guard sender != nil, receiver != nil, let amount else {
       throw ValidationError("name --from, --to and --amount, or a --file.")
     }
     guard !amount.hasPrefix("-") else {
       throw ValidationError("the amount must be positive; to pay back, swap --from and --to.")
     }
-    guard case .number = try? JSONDocument(parsing: amount) else {
-      throw ValidationError("--amount must be digits such as 150.75; it is '\(amount)'.")
+    _ = try number(amount)
+  }
+
+  /// A typed amount as a JSON number.
+  private func number(_ typed: String) throws -> String {
+    guard let amount = AmountText(Array(typed.utf8)) else {
+      throw ValidationError("--amount must be digits such as 150.75; it is '\(typed)'.")
+    }
+    do {
+      let number = try amount.number(in: currency ?? Currency.usd.code, mark: decimalMark)
+      return String(decoding: number, as: UTF8.self)
+    } catch {
+      throw ValidationError(error.message)
     }
   }
 
   func perform() async throws {
     if let file {
-      return try await PayFile(path: file, idPrefix: idPrefix, requestsMax: parallel, nodes: nodes)
+      var reading = try fileOptions.reading()
+      (reading.sender, reading.currency, reading.decimalMark) = (sender, currency, decimalMark)
+      return try await PayFile(path: file, options: fileOptions, reading: reading, nodes: nodes)
         .run()
     }
-    guard let sender, let receiver, let amount else { return }
+    guard let sender, let receiver, let amount = try amount.map(number) else { return }
     let order = PaymentOrder(
       id: id ?? TransactionID.random().text, sender: sender, receiver: receiver, amount: amount,
       currency: currency, reference: reference)

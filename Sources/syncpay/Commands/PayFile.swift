@@ -3,16 +3,14 @@ import CommandKit
 import Glibc
 import HostFiles
 import Ledger
+import PaymentFiles
 import PlainText
 
 /// `syncpay pay --file`: makes the payments of a file.
 struct PayFile: Sendable {
   let path: String
-  /// First part of the ids of payments that have none.
-  let idPrefix: String?
-  /// Number of requests that are on their way at a time. With more than one, the payments are not
-  /// made in the order of the file.
-  let requestsMax: Int
+  let options: FileOptions
+  let reading: ReadingOptions
   let nodes: NodeOptions
 
   /// Most payments of a request, and most bytes. Nodes accept more by default.
@@ -41,16 +39,54 @@ struct PayFile: Sendable {
   }
 
   func run() async throws {
-    let path = try idPrefix.map { try PaymentFile.addIDs($0, to: self.path) } ?? path
+    do { try await readAndPay() } catch let fault as FileFault {
+      throw CommandFailure(.usage, fault.message + " Nothing was paid.")
+    }
+  }
+
+  private func readAndPay() async throws {
+    var host = try HostInput(path)
+    let copy = options.idPrefix.map { IDCopy(path: path, prefix: $0) }
+    try copy?.requirePossible(host.input)
+    let input = options.needsWholeFile ? try host.whole() : host.input
+    var file = try PaymentFile(onHost: input, reading)
+    if !input.isPipe { warn(file.survey) }
+    if options.dryRun { try file.showDryRun(nodes.format) }
+    try file.survey.require(options, mark: reading.decimalMark)
+    guard !options.dryRun else {
+      if let objection = copy?.objection(to: file) { throw FileFault(objection) }
+      guard file.survey.refusedCount > 0 else { return Terminal.note("Nothing was paid.") }
+      throw CommandFailure(
+        .refused, "payments not allowed: \(file.survey.refusedCount). Nothing was paid.")
+    }
+    if !input.isPipe, nodes.format == .table { Terminal.note(file.survey.sentence) }
     var (tally, fault) = try await nodes.withClient { client in
       let view = try await nodes.reachOne(client)
       guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
+      if let copy {
+        let reader = Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
+        try await copy.write(&file, reading, asking: reader)
+        host = try HostInput(copy.target)
+        file = try PaymentFile(onHost: host.input, reading.ofCopy)
+      }
+      let policy = RetryPolicy(total: nodes.timeoutDuration)
       return try await pay(
-        path,
-        BatchPayer(
-          client: client, nodes: view.nodes, policy: RetryPolicy(total: nodes.timeoutDuration)))
+        &file, of: host.byteCount, BatchPayer(client: client, nodes: view.nodes, policy: policy))
     }
-    report(&tally)
+    if input.isPipe {
+      warn(file.survey)
+      if nodes.format == .table, fault == nil { Terminal.note(file.survey.sentence) }
+    }
+    report(&tally, file.survey)
+    try conclude(tally, fault)
+  }
+
+  private func warn(_ survey: FileSurvey) {
+    for warning in survey.warnings { Terminal.complain("warning: \(warning)") }
+  }
+
+  /// Throws unless every payment was made.
+  private func conclude(_ tally: Tally, _ fault: CommandFailure?) throws {
     if let fault {
       let advice = " When that is corrected, run the same command again: no payment is made twice."
       throw CommandFailure(fault.reason, fault.message + (tally.total > 0 ? advice : ""))
@@ -72,11 +108,11 @@ struct PayFile: Sendable {
   }
 
   /// Sends the file. Stops reading it if payments have no definite answer, if the nodes refuse a
-  /// whole request, or at a line that cannot be read: the last two are faults.
+  /// whole request, or at a part of a pipe that cannot be read: the last two are faults.
   private func pay(
-    _ path: String, _ payer: BatchPayer
+    _ file: inout PaymentFile, of byteCount: Int?, _ payer: BatchPayer
   ) async throws -> (Tally, fault: CommandFailure?) {
-    var file = try PaymentFile(path)
+    let requestsMax = options.parallel
     var fault: CommandFailure?
     let start = ContinuousClock.now
     var tally = Tally()
@@ -106,7 +142,7 @@ struct PayFile: Sendable {
           fault = fault ?? batch.refusal
           show(batch, &tally)
         }
-        progress(tally, file.progress, since: start)
+        progress(tally, (file.byteCount, byteCount), since: start)
       }
     }
   }
@@ -114,17 +150,14 @@ struct PayFile: Sendable {
   private static func next(
     _ file: inout PaymentFile, _ fault: inout CommandFailure?
   ) -> [FilePayment] {
-    var payments: [FilePayment] = []
-    var byteCount = 0
-    do throws(CommandFailure) {
-      while payments.count < paymentsMax, byteCount < byteCountMax, let payment = try file.next() {
-        payments.append(payment)
-        byteCount += payment.body.count
+    do {
+      return try file.next(countMax: paymentsMax, byteCountMax: byteCountMax).map {
+        FilePayment(line: $0.line, body: $0.body)
       }
     } catch {
-      fault = error
+      fault = CommandFailure(.usage, error.message)
+      return []
     }
-    return payments
   }
 
   private func show(_ batch: Batch, _ tally: inout Tally) {
@@ -196,13 +229,13 @@ struct PayFile: Sendable {
     Terminal.progress(text)
   }
 
-  private func report(_ tally: inout Tally) {
+  private func report(_ tally: inout Tally, _ survey: FileSurvey) {
     guard nodes.format == .table else {
       let line: JSONDocument = [
         "payments": .number("\(tally.total)"), "made": .number("\(tally.made)"),
         "made_before": .number("\(tally.repeated)"),
         "made_now_or_before": .number("\(tally.madeOnce)"), "refused": .number("\(tally.refused)"),
-        "undecided": .number("\(tally.undecided)"),
+        "undecided": .number("\(tally.undecided)"), "totals": survey.totalsJSON,
       ]
       return tally.write(line.description)
     }

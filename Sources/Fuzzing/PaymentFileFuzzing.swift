@@ -1,0 +1,74 @@
+import Ledger
+import PaymentFiles
+
+/// Fuzzing of the reader of `syncpay pay --file`.
+enum PaymentFileFuzzing {
+  /// Reads the bytes as a file and as a pipe, with and without options.
+  static func run(_ bytes: [UInt8]) {
+    var plain = ReadingOptions()
+    plain.idPrefix = "run"
+    var numbered = plain
+    numbered.columns = [.receiver: "1", .amount: "2"]
+    (numbered.sender, numbered.currency, numbered.encoding) = ("shop", "EUR", "windows-1252")
+    for options in [plain, numbered] {
+      let piped = read(FileInput(bytes, pieceByteCount: 7, isPipe: true), options)
+      guard let (file, payments) = read(FileInput(bytes), options) else { continue }
+      precondition(payments.count == file.survey.rowCount, "every row that was counted is returned")
+      if options.encoding == nil {
+        precondition(
+          piped.map { drafts($0.payments).count } == drafts(payments).count,
+          "a short pipe is read like a file")
+      }
+      checkCopy(payments, isJSON: file.isJSON)
+    }
+  }
+
+  private static func read(
+    _ input: FileInput, _ options: ReadingOptions
+  ) -> (file: PaymentFile, payments: [ReadPayment])? {
+    guard var file = try? PaymentFile(input, options, heldCountMax: 2) else { return nil }
+    guard let payments = try? file.next(countMax: .max) else {
+      precondition(input.isPipe, "a fault of a file is found before its first payment")
+      return nil
+    }
+    return (file, payments)
+  }
+
+  private static func drafts(_ payments: [ReadPayment]) -> [PaymentDraft] {
+    payments.compactMap { try? $0.draft() }
+  }
+
+  /// Checks that the payments that can be made are read again as they are written.
+  private static func checkCopy(_ payments: [ReadPayment], isJSON: Bool) {
+    let header = (PaymentFile.columns + PaymentFile.addedColumns).joined(separator: ",")
+    var options = ReadingOptions()
+    (options.allowsSpreadsheetIDs, options.allowsSimilarNames) = (true, true)
+    for payment in payments where !drafts([payment]).isEmpty {
+      let copy = isJSON ? payment.json : "\(header)\n\(payment.csv),,,"
+      let again = read(FileInput(Array(copy.utf8)), options)
+      precondition(
+        again.map { drafts($0.payments) } == drafts([payment]), "a copy has the same payments")
+    }
+  }
+}
+
+/// A small file in each form.
+enum PaymentFileSeeds {
+  static var all: [[UInt8]] {
+    let wide = "\u{feff}Sender\tReceiver\tAmount\r\na\tJörg\t1'250.00\r\n".utf16
+    return texts.map { Array($0.utf8) } + [wide.flatMap { [UInt8($0 & 0xff), UInt8($0 >> 8)] }]
+  }
+
+  private static let header = "transaction_id,sender,receiver,amount,currency,reference"
+  private static let texts = [
+    "\(header)\nt-1,a,b,1250.00,EUR,rent\nt-1,a,b,1250,eur,rent\nt-2,a,\"b, \"\"c\"\"\",1.250,KWD,",
+    "\u{feff}sep=;\r\nPayments;;\r\n;;\r\nSender;Receiver;Amount;Currency\r\na;b;1.250,00 €;EUR\r\n",
+    "sender, receiver, amount,\ra, \"b\", $5,\r\r\nsender, receiver, amount,\ra, c, (1),\r",
+    "\(header),timestamp,sequence,processed_by\n000417,a,\"'=1+2\",1.5E3,JPY,\"x\ny\",1,2,n\n",
+    "\(header)\n2.02E+18,a,Jo\u{308}rg,\"1,25,000\",INR,\n12/02/26,a,J\u{f6}rg,.5,,\n",
+    "oda@example.org,\"100,45\",note\nivo,1.250,note\nTotal,\"1.350,45\",\n",
+    #"{"transactionId":417,"sender":"a","receiver":"b","amount":1.250,"reference":null,"x":[{}]}"#,
+    "[\n {\"sender\": \"a\",\n  \"receiver\": \"b\\\"}\", \"amount\": \"1 250,00\"},\n"
+      + #" {"sender":5,"Amount":true,"currency":"EUR","currency_code":"JPY"}]"#,
+  ]
+}

@@ -1,0 +1,115 @@
+package import Ledger
+package import SegmentLog
+
+/// Reads the payments of a file: CSV or JSON, as people and their programs save them.
+///
+/// A file is read to its end before its first payment is returned, so an ambiguous one pays
+/// nothing. A pipe is read as it comes: the same holds for each part of it.
+package struct PaymentFile {
+  /// The fields of `POST /payment`, in the order of the columns of an export.
+  package static let fields: [PaymentField] = [
+    .transactionID, .sender, .receiver, .amount, .currency, .reference,
+  ]
+  /// The names of these columns.
+  package static let columns = fields.map(\.rawValue)
+  /// Columns that `syncpay export` adds; they are not read.
+  package static let addedColumns = ["timestamp", "sequence", "processed_by"]
+
+  private let input: FileInput
+  /// Nil if the file has no rows.
+  private var rows: (any RowSource)?
+  private var cells: CellReader
+  private var surveyor: Surveyor
+  /// The number in the last id that the prefix gave, without the offset.
+  private var lastIDNumber = 0
+
+  /// Reads a whole file, or the header of a pipe.
+  ///
+  /// - Parameters:
+  ///   - input: its bytes.
+  ///   - options: what the file cannot say.
+  ///   - heldCountMax: number of ids, and of names, that are held in memory.
+  ///   - scratch: creates a temporary file for the others; nil if there is none.
+  package init(
+    _ input: FileInput, _ options: ReadingOptions, heldCountMax: Int = 98_304,
+    scratch: @escaping () -> (any LogFile)? = { nil }
+  ) throws(FileFault) {
+    self.input = input
+    cells = CellReader(options)
+    surveyor = Surveyor(options, heldCountMax: heldCountMax, scratch: input.isPipe ? nil : scratch)
+    try rewind()
+    guard !input.isPipe else { return }
+    while cells.mark == nil, let row = try rows?.next() { cells.learnMark(from: row) }
+    try rewind()
+    while let row = try rows?.next() { try surveyor.take(try cells.payment(row), row) }
+    try surveyor.finish()
+    try rewind()
+  }
+
+  /// Returns to the first payment of a file. A pipe cannot.
+  package mutating func rewind() throws(FileFault) {
+    var text = try TextSource(input, encoding: cells.options.encoding)
+    let signs = try text.firstSigns(2).text.utf8
+    guard signs.first != UInt8(ascii: "<") else {
+      throw FileFault(
+        "the file is XML or HTML, such as a pain.001 file for a bank or a spreadsheet's own form:"
+          + " save the payments as CSV or JSON.")
+    }
+    let isJSON = ["{", "[{", "[]"].contains { signs.starts(with: $0.utf8) }
+    rows = isJSON ? JSONRows(text, cells.options) : try CSVRows(text, cells.options)
+    lastIDNumber = 0
+  }
+
+  /// What has been read: all of a file, and of a pipe the parts so far.
+  package var survey: FileSurvey {
+    var survey = surveyor.survey
+    if let unread = rows?.unreadColumns, !unread.isEmpty {
+      let names = unread.map { Array($0.utf8).shown }.joined(separator: ", ")
+      survey.warnings.insert("these columns are not read: \(names).", at: 0)
+    }
+    return survey
+  }
+
+  /// Whether the file has JSON, not CSV.
+  package var isJSON: Bool { rows?.isJSON ?? false }
+
+  /// How the file is read, for people.
+  package var dialect: String {
+    guard let rows else { return "an empty file" }
+    let reason = cells.evidence.map { " (line \($0.line) has \($0.text.shown))" } ?? ""
+    return "\(rows.text.encoding), \(rows.dialect)"
+      + (cells.mark.map { ", decimal \($0)\(reason)" } ?? "")
+  }
+
+  /// Number of bytes that have been read since the beginning.
+  package var byteCount: Int { rows?.text.byteCount ?? 0 }
+
+  /// The next payments, up to a number and to about a length of their requests; none at the end.
+  package mutating func next(
+    countMax: Int, byteCountMax: Int = .max
+  ) throws(FileFault) -> [ReadPayment] {
+    var part: [FileRow] = []
+    var byteCount = 0
+    while part.count < countMax, byteCount < byteCountMax, let row = try rows?.next() {
+      part.append(row)
+      byteCount += row.byteCount
+      if input.isPipe { cells.learnMark(from: row) }
+    }
+    var payments: [ReadPayment] = []
+    payments.reserveCapacity(part.count)
+    for row in part {
+      var payment = try cells.payment(row)
+      if input.isPipe { try surveyor.take(payment, row) }
+      if let prefix = cells.options.idPrefix, payment.row[.transactionID] == nil {
+        // The number of its line, unless that has several payments.
+        lastIDNumber = max(lastIDNumber + 1, row.line)
+        let number = lastIDNumber + surveyor.survey.greatestIDNumber
+        payment.idNumber = number
+        payment.row[.transactionID] = Cell(bytes: Array("\(prefix)-\(number)".utf8))
+      }
+      payments.append(payment)
+    }
+    if input.isPipe { try surveyor.checkCurrencies() }
+    return payments
+  }
+}

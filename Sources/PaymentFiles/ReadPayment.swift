@@ -1,0 +1,65 @@
+import JSONText
+package import Ledger
+import PlainText
+
+/// A payment of a file, in the form that nodes take. They may still refuse it.
+package struct ReadPayment: Sendable {
+  var row: FileRow
+  /// The number in the id that a prefix gives it; nil if it has an id of its own.
+  package var idNumber: Int?
+
+  /// The line on which it begins, from 1.
+  package var line: Int { row.line }
+
+  /// The text of a field; empty if it is absent.
+  package subscript(field: PaymentField) -> String { row[field]?.bytes.text ?? "" }
+
+  /// The request, a JSON object in one line.
+  package var body: [UInt8] {
+    var json = JSONWriter(capacity: 256)
+    json.beginObject()
+    for (field, key) in Self.keys {
+      guard let cell = row[field] else { continue }
+      json.key(key)
+      if cell.isText { json.string(utf8: cell.bytes) } else { json.verbatim(cell.bytes) }
+    }
+    json.endObject()
+    return json.bytes
+  }
+
+  private static let keys: [(PaymentField, StaticString)] = [
+    (.transactionID, "transaction_id"), (.sender, "sender"), (.receiver, "receiver"),
+    (.amount, "amount"), (.currency, "currency"), (.reference, "reference"),
+  ]
+
+  /// The ``body`` with the other members that its object had.
+  package var json: String {
+    var bytes = body
+    bytes.insert(contentsOf: row.others.flatMap { [UInt8(ascii: ",")] + $0 }, at: bytes.count - 1)
+    return bytes.text
+  }
+
+  /// The payment as a line of CSV with ``PaymentFile/columns``. Formulas are guarded.
+  package var csv: String {
+    PaymentFile.fields.map { Escaping.csv([self[$0]], guardsFormulas: $0 != .amount) }
+      .joined(separator: ",")
+  }
+
+  private static let widestRules = PaymentRules(amountUnitsMax: PaymentRules.unitsMaxMax)
+
+  /// The payment as a node would record it. Throws if every node refuses it, whatever its settings.
+  package func draft() throws(PaymentProblem) -> PaymentDraft {
+    for field in PaymentFile.fields {
+      guard let cell = row[field], !cell.isText else { continue }
+      guard field == .amount else { throw .notText(field) }
+      guard cell.kind == .number else { throw .amountNotANumber }
+    }
+    let request = PaymentRequest(
+      amount: row[.amount]?.bytes, sender: row[.sender]?.bytes, receiver: row[.receiver]?.bytes,
+      currency: row[.currency]?.bytes, transactionID: row[.transactionID]?.bytes,
+      reference: row[.reference]?.bytes)
+    return try PaymentDraft(validating: request, rules: Self.widestRules ?? PaymentRules()) {
+      TransactionID(high: 0, low: 0)
+    }
+  }
+}

@@ -1,0 +1,57 @@
+package import Ledger
+
+/// What a person says about a file that the file cannot say itself.
+package struct ReadingOptions: Sendable {
+  /// The encoding, by a name that iconv(3) knows; nil: UTF-8 or UTF-16.
+  package var encoding: String?
+  /// The decimal mark of amounts in text; nil: the file must show it.
+  package var decimalMark: DecimalMark?
+  /// The column or key that has a field: its name, or in CSV its number, from 1.
+  package var columns: [PaymentField: String] = [:]
+  /// Names or numbers of columns and keys that are not read.
+  package var ignoredColumns: [String] = []
+  /// The sender of payments that have none.
+  package var sender: String?
+  /// The currency of payments that have none, in capitals.
+  package var currency: String?
+  /// First part of the ids of payments that have none; nil if there must be none.
+  package var idPrefix: String?
+  /// Whether an apostrophe before a formula is a guard that is removed; nil: in an export it is.
+  package var isTextGuarded: Bool?
+  /// Whether names that look alike are meant to be different accounts.
+  package var allowsSimilarNames = false
+  /// Whether ids that look as if a spreadsheet had changed them are meant.
+  package var allowsSpreadsheetIDs = false
+
+  /// No options: the file decides.
+  package init() {}
+}
+
+/// Why a file is not paid.
+package struct FileFault: Error, Equatable, Sendable {
+  /// The place, the value, the cause and the cure.
+  package let message: String
+
+  /// A fault of the whole file.
+  package init(_ message: String) { self.message = message }
+
+  init(line: Int, _ message: String) { self.message = "line \(line): \(message)" }
+}
+
+/// The bytes of a file or of a pipe.
+package struct FileInput {
+  /// Whether the bytes can be read only once.
+  package let isPipe: Bool
+  /// Returns some bytes from an offset on; none at the end.
+  package let read: (Int) throws(FileFault) -> [UInt8]
+
+  /// An input that is read by a function.
+  package init(isPipe: Bool, read: @escaping (Int) throws(FileFault) -> [UInt8]) {
+    (self.isPipe, self.read) = (isPipe, read)
+  }
+
+  /// Bytes in memory, which come in pieces of a length.
+  package init(_ bytes: [UInt8], pieceByteCount: Int = 64 << 10, isPipe: Bool = false) {
+    self.init(isPipe: isPipe) { Array(bytes.dropFirst($0).prefix(pieceByteCount)) }
+  }
+}

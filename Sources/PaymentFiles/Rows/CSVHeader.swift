@@ -1,0 +1,153 @@
+import Ledger
+
+/// The separator and the columns of a CSV file.
+struct CSVHeader {
+  /// The first one that fits is taken. A comma may also be a decimal mark, so it is the last.
+  private static let separators = Array("\t;|,".utf8)
+  /// Most lines up to the header.
+  private static let lineCountMax = 50
+
+  let separator: UInt8
+  let columns: [ColumnName]
+  /// Its line; nil if the file has none, and options give the columns by number.
+  private(set) var line: Int?
+  /// Whether a space follows each separator.
+  let isPadded: Bool
+
+  init(_ text: [UInt8], line: Int?, separator: UInt8, _ options: ReadingOptions) {
+    let cells = CSVRecord(text, separator: separator).cells
+    (self.separator, self.line) = (separator, line)
+    columns = cells.enumerated().map {
+      ColumnName(line == nil ? "" : $1.trimmed.text, number: $0 + 1, options)
+    }
+    isPadded = line != nil && cells.dropFirst().allSatisfy { $0.bytes.first == 0x20 }
+  }
+
+  func position(of field: PaymentField) -> Int? { columns.firstIndex { $0.fields.contains(field) } }
+
+  /// The number of cells that name a field by a word.
+  private static func namedCount(
+    _ text: [UInt8], _ separator: UInt8, _ options: ReadingOptions
+  ) -> Int {
+    CSVRecord(text, separator: separator).cells.prefix(1000).count {
+      let name = $0.trimmed.text
+      return PaymentField(loosely: name) != nil || !ColumnName(name, options).fields.isEmpty
+    }
+  }
+
+  /// A line as a header, with the separator under which it names most fields; nil if that is less
+  /// than two.
+  static func named(
+    by text: [UInt8], line: Int, separators: [UInt8] = separators, _ options: ReadingOptions
+  ) -> CSVHeader? {
+    let counts = separators.map { namedCount(text, $0, options) }
+    guard let most = counts.max(), most >= 2, let best = counts.firstIndex(of: most) else {
+      return nil
+    }
+    return CSVHeader(text, line: line, separator: separators[best], options)
+  }
+
+  /// Reads up to the header. Without a header, `first` is the first row. Nil if the file is empty.
+  static func find(
+    in source: inout TextSource, _ options: ReadingOptions
+  ) throws(FileFault) -> (header: CSVHeader, first: (line: Int, text: [UInt8])?)? {
+    var separators = separators
+    var titles: [(line: Int, text: [UInt8])] = []
+    while titles.count < lineCountMax {
+      let line = source.line
+      guard let text = try source.nextLine() else { break }
+      let word = text.drop { $0 == UInt8(ascii: "\"") }
+      if titles.isEmpty, word.count > 4, Array(word.prefix(4)).text.lowercased() == "sep=" {
+        separators = Array(word.dropFirst(4).prefix(1))
+        continue
+      }
+      guard text.contains(where: { !$0.isBlank && $0 != 0x22 && !separators.contains($0) }) else {
+        continue
+      }
+      if let header = named(by: text, line: line, separators: separators, options) {
+        try header.requireNoPayment(in: titles)
+        return (header, nil)
+      }
+      if let header = numbered(by: text, line: line, separators, options) {
+        try header.requireNoPayment(in: titles)
+        return (header, header.line == nil ? (line, text) : nil)
+      }
+      titles.append((line, text))
+    }
+    guard let first = titles.first else { return nil }
+    throw FileFault(
+      line: first.line,
+      "\(first.text.shown) does not name the columns, nor does a line below it. They are "
+        + PaymentFile.columns.joined(separator: ", ") + ". Give other names like --column"
+        + " receiver=Payee, or without a header numbers like --column receiver=1.")
+  }
+
+  /// The columns that options give by number, if the line has enough cells. It is a header if its
+  /// amount is a word.
+  private static func numbered(
+    by text: [UInt8], line: Int, _ separators: [UInt8], _ options: ReadingOptions
+  ) -> CSVHeader? {
+    guard let amount = options.columns[.amount].flatMap({ Int($0) }), amount > 0 else { return nil }
+    let needed = options.columns.values.compactMap { Int($0) }.max() ?? amount
+    for separator in separators {
+      let cells = CSVRecord(text, separator: separator).cells
+      guard cells.count >= max(needed, 2) else { continue }
+      let isWord = !cells[amount - 1].isBlank && !cells[amount - 1].bytes.contains(where: \.isDigit)
+      return CSVHeader(text, line: isWord ? line : nil, separator: separator, options)
+    }
+    return nil
+  }
+
+  /// Lines above the header are skipped, so none may be a payment.
+  private func requireNoPayment(in titles: [(line: Int, text: [UInt8])]) throws(FileFault) {
+    for title in titles {
+      let cells = CSVRecord(title.text, separator: separator).cells.filter { !$0.isBlank }
+      let needed = [.sender, .receiver, .amount].count { position(of: $0) != nil }
+      guard cells.count >= max(needed, 3), cells.contains(where: Self.isAmount) else { continue }
+      throw FileFault(
+        line: title.line,
+        "\(title.text.shown) looks like a payment, but stands above the line that names the"
+          + " columns. Move it below that, or remove it.")
+    }
+  }
+
+  private static func isAmount(_ cell: Cell) -> Bool {
+    cell.bytes.count { (0x61...0x7a).contains($0 | 0x20) } <= 3 && AmountText(cell.bytes) != nil
+  }
+
+  /// Throws unless the columns say who pays whom how much, and none of the others may matter.
+  func check(_ options: ReadingOptions) throws(FileFault) {
+    let line = line ?? 1
+    for field in PaymentFile.fields {
+      let name = field.rawValue
+      let count = columns.count { $0.fields.contains(field) }
+      guard count < 2 else {
+        throw FileFault(
+          line: line, "two columns are the \(name): remove one, or name it by number.")
+      }
+      guard count == 0 else { continue }
+      if let given = options.columns[field] {
+        throw FileFault(line: line, "none of the columns is '\(given)', which --column names.")
+      }
+      guard [.receiver, .amount].contains(field) || (field == .sender && options.sender == nil)
+      else { continue }
+      throw FileFault(
+        line: line,
+        "none of the columns is the \(name): name it with --column \(name)=NAME"
+          + (field == .sender ? ", or give the account with --from." : "."))
+    }
+    for (position, column) in columns.enumerated() where column.isUnknown {
+      if let field = column.nearFields.first(where: { self.position(of: $0) == nil }) {
+        throw column.fault(near: field, line: line)
+      }
+      guard self.position(of: .currency) == nil, options.currency == nil,
+        !column.name.isEmpty || self.line == nil
+      else { continue }
+      let name = column.name.isEmpty ? "\(position + 1)" : column.name
+      throw FileFault(
+        line: line,
+        "the column '\(name)' is not known, and nothing states the currency. Say --column"
+          + " 'currency=\(name)', or --currency CODE, or --ignore-column '\(name)' for USD.")
+    }
+  }
+}

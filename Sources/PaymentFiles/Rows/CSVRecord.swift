@@ -1,0 +1,60 @@
+/// Splits lines into cells (RFC 4180, with any separator).
+struct CSVRecord {
+  private static let quote = UInt8(ascii: "\"")
+
+  private let separator: UInt8
+  private(set) var cells: [Cell] = []
+  /// Whether the last cell is quoted, and continues on the next line.
+  private(set) var isOpen = false
+  /// Whether text follows the closing quotation mark of a cell.
+  private(set) var isMalformed = false
+
+  init(_ line: [UInt8], separator: UInt8) {
+    self.separator = separator
+    cells.reserveCapacity(9)
+    add(line)
+  }
+
+  /// Adds the cells of a line.
+  mutating func add(_ line: [UInt8]) {
+    var position = 0
+    if isOpen {
+      cells[cells.count - 1].bytes.append(0x0a)
+      position = readQuoted(line, from: 0) + 1
+    }
+    while position <= line.count, !isOpen, !isMalformed {
+      let start = line[position...].firstIndex { $0 != 0x20 } ?? line.count
+      if start < line.count, line[start] == Self.quote {
+        cells.append(Cell(bytes: [], kind: .quoted))
+        let end = readQuoted(line, from: start + 1)
+        // After a space, a quotation mark that does not enclose the cell is a part of its text.
+        guard start > position, isOpen || isMalformed else {
+          position = end + 1
+          continue
+        }
+        cells.removeLast()
+        (isOpen, isMalformed) = (false, false)
+      }
+      let end = line[position...].firstIndex(of: separator) ?? line.count
+      cells.append(Cell(bytes: Array(line[position..<end]), kind: .plain))
+      position = end + 1
+    }
+  }
+
+  /// Continues the last cell. Returns the position of the separator after it, or the line's end.
+  private mutating func readQuoted(_ line: [UInt8], from start: Int) -> Int {
+    var position = start
+    while let mark = line[position...].firstIndex(of: Self.quote) {
+      let isDoubled = mark + 1 < line.count && line[mark + 1] == Self.quote
+      cells[cells.count - 1].bytes += line[position..<mark + (isDoubled ? 1 : 0)]
+      position = mark + (isDoubled ? 2 : 1)
+      guard !isDoubled else { continue }
+      let end = line[position...].firstIndex { $0 != 0x20 } ?? line.count
+      (isOpen, isMalformed) = (false, end < line.count && line[end] != separator)
+      return end
+    }
+    cells[cells.count - 1].bytes += line[position...]
+    isOpen = true
+    return line.count
+  }
+}

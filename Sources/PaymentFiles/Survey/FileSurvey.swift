@@ -1,0 +1,29 @@
+package import Ledger
+
+/// What a file asks for, as far as it has been read.
+package struct FileSurvey: Sendable {
+  /// The payments in one currency.
+  package struct Total: Equatable, Sendable {
+    /// Their number.
+    package var count = 0
+    /// Their sum.
+    package var minorUnits: Int128 = 0
+  }
+
+  /// Number of rows.
+  package var rowCount = 0
+  /// The rows that can be paid, without those that repeat an earlier one.
+  package var totals: [Currency: Total] = [:]
+  /// Number of rows that every node refuses.
+  package var refusedCount = 0
+  /// The first of these, each with the reason.
+  package var firstRefused: [(line: Int, reason: String)] = []
+  /// Number of rows that equal an earlier one, with the same id.
+  package var repeatedCount = 0
+  /// The greatest number in ids of the form `PREFIX-number` that the file has; 0 if there is none.
+  package var greatestIDNumber = 0
+  /// Whether a spreadsheet would take a text for a formula.
+  package var hasFormulas = false
+  /// What a person should know before or after paying.
+  package var warnings: [String] = []
+}

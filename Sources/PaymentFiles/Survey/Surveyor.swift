@@ -1,0 +1,205 @@
+import Ledger
+import PlainText
+import SegmentLog
+
+/// Compares the rows of a file with each other, and sums them.
+struct Surveyor {
+  private enum Warning: Hashable {
+    case fragileID, repeatedRow, similarName, apostrophe, defaultCurrency
+  }
+
+  private let options: ReadingOptions
+  private(set) var survey = FileSurvey()
+  private var ids: Repeats
+  private var names: Repeats
+  private var warningCounts: [Warning: Int] = [:]
+  /// The first line whose currency is empty, the first without that key, and the first with
+  /// another currency than the one that these get.
+  private var currencies: (empty: Int?, absent: Int?, other: (line: Int, code: String)?)
+  private var previous: PaymentDraft?
+  private var isExported = false
+
+  init(_ options: ReadingOptions, heldCountMax: Int, scratch: (() -> (any LogFile)?)?) {
+    self.options = options
+    ids = Repeats(heldCountMax: heldCountMax, scratch: scratch)
+    names = Repeats(heldCountMax: heldCountMax, scratch: scratch)
+  }
+
+  /// Adds a warning, unless there are `countMax` of its kind.
+  private mutating func warn(_ kind: Warning, countMax: Int = 1, _ text: @autoclosure () -> String)
+  {
+    warningCounts[kind, default: 0] += 1
+    if warningCounts[kind, default: 0] <= countMax { survey.warnings.append(text()) }
+  }
+
+  /// Takes a payment, and the row from which it was read.
+  mutating func take(_ payment: ReadPayment, _ written: FileRow) throws(FileFault) {
+    let line = payment.line
+    survey.rowCount += 1
+    isExported = written.isExported
+    noteCurrency(payment, written)
+    noteTexts(payment, written)
+    try noteID(payment)
+    let draft: PaymentDraft
+    do { draft = try payment.draft() } catch {
+      survey.refusedCount += 1
+      if survey.firstRefused.count < 20 { survey.firstRefused.append((line, error.sentence)) }
+      return
+    }
+    try requireNoTotal(draft, line: line)
+    survey.totals[draft.currency, default: .init()].count += 1
+    survey.totals[draft.currency, default: .init()].minorUnits += Int128(draft.amountMinorUnits)
+    if draft.sender != previous?.sender { try noteName(draft.sender, line: line) }
+    if draft.receiver != previous?.receiver { try noteName(draft.receiver, line: line) }
+    previous = draft
+    guard let id = payment.row[.transactionID]?.bytes else { return }
+    let mention = Repeats.Mention(
+      key: Self.hash(id), content: Self.hash(draft), line: line, draft.amountMinorUnits,
+      draft.currency)
+    if let found = try ids.note(mention, text: id) { try take(id: found) }
+  }
+
+  private static func hash(_ bytes: [UInt8]) -> Int {
+    var hasher = Hasher()
+    bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
+    return hasher.finalize()
+  }
+
+  private static func hash(_ draft: PaymentDraft) -> Int {
+    var hasher = Hasher()
+    for text in [draft.sender, draft.receiver, draft.reference ?? []] { hasher.combine(hash(text)) }
+    hasher.combine(draft.amountMinorUnits)
+    hasher.combine(draft.currency)
+    return hasher.finalize()
+  }
+
+  private mutating func noteCurrency(_ payment: ReadPayment, _ written: FileRow) {
+    guard let cell = written[.currency] else {
+      currencies.absent = currencies.absent ?? payment.line
+      return
+    }
+    if cell.isBlank {
+      currencies.empty = currencies.empty ?? payment.line
+    } else if currencies.other == nil, payment[.currency] != options.currency ?? "USD" {
+      currencies.other = (payment.line, payment[.currency])
+    }
+  }
+
+  private mutating func noteTexts(_ payment: ReadPayment, _ written: FileRow) {
+    for field in PaymentFile.fields where field != .amount {
+      guard let cell = payment.row[field], Escaping.isFormula(cell.bytes) else { continue }
+      survey.hasFormulas = true
+      guard options.isTextGuarded == nil, !written.isExported,
+        written[field].map(CellReader.looksGuarded) == true
+      else { continue }
+      warn(
+        .apostrophe,
+        "line \(payment.line): \(cell.bytes.shown) is read with its apostrophe. If an export put"
+          + " that before a formula, say --guarded-text.")
+    }
+  }
+
+  private mutating func noteID(_ payment: ReadPayment) throws(FileFault) {
+    guard let id = payment.row[.transactionID]?.bytes else {
+      guard options.idPrefix == nil else { return }
+      throw FileFault(
+        "line \(payment.line) has no transaction_id, so the file could not be sent again safely."
+          + " Give each payment one, or let --ids NAME write a file in which each has one.")
+    }
+    if let prefix = options.idPrefix, id.starts(with: "\(prefix)-".utf8),
+      let number = Int(Array(id.dropFirst(prefix.utf8.count + 1)).text), number < 1 << 60
+    {
+      survey.greatestIDNumber = max(survey.greatestIDNumber, number)
+    }
+    guard warningCounts[.fragileID] == nil, SpreadsheetIDs.isFragile(id) else { return }
+    warn(
+      .fragileID,
+      "line \(payment.line): a spreadsheet saves ids like \(id.shown) as other numbers or as dates,"
+        + " and their payments would then be made again. Do not save this file with one.")
+  }
+
+  /// With `--from`, the row with the sum of a table would be a payment to an account "Total".
+  private func requireNoTotal(_ draft: PaymentDraft, line: Int) throws(FileFault) {
+    guard options.sender != nil,
+      survey.totals[draft.currency]?.minorUnits == Int128(draft.amountMinorUnits)
+    else { return }
+    let name = draft.receiver.text.lowercased()
+    guard ["total", "sum", "gesamt"].contains(where: name.contains) else { return }
+    throw FileFault(
+      line: line,
+      "\(draft.receiver.shown) gets the sum of the rows above. Remove the row if it is a total; if"
+        + " it is a payment, move it to the top.")
+  }
+
+  private mutating func noteName(_ name: [UInt8], line: Int) throws(FileFault) {
+    guard !options.allowsSimilarNames else { return }
+    // Strings are equal if they are canonically equivalent.
+    var seen = name.text
+    if name.contains(where: { $0 >= 0x80 }) {
+      seen = String(
+        String.UnicodeScalarView(seen.unicodeScalars.map { $0.properties.isWhitespace ? " " : $0 }))
+    }
+    let mention = Repeats.Mention(key: seen.hashValue, content: Self.hash(name), line: line)
+    if let found = try names.note(mention, text: name) { try take(name: found) }
+  }
+
+  private mutating func take(name found: Repeats.Repeat) throws(FileFault) {
+    guard !found.isEqual else { return }
+    let special = found.text.text.unicodeScalars.filter { !$0.isASCII }.prefix(8)
+    let points = special.map { ReportText.codePoint($0.value) }.joined(separator: " ")
+    let text =
+      "line \(found.later.line): \(found.text.shown)\(points.isEmpty ? "" : " (with \(points))")"
+      + " looks like a name in line \(found.firstLine), but is another account: they differ in"
+      + " Unicode normalization, or in the kind of a space."
+    // The ledger of an export has both accounts.
+    guard !isExported else { return warn(.similarName, text) }
+    throw FileFault(text + " Write both alike, or say --allow-similar-names.")
+  }
+
+  private mutating func take(id found: Repeats.Repeat) throws(FileFault) {
+    let (later, id) = (found.later, found.text.shown)
+    guard found.isEqual else {
+      throw FileFault(
+        line: later.line,
+        "the id \(id) is that of another payment, in line \(found.firstLine). Give each its own.")
+    }
+    survey.repeatedCount += 1
+    survey.totals[later.currency]?.count -= 1
+    survey.totals[later.currency]?.minorUnits -= Int128(later.minorUnits)
+    warn(
+      .repeatedRow, countMax: 10,
+      "line \(found.firstLine) and line \(later.line) are equal and have the id \(id): they are one"
+        + " payment. If two are meant, give each its own id.")
+  }
+
+  /// Throws if the rows so far leave the currency of one in doubt.
+  mutating func checkCurrencies() throws(FileFault) {
+    guard let (line, code) = currencies.other else { return }
+    if let given = options.currency {
+      guard currencies.empty == nil, currencies.absent == nil else { return }
+      throw FileFault(
+        line: line,
+        "the currency is '\(code)', and --currency says \(given). Leave out --currency: every"
+          + " payment has its own.")
+    }
+    if let empty = currencies.empty {
+      throw FileFault(
+        line: empty,
+        "the currency is empty, and line \(line) has '\(code)'. Fill it in, or say with --currency"
+          + " what an empty one means.")
+    }
+    guard let absent = currencies.absent else { return }
+    warn(
+      .defaultCurrency, "line \(absent) has no currency, so it is USD; line \(line) has \(code).")
+  }
+
+  /// Ends the survey of a whole file.
+  mutating func finish() throws(FileFault) {
+    try checkCurrencies()
+    var (ids, names) = (self.ids, self.names)
+    self.ids = Repeats(heldCountMax: 0, scratch: nil)
+    self.names = self.ids
+    try ids.finish { found throws(FileFault) in try take(id: found) }
+    try names.finish { found throws(FileFault) in try take(name: found) }
+  }
+}

@@ -1,0 +1,70 @@
+/// What spreadsheets do to ids that look like numbers or dates. A payment whose id has changed is
+/// made again.
+package enum SpreadsheetIDs {
+  /// In English, German, French, Spanish, Italian, Portuguese and Dutch, as far as ids can be.
+  private static let months = """
+    january february march april may june july august september october november december januar \
+    februar maerz mrz mai juni juli oktober dezember janvier fevrier mars avril juin juillet aout \
+    septembre octobre novembre decembre enero febrero marzo abril mayo junio julio agosto \
+    septiembre octubre noviembre diciembre gennaio febbraio aprile maggio giugno luglio settembre \
+    ottobre dicembre janeiro fevereiro marco maio junho julho setembro outubro novembro dezembro \
+    januari februari maart mrt mei augustus
+    """.split(separator: " ").map { Array($0.utf8) }
+
+  /// A month's name, or its first three or four letters.
+  private static func isMonth(_ word: ArraySlice<UInt8>) -> Bool {
+    guard (3...10).contains(word.count) else { return false }
+    let lower = word.map { $0 | 0x20 }
+    return months.contains { $0.starts(with: lower) && (lower.count <= 4 || $0 == lower) }
+  }
+
+  private static func isNumber(_ word: ArraySlice<UInt8>, _ counts: ClosedRange<Int>) -> Bool {
+    counts.contains(word.count) && word.allSatisfy(\.isDigit)
+  }
+
+  private static func parts(_ id: [UInt8]) -> [ArraySlice<UInt8>] {
+    id.split(omittingEmptySubsequences: false) { $0 == 0x2d || $0 == 0x2e || $0 == 0x2f }
+  }
+
+  /// What a spreadsheet has made of an id, if it has such a form; nil otherwise.
+  static func damage(of id: [UInt8]) -> String? {
+    guard id.first?.isDigit == true else { return nil }
+    if let mark = id.firstIndex(where: { $0 | 0x20 == UInt8(ascii: "e") }) {
+      let (mantissa, power) = (id[..<mark].dropFirst(), id[(mark + 1)...])
+      let hasDecimals =
+        [0x2c, 0x2e].contains(mantissa.first) && isNumber(mantissa.dropFirst(), 1...30)
+      let isSigned = power.first == UInt8(ascii: "+")
+      if isNumber(power.dropFirst(isSigned ? 1 : 0), 1...3),
+        hasDecimals || (mantissa.isEmpty && isSigned)
+      {
+        return "a number in scientific notation"
+      }
+    }
+    let parts = parts(id)
+    guard (2...3).contains(parts.count), isNumber(parts[0], 1...2) else { return nil }
+    let hasYear = parts.count == 3 && isNumber(parts[2], 2...4) && parts[2].count != 3
+    let isDate =
+      isMonth(parts[1])
+      ? parts.count == 2 || hasYear
+      : hasYear && isNumber(parts[1], 1...2) && !id.contains(UInt8(ascii: "-"))
+    return isDate ? "a date" : nil
+  }
+
+  /// Whether a spreadsheet would save an id in another form: `000417`, 16 digits, `dec-2`.
+  static func isFragile(_ id: [UInt8]) -> Bool {
+    guard id.count > 1, id.last?.isDigit == true else { return false }
+    if id.allSatisfy(\.isDigit) { return id.first == 0x30 || id.count > 15 }
+    guard id.count <= 16 else { return false }
+    let parts = parts(id)
+    if parts.count == 2, parts[0].last.map({ $0 | 0x20 }) == UInt8(ascii: "e"),
+      isNumber(parts[0].dropLast(), 1...15), isNumber(parts[1], 1...3)
+    {
+      return true
+    }
+    return (2...3).contains(parts.count) && isNumber(parts[parts.count - 1], 1...4)
+      && parts.dropLast().allSatisfy { isNumber($0, 1...4) || isMonth($0) }
+  }
+
+  /// Whether the ids `PREFIX-2`, `PREFIX-3` and so on are dates or numbers to a spreadsheet.
+  package static func isFragile(prefix: String) -> Bool { isFragile(Array("\(prefix)-2".utf8)) }
+}

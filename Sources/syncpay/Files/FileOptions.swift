@@ -1,0 +1,113 @@
+import ArgumentParser
+import Ledger
+import PaymentFiles
+
+/// The options of `syncpay pay` that concern a `--file` only.
+struct FileOptions: ParsableArguments {
+  @Option(
+    name: .customLong("ids"),
+    help: "Write a copy of the file with ids that begin with this, and pay that.")
+  var idPrefix: String?
+
+  @Flag(help: "Show how the file is read, with its count and sums, and pay nothing.")
+  var dryRun = false
+
+  @Option(help: ArgumentHelp("Pay nothing unless the file has so many rows.", valueName: "count"))
+  var expectCount: Int?
+
+  @Option(
+    help: ArgumentHelp(
+      "Pay nothing unless this is the sum: 1330.50, or EUR=1330.50 for each currency.",
+      valueName: "sum"))
+  var expectTotal: [String] = []
+
+  @Option(help: "The file's encoding, if it is neither UTF-8 nor UTF-16: windows-1252.")
+  var encoding: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "Read a field from the column with this name or number: sender=nameOrig. Repeatable.",
+      valueName: "field=column"))
+  var column: [String] = []
+
+  @Option(help: ArgumentHelp("Do not read this column. Repeatable.", valueName: "column"))
+  var ignoreColumn: [String] = []
+
+  @Flag(help: "An apostrophe before = + - or @ is a part of the text.")
+  var rawText = false
+
+  @Flag(help: "An apostrophe before = + - or @ guards a formula, as in an export.")
+  var guardedText = false
+
+  @Flag(help: "Names that look alike are meant to be different accounts.")
+  var allowSimilarNames = false
+
+  @Flag(
+    name: .customLong("allow-spreadsheet-ids"),
+    help: "Ids that look like dates or like 2.02E+18 are meant.")
+  var allowSpreadsheetIDs = false
+
+  @Option(
+    help: ArgumentHelp(
+      "Number of requests at a time. With more than one the payments are not made in the order of"
+        + " the file, which matters where accounts may not be overdrawn.",
+      valueName: "requests"))
+  var parallel = 1
+
+  /// The name of an option that was given, and means nothing without a file.
+  var given: String? {
+    let options = [
+      ("--ids", idPrefix != nil), ("--dry-run", dryRun), ("--expect-count", expectCount != nil),
+      ("--expect-total", !expectTotal.isEmpty), ("--encoding", encoding != nil),
+      ("--column", !column.isEmpty), ("--ignore-column", !ignoreColumn.isEmpty),
+      ("--raw-text", rawText), ("--guarded-text", guardedText),
+      ("--allow-similar-names", allowSimilarNames),
+      ("--allow-spreadsheet-ids", allowSpreadsheetIDs),
+    ]
+    return options.first { $0.1 }?.0
+  }
+
+  /// Whether the end of a pipe must be known before anything is done.
+  var needsWholeFile: Bool { dryRun || expectCount != nil || !expectTotal.isEmpty }
+
+  func validate() throws {
+    guard (1...64).contains(parallel) else { throw ValidationError("--parallel must be 1 to 64.") }
+    guard !rawText || !guardedText else {
+      throw ValidationError("say either --raw-text or --guarded-text.")
+    }
+    if let idPrefix, (try? TransactionID(validating: "\(idPrefix)-2")) == nil {
+      throw ValidationError(
+        "--ids '\(idPrefix)' gives no valid ids. \(PaymentProblem.transactionIDInvalid.sentence).")
+    }
+    _ = try reading()
+  }
+
+  /// How the file is read.
+  func reading() throws -> ReadingOptions {
+    var options = ReadingOptions()
+    for text in column {
+      let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
+      guard parts.count == 2, let field = PaymentField(loosely: parts[0]),
+        options.columns.updateValue(parts[1], forKey: field) == nil
+      else {
+        throw ValidationError(
+          "--column '\(text)' must be FIELD=COLUMN, once for each of: "
+            + PaymentFile.columns.joined(separator: ", ") + ".")
+      }
+    }
+    (options.encoding, options.idPrefix, options.ignoredColumns) = (
+      encoding, idPrefix, ignoreColumn
+    )
+    options.isTextGuarded = rawText ? false : guardedText ? true : nil
+    options.allowsSimilarNames = allowSimilarNames
+    options.allowsSpreadsheetIDs = allowSpreadsheetIDs
+    return options
+  }
+}
+
+extension DecimalMark: ExpressibleByArgument {
+  /// The mark by its name, or itself.
+  package init?(argument: String) {
+    self.init(rawValue: [".": "point", "dot": "point", ",": "comma"][argument] ?? argument)
+  }
+}

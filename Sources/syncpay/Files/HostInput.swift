@@ -1,0 +1,87 @@
+import Glibc
+import HostFiles
+import PaymentFiles
+import SegmentLog
+
+/// A file, a pipe or standard input, as a ``PaymentFile`` reads it.
+final class HostInput {
+  private static let pieceByteCount = 256 << 10
+
+  private let descriptor: Int32
+  private let name: String
+  private let opened: stat
+  /// The offset at which a file begins; nil for a pipe or a terminal.
+  private let start: Int?
+
+  /// Opens a file; `-` is standard input.
+  init(_ path: String) throws(FileFault) {
+    let name = path == "-" ? "standard input" : path
+    let descriptor = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
+    var status = stat()
+    guard descriptor >= 0, fstat(descriptor, &status) == 0 else { throw Self.unreadable(name) }
+    (self.name, self.descriptor, opened) = (name, descriptor, status)
+    start = status.st_mode & S_IFMT == S_IFREG ? lseek(descriptor, 0, SEEK_CUR) : nil
+  }
+
+  deinit { close(descriptor) }
+
+  /// The failure after a system call that has just set `errno`.
+  private static func unreadable(_ name: String) -> FileFault {
+    FileFault("\(name) cannot be read: \(String(cString: strerror(errno))).")
+  }
+
+  /// Length of a file; nil for a pipe.
+  var byteCount: Int? { start.map { opened.st_size - $0 } }
+
+  var input: FileInput { FileInput(isPipe: start == nil, read: piece) }
+
+  private func piece(at offset: Int) throws(FileFault) -> [UInt8] {
+    var count = -1
+    let piece = [UInt8](unsafeUninitializedCapacity: Self.pieceByteCount) { buffer, filled in
+      repeat {
+        count =
+          start.map { pread(descriptor, buffer.baseAddress, buffer.count, $0 + offset) }
+          ?? read(descriptor, buffer.baseAddress, buffer.count)
+      } while count < 0 && errno == EINTR
+      filled = max(count, 0)
+    }
+    var now = stat()
+    guard count >= 0, fstat(descriptor, &now) == 0 else { throw Self.unreadable(name) }
+    // What is paid must be what was checked.
+    let version = { (status: stat) in
+      [status.st_size, status.st_mtim.tv_sec, status.st_mtim.tv_nsec]
+    }
+    guard start == nil || version(now) == version(opened) else {
+      throw FileFault("\(name) was changed while it was read.")
+    }
+    return piece
+  }
+
+  /// The same bytes, so that they can be read several times: a pipe is copied to a temporary file.
+  func whole() throws(FileFault) -> FileInput {
+    guard start == nil else { return input }
+    let advice = "Set TMPDIR to a directory with free space."
+    guard let file = PosixFileSystem().temporaryFileIfPossible() else {
+      throw FileFault("\(name) needs a temporary file. \(advice)")
+    }
+    var byteCount = 0
+    while case let bytes = try piece(at: byteCount), !bytes.isEmpty {
+      do { try file.write(bytes.span.bytes, at: UInt64(byteCount)) } catch {
+        throw FileFault("\(error). \(advice)")
+      }
+      byteCount += bytes.count
+    }
+    return FileInput(isPipe: false) { offset throws(FileFault) in
+      do throws(FileError) {
+        return try file.read(at: UInt64(offset), count: Self.pieceByteCount)
+      } catch { throw FileFault("\(error).") }
+    }
+  }
+}
+
+extension PaymentFile {
+  /// Reads an input, with the host's temporary files.
+  init(onHost input: FileInput, _ options: ReadingOptions) throws(FileFault) {
+    try self.init(input, options) { PosixFileSystem().temporaryFileIfPossible() }
+  }
+}

@@ -1,0 +1,120 @@
+import CommandKit
+import Ledger
+import PaymentFiles
+import PlainText
+
+extension FileSurvey {
+  private var sortedTotals: [(currency: Currency, count: Int, sum: String)] {
+    totals.sorted { $0.key < $1.key }.map {
+      ($0.key, $0.value.count, Amount.text(minorUnits: $0.value.minorUnits, currency: $0.key))
+    }
+  }
+
+  /// The count and the sums, as a dry run and a real one print them.
+  var sentence: String {
+    var parts = sortedTotals.map {
+      "\($0.count) payment\($0.count == 1 ? "" : "s") of \($0.sum) \($0.currency.code)"
+    }
+    if repeatedCount > 0 { parts.append("\(repeatedCount) repeated") }
+    if refusedCount > 0 { parts.append("\(refusedCount) not allowed") }
+    return "\(rowCount) row\(rowCount == 1 ? "" : "s")"
+      + (parts.isEmpty ? "" : ": " + parts.joined(separator: ", ")) + "."
+  }
+
+  /// The count and the sum of each currency.
+  var totalsJSON: JSONDocument {
+    .array(
+      sortedTotals.map {
+        [
+          "currency": .string($0.currency.code), "count": .number("\($0.count)"),
+          "sum": .number($0.sum),
+        ]
+      })
+  }
+
+  /// Throws if the file is not what `--expect-count` and `--expect-total` say.
+  func require(_ options: FileOptions, mark: DecimalMark?) throws(FileFault) {
+    func differs(_ option: String) -> FileFault {
+      FileFault("\(option) is not what the file has, which is \(sentence)")
+    }
+    if let count = options.expectCount, count != rowCount {
+      throw differs("--expect-count \(count)")
+    }
+    guard !options.expectTotal.isEmpty else { return }
+    var expected: [String: Int128] = [:]
+    for text in options.expectTotal {
+      let isLetter = { (character: Character) in character.isASCII && character.isLetter }
+      let named = text.filter(isLetter).uppercased()
+      let only = totals.count > 1 ? nil : (totals.keys.first ?? .usd).code
+      let digits = text.filter { !isLetter($0) && $0 != "=" && $0 != ":" }
+      guard let code = named.isEmpty ? only : named, code.utf8.count == Currency.codeByteCount,
+        let amount = AmountText(Array(digits.utf8)), expected[code] == nil
+      else {
+        throw FileFault(
+          "--expect-total '\(text)': give one sum for each currency, like EUR=1330.50. The file has"
+            + " \(sentence)")
+      }
+      let number: [UInt8]
+      do { number = try amount.number(in: code, mark: mark) } catch {
+        throw FileFault("--expect-total: \(error.message)")
+      }
+      expected[code] =
+        Amount.units(of: String(decoding: number, as: UTF8.self), decimals: Currency.exponentMax)
+        ?? -1
+    }
+    let found = sortedTotals.map {
+      ($0.currency.code, Amount.units(of: $0.sum, decimals: Currency.exponentMax) ?? 0)
+    }
+    guard Dictionary(uniqueKeysWithValues: found) == expected.filter({ $0.value != 0 }) else {
+      throw differs("--expect-total " + options.expectTotal.joined(separator: ", "))
+    }
+  }
+}
+
+extension PaymentFile {
+  /// Prints what `--dry-run` shows.
+  mutating func showDryRun(_ format: OutputFormat) throws(FileFault) {
+    let (survey, first) = (survey, try next(countMax: 5))
+    guard format == .table else {
+      let rows = first.map { payment in
+        let fields = Self.fields.map {
+          JSONDocument.Member(name: $0.rawValue, value: .string(payment.shown($0)))
+        }
+        return JSONDocument.object(
+          [.init(name: "line", value: .number("\(payment.line)"))] + fields)
+      }
+      let refused: [JSONDocument] = survey.firstRefused.map {
+        ["line": .number("\($0.line)"), "reason": .string($0.reason)]
+      }
+      let document: JSONDocument = [
+        "dialect": .string(dialect), "first_rows": .array(rows),
+        "payments": .number("\(survey.rowCount)"), "totals": survey.totalsJSON,
+        "repeated": .number("\(survey.repeatedCount)"),
+        "not_allowed": .number("\(survey.refusedCount)"), "first_not_allowed": .array(refused),
+      ]
+      return Terminal.data(document.description)
+    }
+    Terminal.line("Read as \(dialect).".printable)
+    var table = TextTable(
+      [.init("line", .right)] + Self.columns.map { .init($0, $0 == "amount" ? .right : .left) })
+    for payment in first { table.add(["\(payment.line)"] + Self.fields.map(payment.shown)) }
+    if !first.isEmpty { Terminal.show(table) }
+    for (line, reason) in survey.firstRefused {
+      Terminal.line("line \(line): not allowed: \(reason)".printable)
+    }
+    Terminal.line(survey.sentence)
+  }
+}
+
+extension ReadPayment {
+  /// A field as a node would record it.
+  fileprivate func shown(_ field: PaymentField) -> String {
+    guard let draft = try? draft() else { return self[field].printable }
+    return switch field {
+    case .amount: Amount.text(minorUnits: Int128(draft.amountMinorUnits), currency: draft.currency)
+    case .currency: draft.currency.code
+    case .sender, .receiver: NameText.trimmed(self[field])
+    case .transactionID, .reference: self[field]
+    }
+  }
+}

@@ -1,0 +1,23 @@
+import Bytes
+import Fuzzing
+import Testing
+
+@Suite struct PaymentFileMutationTests {
+  @Test func `files whose parts are moved, removed or replaced satisfy all properties`() {
+    let seeds = FuzzTarget.paymentFile.seeds
+    let signs = Array("\"',;\t\r\n {}[]:.-+=e019\\\0".utf8) + [0xc3, 0xef, 0xff]
+    var random = SeededGenerator(seed: 52)
+    #expect(seeds.count > 5)
+    for round in 0..<3000 {
+      var bytes = seeds[round % seeds.count]
+      for _ in 0...round % 3 {
+        let start = Int.random(in: 0..<bytes.count, using: &random)
+        let end = min(bytes.count, start + Int.random(in: 0...3, using: &random))
+        let other = bytes.dropFirst(Int.random(in: 0..<bytes.count, using: &random)).prefix(12)
+        let sign = signs[Int.random(in: signs.indices, using: &random)]
+        bytes.replaceSubrange(start..<end, with: [[], [sign], [sign], other][round / 16 % 4])
+      }
+      bytes.withUnsafeBytes { FuzzTarget.paymentFile.run($0) }
+    }
+  }
+}
