@@ -158,8 +158,8 @@ let package = Package(
     library(
       "NodeCommand",
       [
-        "Bytes", "HostFiles", "NodeServer", "CommandKit", arguments, logging, lifecycle,
-        unixSignals,
+        "Bytes", "PlainText", "HostFiles", "NodeServer", "CommandKit", arguments, logging,
+        lifecycle, unixSignals,
       ]),
     command("syncpayd", ["CommandKit", "NodeCommand", arguments]),
     command("syncpayd-wrong-clock", ["NodeCommand", "NodeServer", arguments]),

@@ -62,7 +62,7 @@ enum PaymentFileSeeds {
   private static let header = "transaction_id,sender,receiver,amount,currency,reference"
   private static let texts = [
     "\(header)\nt-1,a,b,1250.00,EUR,rent\nt-1,a,b,1250,eur,rent\nt-2,a,\"b, \"\"c\"\"\",1.250,KWD,",
-    "\u{feff}sep=;\r\nPayments;;\r\n;;\r\nSender;Receiver;Amount;Currency\r\na;b;1.250,00 €;EUR\r\n",
+    "\u{feff}sep=;\r\nTitle;;\r\n;;\r\nSender;Receiver;Amount;Currency\r\na;b;1.250,00 €;EUR\r\n",
     "sender, receiver, amount,\ra, \"b\", $5,\r\r\nsender, receiver, amount,\ra, c, (1),\r",
     "\(header),timestamp,sequence,processed_by\n000417,a,\"'=1+2\",1.5E3,JPY,\"x\ny\",1,2,n\n",
     "\(header)\n2.02E+18,a,Jo\u{308}rg,\"1,25,000\",INR,\n12/02/26,a,J\u{f6}rg,.5,,\n",

@@ -92,7 +92,7 @@ package struct NodeArguments: ParsableArguments {
     signal(SIGHUP, SIG_IGN)
     // No other user may open the administration socket, or anything else that the node creates.
     _ = umask(umask(0o077) | 0o007)
-    LoggingSystem.bootstrap(StreamLogHandler.standardError)
+    LoggingSystem.bootstrap { label in StreamLogHandler(label: label, stream: LogStream()) }
     var logger = Logger(label: loaded.name)
     logger.logLevel = loaded.logLevel
     let group = ServiceGroup(

@@ -28,6 +28,19 @@ extension String {
     return result
   }
 
+  /// Lines with their control characters as in ``printable``; their ends and tabs stay. It is for
+  /// whole outputs, which may repeat a path or another argument.
+  package var withoutControls: String {
+    guard utf8.contains(where: { ($0 < 0x20 && $0 != 0x0a) || $0 == 0x7f || $0 == 0xc2 }) else {
+      return self
+    }
+    return unicodeScalars.map { scalar in
+      let isControl = scalar.properties.generalCategory == .control
+      return isControl && scalar != "\n" && scalar != "\t"
+        ? String(scalar).printable : String(scalar)
+    }.joined()
+  }
+
   /// The text, padded with spaces to `width` columns.
   package func padded(to width: Int, _ alignment: TextTable.Alignment = .left) -> String {
     let fill = String(repeating: " ", count: max(0, width - displayWidth))

@@ -100,6 +100,10 @@ import Testing
         text.printable.unicodeScalars.allSatisfy {
           $0.value >= 0x20 && !(0x7f...0x9f).contains($0.value) && $0 != "\u{202e}"
         })
+      try #require(
+        text.withoutControls.unicodeScalars.allSatisfy {
+          ($0.value >= 0x20 || $0 == "\n" || $0 == "\t") && !(0x7f...0x9f).contains($0.value)
+        })
     }
   }
 }

@@ -67,6 +67,7 @@ package final class BufferedOutput {
 
   /// Appends a line. On a terminal, what does not fit continues on further lines.
   package func line(_ line: String = "") throws(OutputError) {
+    let line = line.withoutControls
     try write((width.map { line.folded(to: $0) } ?? line) + "\n")
   }
 

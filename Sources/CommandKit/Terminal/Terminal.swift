@@ -17,7 +17,7 @@ package enum Terminal {
 
   /// Writes a line to standard output, no wider than the terminal: it continues on indented lines.
   /// Errors as in ``data(_:)``.
-  package static func line(_ text: String = "") { data(folded(text, to: width)) }
+  package static func line(_ text: String = "") { data(folded(text.withoutControls, to: width)) }
 
   /// Writes lines for programs to standard output, unchanged. If that fails, the process ends: with
   /// status 0 if the reader has closed the pipe, otherwise with status 74 (`EX_IOERR`).
@@ -51,32 +51,11 @@ package enum Terminal {
     return isKnown ? Int(size.ws_col) : 80
   }
 
-  /// Text with colours is not folded, because their codes have no width.
   private static func folded(_ text: String, to width: Int?) -> String {
-    guard let width, !text.contains("\u{1B}") else { return text }
+    guard let width else { return text }
     return text.split(separator: "\n", omittingEmptySubsequences: false)
       .map { String($0).folded(to: width) }.joined(separator: "\n")
   }
-
-  /// A meaning that is also shown as a colour. The text itself must state it too.
-  package enum Tone: String, Sendable {
-    /// Green.
-    case good = "32"
-    /// Red.
-    case bad = "31"
-  }
-
-  /// Returns the text in a colour if standard output is a terminal with colours and `NO_COLOR` is
-  /// not set (no-color.org), and unchanged otherwise.
-  package static func coloured(_ text: String, _ tone: Tone) -> String {
-    hasColours ? "\u{1B}[\(tone.rawValue)m\(text)\u{1B}[0m" : text
-  }
-
-  private static let hasColours: Bool = {
-    let setting = { (name: String) in getenv(name).map { String(cString: $0) } ?? "" }
-    return isatty(STDOUT_FILENO) == 1 && setting("NO_COLOR").isEmpty
-      && !["", "dumb"].contains(setting("TERM"))
-  }()
 
   // MARK: - Standard error
 

@@ -1,3 +1,4 @@
+import CommandKit
 import Glibc
 import HostFiles
 import PaymentFiles
@@ -9,7 +10,7 @@ final class HostInput {
 
   private let descriptor: Int32
   private let name: String
-  private let opened: stat
+  private let opened: FileVersion
   /// The offset at which a file begins; nil for a pipe or a terminal.
   private let start: Int?
 
@@ -17,10 +18,11 @@ final class HostInput {
   init(_ path: String) throws(FileFault) {
     let name = path == "-" ? "standard input" : path
     let descriptor = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
-    var status = stat()
-    guard descriptor >= 0, fstat(descriptor, &status) == 0 else { throw Self.unreadable(name) }
-    (self.name, self.descriptor, opened) = (name, descriptor, status)
-    start = status.st_mode & S_IFMT == S_IFREG ? lseek(descriptor, 0, SEEK_CUR) : nil
+    guard descriptor >= 0, let version = FileVersion(of: descriptor) else {
+      throw Self.unreadable(name)
+    }
+    (self.name, self.descriptor, opened) = (name, descriptor, version)
+    start = version.isRegular ? lseek(descriptor, 0, SEEK_CUR) : nil
   }
 
   deinit { close(descriptor) }
@@ -31,7 +33,7 @@ final class HostInput {
   }
 
   /// Length of a file; nil for a pipe.
-  var byteCount: Int? { start.map { opened.st_size - $0 } }
+  var byteCount: Int? { start.map { opened.byteCount - $0 } }
 
   var input: FileInput { FileInput(isPipe: start == nil, read: piece) }
 
@@ -45,13 +47,9 @@ final class HostInput {
       } while count < 0 && errno == EINTR
       filled = max(count, 0)
     }
-    var now = stat()
-    guard count >= 0, fstat(descriptor, &now) == 0 else { throw Self.unreadable(name) }
+    guard count >= 0, let now = FileVersion(of: descriptor) else { throw Self.unreadable(name) }
     // What is paid must be what was checked.
-    let version = { (status: stat) in
-      [status.st_size, status.st_mtim.tv_sec, status.st_mtim.tv_nsec]
-    }
-    guard start == nil || version(now) == version(opened) else {
+    guard start == nil || now == opened else {
       throw FileFault("\(name) was changed while it was read.")
     }
     return piece

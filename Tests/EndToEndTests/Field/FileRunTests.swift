@@ -83,11 +83,12 @@ extension EndToEnd {
       let red = "\u{1b}[31m"
       for (command, arguments) in [
         ("syncpay", ["status", "--timeout", red]), ("syncpay", ["pay", "--file", red]),
-        ("syncpay", [red]), ("syncpay-audit", ["verify", "--\(red)"]),
+        ("syncpay", [red]), ("syncpay-audit", ["verify", ".", "--\(red)"]),
+        ("syncpay-audit", ["verify", red]),
         ("syncpayd", ["--check", "--set", "node.id=\(red)"]),
       ] {
         let result = try run(command, arguments)
-        #expect(result.status != 0 && result.errors.contains("\\u{1B}[31m"), "\(result)")
+        #expect(result.status != 0 && "\(result)".contains("\\u{1B}[31m"), "\(result)")
         #expect(!(result.output + result.errors).contains("\u{1b}"))
       }
     }
