@@ -37,7 +37,8 @@ def finalize_names_an_old_member(cluster: Cluster) -> None:
     for node in cluster.running():
         done = cluster.ask_at(node, "cluster", "finalize")
         reasons = [f"{name} has level {cluster.old_level}" for name in old]
-        if node.name in old:
+        # Nodes take requests to raise the level from level 3 on.
+        if node.name in old and cluster.old_level < 3:
             reasons = [f"{node.url} runs an earlier version"]
         is_named = any(reason in done.stderr for reason in reasons)
         require(done.returncode == 1 and is_named, f"finalize at {node.name}: {done}")
