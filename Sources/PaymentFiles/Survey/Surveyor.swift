@@ -21,6 +21,8 @@ struct Surveyor {
 
   init(_ options: ReadingOptions, heldCountMax: Int, scratch: (() -> (any LogFile)?)?) {
     self.options = options
+    // The ids that the prefix gives are texts of the file too.
+    survey.hasFormulas = Escaping.isFormula(Array((options.idPrefix ?? "").utf8))
     ids = Repeats(heldCountMax: heldCountMax, scratch: scratch)
     names = Repeats(heldCountMax: heldCountMax, scratch: scratch)
   }

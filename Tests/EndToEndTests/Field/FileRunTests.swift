@@ -79,6 +79,15 @@ extension EndToEnd {
       }
     }
 
+    @Test func `a prefix that begins like a formula gives its ids unchanged`() async throws {
+      try await withCluster(nodes: 1) { cluster in
+        let node = try cluster.waitForLeader()
+        let paid = try node.pay(file: ".csv", "sender,receiver,amount\na,b,1", "--ids", "@run")
+        #expect(paid.status == 0, "\(paid)")
+        #expect(try node.get("/transactions/%40run-2").json["status"].string == "applied")
+      }
+    }
+
     @Test func `escape sequences in arguments and settings are not echoed`() throws {
       let red = "\u{1b}[31m"
       for (command, arguments) in [
