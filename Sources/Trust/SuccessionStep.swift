@@ -9,7 +9,7 @@ package import SegmentLog
 /// A step needs no proof of inclusion, because the checkpoint's `members` line holds the record's
 /// hash.
 package struct SuccessionStep: Hashable, Sendable {
-  /// Most bytes of a step as text: a record of at most 4,096 bytes in base 64, and a note.
+  /// Most bytes of a step as text: the longest change of members in base 64, and a note.
   package static let byteCountMax = 2 * MembershipChange.byteCountMax + SignedNote.byteCountMax
   static let head = "syncpay-succession/v1"
 

@@ -10,7 +10,7 @@ struct CSVHeader {
   let separator: UInt8
   let columns: [ColumnName]
   /// Its line; nil if the file has none, and options give the columns by number.
-  private(set) var line: Int?
+  let line: Int?
   /// Whether a space follows each separator.
   let isPadded: Bool
 
@@ -102,8 +102,7 @@ struct CSVHeader {
   private func requireNoPayment(in titles: [(line: Int, text: [UInt8])]) throws(FileFault) {
     for title in titles {
       let cells = CSVRecord(title.text, separator: separator).cells.filter { !$0.isBlank }
-      let needed = [.sender, .receiver, .amount].count { position(of: $0) != nil }
-      guard cells.count >= max(needed, 3), cells.contains(where: Self.isAmount) else { continue }
+      guard cells.count >= 3, cells.contains(where: Self.isAmount) else { continue }
       throw FileFault(
         line: title.line,
         "\(title.text.shown) looks like a payment, but stands above the line that names the"

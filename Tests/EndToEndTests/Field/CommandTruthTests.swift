@@ -14,8 +14,10 @@ extension EndToEnd {
         ports = itertools.cycle(sys.argv[3:])
         class Relay(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
-                node = http.client.HTTPConnection("127.0.0.1", next(ports) if "health" not in self.path else sys.argv[3])
-                node.request(self.command, self.path, self.rfile.read(int(self.headers.get("Content-Length", 0))), self.headers)
+                node = http.client.HTTPConnection(
+                    "127.0.0.1", next(ports) if "health" not in self.path else sys.argv[3])
+                body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                node.request(self.command, self.path, body, self.headers)
                 answer = node.getresponse()
                 text = answer.read()
                 self.send_response(answer.status)

@@ -40,9 +40,19 @@ extension EndToEnd {
     @Test(arguments: [
       #"issue node root "$ed" "" $server"#, #"issue node root "$p521" "" $server"#,
       #"issue node root "$rsa" "$pss" $server"#,
-      #"issue node root "$p256" "" $server; openssl ecparam -name prime256v1 >both; openssl ec -in node.key >>both; mv both node.key"#,
-      #"issue node root "$p256" "" $server; cat node.crt node.key >both; cp both node.crt; mv both node.key"#,
-      #"issue node root "$rsa" "" $server; for f in node.crt node.key; do { head -1 $f; grep -v '^-' $f | base64 -d | base64 -w 76; tail -1 $f; } | sed 's/$/\r/' >wide; mv wide $f; done"#,
+      #"""
+      issue node root "$p256" "" $server; openssl ecparam -name prime256v1 >both;
+      openssl ec -in node.key >>both; mv both node.key
+      """#,
+      #"""
+      issue node root "$p256" "" $server; cat node.crt node.key >both; cp both node.crt;
+      mv both node.key
+      """#,
+      #"""
+      issue node root "$rsa" "" $server; for f in node.crt node.key; do { head -1 $f;
+      grep -v '^-' $f | base64 -d | base64 -w 76; tail -1 $f; } | sed 's/$/\r/' >wide;
+      mv wide $f; done
+      """#,
     ])
     func `syncpay reaches a node with this certificate`(issue: String) async throws {
       try await withCluster(nodes: 1, isStarted: false) { cluster in
@@ -63,7 +73,8 @@ extension EndToEnd {
             issue middle root "$rsa" "$pss" $authority; issue plain root "$p256" "" $authority
             issue chained plain "$ed" "" $client; cat plain.crt >>chained.crt
             issue pss middle "$p521" "$pss" $client; cat middle.crt >>pss.crt
-            issue critical root "$p256" "" ${client/=/=critical,} extendedKeyUsage=critical,clientAuth
+            issue critical root "$p256" "" ${client/=/=critical,} \#
+            extendedKeyUsage=critical,clientAuth
             issue unknown root "$p256" "" $client 1.2.3.4=critical,ASN1:NULL
             issue serving root "$p256" "" $client extendedKeyUsage=critical,serverAuth
             issue salty root "$p256" "${pss/digest/max}" $client
@@ -100,7 +111,8 @@ extension EndToEnd {
         try cluster.bash(
           """
           touch index; echo 01 >serial
-          printf '[ca]\\ndefault_ca=own\\n[own]\\ndatabase=index\\nserial=serial\\npolicy=any\\n[any]\\nCN=supplied\\n' >ca.conf
+          printf '[ca]\\ndefault_ca=own\\n[own]\\ndatabase=index\\nserial=serial\\n\
+          policy=any\\n[any]\\nCN=supplied\\n' >ca.conf
           openssl req -new -key node.key -subj /CN=node -out node.csr
           openssl ca -batch -config ca.conf -cert root.crt -keyfile root.key -md sha256 -outdir . \
             -startdate 20200101000000Z -enddate 20200201000000Z -in node.csr -out node.crt

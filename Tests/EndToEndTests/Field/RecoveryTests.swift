@@ -19,7 +19,8 @@ extension EndToEnd {
           try cluster.bash(
             """
             mv \(node.data) \(node.data).lost; mkdir -p \(node.data)/lost+found
-            \(Binaries.directory)/syncpay restore first --data \(node.data) --number \(node.number) \(key)
+            \(Binaries.directory)/syncpay restore first --data \(node.data) --number \
+            \(node.number) \(key)
             """)
         }
         for node in founders { try node.start(["--vouch-for-log"]) }
