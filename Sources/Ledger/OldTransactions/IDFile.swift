@@ -11,7 +11,7 @@ final class IDFile: Sendable {
 
   /// "SPIDFILE" as a little-endian word.
   private static let magic: UInt64 = 0x454c_4946_4449_5053
-  private static let version: UInt64 = 1
+  private static let version: UInt64 = 2
   private static let trailerByteCount = 7 * 8 + Digest256.byteCount
 
   init(_ shape: IDFileShape, pageCount: UInt64, _ content: any IDFileContent) {

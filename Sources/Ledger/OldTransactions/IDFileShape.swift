@@ -11,11 +11,11 @@ struct IDFileShape: Hashable, Sendable {
   /// Where a page has its number of entries (u16) and its check (u64).
   static let pageCountOffset = 4086
   static let pageCheckOffset = 4088
-  static let outcomeBitCount: UInt64 = 4
+  static let outcomeBitCount: UInt64 = 8
   /// Most pages that an id can be after that of its bucket.
   static let overflowPageCountMax: UInt64 = 2
   /// Length of an entry in a usual file.
-  private static let entryByteCountUsual = 7
+  private static let entryByteCountUsual = 8
 
   /// The seed of the positions.
   let seed: UInt64
@@ -102,20 +102,11 @@ struct IDFileShape: Hashable, Sendable {
 struct IDEntry: BitwiseCopyable, Sendable {
   /// See ``IDFileShape/prefix(_:)``.
   var prefix: UInt64
-  /// Sequence of the event in bits 63–4, its outcome in bits 3–0: see ``outcome(_:)``.
+  /// Sequence of the event in bits 63–8, its outcome code in bits 7–0.
   var packed: UInt64
 
-  /// An outcome in 4 bits. Only these are outcomes of a new id.
-  @inline(__always)
-  static func outcome(_ codeNumber: UInt8) -> UInt64 {
-    codeNumber == OutcomeCode.applied.rawValue ? 0 : UInt64(codeNumber & 15)
-  }
-
   /// The outcome code; nil if there is none with these bits.
-  var code: OutcomeCode? {
-    let number = UInt8(truncatingIfNeeded: packed & 15)
-    return number == 0 ? .applied : OutcomeCode(rawValue: number | 16)
-  }
+  var code: OutcomeCode? { OutcomeCode(rawValue: UInt8(truncatingIfNeeded: packed)) }
 
   /// The event's sequence number.
   var sequence: EventSequence { EventSequence(packed >> IDFileShape.outcomeBitCount) }

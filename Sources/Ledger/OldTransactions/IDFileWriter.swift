@@ -132,7 +132,7 @@ extension IDFileWriter {
         IDEntry(
           prefix: IDFileShape.prefix(transaction.key.position(seed: shape.seed)),
           packed: transaction.sequence.rawValue << IDFileShape.outcomeBitCount
-            | IDEntry.outcome(transaction.codeNumber)))
+            | UInt64(transaction.codeNumber)))
     }
     try write(entries, of: 0..<shape.bucketCount)
     return try finish()
