@@ -51,8 +51,7 @@ enum FormatOneFuzzing {
     let (header, records) = (batch.header, batch.records)
     do {
       try ledger.apply(
-        firstSequence: header.firstSequence, count: UInt64(header.count),
-        records: records.span.bytes, batchHash: header.hash, outcomes: &outcomes)
+        header.context, records: records.span.bytes, outcomes: &outcomes)
     } catch {
       return
     }

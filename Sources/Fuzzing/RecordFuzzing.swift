@@ -68,8 +68,9 @@ enum RecordFuzzing {
     var outcomes: [Outcome] = []
     do throws(LedgerError) {
       try ledger.apply(
-        firstSequence: EventSequence(1), count: UInt64(count), records: bytes.span.bytes,
-        batchHash: .zero, outcomes: &outcomes)
+        BatchContext(
+          firstSequence: EventSequence(1), count: UInt64(count), hash: .zero,
+          stamp: Samples.stamp(0)), records: bytes.span.bytes, outcomes: &outcomes)
     } catch {
       return false
     }

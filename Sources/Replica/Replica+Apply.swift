@@ -166,6 +166,8 @@ extension Replica {
       // Submissions that joined a pending payment are duplicates of the first one.
       if position > 0, case .applied(let sequence, _, _)? = results.first {
         results = [.duplicate(of: sequence)]
+      } else if position > 0, case .rejected(let code, let sequence, _)? = results.first {
+        results = [.rejected(code, sequence: sequence, isRepeated: true)]
       }
       effects.append(.settle(SubmissionAnswer(token: token, results: results)))
     }

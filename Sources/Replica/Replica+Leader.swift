@@ -142,7 +142,7 @@ extension Replica {
     var ids: Set<TransactionID> = []
     func insert(_ bytes: [UInt8], from earliest: Int64, through latest: Int64) {
       if let times, times.correctedMax < earliest || latest < times.correctedMin { return }
-      for identity in TransferView.identities(in: bytes.span.bytes) { ids.insert(identity.id) }
+      for identity in ClientRecord.identities(in: bytes.span.bytes) { ids.insert(identity.id) }
     }
     for batch in sequencer.waiting {
       guard let own = batch.times else { continue }

@@ -89,7 +89,7 @@ package struct ReplicaConfiguration: Sendable {
   package var segmentEventCountMax = SegmentFormat.segmentEventCountMax
   /// Approximate number of transactions that the ledger keeps in memory. The ids of older ones are
   /// in files.
-  package var heldTransactionsMax = LedgerState.heldCountDefault
+  package var heldTransactionsMax = LedgerState.recentCountDefault
   /// Most bytes of the filters of these files.
   package var idFilterByteCountMax = LedgerState.filterByteCountDefault
   /// Most payments at a time whose ids are searched for in these files. Further ones are answered

@@ -38,8 +38,8 @@ package enum SubmissionResult: Sendable {
   case applied(sequence: EventSequence, index: LogIndex, stamp: Stamp)
   /// The same record was applied before, as the event with that sequence.
   case duplicate(of: EventSequence)
-  /// The ledger rejected it.
-  case rejected(OutcomeCode, sequence: EventSequence)
+  /// The ledger rejected it, or (`isRepeated`) the same record before.
+  case rejected(OutcomeCode, sequence: EventSequence, isRepeated: Bool)
   /// The record was not logged, or there was no result in time.
   case refused(SubmissionRefusal)
 
@@ -47,7 +47,8 @@ package enum SubmissionResult: Sendable {
   package init?(_ known: Precheck) {
     switch known {
     case .known(let sequence, .applied): self = .duplicate(of: sequence)
-    case .known(let sequence, let code): self = .rejected(code, sequence: sequence)
+    case .known(let sequence, let code):
+      self = .rejected(code, sequence: sequence, isRepeated: true)
     case .conflict: self = .refused(.idReused)
     case .new: return nil
     }
@@ -58,18 +59,18 @@ package enum SubmissionResult: Sendable {
 
   /// The result of a record of this node that was logged as event `sequence` with this outcome.
   init(_ outcome: Outcome, sequence: EventSequence, index: LogIndex, stamp: Stamp) {
-    self =
-      switch outcome.code {
-      case .applied: .applied(sequence: sequence, index: index, stamp: stamp)
-      case .duplicate:
+    if outcome.code == .applied {
+      self = .applied(sequence: sequence, index: index, stamp: stamp)
+    } else if outcome.code == .idReused {
+      self = .refused(.idReused)
+    } else if outcome.code != .duplicate {
+      self = .rejected(outcome.code, sequence: sequence, isRepeated: false)
+    } else {
+      self =
         outcome.stands
-          ? .duplicate(of: outcome.original)
-          : .rejected(outcome.originalCode, sequence: outcome.original)
-      case .idReused: .refused(.idReused)
-      case .noted, .balanceOverflow, .sameAccount, .exponentMismatch, .accountsFull,
-        .insufficientFunds, .unknownAccount:
-        .rejected(outcome.code, sequence: sequence)
-      }
+        ? .duplicate(of: outcome.original)
+        : .rejected(outcome.originalCode, sequence: outcome.original, isRepeated: true)
+    }
   }
 }
 

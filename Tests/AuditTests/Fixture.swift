@@ -103,8 +103,7 @@ struct TestCluster {
       var outcomes: [Outcome] = []
       let records = batch.records
       try ledger.apply(
-        firstSequence: batch.header.firstSequence, count: UInt64(batch.header.count),
-        records: records.span.bytes, batchHash: batch.header.hash, outcomes: &outcomes)
+        batch.header.context, records: records.span.bytes, outcomes: &outcomes)
     }
     for number in before + 1...before + batchCount {
       var writer = ByteWriter()
@@ -131,8 +130,7 @@ struct TestCluster {
       var outcomes: [Outcome] = []
       let records = writer.bytes
       try ledger.apply(
-        firstSequence: fields.firstSequence, count: UInt64(eventsPerBatch),
-        records: records.span.bytes, batchHash: batch.header.hash, outcomes: &outcomes)
+        batch.header.context, records: records.span.bytes, outcomes: &outcomes)
       digests.append(ledger.digest)
       batches.append(batch)
       hash = batch.header.hash

@@ -36,13 +36,11 @@ import Testing
     for batch in cluster.batches {
       let (header, records) = (batch.header, batch.records)
       try small.apply(
-        firstSequence: header.firstSequence, count: UInt64(header.count),
-        records: records.span.bytes, batchHash: header.hash, outcomes: &outcomes.small)
+        header.context, records: records.span.bytes, outcomes: &outcomes.small)
       try whole.apply(
-        firstSequence: header.firstSequence, count: UInt64(header.count),
-        records: records.span.bytes, batchHash: header.hash, outcomes: &outcomes.whole)
+        header.context, records: records.span.bytes, outcomes: &outcomes.whole)
       // Another thread writes the files of old ids. The ledger does not wait for it.
-      if small.heldTransactionCount > 300 { usleep(1000) }
+      if small.recentTransactionCount > 300 { usleep(1000) }
     }
     #expect(outcomes.small == outcomes.whole)
     #expect(small.digest == whole.digest)
@@ -120,9 +118,8 @@ import Testing
     for batch in cluster.batches {
       let (header, records) = (batch.header, batch.records)
       try ledger.apply(
-        firstSequence: header.firstSequence, count: UInt64(header.count),
-        records: records.span.bytes, batchHash: header.hash, outcomes: &outcomes)
-      #expect(ledger.heldTransactionCount <= 50 + 2 * 100)
+        header.context, records: records.span.bytes, outcomes: &outcomes)
+      #expect(ledger.recentTransactionCount <= 50 + 2 * 100)
     }
     #expect(ledger.digest == cluster.digests.last)
   }

@@ -124,7 +124,7 @@ private final class Past: TransactionHistory {
       next = end
     }
     try expectSame(exact, aging, drafts, seed)
-    #expect(aging.oldTransactionCount > 1000 && aging.heldTransactionCount < 1200)
+    #expect(aging.oldTransactionCount > 1000 && aging.recentTransactionCount < 1200)
     let (questions, hits) = past.state.withLock { ($0.questionCount, $0.hitCount) }
     #expect(hits > 300 && questions - hits - failures < 5)
     #expect(failures > 5 && exact.counts.rejected > 100 && exact.counts.applied > 500)
@@ -248,7 +248,7 @@ private final class Past: TransactionHistory {
     #expect(files.mayHaveMany(of: SubmittedRecords(mixed)))
     var loaded = try LedgerState(pieces: ledger.image().pieces())
     let isLoaded = loaded.keep(newest: 50, past: past, ids: ids, filterByteCountMax: 0)
-    #expect(isKept && isLoaded && forgetting.heldTransactionCount == 50)
+    #expect(isKept && isLoaded && forgetting.recentTransactionCount == 50)
     let unfiltered = loaded.oldTransactions
     #expect(unfiltered?.mayHaveMany(of: SubmittedRecords(fresh)) == false)
     #expect(unfiltered?.mayHaveMany(of: SubmittedRecords(mixed)) == true)
@@ -278,7 +278,7 @@ private final class Past: TransactionHistory {
       _ = try ledger.apply(drafts)
       past.state.withLock { $0.searchable = ledger.lastSequence }
     }
-    #expect(ledger.oldTransactionCount > 18_000 && ledger.heldTransactionCount < 1200)
+    #expect(ledger.oldTransactionCount > 18_000 && ledger.recentTransactionCount < 1200)
     #expect(past.state.withLock { $0.questionCount } == 0)
   }
 
@@ -417,9 +417,9 @@ private final class Past: TransactionHistory {
     for number in 0..<200 {
       _ = try ledger.apply([try draft("p-\(number)", "1.00", "a", "b")])
       past.state.withLock { $0.searchable = ledger.lastSequence }
-      if number == 50 { #expect(ledger.heldTransactionCount == 51 && ids.failureCount > 0) }
+      if number == 50 { #expect(ledger.recentTransactionCount == 51 && ids.failureCount > 0) }
     }
-    #expect(ids.failureCount == 3 && ledger.heldTransactionCount < 60)
+    #expect(ids.failureCount == 3 && ledger.recentTransactionCount < 60)
   }
 
   /// Applies payments with the given numbers, one at a time. Returns the most that were in memory.
@@ -429,7 +429,7 @@ private final class Past: TransactionHistory {
     for number in numbers {
       _ = try ledger.apply([try draft("p-\(number)", "1.00", "a", "b")])
       past.state.withLock { $0.searchable = ledger.lastSequence }
-      heldCountMax = max(heldCountMax, ledger.heldTransactionCount)
+      heldCountMax = max(heldCountMax, ledger.recentTransactionCount)
     }
     return heldCountMax
   }

@@ -83,6 +83,16 @@ func records(_ drafts: [PaymentDraft]) -> [UInt8] {
 }
 
 extension LedgerState {
+  /// Applies a batch with any stamp.
+  mutating func apply(
+    firstSequence: EventSequence, count: UInt64, records: borrowing RawSpan, batchHash: Digest256,
+    outcomes: inout [Outcome]
+  ) throws(LedgerError) {
+    try apply(
+      BatchContext(firstSequence: firstSequence, count: count, hash: batchHash, stamp: stamp()),
+      records: records, outcomes: &outcomes)
+  }
+
   /// Applies the drafts as the next batch and returns the outcomes.
   mutating func apply(_ drafts: [PaymentDraft]) throws -> [Outcome] {
     try apply(bytes: records(drafts), count: drafts.count)

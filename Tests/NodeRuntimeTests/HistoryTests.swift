@@ -84,7 +84,7 @@ import Testing
         ledgerSeed: 5, seed: 1)
       var replica = recovery.takeReplica()
       let counts = replica.withLedger {
-        ($0.digest, $0.heldTransactionCount, $0.oldTransactionCount)
+        ($0.digest, $0.recentTransactionCount, $0.oldTransactionCount)
       }
       let (digest, held, evicted) = try #require(counts)
       let expected = try recovered(Array(batches.prefix(Int(recovery.applied.index.rawValue))))

@@ -317,9 +317,18 @@ private let membersText =
       (.refused(.unavailable(.notMember)), 503, "not_a_member", nil),
       (.refused(.unavailable(.stopping)), 503, "stopping", 1),
       (.refused(.idReused), 422, "transaction_id_reused", nil),
-      (.rejected(.idReused, sequence: EventSequence(3)), 422, "transaction_id_reused", nil),
-      (.rejected(.balanceOverflow, sequence: EventSequence(3)), 409, "balance_overflow", nil),
-      (.rejected(.accountsFull, sequence: EventSequence(3)), 409, "accounts_full", nil),
+      (
+        .rejected(.idReused, sequence: EventSequence(3), isRepeated: false), 422,
+        "transaction_id_reused", nil
+      ),
+      (
+        .rejected(.balanceOverflow, sequence: EventSequence(3), isRepeated: false), 409,
+        "balance_overflow", nil
+      ),
+      (
+        .rejected(.accountsFull, sequence: EventSequence(3), isRepeated: false), 409,
+        "accounts_full", nil
+      ),
     ]
     for (result, status, code, wait) in cases {
       let answer = await answer(

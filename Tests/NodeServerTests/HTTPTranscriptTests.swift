@@ -117,7 +117,7 @@ import Trust
       node.signed = SignedNote(text: "log\n1\nAAAA\n")
       node.policy = try TrustPolicy(parsing: "quorum none\n")
     case "rejected":
-      node.result = .rejected(.insufficientFunds, sequence: EventSequence(3))
+      node.result = .rejected(.insufficientFunds, sequence: EventSequence(3), isRepeated: false)
       node.known = .rejected(EventSequence(3), .insufficientFunds)
     case "pending":
       node.result = .refused(.inDoubt)

@@ -12,11 +12,13 @@ import Testing
       known.map { KnownPayment(place: $0, known: .known(EventSequence(UInt64($0)), .applied)) })
     let others = (0..<5).filter { !known.contains($0) }
     let joined = results.joined(
-      with: others.map { .rejected(.sameAccount, sequence: EventSequence(UInt64($0))) })
+      with: others.map {
+        .rejected(.sameAccount, sequence: EventSequence(UInt64($0)), isRepeated: false)
+      })
     let found = joined.map { result -> (isKnown: Bool, place: UInt64)? in
       switch result {
       case .duplicate(let sequence): (true, sequence.rawValue)
-      case .rejected(_, let sequence): (false, sequence.rawValue)
+      case .rejected(_, let sequence, _): (false, sequence.rawValue)
       case .applied, .refused: nil
       }
     }

@@ -30,7 +30,9 @@ import Testing
   private func install(_ level: Int64, on nodes: [NodeID], segmentBytes: Int = 1 << 20) {
     cluster.adjust = {
       $0.features.level = level
-      $0.features.trial = FeatureSet.Trial(currency: Self.franc, line: "trial", level: Self.new)
+      $0.features.trial = FeatureSet.Trial(line: "trial", level: Self.new) {
+        (try? TransferView($0, in: $1))?.currency == Self.franc
+      }
       $0.segmentByteCountMax = segmentBytes
     }
     for node in nodes {

@@ -1,5 +1,6 @@
 // swift-format-ignore-file: NeverForceUnwrap, NeverUseForceTry
 import Bytes
+import HybridTime
 import Ledger
 import Raft
 import SegmentLog
@@ -272,7 +273,7 @@ import Testing
     _ = cluster.administer(.setPolicy(.overdraft, to: 0), at: NodeID(3))
     let token = cluster.submit(draft(1), at: NodeID(2))
     cluster.run(ticks: 100)
-    guard case .rejected(.insufficientFunds, _) = cluster.settled[token] else {
+    guard case .rejected(.insufficientFunds, _, _) = cluster.settled[token] else {
       Issue.record("\(String(describing: cluster.settled[token]))")
       return
     }
@@ -313,9 +314,14 @@ import Testing
     cluster.boxes[odd]!.replica.withLedger { ledger in
       // Simulates a bit flip in memory: one batch is applied as another.
       var outcomes: [Outcome] = []
+      let reading = ClockReading(
+        rawNanoseconds: 0, correctionNanoseconds: 0, boundNanoseconds: 0, epoch: 0,
+        status: .unsynchronized, reference: .local)
       try! ledger.apply(
-        firstSequence: ledger.lastSequence.next, count: 0, records: [UInt8]().span.bytes,
-        batchHash: .zero, outcomes: &outcomes)
+        BatchContext(
+          firstSequence: ledger.lastSequence.next, count: 0, hash: .zero,
+          stamp: Stamp(reading: reading, hybrid: .zero, node: NodeID(1))),
+        records: [UInt8]().span.bytes, outcomes: &outcomes)
     }
     cluster.submit(draft(9), at: NodeID(1))
     cluster.run(ticks: 300)

@@ -25,8 +25,7 @@ package struct ReplayedLedger: ~Copyable {
     outcomes.removeAll(keepingCapacity: true)
     do throws(LedgerError) {
       try state.apply(
-        firstSequence: header.firstSequence, count: UInt64(header.count), records: records,
-        batchHash: header.hash, outcomes: &outcomes)
+        header.context, records: records, outcomes: &outcomes)
     } catch {
       throw .ledger(index: header.index, error)
     }

@@ -74,18 +74,18 @@ private struct RecordedPayments {
     for (number, place) in order.enumerated() {
       outcomes.removeAll(keepingCapacity: true)
       let record = bytes.span.bytes.extracting(ranges[place])
-      do throws(LedgerError) {
-        try ledger.apply(
-          firstSequence: EventSequence(UInt64(number) + 1), count: 1, records: record,
-          batchHash: .zero, outcomes: &outcomes)
-      } catch {
+      let batch = BatchContext(
+        firstSequence: EventSequence(UInt64(number) + 1), count: 1, hash: .zero,
+        stamp: try decoding(.zero) { () throws(DecodeError) in
+          try Record(firstOf: record).stamp(in: record)
+        })
+      do throws(LedgerError) { try ledger.apply(batch, records: record, outcomes: &outcomes) } catch
+      {
         throw .ledger(index: .zero, error)
       }
       guard times[place] != nil, let outcome = outcomes.first else { continue }
       effects[place] = try decoding(.zero) { () throws(DecodeError) in
-        var cursor = RecordCursor(record)
-        guard let found = try cursor.next(in: record) else { return nil }
-        let view = try TransferView(found, in: record)
+        let view = try TransferView(Record(firstOf: record), in: record)
         func balance(_ name: Range<Int>) -> Int128 {
           let bytes = record.extracting(name).withUnsafeBytes { [UInt8]($0) }
           return ledger.balance(of: bytes, view.currency) ?? 0
@@ -194,9 +194,7 @@ extension RecordedPayments {
   fileprivate func draft(of place: Int) throws(AuditError) -> PaymentDraft {
     try decoding(.zero) { () throws(DecodeError) in
       let record = bytes.span.bytes.extracting(ranges[place])
-      var cursor = RecordCursor(record)
-      guard let found = try cursor.next(in: record) else { throw .truncated(offset: 0) }
-      return try TransferView(found, in: record).draft(in: record)
+      return try TransferView(Record(firstOf: record), in: record).draft(in: record)
     }
   }
 }

@@ -103,8 +103,7 @@ struct ConvertedReplay<Files: LogFileSystem>: ~Copyable {
     outcomes.removeAll(keepingCapacity: true)
     do throws(LedgerError) {
       try ledger.apply(
-        firstSequence: header.firstSequence, count: UInt64(header.count),
-        records: records.span.bytes, batchHash: header.hash, outcomes: &outcomes)
+        header.context, records: records.span.bytes, outcomes: &outcomes)
     } catch {
       throw .ledger(index: header.index, error)
     }

@@ -173,8 +173,7 @@ struct LedgerCheck: ~Copyable {
     outcomes.removeAll(keepingCapacity: true)
     let before = state.cluster.membershipSequence
     try state.apply(
-      firstSequence: header.firstSequence, count: UInt64(header.count), records: records,
-      batchHash: header.hash, outcomes: &outcomes)
+      header.context, records: records, outcomes: &outcomes)
     let changesMembers = state.cluster.membershipSequence != before
     if changesMembers { noteMembers() }
     return changesMembers == header.changesMembers

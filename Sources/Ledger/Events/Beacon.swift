@@ -33,9 +33,9 @@ extension Beacon: EventContent {
   package var text: String { "(beacon)" }
 
   package static func samples(_ stamp: Stamp) -> [Beacon] {
-    var held = stamp
-    held.reading.status = .holdover
-    held.reading.reference = .cluster
-    return [Beacon(stamp: held)]
+    var recent = stamp
+    recent.reading.status = .holdover
+    recent.reading.reference = .cluster
+    return [Beacon(stamp: recent)]
   }
 }

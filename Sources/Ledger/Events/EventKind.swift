@@ -51,6 +51,16 @@ public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
     }
   }
 
+  /// Whether clients send events of this kind. Their records have flags and a transaction id.
+  @inlinable public var isFromClient: Bool {
+    switch self {
+    case .payment: true
+    case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
+      .nodeEvent, .access:
+      false
+    }
+  }
+
   /// Whether events of this kind move money between two accounts. ``TransferView`` reads such
   /// records in place.
   @inlinable public var isTransfer: Bool { self == .payment }

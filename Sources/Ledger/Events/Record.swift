@@ -25,6 +25,16 @@ public struct Record: Hashable, Sendable {
     self.body = body
   }
 
+  /// The first record of `records`. Throws if there is none.
+  package init(firstOf records: borrowing RawSpan) throws(DecodeError) {
+    var cursor = RecordCursor(records)
+    guard let record = try cursor.next(in: records) else { throw .truncated(offset: 0) }
+    self = record
+  }
+
+  /// Whether a client sent it. ``ClientRecord`` reads such records.
+  @inlinable public var isFromClient: Bool { kind?.isFromClient ?? false }
+
   /// The kind; nil if this version does not know it.
   @inlinable public var kind: EventKind? { EventKind(rawValue: kindNumber) }
 
@@ -37,8 +47,8 @@ public struct Record: Hashable, Sendable {
   public func stamp(in bytes: borrowing RawSpan) throws(DecodeError) -> Stamp {
     var reader = ByteReader(body)
     guard let kind else { throw .invalidField("record.kind", offset: body.lowerBound - 1) }
-    // A transfer has one byte of flags before its stamp.
-    if kind.isTransfer { _ = try reader.skip(1) }
+    // A client's record has one byte of flags before its stamp.
+    if kind.isFromClient { _ = try reader.skip(1) }
     return try Stamp(from: &reader, in: bytes)
   }
 }

@@ -18,7 +18,7 @@ package struct StampRun: Hashable, Sendable {
     var cursor = RecordCursor(records)
     var place = 0
     while let record = try cursor.next(in: records) {
-      guard record.kind?.isTransfer ?? false else {
+      guard record.isFromClient else {
         place += 1
         continue
       }

@@ -261,18 +261,3 @@ extension Currency {
     text.append(letters.2)
   }
 }
-
-extension TransferView {
-  /// The ids and fingerprints of the payments in `records`, in order. Other records are left out.
-  package static func identities(in records: borrowing RawSpan) -> [SubmittedRecords.Identity] {
-    var identities: [SubmittedRecords.Identity] = []
-    var cursor = RecordCursor(records)
-    while let record = try? cursor.next(in: records) {
-      guard let view = try? TransferView(record, in: records) else { continue }
-      identities.append(
-        SubmittedRecords.Identity(
-          id: view.id(in: records), fingerprint: view.fingerprint(in: records)))
-    }
-    return identities
-  }
-}

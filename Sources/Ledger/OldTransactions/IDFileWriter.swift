@@ -123,11 +123,11 @@ extension IDFileWriter {
 
   /// Writes the ids of transactions that are in memory.
   consuming func write(
-    _ held: borrowing HeldTransactions, _ offsets: Range<Int>
+    _ recent: borrowing RecentTransactions, _ offsets: Range<Int>
   ) throws(IDFileProblem) -> IDFile {
     var entries = FlatStorage<IDEntry>(capacity: offsets.count)
     for offset in offsets {
-      let transaction = held.entry(at: offset)
+      let transaction = recent.entry(at: offset)
       entries.append(
         IDEntry(
           prefix: IDFileShape.prefix(transaction.key.position(seed: shape.seed)),

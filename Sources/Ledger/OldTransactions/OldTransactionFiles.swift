@@ -1,6 +1,6 @@
 import Bytes
 
-/// The transactions that a ledger no longer held in memory at one moment. Any thread can search
+/// The transactions that a ledger no longer kept in memory at one moment. Any thread can search
 /// them while the ledger goes on.
 package struct OldTransactionFiles: Sendable {
   /// The last event that is searched for. Later ones are in the ledger's memory.

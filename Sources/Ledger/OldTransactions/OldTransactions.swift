@@ -153,18 +153,18 @@ struct OldTransactions: ~Copyable, Sendable {
   // MARK: - Writing
 
   /// Starts to write a file with the transactions at `offsets`.
-  mutating func write(_ held: borrowing HeldTransactions, _ offsets: Range<Int>, seed: UInt64) {
+  mutating func write(_ recent: borrowing RecentTransactions, _ offsets: Range<Int>, seed: UInt64) {
     guard let storage else { return }
-    let events = coveredThrough.next...held.entry(at: offsets.upperBound - 1).sequence
+    let events = coveredThrough.next...recent.entry(at: offsets.upperBound - 1).sequence
     let shape = IDFileShape(seed: seed, events: events, count: UInt64(offsets.count))
-    let shared = SharedTransactions(held.share())
+    let shared = SharedTransactions(recent.share())
     let (earlier, filterByteCountMax, expectedCount) = (files, filterByteCountMax, expectedCount)
     let filter = filter.flatMap { filter in
       filter.hasRoom(for: count + shape.count, byteCountMax: filterByteCountMax) ? filter : nil
     }
     writing = IDFileTask(events, in: storage) { () throws(IDFileProblem) in
       let file = try IDFileWriter(shape, storage.create(events), filter: filter)
-        .write(shared.held, offsets)
+        .write(shared.recent, offsets)
       try storage.complete(events)
       if let filter { return WrittenIDs(file: file, filter: filter) }
       return WrittenIDs(
@@ -236,7 +236,7 @@ struct OldTransactions: ~Copyable, Sendable {
 
   /// The files to merge next; nil if the disk has no room. Precondition: there are too many.
   ///
-  /// These are the newest ones of a group: at least two, and so many that the file before them has
+  /// These are the newest ones of a run: at least two, and so many that the file before them has
   /// more ids than they have together. So each id is written again a few times only (3 times for a
   /// hundred files, 5 times for a thousand).
   ///
@@ -268,11 +268,11 @@ struct OldTransactions: ~Copyable, Sendable {
 
 /// Transactions that a task reads while the ledger goes on.
 ///
-/// `@unchecked Sendable`: their memory does not change (``HeldTransactions/share()``).
+/// `@unchecked Sendable`: their memory does not change (``RecentTransactions/share()``).
 private final class SharedTransactions: @unchecked Sendable {
-  let held: HeldTransactions
+  let recent: RecentTransactions
 
-  init(_ held: consuming HeldTransactions) { self.held = held }
+  init(_ recent: consuming RecentTransactions) { self.recent = recent }
 }
 
 /// A new file, and the filter with its ids.

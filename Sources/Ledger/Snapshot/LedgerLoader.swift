@@ -135,7 +135,7 @@ extension TransactionTable {
     guard itemCount <= Int(head.transactionCount) - count else {
       throw .invalidField("ledger.transactions", offset: entries.lowerBound)
     }
-    var last = count == 0 ? head.evictedThrough : held.entry(at: count - 1).sequence
+    var last = count == 0 ? head.evictedThrough : recent.entry(at: count - 1).sequence
     for offset in stride(from: entries.lowerBound, to: entries.upperBound, by: byteCount) {
       let ahead = offset + LedgerState.lookahead * byteCount
       if ahead < entries.upperBound {

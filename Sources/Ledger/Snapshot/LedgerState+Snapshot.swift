@@ -8,14 +8,14 @@ extension LedgerState {
   package borrowing func writeSnapshot<E: Error>(
     _ emit: (borrowing RawSpan) throws(E) -> Void
   ) throws(E) {
-    precondition(!isBroken, "cannot write a snapshot: a batch is only partly applied")
+    precondition(phase.isIdle, "cannot write a snapshot: a batch is only partly applied")
     let head = LedgerSnapshotHead(self).encode(exponents: exponents)
     try emit(head.span.bytes)
     var pieces = PieceBuffer()
     try cluster.write(to: &pieces, emit)
     try accounts.write(to: &pieces, emit)
     try bitmap.write(to: &pieces, emit)
-    try transactions.held.write(to: &pieces, emit)
+    try transactions.recent.write(to: &pieces, emit)
   }
 }
 
@@ -161,7 +161,7 @@ extension TransactionEntry {
   }
 }
 
-extension HeldTransactions {
+extension RecentTransactions {
   private static let writtenTogether = 1024
 
   /// Writes the transactions in the order of their events.

@@ -10,7 +10,8 @@ struct DecodedEvent: BitwiseCopyable {
   /// Minor units.
   var amount: Int64
   var key: TransactionKey
-  var isTransfer: Bool
+  /// Whether a client sent it.
+  var hasID: Bool
   /// For an evicted id: 1 + the index of its entry in ``LedgerState/pastAnswers``. 0 if there
   /// is none.
   var answer: Int32 = 0
@@ -22,7 +23,7 @@ struct DecodedEvent: BitwiseCopyable {
   static var noted: DecodedEvent {
     DecodedEvent(
       position: 0, fingerprint: 0, amount: 0, key: TransactionKey(high: 0, low: 0, isText: false),
-      isTransfer: false)
+      hasID: false)
   }
 }
 

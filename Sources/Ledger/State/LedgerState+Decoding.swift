@@ -2,52 +2,53 @@ import Bytes
 
 /// Decoding a batch: everything that does not depend on the outcomes of its events.
 extension LedgerState {
-  /// Decodes the events of a batch into ``group``. Throws unless there are exactly `count` records.
+  /// Decodes the events of a batch into ``decoded``. Throws unless there are exactly `count`
+  /// records.
   mutating func gather(
     _ records: borrowing RawSpan, _ first: UInt64, count: UInt64
   ) throws(LedgerError) {
-    group.removeAll()
+    decoded.removeAll()
     names.removeAll()
     changes.removeAll()
     var offset = 0
     while offset < records.byteCount {
       let firstNames = names.count
       // One more than `count` shows that there are too many.
-      let end = Int(min(UInt64(group.count + Self.roundEventCount), count + 1))
+      let end = Int(min(UInt64(decoded.count + Self.roundEventCount), count + 1))
       while true {
         gatherUsual(at: &offset, in: records, upTo: end)
-        guard group.count < end, offset < records.byteCount else { break }
-        try gatherAny(at: &offset, in: records, EventSequence(first &+ UInt64(group.count)))
+        guard decoded.count < end, offset < records.byteCount else { break }
+        try gatherAny(at: &offset, in: records, EventSequence(first &+ UInt64(decoded.count)))
       }
-      guard UInt64(group.count) <= count else { break }
+      guard UInt64(decoded.count) <= count else { break }
       findAccounts(namedFrom: firstNames, in: records)
     }
-    guard UInt64(group.count) == count else {
-      throw .countMismatch(expected: count, found: UInt64(group.count))
+    guard UInt64(decoded.count) == count else {
+      throw .countMismatch(expected: count, found: UInt64(decoded.count))
     }
   }
 
-  /// Decodes usual payments until another record follows, or ``group`` has `end` events.
+  /// Decodes usual payments until another record follows, or ``decoded`` has `end` events.
   @inline(never)
   private mutating func gatherUsual(
     at offset: inout Int, in records: borrowing RawSpan, upTo end: Int
   ) {
     var next = offset
-    group.grow(toHold: end)
-    names.grow(toHold: names.count + end - group.count)
-    while group.count < end, let payment = UsualPayment(at: next, in: records) {
+    decoded.grow(toHold: end)
+    names.grow(toHold: names.count + end - decoded.count)
+    while decoded.count < end, let payment = UsualPayment(at: next, in: records) {
       let currency = payment.currency
       names.appendWithinCapacity(
         PartyNames(
           sender: accounts.hasher.name(payment.sender, payment.senderHead, currency),
           currency: currency,
           receiver: accounts.hasher.name(payment.receiver, payment.receiverHead, currency),
-          event: UInt32(truncatingIfNeeded: group.count)))
+          event: UInt32(truncatingIfNeeded: decoded.count)))
       let key = payment.key
-      group.appendWithinCapacity(
+      decoded.appendWithinCapacity(
         DecodedEvent(
           position: transactions.position(key), fingerprint: payment.fingerprint,
-          amount: payment.amount, key: key, isTransfer: true))
+          amount: payment.amount, key: key, hasID: true))
       next = payment.end
     }
     offset = next
@@ -65,7 +66,7 @@ extension LedgerState {
     }
     guard let record else { return }
     guard let kind = record.kind else { throw .unknownKind(record.kindNumber, sequence: sequence) }
-    do { group.append(try gathered(record, kind, in: records)) } catch {
+    do { decoded.append(try gathered(record, kind, in: records)) } catch {
       throw .damagedRecord(sequence: sequence, error: error)
     }
     offset = cursor.offset
@@ -77,7 +78,7 @@ extension LedgerState {
   ) throws(DecodeError) -> DecodedEvent {
     guard kind.isTransfer else {
       let event = try record.content(in: records)
-      if kind.type.changesCluster { changes.append((group.count, event)) }
+      if kind.type.changesCluster { changes.append((decoded.count, event)) }
       return .noted
     }
     let transfer = try TransferView(record, in: records)
@@ -87,10 +88,10 @@ extension LedgerState {
       PartyNames(
         sender: accounts.hasher.name(transfer.sender, in: records, currency), currency: currency,
         receiver: accounts.hasher.name(transfer.receiver, in: records, currency),
-        event: UInt32(truncatingIfNeeded: group.count)))
+        event: UInt32(truncatingIfNeeded: decoded.count)))
     return DecodedEvent(
       position: transactions.position(key), fingerprint: transfer.fingerprint(in: records),
-      amount: transfer.amountMinorUnits, key: key, isTransfer: true,
+      amount: transfer.amountMinorUnits, key: key, hasID: true,
       id: RecordRange(transfer.idText))
   }
 
@@ -116,9 +117,9 @@ extension LedgerState {
         let receiver = accounts.find(round[index].receiver, in: records, round[index].currency),
         sender != receiver
       {
-        group[event].parties = Parties(sender: sender, receiver: receiver)
+        decoded[event].parties = Parties(sender: sender, receiver: receiver)
       } else {
-        group[event].parties = Parties(namesAt: kept)
+        decoded[event].parties = Parties(namesAt: kept)
         names[kept] = names[first + index]
         kept += 1
       }

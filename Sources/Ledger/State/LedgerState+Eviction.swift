@@ -10,39 +10,39 @@ extension LedgerState {
   /// Transactions that may be removed from memory per applied event, so that no batch has to wait.
   private static let evictedPerEvent = 4
   /// Default number of transactions to keep in memory: 2 Mi.
-  package static let heldCountDefault = 2 << 20
+  package static let recentCountDefault = 2 << 20
   /// Default limit for the filters of old ids, bytes: enough for 300 million ids.
   package static let filterByteCountDefault = 512 << 20
   /// Most transactions in a new file of ids.
   private static let fileTransactionCountMax = 2 << 20
 
-  /// From now on, keeps the newest `heldCount` transactions in memory. The ids of older ones are in
-  /// the files of `storage`, their details in `past`. The filters of the files take at most
+  /// From now on, keeps the newest `recentCount` transactions in memory. The ids of older ones are
+  /// in the files of `storage`, their details in `past`. The filters of the files take at most
   /// `filterByteCountMax` bytes. `expectedCount`: how many ids the files will have, if known.
   ///
   /// Returns false if this ledger is from a snapshot and needs files that are missing or damaged.
   /// Then it must not be used. Precondition: `past` is the log that this ledger is built from.
   package mutating func keep(
-    newest heldCount: Int, past: any TransactionHistory, ids storage: any IDFileStorage,
+    newest recentCount: Int, past: any TransactionHistory, ids storage: any IDFileStorage,
     filterByteCountMax: Int = LedgerState.filterByteCountDefault, expectedCount: UInt64 = 0
   ) -> Bool {
-    precondition(heldCount > 0)
-    self.heldCount = heldCount
+    precondition(recentCount > 0)
+    self.recentCount = recentCount
     self.past = past
     return old.open(
       storage, seed: transactions.seed, last: lastSequence, filterByteCountMax: filterByteCountMax,
       expectedCount: expectedCount)
   }
 
-  /// From now on, keeps the newest `heldCount` transactions and forgets older ones. This is enough
-  /// while all ids ascend with time (`EvictedIDs`), and takes little time and memory.
+  /// From now on, keeps the newest `recentCount` transactions and forgets older ones. This is
+  /// enough while all ids ascend with time (`EvictedIDs`), and takes little time and memory.
   ///
   /// A batch with an id that may be a forgotten one is refused with ``LedgerError/mustReadFiles``.
   /// The caller must then rebuild a ledger that keeps all ids. Do not look up ids in this one.
   /// Precondition: it is empty.
-  package mutating func keep(onlyNewest heldCount: Int) {
-    precondition(heldCount > 0 && lastSequence == .zero && past == nil)
-    self.heldCount = heldCount
+  package mutating func keep(onlyNewest recentCount: Int) {
+    precondition(recentCount > 0 && lastSequence == .zero && past == nil)
+    self.recentCount = recentCount
     forgets = true
   }
 
@@ -70,7 +70,7 @@ extension LedgerState {
   package mutating func reserve(_ eventCount: UInt64) {
     // With room for twice as many, the slots of forgotten ones are freed less often.
     let usedCount =
-      forgets ? 2 * heldCount : past == nil ? .max : heldCount + 2 * (reportFileCount ?? 0)
+      forgets ? 2 * recentCount : past == nil ? .max : recentCount + 2 * (reportFileCount ?? 0)
     let countMax = min(usedCount, Self.reservedCountMax)
     transactions.reserve(Int(min(eventCount, UInt64(countMax))))
   }
@@ -82,8 +82,8 @@ extension LedgerState {
       in: past, seed: transactions.seed, onlyOldest: canary.contains(.searchesWrongFile))
   }
 
-  /// Number of transactions held completely in memory.
-  package var heldTransactionCount: Int { transactions.count }
+  /// Number of transactions kept completely in memory.
+  package var recentTransactionCount: Int { transactions.count }
 
   /// Number of transactions whose ids are in files.
   package var oldTransactionCount: UInt64 { old.count }
@@ -91,30 +91,31 @@ extension LedgerState {
   /// Moves the oldest transactions to files, in small steps in proportion to `eventCount` applied
   /// events.
   mutating func age(_ eventCount: Int) {
-    guard transactions.count > heldCount else { return }
-    if forgets { return evict(transactions.count - heldCount, through: lastSequence) }
+    guard transactions.count > recentCount else { return }
+    if forgets { return evict(transactions.count - recentCount, through: lastSequence) }
     guard let past else { return }
-    if waitsForFiles, transactions.count - heldCount > 2 * minimumForFile { old.awaitWriting() }
+    if waitsForFiles, transactions.count - recentCount > 2 * minimumForFile { old.awaitWriting() }
     if !old.continueWriting() { eventsToRest = minimumForFile }
     eventsToRest = max(0, eventsToRest - eventCount)
     let covered = old.coveredThrough
-    evict(min(transactions.count - heldCount, eventCount * Self.evictedPerEvent), through: covered)
+    evict(
+      min(transactions.count - recentCount, eventCount * Self.evictedPerEvent), through: covered)
     guard !old.isWriting, eventsToRest == 0,
-      transactions.count - heldCount >= minimumForFile
+      transactions.count - recentCount >= minimumForFile
     else { return }
-    let first = transactions.held.count(through: covered)
+    let first = transactions.recent.count(through: covered)
     let last = min(
-      transactions.held.count(through: past.searchableThrough), transactions.count - heldCount,
+      transactions.recent.count(through: past.searchableThrough), transactions.count - recentCount,
       first + (reportFileCount ?? Self.fileTransactionCountMax))
     guard last - first >= minimumForFile else { return }
-    old.write(transactions.held, first..<last, seed: transactions.seed)
+    old.write(transactions.recent, first..<last, seed: transactions.seed)
   }
 
   /// Removes up to `countMax` of the oldest transactions from memory, none after event `last`.
   private mutating func evict(_ countMax: Int, through last: EventSequence) {
     var (left, ids) = (countMax, old.evictedIDs)
     while left > 0 {
-      let evicted = transactions.held.oldest.prefix(left).prefix { $0.sequence <= last }
+      let evicted = transactions.recent.oldest.prefix(left).prefix { $0.sequence <= last }
       guard let newest = evicted.last else { break }
       for entry in evicted { ids.insert(entry.key) }
       old.evictedThrough = newest.sequence
@@ -125,7 +126,7 @@ extension LedgerState {
   }
 
   /// Fewest transactions in a new file of ids.
-  private var minimumForFile: Int { reportFileCount ?? max(16, heldCount / 4) }
+  private var minimumForFile: Int { reportFileCount ?? max(16, recentCount / 4) }
 
   /// Searches the files for all ids of the batch that may be old, before the ledger changes. If it
   /// must not read files (`readsFiles`), throws ``LedgerError/mustReadFiles`` instead.
@@ -135,21 +136,21 @@ extension LedgerState {
     pastAnswers.removeAll(keepingCapacity: true)
     guard old.evictedThrough > .zero, !canary.contains(.forgetsOldIDs) else { return }
     let evicted = old.evictedIDs
-    guard group.elements.contains(where: { $0.isTransfer && evicted.mayContain($0.key) }) else {
+    guard decoded.elements.contains(where: { $0.hasID && evicted.mayContain($0.key) }) else {
       return
     }
     var files: OldTransactionFiles?
     var place: Int?
-    for index in 0..<group.count {
+    for index in 0..<decoded.count {
       if index.isMultiple(of: Self.lookahead) {
         // Several at a time, for the same reason as in `prefetchRound`.
-        for next in index..<min(index + Self.lookahead, group.count) {
-          old.prefetch(group[next].key, at: group[next].position)
+        for next in index..<min(index + Self.lookahead, decoded.count) {
+          old.prefetch(decoded[next].key, at: decoded[next].position)
         }
       }
-      guard group[index].isTransfer, old.mayContain(group[index].key, at: group[index].position)
+      guard decoded[index].hasID, old.mayContain(decoded[index].key, at: decoded[index].position)
       else { continue }
-      let event = group[index]
+      let event = decoded[index]
       guard transactions.locate(event.key, at: event.position).entry.isEmpty else { continue }
       guard readsFiles, !forgets else { throw .mustReadFiles }
       let id =
@@ -165,7 +166,7 @@ extension LedgerState {
       }
       guard let entry, !entry.isEmpty else { continue }
       pastAnswers.append(entry)
-      group[index].answer = Int32(pastAnswers.count)
+      decoded[index].answer = Int32(pastAnswers.count)
     }
   }
 

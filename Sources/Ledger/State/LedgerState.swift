@@ -1,4 +1,5 @@
 package import Bytes
+package import HybridTime
 
 /// The deterministic ledger: double entry over 128-bit balances; each transaction id is applied
 /// once.
@@ -6,8 +7,8 @@ package import Bytes
 /// The outcome of every event is a pure function of the events before it. The same batches give the
 /// same ``digest`` on every node. The ledger may hold gigabytes, so it cannot be copied: store it
 /// in a `~Copyable` struct or a final class, and pass it on by `consuming`. After
-/// ``apply(firstSequence:count:records:batchHash:outcomes:)`` fails midway, all further calls fail:
-/// rebuild the ledger from the log.
+/// ``apply(_:records:outcomes:)`` fails midway, all further calls fail: rebuild the ledger from the
+/// log.
 package struct LedgerState: ~Copyable, Sendable {
   /// Highest event number: a transaction entry has 55 bits for it.
   package static let sequenceMax = EventSequence(1 << 55 - 1)
@@ -18,6 +19,18 @@ package struct LedgerState: ~Copyable, Sendable {
   /// first-level cache for the next one.
   static let roundEventCount = 32
 
+  /// Where the ledger is between two batches.
+  enum Phase {
+    /// The next batch may be prepared.
+    case idle
+    /// This batch is decoded and checked, and must be applied next.
+    case prepared(BatchContext)
+    /// A batch could not be decoded. The ledger must be rebuilt from the log.
+    case broken
+
+    var isIdle: Bool { if case .idle = self { true } else { false } }
+  }
+
   var transactions: TransactionTable
   /// The transactions that are no longer in ``transactions``.
   var old = OldTransactions()
@@ -26,7 +39,7 @@ package struct LedgerState: ~Copyable, Sendable {
   /// The log with the details of old transactions; nil if all stay in memory.
   var past: (any TransactionHistory)?
   /// Approximate number of transactions to keep in memory.
-  var heldCount = LedgerState.heldCountDefault
+  var recentCount = LedgerState.recentCountDefault
   /// Whether older ones are forgotten: see ``keep(onlyNewest:)``.
   var forgets = false
   /// In a report: number of transactions in a new file of ids. Nil in a node.
@@ -40,16 +53,16 @@ package struct LedgerState: ~Copyable, Sendable {
   var bitmap = AppliedBitmap()
   /// Per currency code: 1 + the exponent of its first payment; 0 if there was none.
   var exponents: FlatStorage<UInt8>
-  private(set) var isBroken = false
+  private(set) var phase = Phase.idle
   /// The cluster's members and policy, as set by the events so far.
   package internal(set) var cluster = ClusterFacts()
   /// Changes to ``cluster`` by the current or last batch. They take effect after their batch.
   var changes: [(offset: Int, event: any EventContent)] = []
   /// The decoded events of the current or last batch.
-  var group = FlatStorage<DecodedEvent>(capacity: 64)
+  var decoded = FlatStorage<DecodedEvent>(capacity: 64)
   /// The account names of those payments among them that have no account numbers.
   var names = FlatStorage<PartyNames>(capacity: 64)
-  /// The hash of the batch in ``group``, if that was decoded ahead and has not been used since.
+  /// The hash of the batch in ``decoded``, if that was decoded ahead and has not been used since.
   private var decodedAhead: Digest256?
 
   /// Collects the search keys of payments.
@@ -78,7 +91,7 @@ package struct LedgerState: ~Copyable, Sendable {
 
   /// A ledger with the accounts, outcomes and transactions of another one, see ``image()``.
   init(imageOf other: borrowing LedgerState) {
-    precondition(!other.isBroken)
+    precondition(other.phase.isIdle)
     canary = other.canary
     transactions = TransactionTable(sharing: other.transactions)
     old = other.old.image()
@@ -96,13 +109,12 @@ package struct LedgerState: ~Copyable, Sendable {
 
   /// Applies one batch and appends one outcome per event to `outcomes`.
   ///
-  /// `records` are the batch's uncompressed records. `batchHash` is the hash that covers them.
+  /// `records` are the batch's uncompressed records.
   package mutating func apply(
-    firstSequence: EventSequence, count: UInt64, records: borrowing RawSpan,
-    batchHash: Digest256, outcomes: inout [Outcome]
+    _ batch: BatchContext, records: borrowing RawSpan, outcomes: inout [Outcome]
   ) throws(LedgerError) {
-    try prepare(firstSequence: firstSequence, count: count, records: records, batchHash: batchHash)
-    applyPrepared(records: records, batchHash: batchHash, outcomes: &outcomes)
+    try prepare(batch, records: records)
+    applyPrepared(records: records, outcomes: &outcomes)
   }
 
   /// Decodes a batch that will probably be the next one, so that applying it takes less time. It
@@ -111,7 +123,7 @@ package struct LedgerState: ~Copyable, Sendable {
   package mutating func decodeAhead(
     count: UInt64, records: borrowing RawSpan, batchHash: Digest256
   ) {
-    guard !isBroken else { return }
+    guard phase.isIdle else { return }
     let isDecoded = (try? gather(records, lastSequence.next.rawValue, count: count)) != nil
     decodedAhead = isDecoded ? batchHash : nil
   }
@@ -120,46 +132,43 @@ package struct LedgerState: ~Copyable, Sendable {
   /// ledger. After ``LedgerError/pastUnreadable(segment:)`` and ``LedgerError/mustReadFiles`` the
   /// call may be repeated. `readsFiles`: whether the calling thread may wait for files.
   package mutating func prepare(
-    firstSequence: EventSequence, count: UInt64, records: borrowing RawSpan, batchHash: Digest256,
-    readsFiles: Bool = true
+    _ batch: BatchContext, records: borrowing RawSpan, readsFiles: Bool = true
   ) throws(LedgerError) {
-    guard !isBroken else { throw .broken }
+    guard phase.isIdle else { throw .broken }
     guard !old.isDamaged else { throw .idFileUnreadable }
-    guard firstSequence == lastSequence.next else {
-      throw .sequenceGap(expected: lastSequence.next, found: firstSequence)
+    guard batch.firstSequence == lastSequence.next else {
+      throw .sequenceGap(expected: lastSequence.next, found: batch.firstSequence)
     }
-    guard count <= Self.sequenceMax.rawValue - lastSequence.rawValue else {
-      throw .sequenceBeyondLimit(firstSequence)
+    guard batch.count <= Self.sequenceMax.rawValue - lastSequence.rawValue else {
+      throw .sequenceBeyondLimit(batch.firstSequence)
     }
-    // Reset at the end: after an error, a partly decoded batch must not be used.
-    isBroken = true
-    if decodedAhead.take() != batchHash {
-      try gather(records, firstSequence.rawValue, count: count)
+    if decodedAhead.take() != batch.hash {
+      do { try gather(records, batch.firstSequence.rawValue, count: batch.count) } catch {
+        phase = .broken
+        throw error
+      }
     }
-    do throws(LedgerError) { try resolveOld(in: records, readsFiles: readsFiles) } catch {
-      // Nothing has changed yet: the same batch can be applied later.
-      isBroken = false
-      throw error
-    }
+    // If this fails, nothing has changed: the same batch can be applied later.
+    try resolveOld(in: records, readsFiles: readsFiles)
+    phase = .prepared(batch)
   }
 
   /// Applies the batch that `prepare` has just decoded.
-  package mutating func applyPrepared(
-    records: borrowing RawSpan, batchHash: Digest256, outcomes: inout [Outcome]
-  ) {
-    precondition(isBroken, "call prepare() before applyPrepared()")
-    let firstSequence = lastSequence.next
-    let count = UInt64(group.count)
+  package mutating func applyPrepared(records: borrowing RawSpan, outcomes: inout [Outcome]) {
+    guard case .prepared(let batch) = phase else {
+      preconditionFailure("call prepare() before applyPrepared()")
+    }
+    let (firstSequence, count) = (batch.firstSequence, batch.count)
     var accumulator = OutcomeAccumulator()
     let offset = outcomes.count
-    outcomes.append(contentsOf: repeatElement(Outcome(.applied), count: group.count))
+    outcomes.append(contentsOf: repeatElement(Outcome(.applied), count: decoded.count))
     prefetchRound(from: 0)
-    for first in stride(from: 0, to: group.count, by: Self.roundEventCount) {
-      let end = min(first + Self.roundEventCount, group.count)
+    for first in stride(from: 0, to: decoded.count, by: Self.roundEventCount) {
+      let end = min(first + Self.roundEventCount, decoded.count)
       prefetchRound(from: end)
       var index = first
       while index < end {
-        if group[index].parties.numbers != nil { index = settleUsual(index..<end, &accumulator) }
+        if decoded[index].parties.numbers != nil { index = settleUsual(index..<end, &accumulator) }
         guard index < end else { break }
         outcomes[offset + index] = settle(index, in: records, &accumulator)
         index += 1
@@ -167,7 +176,7 @@ package struct LedgerState: ~Copyable, Sendable {
       if collector.isCollecting { collectNames(first..<end, in: records) }
     }
     if collector.isCollecting {
-      collector.endBatch(group.elements, from: firstSequence, in: records)
+      collector.endBatch(decoded.elements, from: firstSequence, in: records)
     }
     for change in changes {
       change.event.change(
@@ -175,9 +184,9 @@ package struct LedgerState: ~Copyable, Sendable {
     }
     lastSequence = EventSequence(lastSequence.rawValue + count)
     digest = accumulator.digest(
-      after: digest, batchHash: batchHash, firstSequence: firstSequence, count: count)
-    isBroken = false
-    age(group.count)
+      after: digest, batchHash: batch.hash, firstSequence: firstSequence, count: count)
+    phase = .idle
+    age(decoded.count)
   }
 
   /// Requests the memory that the round of events from `first` on will need.
@@ -187,7 +196,7 @@ package struct LedgerState: ~Copyable, Sendable {
   /// otherwise the compiler copies the whole ledger's variables for the call.)
   private mutating func prefetchRound(from first: Int) {
     let events = UnsafeBufferPointer(
-      rebasing: group.elements[first...].prefix(Self.roundEventCount))
+      rebasing: decoded.elements[first...].prefix(Self.roundEventCount))
     for event in events { transactions.prefetch(event.position) }
     transactions.prefetchInsertions(after: Self.roundEventCount)
     guard accounts.isLarge else { return }
@@ -206,9 +215,9 @@ package struct LedgerState: ~Copyable, Sendable {
   private mutating func settleUsual(
     _ range: Range<Int>, _ accumulator: inout OutcomeAccumulator
   ) -> Int {
-    // Nothing is added to the group meanwhile, so its events stay in their place.
-    let end = group.start + range.upperBound
-    var event = group.start + range.lowerBound
+    // Nothing is decoded meanwhile, so the events stay in their place.
+    let end = decoded.start + range.upperBound
+    var event = decoded.start + range.lowerBound
     var sequence = lastSequence.next.rawValue + UInt64(range.lowerBound)
     let needsFunds = cluster.needsFunds
     while event < end, let (sender, receiver) = event.pointee.parties.numbers,
@@ -228,7 +237,7 @@ package struct LedgerState: ~Copyable, Sendable {
       event += 1
       sequence &+= 1
     }
-    let count = group.start.distance(to: event) - range.lowerBound
+    let count = decoded.start.distance(to: event) - range.lowerBound
     bitmap.append(applied: count)
     counts.note(.applied, count: UInt64(count))
     return range.lowerBound + count
@@ -239,11 +248,11 @@ package struct LedgerState: ~Copyable, Sendable {
   private mutating func settle(
     _ index: Int, in records: borrowing RawSpan, _ accumulator: inout OutcomeAccumulator
   ) -> Outcome {
-    let event = group[index]
+    let event = decoded[index]
     let sequence = EventSequence(lastSequence.next.rawValue + UInt64(index))
     var balances: AccountTable.Balances = (0, 0)
     let outcome =
-      event.isTransfer ? settleTransfer(event, sequence, in: records, &balances) : Outcome(.noted)
+      event.hasID ? settleTransfer(event, sequence, in: records, &balances) : Outcome(.noted)
     let isApplied = outcome.code == .applied
     if isApplied {
       accumulator.mix(appliedWithSender: balances.sender, receiver: balances.receiver)

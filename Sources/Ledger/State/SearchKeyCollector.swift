@@ -87,7 +87,7 @@ struct SearchKeyCollector: ~Copyable {
     halves.grow(toHold: batch.count)
     hashes.grow(toHold: batch.count)
     events.grow(toHold: batch.count)
-    for index in batch.indices where batch[index].isTransfer {
+    for index in batch.indices where batch[index].hasID {
       let key = batch[index].key
       hashes.appendWithinCapacity(key.high.byteSwapped)
       halves.appendWithinCapacity(key.low.byteSwapped)
@@ -125,11 +125,11 @@ extension LedgerState {
     let first = lastSequence.next.rawValue
     for index in range {
       let event = collector.begin(EventSequence(first &+ UInt64(truncatingIfNeeded: index)))
-      if let (sender, receiver) = group[index].parties.numbers {
+      if let (sender, receiver) = decoded[index].parties.numbers {
         noteName(of: sender, event)
         noteName(of: receiver, event)
-      } else if group[index].isTransfer {
-        noteNames(at: group[index].parties.namesIndex, in: records, event)
+      } else if decoded[index].hasID {
+        noteNames(at: decoded[index].parties.namesIndex, in: records, event)
       }
     }
   }

@@ -32,9 +32,9 @@ extension LoggedTransaction {
   package init?(
     _ id: TransactionID, _ record: Record, in records: borrowing RawSpan
   ) throws(DecodeError) {
-    guard record.kind?.isTransfer ?? false else { return nil }
-    let transfer = try TransferView(record, in: records)
-    guard transfer.has(id, in: records) else { return nil }
-    fingerprint = transfer.fingerprint(in: records)
+    guard let client = try ClientRecord(record, in: records), client.has(id, in: records) else {
+      return nil
+    }
+    fingerprint = client.fingerprint(in: records)
   }
 }

@@ -116,7 +116,7 @@ struct TransactionEntry: BitwiseCopyable {
 
 /// The transactions in memory, found by their ids.
 ///
-/// ``held`` has them in the order of their events. A hash table by extendible hashing (Fagin et
+/// ``recent`` has them in the order of their events. A hash table by extendible hashing (Fagin et
 /// al., TODS 1979) refers to them: a directory, indexed by the top bits of an id's position, points
 /// to segments of at most 4096 slots. A full segment splits in two, and the directory doubles when
 /// necessary. So one insertion never costs more than one segment's work (tens of microseconds),
@@ -126,7 +126,7 @@ struct TransactionEntry: BitwiseCopyable {
 /// numbers of eight transactions. All checks are compared at once. So a new id, the usual case, is
 /// recognized and inserted with one line, without reading any transaction.
 ///
-/// Slots of transactions that are no longer held stay in use until their segment is full.
+/// Slots of transactions that are no longer kept stay in use until their segment is full.
 struct TransactionTable: ~Copyable {
   /// Slots of a segment that splits when it is full; smaller ones double.
   static let segmentSlotCount = 4096
@@ -185,7 +185,7 @@ struct TransactionTable: ~Copyable {
   }
 
   /// The transactions, in the order of their events.
-  private(set) var held = HeldTransactions()
+  private(set) var recent = RecentTransactions()
   private var directory = FlatStorage<UInt32>(repeating: 0, count: 1)
   private var segments = FlatStorage<Segment>(capacity: 16)
   private var blocks = BlockAllocator(blockByteCount: segmentSlotCount * 8)
@@ -204,7 +204,7 @@ struct TransactionTable: ~Copyable {
   /// A table with the same transactions, which can be read in order, but not found.
   init(sharing other: borrowing TransactionTable) {
     self.init(seed: other.seed)
-    held = other.held.share()
+    recent = other.recent.share()
   }
 
   deinit {
@@ -215,7 +215,7 @@ struct TransactionTable: ~Copyable {
 
   /// Makes room for `count` transactions at once. Does nothing if the table has some already.
   mutating func reserve(_ count: Int) {
-    guard held.count == 0, depth == 0 else { return }
+    guard recent.count == 0, depth == 0 else { return }
     while count >> depth > Self.segmentSlotCount * 5 / 8, depth < Self.depthMax { depth += 1 }
     guard depth > 0 else { return }
     free(segments[0])
@@ -227,8 +227,8 @@ struct TransactionTable: ~Copyable {
     }
   }
 
-  /// Number of transactions held.
-  var count: Int { held.count }
+  /// Number of transactions kept.
+  var count: Int { recent.count }
 
   /// The key's position under this table's seed.
   @inline(__always)
@@ -249,7 +249,7 @@ struct TransactionTable: ~Copyable {
   /// Requests the memory of `count` transactions that will be inserted after the next `count`.
   /// Otherwise their writes would wait for it, and hold up all later ones.
   @inline(__always)
-  func prefetchInsertions(after count: Int) { held.prefetch(after: count) }
+  func prefetchInsertions(after count: Int) { recent.prefetch(after: count) }
 
   /// Requests the line where the search for a position begins.
   @inline(__always)
@@ -297,8 +297,8 @@ struct TransactionTable: ~Copyable {
         let lane = UInt32(equal.trailingZeroBitCount)
         let number = start.load(
           fromByteOffset: Self.lineByteCount / 2 + 4 * Int(lane), as: UInt32.self)
-        if held.numbers.contains(number) {
-          let entry = held[number]
+        if recent.numbers.contains(number) {
+          let entry = recent[number]
           if entry.key == key {
             return Location(
               entry: entry, position: position, segment: index, slot: Slot(line: line, lane: lane))
@@ -321,7 +321,7 @@ struct TransactionTable: ~Copyable {
   @inline(__always)
   mutating func insert(_ entry: TransactionEntry, at location: Location) {
     assert(!entry.isEmpty && location.entry.isEmpty)
-    let number = held.append(entry)
+    let number = recent.append(entry)
     let segment = segments[location.segment]
     Segment.put(
       Self.check(location.position), number, in: segment.line(location.slot.line),
@@ -333,10 +333,10 @@ struct TransactionTable: ~Copyable {
     }
   }
 
-  /// Removes the oldest transactions, at most those of ``HeldTransactions/oldest``.
-  mutating func removeOldest(_ count: Int) { held.removeOldest(count) }
+  /// Removes the oldest transactions, at most those of ``RecentTransactions/oldest``.
+  mutating func removeOldest(_ count: Int) { recent.removeOldest(count) }
 
-  /// Frees the slots of transactions that are no longer held. If most still are, the segment
+  /// Frees the slots of transactions that are no longer kept. If most still are, the segment
   /// doubles or splits.
   @inline(never)
   private mutating func renew(_ index: Int, at position: UInt64) {
@@ -380,11 +380,11 @@ struct TransactionTable: ~Copyable {
     depth += 1
   }
 
-  /// Fills ``kept`` with the slots of a segment whose transactions are held.
+  /// Fills ``kept`` with the slots of a segment whose transactions are kept.
   private mutating func findKept(in segment: Segment) {
     kept.reset(count: segment.slotCount, filledWith: Reference(check: 0, number: 0))
     let slots = UnsafeMutableBufferPointer(mutating: kept.elements)
-    let numbers = held.numbers
+    let numbers = recent.numbers
     var count = 0
     for line in 0...segment.lineMask {
       let words = segment.line(line).assumingMemoryBound(to: UInt32.self)

@@ -46,7 +46,7 @@ enum PackedAnswer {
     switch result {
     case .applied(let sequence, _, _): (OutcomeCode.applied.rawValue, sequence)
     case .duplicate(let sequence): (OutcomeCode.duplicate.rawValue, sequence)
-    case .rejected(let code, let sequence): (code.rawValue, sequence)
+    case .rejected(let code, let sequence, _): (code.rawValue, sequence)
     case .refused(.idReused): (OutcomeCode.idReused.rawValue, .zero)
     case .refused(.inDoubt): (Code.inDoubt, .zero)
     case .refused(.unavailable): (Code.notRecorded, .zero)

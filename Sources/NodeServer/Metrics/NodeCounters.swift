@@ -84,7 +84,7 @@ final class NodeCounters: Sendable {
       switch first {
       case .applied: outcomes.add("applied", count)
       case .duplicate: outcomes.add("duplicate", count)
-      case .rejected(let code, _):
+      case .rejected(let code, _, _):
         outcomes.add("rejected", count)
         rejections.add(code.name, count)
       case .refused(let refusal):
@@ -108,7 +108,7 @@ extension SubmissionResult {
   fileprivate func isCounted(like other: SubmissionResult) -> Bool {
     switch (self, other) {
     case (.applied, .applied), (.duplicate, .duplicate): true
-    case (.rejected(let code, _), .rejected(let otherCode, _)): code == otherCode
+    case (.rejected(let code, _, _), .rejected(let otherCode, _, _)): code == otherCode
     case (.refused(let refusal), .refused(let otherRefusal)): refusal == otherRefusal
     case (.applied, _), (.duplicate, _), (.rejected, _), (.refused, _): false
     }

@@ -18,9 +18,7 @@ package enum PendingLookup: Sendable {
   private static func has(_ id: TransactionID, _ records: borrowing RawSpan) -> Bool {
     var cursor = RecordCursor(records)
     while let record = try? cursor.next(in: records) {
-      if let payment = try? TransferView(record, in: records), payment.has(id, in: records) {
-        return true
-      }
+      if (try? ClientRecord(record, in: records))?.has(id, in: records) == true { return true }
     }
     return false
   }

@@ -304,6 +304,6 @@ struct PendingRecords {
 extension PendingRecords.Pending {
   /// The IDs and fingerprints of the records, in order.
   var identities: [SubmittedRecords.Identity] {
-    identity.map { [$0] } ?? TransferView.identities(in: records.span.bytes)
+    identity.map { [$0] } ?? ClientRecord.identities(in: records.span.bytes)
   }
 }

@@ -17,8 +17,8 @@ struct RecordSurvey {
     var cursor = RecordCursor(span)
     count = cursor.skipUsualPayments(in: span)
     while let record = try cursor.next(in: span) {
-      if record.kind?.isTransfer ?? false {
-        featureLevel = max(featureLevel, try TransferView(record, in: span).featureLevel(in: span))
+      if let client = try ClientRecord(record, in: span) {
+        featureLevel = max(featureLevel, client.featureLevel(in: span))
       } else {
         let event = try LogEvent(record, in: span)
         featureLevel = max(featureLevel, event.content.featureLevel)

@@ -5,16 +5,19 @@ package struct FeatureSet: Sendable {
   /// An invented feature. It lets the simulator use the gates for clients' records and for
   /// checkpoints, whichever real features there are.
   package struct Trial: Sendable {
-    /// The currency whose payments need the level.
-    package let currency: Currency
+    /// Whether a record needs the level.
+    package let isNeededBy: @Sendable (Record, borrowing RawSpan) -> Bool
     /// A line of checkpoints from that level on.
     package let line: String
     /// The level of the feature.
     package let level: Int64
 
     /// A feature from its parts.
-    package init(currency: Currency, line: String, level: Int64) {
-      self.currency = currency
+    package init(
+      line: String, level: Int64,
+      isNeededBy: @escaping @Sendable (Record, borrowing RawSpan) -> Bool
+    ) {
+      self.isNeededBy = isNeededBy
       self.line = line
       self.level = level
     }
@@ -50,7 +53,7 @@ package struct FeatureSet: Sendable {
     let span = records.span.bytes
     var cursor = RecordCursor(span)
     while let record = try? cursor.next(in: span) {
-      if (try? TransferView(record, in: span))?.currency == trial.currency { return trial.level }
+      if trial.isNeededBy(record, span) { return trial.level }
     }
     return stated
   }

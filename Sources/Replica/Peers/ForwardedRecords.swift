@@ -32,8 +32,8 @@ struct ForwardedSummary: Hashable, Sendable {
     var level = FeatureLevel.first
     func add(_ next: EventTimes) { if times == nil { times = next } else { times?.add(next) } }
     while let record = try cursor.next(in: span) {
-      if record.kind?.isTransfer ?? false {
-        level = max(level, try TransferView(record, in: span).featureLevel(in: span))
+      if let client = try ClientRecord(record, in: span) {
+        level = max(level, client.featureLevel(in: span))
       } else {
         let event = try record.forwardedEvent(in: span)
         level = max(level, event.featureLevel)
@@ -70,10 +70,8 @@ struct ForwardedRecords {
     let span = bytes.span.bytes
     var cursor = RecordCursor(span)
     while let record = try cursor.next(in: span) {
-      if record.kind?.isTransfer ?? false {
-        let transfer = try TransferView(record, in: span)
-        records.append(
-          Record(range: record.bytes, stamp: transfer.stamp, id: transfer.id(in: span)))
+      if let client = try ClientRecord(record, in: span) {
+        records.append(Record(range: record.bytes, stamp: client.stamp, id: client.id(in: span)))
       } else {
         let stamp = try record.forwardedEvent(in: span).stamp
         records.append(Record(range: record.bytes, stamp: stamp, id: nil))

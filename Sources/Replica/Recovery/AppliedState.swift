@@ -159,8 +159,7 @@ package struct AppliedState: ~Copyable {
     let records = batch.records
     // All steps that can fail come first, so that nothing has changed if this throws.
     try ledger.prepare(
-      firstSequence: header.firstSequence, count: UInt64(header.count),
-      records: records.span.bytes, batchHash: header.hash, readsFiles: readsFiles)
+      header.context, records: records.span.bytes, readsFiles: readsFiles)
     var seal: SegmentSeal?
     if header.startsSegment && last.index > .zero {
       let segmentTree = knownTree ?? tree.segment
@@ -183,7 +182,7 @@ package struct AppliedState: ~Copyable {
     if header.index == segmentFirst, collectsKeys, knownTree == nil { beginKeys(header) }
     outcomes.removeAll(keepingCapacity: true)
     ledger.applyPrepared(
-      records: records.span.bytes, batchHash: header.hash, outcomes: &outcomes)
+      records: records.span.bytes, outcomes: &outcomes)
     if knownTree == nil { addToTree(batch) }
     last = EntryID(index: header.index, term: header.term)
     lastHash = header.hash

@@ -163,7 +163,7 @@ package struct LedgerWork: Sendable {
   private func doubted(in batch: Batch) -> [TransactionID] {
     guard !doubts.isEmpty else { return [] }
     let records = batch.records
-    return TransferView.identities(in: records.span.bytes).map(\.id).filter { doubts[$0] != nil }
+    return ClientRecord.identities(in: records.span.bytes).map(\.id).filter { doubts[$0] != nil }
   }
 
   private func results(of batch: Batch, from node: NodeID) -> [StampedResults] {

@@ -153,6 +153,13 @@ package struct BatchHeader: Sendable, Hashable {
 
   /// Length of the header frame and the LZ4 frame together, in bytes.
   package var batchByteCount: Int { Self.byteCount + frameByteCount }
+
+  /// What the ledger gets of this header.
+  package var context: BatchContext {
+    BatchContext(
+      firstSequence: firstSequence, count: UInt64(count), hash: hash, stamp: stamp,
+      startsSegment: startsSegment)
+  }
 }
 
 extension BatchHeader {

@@ -64,10 +64,7 @@ package struct HybridOrder {
           "hybrid time is causal",
           "batch \(batch.index.rawValue) contains an event that is not earlier than the batch")
       }
-      guard let transfer = try? TransferView(record, in: span) else {
-        continue
-      }
-      let id = transfer.id(in: span)
+      guard let id = (try? ClientRecord(record, in: span))?.id(in: span) else { continue }
       let name = Name(node: event.node, time: event.hybrid)
       guard events[name] == nil || events[name] == id else {
         throw Violation(

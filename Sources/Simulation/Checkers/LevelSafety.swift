@@ -12,8 +12,11 @@ import SegmentLog
 /// - A checkpoint has the line of a level exactly if the log has that level at its batch.
 struct LevelSafety {
   /// The feature that only the present version of a simulated node knows.
-  static let trial = FeatureSet.Trial(
-    currency: (try? Currency(iso4217: "CHF")) ?? .usd, line: "trial", level: FeatureLevel.current)
+  static let trial = FeatureSet.Trial(line: "trial", level: FeatureLevel.current) {
+    (try? TransferView($0, in: $1))?.currency == trialCurrency
+  }
+  /// The currency whose payments need that level.
+  static let trialCurrency = (try? Currency(iso4217: "CHF")) ?? .usd
 
   /// The log's level after each batch, by the batch's hash.
   private var levels: [Digest256: Int64] = [.zero: FeatureLevel.first]
@@ -76,7 +79,7 @@ struct LevelSafety {
     var needed = FeatureLevel.first
     while let record = try? cursor.next(in: span) {
       if record.kind == .access { needed = max(needed, FeatureLevel.access) }
-      if (try? TransferView(record, in: span))?.currency == trial.currency { needed = trial.level }
+      if trial.isNeededBy(record, span) { needed = trial.level }
     }
     return needed
   }

@@ -91,7 +91,7 @@ struct Workload {
       amount: Array("\(random.number(1...5000)).\(random.number(10...99))".utf8),
       sender: accounts[sender], receiver: accounts[receiver],
       currency: Array(
-        (isNew ? LevelSafety.trial.currency.code : random.chance(800) ? "USD" : "EUR").utf8),
+        (isNew ? LevelSafety.trialCurrency.code : random.chance(800) ? "USD" : "EUR").utf8),
       transactionID: id.bytes)
     do {
       return try PaymentDraft(validating: request, rules: PaymentRules(), makeID: { id })

@@ -87,7 +87,7 @@ extension World {
       switch result {
       case .applied(let sequence, _, _): .stands(sequence: sequence.rawValue, isDuplicate: false)
       case .duplicate(let sequence): .stands(sequence: sequence.rawValue, isDuplicate: true)
-      case .rejected(.idReused, _), .refused(.idReused): .idReused
+      case .rejected(.idReused, _, _), .refused(.idReused): .idReused
       case .rejected: .refused
       case .refused(.inDoubt): .inDoubt
       case .refused: .refused
@@ -132,7 +132,7 @@ extension World {
         throw Violation(
           property, "call \(number) was answered as a duplicate of \(sequence.rawValue)")
       }
-    case .rejected(let code, let sequence):
+    case .rejected(let code, let sequence, _):
       guard let event = checks.ledger[sequence], event.code == code else {
         throw Violation(property, "call \(number) was answered as rejected with code \(code)")
       }

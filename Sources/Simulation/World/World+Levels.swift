@@ -103,5 +103,5 @@ extension SimulatedHost {
 
 extension PaymentDraft {
   /// Whether only the present version of a simulated node knows such a payment.
-  var needsPresentLevel: Bool { currency == LevelSafety.trial.currency }
+  var needsPresentLevel: Bool { currency == LevelSafety.trialCurrency }
 }

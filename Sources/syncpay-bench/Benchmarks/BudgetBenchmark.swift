@@ -185,8 +185,7 @@ private struct BudgetPass: ~Copyable {
     outcomes.removeAll(keepingCapacity: true)
     let records = batch.records
     try ledger.apply(
-      firstSequence: batch.header.firstSequence, count: UInt64(batch.header.count),
-      records: records.span.bytes, batchHash: batch.header.hash, outcomes: &outcomes)
+      batch.header.context, records: records.span.bytes, outcomes: &outcomes)
   }
 
   @inline(never)

@@ -163,8 +163,7 @@ extension LedgerState {
     outcomes.removeAll(keepingCapacity: true)
     let records = batch.records
     try apply(
-      firstSequence: batch.header.firstSequence, count: UInt64(batch.header.count),
-      records: records.span.bytes, batchHash: batch.header.hash, outcomes: &outcomes)
+      batch.header.context, records: records.span.bytes, outcomes: &outcomes)
   }
 }
 

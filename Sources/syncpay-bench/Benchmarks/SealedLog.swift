@@ -80,8 +80,7 @@ struct SealedLog {
       outcomes.removeAll(keepingCapacity: true)
       let records = batch.records
       try ledger.apply(
-        firstSequence: batch.header.firstSequence, count: UInt64(batch.header.count),
-        records: records.span.bytes, batchHash: batch.header.hash, outcomes: &outcomes)
+        batch.header.context, records: records.span.bytes, outcomes: &outcomes)
       recordsByteCount += UInt64(records.count)
       if Int(batch.index.rawValue).isMultiple(of: step) { samples.append(try Self.first(records)) }
     }

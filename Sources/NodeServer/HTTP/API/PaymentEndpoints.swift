@@ -120,7 +120,7 @@ extension NodeResources {
   fileprivate func problem(_ result: SubmissionResult, _ id: TransactionID) -> HTTPProblem? {
     switch result {
     case .applied, .duplicate: nil
-    case .rejected(let code, let sequence): .rejected(code, sequence: sequence)
+    case .rejected(let code, let sequence, _): .rejected(code, sequence: sequence)
     case .refused(.inDoubt): .outcomeUnknown(id)
     case .refused(.idReused): .idReused
     case .refused(.unavailable(let obstacle)): HTTPProblem(notRecorded: status.explain(obstacle))

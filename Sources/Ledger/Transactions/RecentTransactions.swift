@@ -5,7 +5,7 @@ import CCacheLine
 ///
 /// Each has a number, and its place in memory never changes. So an image of the ledger shares them
 /// (``share()``), while the ledger appends further ones.
-struct HeldTransactions: ~Copyable {
+struct RecentTransactions: ~Copyable {
   /// Entries of a full chunk: one large page.
   private static var chunkEntryCount: Int { 1 << Int(chunkShift) }
   /// A literal: a value from another module would be loaded for each entry.
@@ -25,13 +25,13 @@ struct HeldTransactions: ~Copyable {
       precondition(chunkEntryCount * MemoryLayout<TransactionEntry>.stride == LargePages.byteCount)
       self.capacity = capacity
       entries =
-        capacity == HeldTransactions.chunkEntryCount
+        capacity == RecentTransactions.chunkEntryCount
         ? LargePages.map().bindMemory(to: TransactionEntry.self, capacity: capacity)
         : .allocate(capacity: capacity)
     }
 
     deinit {
-      if capacity == HeldTransactions.chunkEntryCount {
+      if capacity == RecentTransactions.chunkEntryCount {
         LargePages.unmap(entries)
       } else {
         entries.deallocate()
@@ -50,15 +50,15 @@ struct HeldTransactions: ~Copyable {
   private var last: UnsafeMutablePointer<TransactionEntry>?
   private var lastCount = 0
   private var lastCapacity = 0
-  /// Number of the oldest entry held.
+  /// Number of the oldest entry kept.
   private var first: UInt64 = 0
-  /// Number of entries held.
+  /// Number of entries kept.
   private(set) var count = 0
 
   /// The same transactions. Their memory is shared; if one side appends to a chunk that it did not
   /// fill itself, it copies that chunk.
-  func share() -> HeldTransactions {
-    var shared = HeldTransactions()
+  func share() -> RecentTransactions {
+    var shared = RecentTransactions()
     shared.chunks = chunks
     shared.places = places.copy()
     shared.lastCount = lastCount
@@ -76,7 +76,7 @@ struct HeldTransactions: ~Copyable {
     func contains(_ number: UInt32) -> Bool { number &- first < count }
   }
 
-  /// The numbers of the entries that are held.
+  /// The numbers of the entries that are kept.
   @inline(__always) var numbers: Numbers {
     Numbers(first: UInt32(truncatingIfNeeded: first), count: UInt32(truncatingIfNeeded: count))
   }
@@ -90,12 +90,12 @@ struct HeldTransactions: ~Copyable {
     }
   }
 
-  /// The entry with these lowest bits of its number. Precondition: it is held.
+  /// The entry with these lowest bits of its number. Precondition: it is kept.
   @inline(__always)
   subscript(number: UInt32) -> TransactionEntry {
     precondition(numbers.contains(number))
     let chunk = Int(number >> Self.chunkShift) & (places.count - 1)
-    guard let entries = places[chunk] else { preconditionFailure("a held entry has a chunk") }
+    guard let entries = places[chunk] else { preconditionFailure("a recent entry has a chunk") }
     return entries[Int(number) & (Self.chunkEntryCount - 1)]
   }
 
@@ -161,7 +161,7 @@ struct HeldTransactions: ~Copyable {
     }
   }
 
-  /// The entries of the oldest chunk that are held. Valid until the next change.
+  /// The entries of the oldest chunk that are kept. Valid until the next change.
   var oldest: UnsafeBufferPointer<TransactionEntry> {
     let offset = Int(first % UInt64(Self.chunkEntryCount))
     return UnsafeBufferPointer(

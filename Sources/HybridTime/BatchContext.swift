@@ -1,0 +1,27 @@
+package import Bytes
+
+/// What the ledger knows of a batch besides its records. It is equal on all nodes and in an audit.
+package struct BatchContext: Hashable, Sendable {
+  /// The sequence of the first event.
+  package let firstSequence: EventSequence
+  /// Number of events.
+  package let count: UInt64
+  /// The hash that covers the records.
+  package let hash: Digest256
+  /// The leader's stamp when it closed the batch.
+  package let stamp: Stamp
+  /// Whether the batch is the first of a segment.
+  package let startsSegment: Bool
+
+  /// A context from its parts.
+  package init(
+    firstSequence: EventSequence, count: UInt64, hash: Digest256, stamp: Stamp,
+    startsSegment: Bool = false
+  ) {
+    self.firstSequence = firstSequence
+    self.count = count
+    self.hash = hash
+    self.stamp = stamp
+    self.startsSegment = startsSegment
+  }
+}
