@@ -101,6 +101,7 @@ let package = Package(
     library("Ledger", ["CCacheLine", "Bytes", "HybridTime", "JSONText", "PlainText"]),
     library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
     library("PaymentFiles", ["JSONText", "PlainText", "Ledger", "SegmentLog"]),
+    library("LedgerModel", ["Bytes", "Ledger"]),
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
     library("FormatOne", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
     library("Trust", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
@@ -147,7 +148,7 @@ let package = Package(
       "Simulation",
       [
         "Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog", "Trust",
-        "Replica", "NodeRuntime", "Audit",
+        "LedgerModel", "Replica", "NodeRuntime", "Audit",
       ]),
     library(
       "Fuzzing",
@@ -190,7 +191,7 @@ let package = Package(
     tests("TelemetryTests", ["Telemetry"]),
     tests("ClockSyncTests", ["Bytes", "HybridTime", "ClockSync"]),
     tests("RaftTests", ["Bytes", "Raft"]),
-    tests("LedgerTests", ["Bytes", "HybridTime", "JSONText", "Ledger"]),
+    tests("LedgerTests", ["Bytes", "HybridTime", "JSONText", "Ledger", "LedgerModel"]),
     tests("SegmentLogTests", ["Bytes", "Evidence", "HybridTime", "SegmentLog", "HostFiles"]),
     tests(
       "PaymentFilesTests",

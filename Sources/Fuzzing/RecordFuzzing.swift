@@ -50,7 +50,7 @@ enum RecordFuzzing {
     precondition(
       ((try? LogEvent(record, in: span)) == nil) == (type(of: event).writer == .journal),
       "an event belongs either to the log or to a journal")
-    if let view = try? TransferView(record, in: span) { checkID(view.id(in: span)) }
+    if let view = try? ClientRecord(record, in: span) { checkID(view.id(in: span)) }
     return event
   }
 

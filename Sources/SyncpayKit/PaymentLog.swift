@@ -21,7 +21,8 @@ public struct LoggedPayment: Hashable, Sendable {
   public let sender: String
   /// The account that is paid.
   public let receiver: String
-  /// The amount in the currency's minor unit: cents for USD.
+  /// The amount in the currency's minor unit: cents for USD. Of an applied payment with
+  /// balancing it is what moved, which may be 0.
   public let minorUnits: Int64
   /// The currency's ISO 4217 code.
   public let currency: String
@@ -66,7 +67,10 @@ public struct PaymentLog {
         do throws(DecodeError) {
           for (position, outcome) in outcomes.enumerated() {
             guard let record = try cursor.next(in: records) else { break }
-            guard case .payment(let payment) = try LogEvent(record, in: records) else { continue }
+            guard record.isPayment, let client = try ClientRecord(record, in: records),
+              let draft = client.payment(moved: outcome.movedMinorUnits, in: records)
+            else { continue }
+            let payment = Payment(draft: draft, stamp: client.stamp)
             let logged = LoggedPayment(
               payment, outcome, sequence: header.firstSequence.rawValue + UInt64(position),
               isCommitted: header.index <= committed)

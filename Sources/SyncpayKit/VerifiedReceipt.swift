@@ -4,7 +4,8 @@ import Evidence
 import Ledger
 import PlainText
 
-/// A payment proved by a receipt: it is in the log that the trusted nodes have signed.
+/// A payment proved by a receipt: it is in the log that the trusted nodes have signed. That does
+/// not prove that the ledger applied it: the log also has rejected payments.
 ///
 /// Verification needs only the receipt and the public keys of the nodes:
 /// `GET /v1/payments/{id}/receipt` and `GET /v1/trust-policy`, saved at a time when the nodes were
@@ -14,7 +15,7 @@ public struct VerifiedReceipt: Sendable {
   public let sequence: UInt64
   /// A sentence that describes the payment.
   public let sentence: String
-  /// The transaction id; nil if the event is not a payment.
+  /// The transaction id; nil if no client sent the event.
   public let transactionID: String?
   /// The nodes whose signatures count, by their names in the policy.
   public let signers: [String]
@@ -32,11 +33,7 @@ public struct VerifiedReceipt: Sendable {
     }
     sequence = report.sequence.rawValue
     sentence = report.event.content.text
-    if case .payment(let payment) = report.event {
-      transactionID = payment.draft.id.text
-    } else {
-      transactionID = nil
-    }
+    transactionID = report.event.operation?.id.text
     signers = report.witnesses.map(\.name)
   }
 }

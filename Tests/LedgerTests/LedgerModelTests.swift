@@ -1,86 +1,22 @@
 import Bytes
 import HybridTime
 import Ledger
+import LedgerModel
 import Testing
-
-/// A simple, slow reference ledger made of dictionaries.
-private struct ModelLedger {
-  struct Account: Hashable {
-    var name: [UInt8]
-    var currency: Currency
-  }
-
-  var balances: [Account: Int128] = [:]
-  var known: [TransactionID: (draft: PaymentDraft, sequence: UInt64)] = [:]
-  var sequence: UInt64 = 0
-
-  mutating func apply(_ draft: PaymentDraft) -> OutcomeCode {
-    sequence += 1
-    if let earlier = known[draft.id] { return earlier.draft == draft ? .duplicate : .idReused }
-    known[draft.id] = (draft, sequence)
-    let amount = Int128(draft.amountMinorUnits)
-    balances[Account(name: draft.sender, currency: draft.currency), default: 0] -= amount
-    balances[Account(name: draft.receiver, currency: draft.currency), default: 0] += amount
-    return .applied
-  }
-}
 
 @Suite struct LedgerModelTests {
   @Test func `100,000 random payments give the same results as the model`() throws {
-    let seed: UInt64 = 41
-    var generator = SeededGenerator(seed: seed)
-    let drafts = try randomDrafts(100_000, accounts: 500, using: &generator)
-    var ledger = LedgerState(seed: seed)
-    var model = ModelLedger()
-    var next = 0
-    var appliedCount: UInt64 = 0
-    while next < drafts.count {
-      let end = min(next + Int.random(in: 1...700, using: &generator), drafts.count)
-      let batch = Array(drafts[next..<end])
-      let outcomes = try ledger.apply(batch)
-      #expect(outcomes.count == batch.count)
-      for (offset, draft) in batch.enumerated() {
-        let expected = model.apply(draft)
-        if expected == .applied { appliedCount += 1 }
-        guard
-          outcomes[offset].code != expected
-            || ledger.wasApplied(EventSequence(UInt64(next + offset + 1))) != (expected == .applied)
-        else { continue }
-        Issue.record("seed \(seed), event \(next + offset + 1): \(outcomes[offset]) ≠ \(expected)")
-        return
-      }
-      next = end
+    var generator = SeededGenerator(seed: 41)
+    var rest = try randomDrafts(100_000, accounts: 500, using: &generator)[...]
+    var pair = LedgerAndModel(seed: 41)
+    while !rest.isEmpty {
+      let batch = Array(rest.prefix(.random(in: 1...700, using: &generator)))
+      rest = rest.dropFirst(batch.count)
+      try pair.apply(records(batch))
     }
-    #expect(ledger.counts.applied == appliedCount)
-    #expect(ledger.counts.events == 100_000)
-    #expect(ledger.counts.duplicates > 1_000 && ledger.counts.rejected > 1_000)
-    try compare(ledger, model)
-  }
-
-  private func compare(_ ledger: borrowing LedgerState, _ model: ModelLedger) throws {
-    let balances = ledger.balances()
-    #expect(ledger.accountCount == model.balances.count)
-    #expect(balances.count == model.balances.count)
-    for balance in balances {
-      let account = ModelLedger.Account(name: balance.name, currency: balance.currency)
-      #expect(model.balances[account] == balance.minorUnits)
-      #expect(ledger.balance(of: balance.name, balance.currency) == balance.minorUnits)
-    }
-    for (left, right) in zip(balances, balances.dropFirst()) {
-      #expect(
-        left.name.lexicographicallyPrecedes(right.name)
-          || left.name == right.name && left.currency < right.currency)
-    }
-    #expect(ledger.currencyOutOfBalance() == nil)
-    for code in ["USD", "JPY", "KWD"] {
-      let sum = balances.filter { $0.currency.code == code }.reduce(0) { $0 + $1.minorUnits }
-      #expect(sum == 0)
-    }
-    for (id, payment) in model.known {
-      #expect(try ledger.lookup(id) == .applied(EventSequence(payment.sequence)))
-      #expect(
-        try ledger.precheck(payment.draft) == .known(EventSequence(payment.sequence), .applied))
-    }
+    #expect(pair.ledger.counts.events == 100_000)
+    #expect(pair.ledger.counts.duplicates > 1_000 && pair.ledger.counts.rejected > 1_000)
+    try pair.compare()
   }
 
   /// The digest after these batches.

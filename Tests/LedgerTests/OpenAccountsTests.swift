@@ -1,4 +1,5 @@
 import Bytes
+import LedgerModel
 import Testing
 
 @testable import Ledger
@@ -31,37 +32,17 @@ import Testing
     let seed = UInt64.random(in: 0 ... .max)
     var random = SeededGenerator(seed: seed)
     var rest = payments(20_000, &random)[...]
-    var ledger = LedgerState(seed: seed)
-    var balances: [[UInt8]: Int128] = [:]
-    var known: [TransactionID: PaymentDraft] = [:]
-    var mayOverdraw = true
-    var seen: Set<OutcomeCode> = []
-    func model(_ draft: PaymentDraft) -> OutcomeCode {
-      if let earlier = known[draft.id] { return earlier == draft ? .duplicate : .idReused }
-      known[draft.id] = draft
-      let amount = Int128(draft.amountMinorUnits)
-      guard draft.sender != draft.receiver else { return .sameAccount }
-      guard mayOverdraw || balances[draft.sender] ?? 0 >= amount else { return .insufficientFunds }
-      balances[draft.sender, default: 0] -= amount
-      balances[draft.receiver, default: 0] += amount
-      return .applied
-    }
+    var pair = LedgerAndModel(seed: seed)
     while !rest.isEmpty {
       let batch = Array(rest.prefix(.random(in: 1...150, using: &random)))
       rest = rest.dropFirst(batch.count)
-      let first = ledger.lastSequence.next.rawValue
-      let codes = batch.map(model)
-      try #require(try ledger.apply(batch).map(\.code) == codes, "seed \(seed)")
-      let moved = codes.indices.map { ledger.wasApplied(EventSequence(first + UInt64($0))) }
-      try #require(moved == codes.map { $0 == .applied }, "seed \(seed)")
-      seen.formUnion(codes)
-      mayOverdraw = .random(using: &random)
-      let change = PolicyChange(stamp: stamp(), key: .overdraft, value: mayOverdraw ? 1 : 0)
-      _ = try ledger.apply(bytes: records([.policy(change)]), count: 1)
+      try pair.apply(records(batch))
+      let change = PolicyChange(
+        stamp: stamp(), key: .overdraft, value: .random(in: 0...1, using: &random))
+      try pair.apply(records([.policy(change)]))
     }
-    let found = Dictionary(uniqueKeysWithValues: ledger.balances().map { ($0.name, $0.minorUnits) })
-    #expect(found == balances, "seed \(seed)")
-    #expect(seen.count == 5, "seed \(seed)")
+    try pair.compare()
+    #expect(Set(pair.model.events.map(\.code)).count == 6, "seed \(seed)")
   }
 
   @Test func `the collected keys are those of the records`() throws {

@@ -12,7 +12,7 @@ enum Rules {
     "Raft": 2,
     "Evidence": 2, "Telemetry": 2, "PlainText": 2,
     "Ledger": 3, "SegmentLog": 3, "Trust": 4, "OldPayments": 4, "FormatOne": 4,
-    "Timeline": 4, "PaymentFiles": 4, "Replica": 4, "HostFiles": 5,
+    "LedgerModel": 4, "Timeline": 4, "PaymentFiles": 4, "Replica": 4, "HostFiles": 5,
     "Certificates": 5,
     "NodeRuntime": 5, "Audit": 5, "NodeServer": 6, "Simulation": 6, "CommandKit": 6,
     "SyncpayKit": 6,
@@ -140,7 +140,7 @@ enum Rules {
   /// The simulator's faults on purpose, and the targets that may name them.
   static let canaries = [
     "commitsEarlierTerms": ["Raft", "Simulation"], "appliesAgain": ["Ledger", "Simulation"],
-    "forgetsOldIDs": ["Ledger", "Simulation"],
+    "forgetsOldIDs": ["Ledger", "Simulation"], "ignoresCeilings": ["Ledger", "Simulation"],
     "countsPresenceAlone": ["Audit", "Simulation"],
     "countsDownMembers": ["Replica", "Simulation"], "logsAboveLevel": ["Replica", "Simulation"],
   ]

@@ -116,10 +116,10 @@ extension PendingTail {
     eventCount += UInt64(count)
     var cursor = RecordCursor(records)
     while let record = try cursor.next(in: records) {
-      guard record.kind?.isTransfer ?? false else { continue }
+      guard record.isPayment else { continue }
       paymentCount += 1
       guard let account else { continue }
-      if try TransferView(record, in: records).concerns(account, in: records) {
+      if try ClientRecord(record, in: records)?.concerns(account, in: records) == true {
         concerningCount += 1
       }
     }

@@ -71,7 +71,7 @@ package struct ReceiptReport: Sendable {
   private var lines: [String] {
     let (content, stamp) = (event.content, event.stamp)
     var lines = [
-      "\(type(of: content).name) \(content.text)",
+      (event.operation == nil ? "" : "request for ") + "\(type(of: content).name) \(content.text)",
       "received by node \(stamp.node.rawValue) at "
         + "\(TimeText.text(nanoseconds: stamp.correctedNanoseconds)) ± "
         + "\(ReportText.bound(stamp.reading.boundNanoseconds))"
@@ -100,8 +100,15 @@ extension ReceiptReport: Report {
   package var sections: [ReportSection] {
     [
       ReportSection(role: .summary, sentences: lines), ReportSection(role: .facts, table: facts),
-      provenance?.section, ReportSection(role: .verdict(.good), sentences: ["Proven."]),
+      provenance?.section, ReportSection(role: .verdict(.good), sentences: [verdict]),
     ].compactMap(\.self)
+  }
+
+  /// A receipt has the record and not its outcome, and the log also has rejected operations.
+  private var verdict: String {
+    event.operation == nil
+      ? "Proven: this event is in the signed log."
+      : "Proven: this request is in the signed log. Not proven: that the ledger applied it."
   }
 
   /// The proven facts as one row.
@@ -111,8 +118,7 @@ extension ReceiptReport: Report {
       ("proven", "true"), ("sequence", .number(sequence.rawValue)),
       ("kind", .text(type(of: event.content).name)),
     ]
-    if case .payment(let payment) = event {
-      let draft = payment.draft
+    if let draft = event.operation?.payment() {
       cells += [
         ("transaction_id", .text(draft.id.text)), ("sender", .text(ReportText.safe(draft.sender))),
         ("receiver", .text(ReportText.safe(draft.receiver))),
@@ -135,7 +141,7 @@ extension ReceiptReport: Report {
   }
 
   package var json: JSONMembers {
-    ["proven": true, "sequence": sequence] + payment
+    ["proven": true, "proves": "inclusion", "sequence": sequence] + payment
       + [
         "checkpoint": [
           "origin": checkpoint.checkpoint.origin, "index": checkpoint.index,
@@ -147,10 +153,12 @@ extension ReceiptReport: Report {
       ] + (provenance.map { ["provenance": $0] } ?? [:])
   }
 
-  /// The fields of a payment; empty for other events.
+  /// The fields of a payment, or the id of another operation.
   private var payment: JSONMembers {
-    guard case .payment(let payment) = event else { return [:] }
-    let (draft, stamp) = (payment.draft, payment.stamp)
+    guard let draft = event.operation?.payment() else {
+      return event.operation.map { ["transaction_id": $0.id.text] } ?? [:]
+    }
+    let stamp = event.stamp
     let amount = Amount.formatted(
       minorUnits: Int128(draft.amountMinorUnits), exponent: draft.currency.exponent)
     return [

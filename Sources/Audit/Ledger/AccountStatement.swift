@@ -12,8 +12,6 @@ struct AccountStatement {
   private let writer: BufferedOutput
   private var json = JSONWriter(capacity: 512)
   private var csv: CSVLine
-  /// Running balance for each currency, in order of first use.
-  private var running: [(currency: Currency, minorUnits: Int128)] = []
   private(set) var count: UInt64 = 0
 
   init(_ options: LedgerOptions, _ writer: BufferedOutput) {
@@ -23,18 +21,11 @@ struct AccountStatement {
     csv = CSVLine(for: writer)
   }
 
-  /// Writes a payment if it concerns the account.
+  /// Writes an entry of the account. `balance`: the sum of its certain entries so far.
   mutating func take(
-    _ payment: UncertainPayment, _ certainty: MomentCertainty
+    _ entry: Entry, of payment: UncertainPayment, _ certainty: MomentCertainty, balance: Int128
   ) throws(OutputError) {
-    let draft = payment.draft
-    guard let account, account == draft.sender || account == draft.receiver else { return }
-    let amount = Int128(draft.amountMinorUnits) * (account == draft.sender ? -1 : 1)
-    let place = running.firstIndex { $0.currency == draft.currency } ?? running.endIndex
-    if place == running.endIndex { running.append((draft.currency, 0)) }
-    if certainty == .certain { running[place].minorUnits += amount }
-    let posting = Posting(
-      payment: payment, certainty: certainty, amount: amount, balance: running[place].minorUnits)
+    let posting = Posting(payment: payment, certainty: certainty, entry: entry, balance: balance)
     if count == 0 && format == .table { writer.row(Posting.heading) }
     if count == 0 && format == .csv { try writeCSVHeading() }
     count += 1
@@ -97,13 +88,13 @@ struct AccountStatement {
 private struct Posting {
   let payment: UncertainPayment
   let certainty: MomentCertainty
-  /// Minor units, negative for a debit.
-  let amount: Int128
+  let entry: Entry
   /// Balance after the posting, in minor units, from the certain postings alone.
   let balance: Int128
 
   private var draft: PaymentDraft { payment.draft }
-  private var otherParty: [UInt8] { amount < 0 ? draft.receiver : draft.sender }
+  private var amount: Int128 { entry.change }
+  private var otherParty: [UInt8] { entry.side == .debit ? draft.receiver : draft.sender }
 
   private func money(_ units: Int128) -> String {
     Amount.text(minorUnits: units, currency: draft.currency)

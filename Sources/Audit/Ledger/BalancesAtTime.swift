@@ -5,18 +5,6 @@ import Ledger
 import PlainText
 import SegmentLog
 
-/// An account's name and currency.
-struct AccountKey: Hashable, Sendable {
-  let name: [UInt8]
-  let currency: Currency
-
-  /// Order by the bytes of the name, then by currency: the order of a ledger's balances.
-  static func precedes(_ left: AccountKey, _ right: AccountKey) -> Bool {
-    left.name == right.name
-      ? left.currency < right.currency : left.name.lexicographicallyPrecedes(right.name)
-  }
-}
-
 /// The possible effect on one balance of payments that may or may not count, in minor units.
 struct PossibleChange: Hashable, Sendable {
   /// Sum of the debits. Invariant: not above zero.
@@ -115,19 +103,19 @@ struct BalancesAtTime: Sendable {
     if payment.reference == .cluster { isByClusterTime = true }
   }
 
-  /// Adds a payment that the whole log applied.
+  /// Adds an entry that the whole log made.
+  mutating func take(_ entry: Entry, of key: AccountKey, _ certainty: MomentCertainty) {
+    switch certainty {
+    case .certain: accounts[key, default: AccountRange()].certain += entry.change
+    case .astride: accounts[key, default: AccountRange()].astride.take(entry.change)
+    case .undatable: accounts[key, default: AccountRange()].undatable.take(entry.change)
+    case .after: break
+    }
+  }
+
+  /// Counts a payment that the whole log applied.
   mutating func take(_ payment: UncertainPayment, _ certainty: MomentCertainty) {
     let draft = payment.draft
-    let amount = Int128(draft.amountMinorUnits)
-    for (name, change) in [(draft.sender, -amount), (draft.receiver, amount)] {
-      let key = AccountKey(name: name, currency: draft.currency)
-      switch certainty {
-      case .certain: accounts[key, default: AccountRange()].certain += change
-      case .astride: accounts[key, default: AccountRange()].astride.take(change)
-      case .undatable: accounts[key, default: AccountRange()].undatable.take(change)
-      case .after: break
-      }
-    }
     let isListed = account.map { $0 == draft.sender || $0 == draft.receiver } ?? true
     switch certainty {
     case .certain: certainCount += 1
@@ -139,7 +127,7 @@ struct BalancesAtTime: Sendable {
 
   /// The accounts, ordered by name, then by currency.
   var sorted: [(key: AccountKey, range: AccountRange)] {
-    accounts.map { ($0.key, $0.value) }.sorted { AccountKey.precedes($0.0, $1.0) }
+    accounts.map { ($0.key, $0.value) }.sorted { $0.0 < $1.0 }
   }
 }
 

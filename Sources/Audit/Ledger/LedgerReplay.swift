@@ -45,6 +45,19 @@ extension AgreedLog {
       _, _, _ in .proceed
     }
   ) throws(AuditError) -> ReplayedLedger {
+    try replay(through: limit, isPartial: isPartial, besides: byteCount, listsEntries: false) {
+      header, records, outcomes, _ throws(AuditError) in try visit(header, records, outcomes)
+    }
+  }
+
+  /// The same, and `visit` also receives the ledger after the batch. `listsEntries`: that has the
+  /// batch's entries.
+  func replay(
+    through limit: LogIndex, isPartial: Bool = false, besides byteCount: Int = 0,
+    listsEntries: Bool,
+    _ visit: (BatchHeader, borrowing RawSpan, [Outcome], borrowing LedgerState) throws(AuditError)
+      -> VisitAction
+  ) throws(AuditError) -> ReplayedLedger {
     try requireBeginning()
     let eventCount = base.lastSequence.rawValue
     var ledger = ReplayedLedger(
@@ -53,12 +66,13 @@ extension AgreedLog {
     var visited = LogIndex.zero
     let repairedBefore = repairedCount
     while true {
+      ledger.state.listsEntries = listsEntries
       do throws(AuditError) {
         try forEachBatch(through: limit) { header, records throws(AuditError) in
           try ledger.apply(header, records, &outcomes)
           guard header.index > visited else { return .proceed }
           visited = header.index
-          return try visit(header, records, outcomes)
+          return try visit(header, records, outcomes, ledger.state)
         }
         break
       } catch {

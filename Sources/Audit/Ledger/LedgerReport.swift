@@ -60,9 +60,11 @@ extension AgreedLog {
     let limit = options.includesUncommitted ? lastIndex : committed
     var past = BalancesAtTime(options.moment, account: options.account)
     let isPast = options.moment != .end
-    let whole = try replay(through: limit) { header, records, outcomes throws(AuditError) in
-      guard isPast || options.account != nil else { return .proceed }
-      try take(header, records, outcomes, of: options.account, &past, &statement)
+    let needsEntries = isPast || options.account != nil
+    let whole = try replay(through: limit, listsEntries: needsEntries) {
+      header, records, _, ledger throws(AuditError) in
+      guard needsEntries else { return .proceed }
+      try take(header, records, ledger, of: options.account, &past, &statement)
       if case .sequence(let last) = options.moment, header.lastSequence >= last { return .stop }
       return .proceed
     }
@@ -79,16 +81,16 @@ extension AgreedLog {
     return sheet.summary
   }
 
-  /// Adds the applied payments of a batch to the balances and the statement. For the end of the log
-  /// the ledger already has the balances, so only the payments of `account` are read.
+  /// Adds the entries of a batch to the balances and the statement. For the end of the log the
+  /// ledger already has the balances, so only the payments of `account` are read.
   private func take(
-    _ header: BatchHeader, _ records: borrowing RawSpan, _ outcomes: [Outcome],
-    of account: [UInt8]?,
-    _ past: inout BalancesAtTime, _ statement: inout AccountStatement
+    _ header: BatchHeader, _ records: borrowing RawSpan, _ ledger: borrowing LedgerState,
+    of account: [UInt8]?, _ past: inout BalancesAtTime, _ statement: inout AccountStatement
   ) throws(AuditError) {
     var cursor = RecordCursor(records)
-    for (number, outcome) in outcomes.enumerated() {
-      let sequence = EventSequence(header.firstSequence.rawValue + UInt64(number))
+    var rest = ledger.entries[...]
+    for number in 0..<UInt64(header.count) {
+      let sequence = EventSequence(header.firstSequence.rawValue + number)
       let next = try decoding(header.index) { () throws(DecodeError) in
         try cursor.next(in: records)
       }
@@ -96,21 +98,32 @@ extension AgreedLog {
       let stamp = try decoding(header.index) { () throws(DecodeError) in
         try record.stamp(in: records)
       }
-      let isApplied = outcome.code == .applied
-      past.see(stamp, isAppliedPayment: isApplied)
-      guard isApplied else { continue }
+      let made = rest.prefix { $0.entry.sequence == sequence }
+      rest.removeFirst(made.count)
+      past.see(stamp, isAppliedPayment: !made.isEmpty)
+      guard let moved = made.first?.entry.minorUnits else { continue }
       let moment = PaymentMoment(stamp, batchStamp: header.stamp)
       past.see(moment)
       let certainty = past.certainty(moment, sequence)
       guard certainty != .after else { continue }
-      let view = try decoding(header.index) { () throws(DecodeError) in
-        try TransferView(record, in: records)
+      let client = try decoding(header.index) { () throws(DecodeError) in
+        try ClientRecord(record, in: records)
       }
-      if let account, past.moment == .end, !view.concerns(account, in: records) { continue }
-      let payment = UncertainPayment(
-        sequence: sequence, draft: view.draft(in: records), stamp: stamp, moment: moment)
+      if let account, past.moment == .end, client?.concerns(account, in: records) != true {
+        continue
+      }
+      guard let draft = client?.payment(moved: moved, in: records) else { continue }
+      let payment = UncertainPayment(sequence: sequence, draft: draft, stamp: stamp, moment: moment)
       past.take(payment, certainty)
-      try writing { () throws(OutputError) in try statement.take(payment, certainty) }
+      for (number, entry) in made {
+        let key = ledger.account(number: number)
+        past.take(entry, of: key, certainty)
+        guard key.name == account else { continue }
+        let balance = past.accounts[key]?.certain ?? 0
+        try writing { () throws(OutputError) in
+          try statement.take(entry, of: payment, certainty, balance: balance)
+        }
+      }
     }
   }
 
@@ -153,10 +166,9 @@ extension AgreedLog {
       _ = try replay(through: limit) { header, records, outcomes throws(AuditError) in
         var cursor = RecordCursor(records)
         for (number, outcome) in outcomes.enumerated() {
-          let view = try decoding(header.index) { () throws(DecodeError) -> TransferView? in
-            guard let record = try cursor.next(in: records), record.kind?.isTransfer ?? false
-            else { return nil }
-            return try TransferView(record, in: records)
+          let view = try decoding(header.index) { () throws(DecodeError) -> ClientRecord? in
+            guard let record = try cursor.next(in: records), record.isPayment else { return nil }
+            return try ClientRecord(record, in: records)
           }
           guard let view, view.concerns(account, in: records) else { continue }
           namedCount += 1

@@ -53,7 +53,7 @@ struct CSVLine {
 // MARK: - Events
 
 extension CSVLine {
-  /// The columns of ``event(_:in:)``.
+  /// The columns of ``event(_:in:moved:)``.
   static let eventColumns = [
     "kind", "transaction_id", "sender", "receiver", "amount", "currency", "reference", "text",
   ]
@@ -62,14 +62,17 @@ extension CSVLine {
 
   /// Appends the content of a record. The fields of a payment are empty for other events, which
   /// have a text instead.
-  mutating func event(_ record: Record, in records: borrowing RawSpan) throws(DecodeError) {
-    guard record.kind?.isTransfer ?? false else {
+  mutating func event(
+    _ record: Record, in records: borrowing RawSpan, moved: Int64? = nil
+  ) throws(DecodeError) {
+    let client = try ClientRecord(record, in: records)
+    guard let draft = client?.payment(moved: moved, in: records) else {
       let content = try record.content(in: records)
       field(content.jsonKind)
-      for _ in 1...6 { field("") }
+      field(text: client?.id(in: records).text ?? "")
+      for _ in 1...5 { field("") }
       return field(text: content.text)
     }
-    let draft = try TransferView(record, in: records).draft(in: records)
     field("payment")
     field(text: draft.id.text)
     field(name: draft.sender)

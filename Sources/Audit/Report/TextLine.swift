@@ -60,27 +60,39 @@ struct TextLine {
 }
 
 extension TextLine {
-  /// Appends the content of a record. For a transfer: the id, the amount, the currency and both
+  /// Appends the content of a record. For a payment: the id, the amount, the currency and both
   /// accounts, padded to `partiesWidth`. With `partiesWidth` 0, no further cell may follow.
+  /// `moved`: see ``Ledger/Outcome/movedMinorUnits``.
   mutating func event(
-    _ record: Record, in records: borrowing RawSpan, partiesWidth: Int
+    _ record: Record, in records: borrowing RawSpan, partiesWidth: Int, moved: Int64? = nil
   ) throws(DecodeError) {
-    guard record.kind?.isTransfer ?? false else {
+    if record.kind == .payment {
+      let view = try TransferView(record, in: records)
+      cell(width: 30) { view.appendID(records, to: &$0) }
+      payment(view.amountMinorUnits, view.currency, partiesWidth) { cell in
+        ReportText.appendSafe(view.sender, of: records, to: &cell)
+        cell.append(contentsOf: " → ".utf8)
+        ReportText.appendSafe(view.receiver, of: records, to: &cell)
+      }
+    } else if let moved, let draft = try ClientRecord(record, in: records)?.payment(in: records) {
+      cell(width: 30) { $0 += draft.id.bytes }
+      payment(moved, draft.currency, partiesWidth) {
+        $0 += "\(ReportText.safe(draft.sender)) → \(ReportText.safe(draft.receiver))".utf8
+      }
+    } else {
       let text = try record.content(in: records).text
-      return partiesWidth == 0 ? append(text) : cell(width: 30) { $0.append(contentsOf: text.utf8) }
+      if partiesWidth == 0 { append(text) } else { cell(width: 30) { $0 += text.utf8 } }
     }
-    let transfer = try TransferView(record, in: records)
-    cell(width: 30) { transfer.appendID(records, to: &$0) }
+  }
+
+  private mutating func payment(
+    _ minorUnits: Int64, _ currency: Currency, _ partiesWidth: Int,
+    parties: (inout [UInt8]) -> Void
+  ) {
     cell(width: 12, alignsRight: true, gap: 1) {
-      Amount.append(
-        minorUnits: Int128(transfer.amountMinorUnits), exponent: transfer.currency.exponent,
-        to: &$0)
+      Amount.append(minorUnits: Int128(minorUnits), exponent: currency.exponent, to: &$0)
     }
-    cell(width: 3) { transfer.currency.appendCode(to: &$0) }
-    cell(width: partiesWidth, gap: partiesWidth == 0 ? 0 : 2) { cell in
-      ReportText.appendSafe(transfer.sender, of: records, to: &cell)
-      cell.append(contentsOf: " → ".utf8)
-      ReportText.appendSafe(transfer.receiver, of: records, to: &cell)
-    }
+    cell(width: 3) { currency.appendCode(to: &$0) }
+    cell(width: partiesWidth, gap: partiesWidth == 0 ? 0 : 2, parties)
   }
 }

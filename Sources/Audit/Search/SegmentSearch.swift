@@ -224,9 +224,9 @@ extension SearchSubject {
       guard let stamp = try? record.stamp(in: records) else { return false }
       return stamp.reading.correctedNanoseconds >= time
     case .id(let id):
-      return (try? TransferView(record, in: records))?.has(id, in: records) ?? false
+      return (try? ClientRecord(record, in: records))?.has(id, in: records) ?? false
     case .account(let name):
-      return (try? TransferView(record, in: records))?.concerns(name, in: records) ?? false
+      return (try? ClientRecord(record, in: records))?.concerns(name, in: records) ?? false
     }
   }
 }

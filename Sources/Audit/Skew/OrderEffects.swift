@@ -85,13 +85,11 @@ private struct RecordedPayments {
       }
       guard times[place] != nil, let outcome = outcomes.first else { continue }
       effects[place] = try decoding(.zero) { () throws(DecodeError) in
-        let view = try TransferView(Record(firstOf: record), in: record)
-        func balance(_ name: Range<Int>) -> Int128 {
-          let bytes = record.extracting(name).withUnsafeBytes { [UInt8]($0) }
-          return ledger.balance(of: bytes, view.currency) ?? 0
-        }
+        let client = try ClientRecord(Record(firstOf: record), in: record)
+        guard let draft = client?.payment(in: record) else { return nil }
         return OrderEffects.Effect(
-          code: outcome.code, sender: balance(view.sender), receiver: balance(view.receiver))
+          code: outcome.code, sender: ledger.balance(of: draft.sender, draft.currency) ?? 0,
+          receiver: ledger.balance(of: draft.receiver, draft.currency) ?? 0)
       }
     }
     return (effects, ledger.balances())
@@ -133,7 +131,7 @@ extension AgreedLog {
             recorded.bytes.append(contentsOf: $0)
           }
           recorded.ranges.append(base..<recorded.bytes.count)
-          recorded.times.append(record.kind?.isTransfer ?? false ? stamp.time(order) : nil)
+          recorded.times.append(record.isPayment ? stamp.time(order) : nil)
           recorded.hybrids.append(order == .hlc ? stamp.hybrid.logical : 0)
           recorded.eras.append(order == .hlc ? stamp.hybrid.era : 0)
           start = record.body.upperBound
@@ -194,7 +192,9 @@ extension RecordedPayments {
   fileprivate func draft(of place: Int) throws(AuditError) -> PaymentDraft {
     try decoding(.zero) { () throws(DecodeError) in
       let record = bytes.span.bytes.extracting(ranges[place])
-      return try TransferView(Record(firstOf: record), in: record).draft(in: record)
+      guard let draft = try ClientRecord(Record(firstOf: record), in: record)?.payment(in: record)
+      else { throw .invalidField("record.kind", offset: 0) }
+      return draft
     }
   }
 }

@@ -203,9 +203,8 @@ extension AgreedLog {
           var place = first
           while let record = try cursor.next(in: records), found.count < places.count {
             defer { sequence = sequence.next }
-            guard record.kind?.isTransfer ?? false else { continue }
-            if place == places[found.count] {
-              let view = try TransferView(record, in: records)
+            guard record.isPayment else { continue }
+            if place == places[found.count], let view = try ClientRecord(record, in: records) {
               found.append(
                 AffectedPayment(
                   sequence: sequence, id: view.id(in: records).text, stamp: view.stamp))

@@ -58,7 +58,7 @@ final class StampReader {
       var sequence = header.firstSequence
       while let record = try cursor.next(in: records) {
         let stamp = try record.stamp(in: records)
-        let isPayment = record.kind?.isTransfer ?? false
+        let isPayment = record.isPayment
         group.samples.append(
           SkewSample(
             stamp, sequence: sequence, place: paymentCount, hybrid: eras.position(stamp.hybrid),

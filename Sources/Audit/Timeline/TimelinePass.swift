@@ -13,6 +13,8 @@ struct HeldEvent: BitwiseCopyable, Sendable {
   var bodyEnd: Int32
   var kindNumber: UInt8
   var outcome: UInt8
+  /// See ``Ledger/Outcome/movedMinorUnits``.
+  var moved: Int64?
 }
 
 /// Records of batches that are kept while some of their events wait to be shown.
@@ -158,15 +160,15 @@ struct TimelinePass<Files: LogFileSystem> {
     _ outcome: Outcome, _ index: LogIndex
   ) throws(AuditError) {
     if record.kind == .beacon { try heed(record, records, index) }
-    let isTransfer = record.kind?.isTransfer ?? false
-    guard isTransfer || options.showsAll && options.account == nil else { return }
+    guard record.isPayment || options.showsAll else { return }
+    guard record.isFromClient || options.account == nil else { return }
     let stamp = try decoding(index) { () throws(DecodeError) in try record.stamp(in: records) }
     let time = stamp.time(options.order)
     let number = source(of: stamp.node)
     sources[number].correction = stamp.reading.correctionNanoseconds
     if let account = options.account {
       let isParty = try decoding(index) { () throws(DecodeError) in
-        try TransferView(record, in: records).concerns(account, in: records)
+        try ClientRecord(record, in: records)?.concerns(account, in: records) == true
       }
       guard isParty else { return }
       concerningCount += 1
@@ -179,7 +181,7 @@ struct TimelinePass<Files: LogFileSystem> {
     let held = HeldEvent(
       slot: slot, bodyStart: Int32(record.body.lowerBound),
       bodyEnd: Int32(record.body.upperBound), kindNumber: record.kindNumber,
-      outcome: outcome.code.rawValue)
+      outcome: outcome.code.rawValue, moved: outcome.movedMinorUnits)
     try hold(
       held, source: number,
       TimelineKey(

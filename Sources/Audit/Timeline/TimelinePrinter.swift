@@ -82,7 +82,7 @@ struct TimelinePrinter {
     let record = Record(
       kindNumber: held.kindNumber, body: Int(held.bodyStart)..<Int(held.bodyEnd))
     let receiver = Int(entry.key.node.rawValue)
-    if !batch.isJournal, record.kind?.isTransfer ?? false, !isReceiver[receiver] {
+    if !batch.isJournal, record.isPayment, !isReceiver[receiver] {
       isReceiver[receiver] = true
       summary.nodeCount += 1
     }
@@ -139,7 +139,7 @@ struct TimelinePrinter {
       guard !remarks.isJournal else { return cell.append(contentsOf: "–".utf8) }
       appendDecimal(Int128(remarks.entry.key.sequence.rawValue), decimals: 0, to: &cell)
     }
-    try line.event(record, in: records, partiesWidth: 23)
+    try line.event(record, in: records, partiesWidth: 23, moved: remarks.entry.payload.moved)
     appendRemarks(remarks, stamp)
     writer.row(line)
   }
@@ -188,7 +188,7 @@ struct TimelinePrinter {
     csv.field(line.entry.key.sequence.rawValue)
     csv.field(line.index.rawValue)
     csv.field(line.isJournal)
-    try csv.event(record, in: records)
+    try csv.event(record, in: records, moved: line.entry.payload.moved)
     csv.field(line.isJournal ? "" : line.outcome)
     csv.stamp(stamp)
     csv.field(line.isJournal ? "" : String(line.isCommitted))
@@ -223,7 +223,7 @@ struct TimelinePrinter {
     identifier.removeAll(keepingCapacity: true)
     TimeText.append(nanoseconds: stamp.time(options.order), decimals: 9, to: &identifier)
     json.string(utf8: identifier)
-    try record.write(to: &json, in: records)
+    try record.write(to: &json, in: records, moved: line.entry.payload.moved)
     if !line.isJournal {
       json.key("outcome")
       json.string(line.outcome)

@@ -20,6 +20,8 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
   case policy = 8
   /// Change what principals may do, and their API keys.
   case access = 9
+  /// Open and change accounts in the rule's scope; without a prefix also define currencies.
+  case accounts = 10
 
   /// Orders by number.
   public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
@@ -36,13 +38,14 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
     case .member: "member"
     case .policy: "policy"
     case .access: "access"
+    case .accounts: "accounts"
     }
   }
 
   /// Whether a rule with this role may be limited to accounts with a prefix.
   public var hasScope: Bool {
     switch self {
-    case .pay, .readBalances, .readEvents: true
+    case .pay, .readBalances, .readEvents, .accounts: true
     case .audit, .backup, .operate, .member, .policy, .access: false
     }
   }

@@ -4,33 +4,90 @@ package import HybridTime
 /// What all records of clients have: a stamp, a transaction id, a fingerprint and a feature level.
 /// Replication needs no more of them.
 package struct ClientRecord: Sendable {
-  private let payment: TransferView
+  private enum Form {
+    /// A plain payment, read in place.
+    case plain(TransferView)
+    case enveloped(ClientOperation, Stamp)
+  }
+
+  private let form: Form
 
   /// Reads and checks the whole record; nil if no client sent it.
   @inline(__always)
   package init?(_ record: Record, in bytes: borrowing RawSpan) throws(DecodeError) {
-    guard record.isFromClient else { return nil }
-    payment = try TransferView(record, in: bytes)
+    if record.kind == .payment {
+      form = .plain(try TransferView(record, in: bytes))
+    } else if record.isFromClient, let type = record.kind?.operationType {
+      let (operation, stamp) = try ClientOperation.read(type, body: record.body, in: bytes)
+      form = .enveloped(operation, stamp)
+    } else {
+      return nil
+    }
   }
 
   /// The node that accepted it, and when.
-  package var stamp: Stamp { payment.stamp }
+  package var stamp: Stamp {
+    switch form {
+    case .plain(let payment): payment.stamp
+    case .enveloped(_, let stamp): stamp
+    }
+  }
 
   /// The transaction id.
-  package func id(in bytes: borrowing RawSpan) -> TransactionID { payment.id(in: bytes) }
+  package func id(in bytes: borrowing RawSpan) -> TransactionID {
+    switch form {
+    case .plain(let payment): payment.id(in: bytes)
+    case .enveloped(let operation, _): operation.id
+    }
+  }
 
   /// Whether the record has this transaction id.
   package func has(_ id: TransactionID, in bytes: borrowing RawSpan) -> Bool {
-    payment.has(id, in: bytes)
+    switch form {
+    case .plain(let payment): payment.has(id, in: bytes)
+    case .enveloped(let operation, _): operation.id == id
+    }
   }
 
   /// The lowest level of the log at which the record may be logged.
   package func featureLevel(in bytes: borrowing RawSpan) -> Int64 {
-    payment.featureLevel(in: bytes)
+    switch form {
+    case .plain(let payment): payment.featureLevel(in: bytes)
+    case .enveloped(let operation, _): operation.featureLevel
+    }
   }
 
   /// Two records with one id ask for the same only if their fingerprints are equal.
-  func fingerprint(in bytes: borrowing RawSpan) -> UInt64 { payment.fingerprint(in: bytes) }
+  func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
+    switch form {
+    case .plain(let payment): payment.fingerprint(in: bytes)
+    case .enveloped(let operation, _): operation.fingerprint
+    }
+  }
+
+  /// Whether it names an account with this name (UTF-8).
+  package func concerns(_ name: [UInt8], in bytes: borrowing RawSpan) -> Bool {
+    switch form {
+    case .plain(let payment): payment.concerns(name, in: bytes)
+    case .enveloped(let operation, _): operation.content.accounts.contains { $0.name == name }
+    }
+  }
+
+  /// The operation, copied out of the records.
+  package func operation(in bytes: borrowing RawSpan) -> ClientOperation {
+    switch form {
+    case .plain(let payment): ClientOperation(payment.draft(in: bytes))
+    case .enveloped(let operation, _): operation
+    }
+  }
+
+  /// See ``ClientOperation/payment(moved:)``.
+  package func payment(moved: Int64? = nil, in bytes: borrowing RawSpan) -> PaymentDraft? {
+    switch form {
+    case .plain(let payment): payment.draft(in: bytes)
+    case .enveloped(let operation, _): operation.payment(moved: moved)
+    }
+  }
 
   /// The ids and fingerprints of the clients' records in `records`, in order.
   package static func identities(in records: borrowing RawSpan) -> [SubmittedRecords.Identity] {

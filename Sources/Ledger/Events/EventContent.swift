@@ -57,14 +57,17 @@ extension Record {
     return try kind.type.init(body, in: records)
   }
 
-  /// Writes `kind` and the event's other JSON members.
+  /// Writes `kind` and the event's other JSON members. `moved`: see ``Outcome/movedMinorUnits``.
   package func write(
-    to json: inout JSONWriter, in records: borrowing RawSpan
+    to json: inout JSONWriter, in records: borrowing RawSpan, moved: Int64? = nil
   ) throws(DecodeError) {
     json.key("kind")
-    if let kind, kind.isTransfer {
-      json.string(kind.type.name)
+    if kind == .payment {
+      json.string(Payment.name)
       try TransferView(self, in: records).write(to: &json, in: records)
+    } else if let operation = try ClientRecord(self, in: records)?.operation(in: records) {
+      json.string(operation.typeName)
+      operation.write(to: &json, amounts: .number, moved: moved)
     } else {
       let event = try content(in: records)
       json.string(event.jsonKind)

@@ -1,5 +1,5 @@
-/// The kind of a record, by its number in the log. 4 (account) is reserved. A reader that finds an
-/// unknown number must stop: a newer version wrote it.
+/// The kind of a record, by its number in the log. A reader that finds an unknown number must stop:
+/// a newer version wrote it.
 ///
 /// All other properties of a kind belong to its type: see ``EventContent``.
 public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
@@ -9,6 +9,8 @@ public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
   case clockReport = 2
   /// A node has no earlier event in flight (``Beacon``).
   case beacon = 3
+  /// Opens an account (``OpenAccount``).
+  case openAccount = 4
   /// A new configuration of the cluster's members (``MembershipChange``).
   case membership = 5
   /// A new value of a cluster-wide rule (``PolicyChange``).
@@ -24,6 +26,12 @@ public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
   case nodeEvent = 10
   /// A change of what clients may do (``AccessChange``).
   case access = 11
+  /// Changes an account (``ChangeAccount``).
+  case changeAccount = 12
+  /// Adds a currency (``DefineCurrency``).
+  case defineCurrency = 13
+  /// A payment with balancing or metadata (``PaymentOperation``).
+  case detailedPayment = 14
 
   /// The type that holds an event of this kind.
   package var type: any EventContent.Type {
@@ -38,8 +46,23 @@ public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
     case .logProgress: LogProgress.self
     case .nodeEvent: NodeEvent.self
     case .access: AccessChange.self
+    case .openAccount: OperationEvent<OpenAccount>.self
+    case .changeAccount: OperationEvent<ChangeAccount>.self
+    case .defineCurrency: OperationEvent<DefineCurrency>.self
+    case .detailedPayment: OperationEvent<PaymentOperation>.self
     }
   }
+
+  /// The type of operation in records of this kind; nil if they have no envelope
+  /// (``ClientOperation``).
+  var operationType: (any OperationContent.Type)? { Self.operationTypeByKind[self] }
+
+  /// All types of operations.
+  package static let operationTypes = allCases.compactMap(\.operationType)
+
+  private static let operationTypeByKind: [EventKind: any OperationContent.Type] = allCases.reduce(
+    into: [:]
+  ) { $0[$1] = ($1.type as? any EnvelopedEvent.Type)?.contentType }
 
   /// The feature level of the cluster from which events of this kind may be written.
   package var featureLevel: Int64 {
@@ -48,22 +71,22 @@ public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
       .logProgress, .nodeEvent:
       FeatureLevel.first
     case .access: FeatureLevel.access
+    case .openAccount, .changeAccount, .defineCurrency, .detailedPayment: FeatureLevel.accounts
     }
   }
 
   /// Whether clients send events of this kind. Their records have flags and a transaction id.
   @inlinable public var isFromClient: Bool {
     switch self {
-    case .payment: true
+    case .payment, .openAccount, .changeAccount, .defineCurrency, .detailedPayment: true
     case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
       .nodeEvent, .access:
       false
     }
   }
 
-  /// Whether events of this kind move money between two accounts. ``TransferView`` reads such
-  /// records in place.
-  @inlinable public var isTransfer: Bool { self == .payment }
+  /// Whether events of this kind ask to move money from one account to another.
+  @inlinable public var isPayment: Bool { self == .payment || self == .detailedPayment }
 }
 
 /// Who writes the events of a kind.

@@ -18,6 +18,8 @@ public enum LogEvent: Hashable, Sendable {
   case leadership(LeadershipTransfer)
   /// A change of what clients may do.
   case access(AccessChange)
+  /// An operation that is not a plain payment.
+  case operation(ClientOperation, Stamp)
 
   /// The event as the protocol that all kinds share.
   package var content: any EventContent {
@@ -29,7 +31,15 @@ public enum LogEvent: Hashable, Sendable {
     case .policy(let event): event
     case .leadership(let event): event
     case .access(let event): event
+    case .operation(let operation, let stamp): operation.event(stamp: stamp)
     }
+  }
+
+  /// What a client asked for; nil if no client sent the event.
+  package var operation: ClientOperation? {
+    if case .payment(let payment) = self { return ClientOperation(payment.draft) }
+    if case .operation(let operation, _) = self { return operation }
+    return nil
   }
 
   /// The node that accepted or wrote the event, and when.
@@ -42,6 +52,11 @@ public enum LogEvent: Hashable, Sendable {
   /// kinds that belong in journals only.
   public init(_ record: Record, in records: borrowing RawSpan) throws(DecodeError) {
     let body = record.body
+    if let type = record.kind?.operationType {
+      let (operation, stamp) = try ClientOperation.read(type, body: body, in: records)
+      self = .operation(operation, stamp)
+      return
+    }
     switch record.kind {
     case .payment: self = .payment(try Payment(body, in: records))
     case .clockReport: self = .clockReport(try ClockReport(body, in: records))
@@ -50,7 +65,8 @@ public enum LogEvent: Hashable, Sendable {
     case .policy: self = .policy(try PolicyChange(body, in: records))
     case .leadership: self = .leadership(try LeadershipTransfer(body, in: records))
     case .access: self = .access(try AccessChange(body, in: records))
-    case .clockMeasurement, .logProgress, .nodeEvent, nil:
+    case .clockMeasurement, .logProgress, .nodeEvent, .openAccount, .changeAccount, .defineCurrency,
+      .detailedPayment, nil:
       throw .invalidField("record.kind", offset: body.lowerBound - 1)
     }
   }

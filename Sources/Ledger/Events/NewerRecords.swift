@@ -13,6 +13,7 @@ extension DecodeError {
       case "policy.key": "rule"
       case "policy.feature_level": "feature level"
       case "payment.flags": "flag of a payment"
+      case "operation.flags", "operation.choice": "property of an operation"
       case "membership.unknown": "property of members"
       case "access.role": "role"
       case "access.kind": "kind of access change"

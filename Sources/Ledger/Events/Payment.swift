@@ -137,14 +137,7 @@ extension PaymentDraft {
     writer.integer(letters.0)
     writer.integer(letters.1)
     writer.integer(letters.2)
-    switch id.form {
-    case .compact(let high, let low):
-      writer.integer(high.byteSwapped)
-      writer.integer(low.byteSwapped)
-    case .text(let text):
-      writer.integer(UInt8(text.count))
-      writer.append(contentsOf: text)
-    }
+    id.encode(into: &writer)
     let start = writer.count
     writer.varint(UInt64(sender.count))
     writer.append(contentsOf: sender)
@@ -157,5 +150,19 @@ extension PaymentDraft {
     let end = writer.count
     if let principal { ClusterMember.encode(principal, into: &writer) }
     return start..<end
+  }
+}
+
+extension TransactionID {
+  /// Appends the id as records have it.
+  func encode(into writer: inout ByteWriter) {
+    switch form {
+    case .compact(let high, let low):
+      writer.integer(high.byteSwapped)
+      writer.integer(low.byteSwapped)
+    case .text(let text):
+      writer.integer(UInt8(text.count))
+      writer.append(contentsOf: text)
+    }
   }
 }

@@ -35,6 +35,9 @@ public struct Record: Hashable, Sendable {
   /// Whether a client sent it. ``ClientRecord`` reads such records.
   @inlinable public var isFromClient: Bool { kind?.isFromClient ?? false }
 
+  /// Whether it asks to move money.
+  @inlinable public var isPayment: Bool { kind?.isPayment ?? false }
+
   /// The kind; nil if this version does not know it.
   @inlinable public var kind: EventKind? { EventKind(rawValue: kindNumber) }
 

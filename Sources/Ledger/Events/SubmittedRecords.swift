@@ -36,11 +36,11 @@ package struct SubmittedRecords: Hashable, Sendable {
     bytes.reserveCapacity(min(count * Self.headByteCount + byteCount, Self.byteCountMax))
   }
 
-  /// One payment.
-  init(_ identity: Identity, flags: UInt8, payload: [UInt8]) {
+  /// One record.
+  init(_ identity: Identity, kind: EventKind = .payment, flags: UInt8, payload: [UInt8]) {
     self.identity = identity
     bytes.reserveCapacity(Self.headByteCount + payload.count)
-    append(flags: flags, payload.span.bytes)
+    append(kind, flags: flags, payload.span.bytes)
   }
 
   /// Payments that were sent together.
@@ -56,14 +56,15 @@ package struct SubmittedRecords: Hashable, Sendable {
         <= Self.byteCountMax
   }
 
-  /// Adds a payment. Precondition: there is room for it.
+  /// Adds a record. Precondition: there is room for it.
   @inline(__always)
   mutating func append(
-    flags: UInt8, _ payload: borrowing RawSpan, principal: borrowing RawSpan = RawSpan()
+    _ kind: EventKind = .payment, flags: UInt8, _ payload: borrowing RawSpan,
+    principal: borrowing RawSpan = RawSpan()
   ) {
     let byteCount = payload.byteCount + principal.byteCount
     precondition(hasRoom(for: byteCount))
-    let header = UInt32(byteCount) | UInt32(EventKind.payment.rawValue) << 24
+    let header = UInt32(byteCount) | UInt32(kind.rawValue) << 24
     bytes.append(addingCapacity: Self.headByteCount + byteCount) { free in
       free.withUnsafeMutableBufferPointer { target, writtenCount in
         var output = RecordOutput(target)
@@ -115,39 +116,57 @@ package struct SubmittedRecords: Hashable, Sendable {
 extension [SubmittedRecords] {
   /// Adds a payment to the last submission, or to a new one if that is full.
   package mutating func append(_ draft: PaymentDraft) {
-    let payload = draft.payload
+    append((.payment, draft.flags, draft.payload))
+  }
+
+  /// The same for any operation.
+  package mutating func append(_ operation: ClientOperation) { append(operation.parts) }
+
+  private mutating func append(_ parts: (kind: EventKind, flags: UInt8, payload: [UInt8])) {
+    let payload = parts.payload
     if last?.hasRoom(for: payload.count) != true { append(SubmittedRecords()) }
-    self[count - 1].append(flags: draft.flags, payload.span.bytes)
+    self[count - 1].append(parts.kind, flags: parts.flags, payload.span.bytes)
   }
 }
 
 extension SubmittedRecords {
   /// The IDs and fingerprints of the records, in order.
   package var identities: [Identity] {
-    identity.map { [$0] }
-      ?? payments { payload, flags, bytes throws(DecodeError) in
-        let payment = try TransferView(payload: payload, flags: flags, .unset, in: bytes)
-        return Identity(id: payment.id(in: bytes), fingerprint: payment.fingerprint(in: bytes))
-      }
+    if let identity { return [identity] }
+    return map { payload, flags, bytes throws(DecodeError) in
+      let payment = try TransferView(payload: payload, flags: flags, .unset, in: bytes)
+      return Identity(id: payment.id(in: bytes), fingerprint: payment.fingerprint(in: bytes))
+    } other: {
+      Identity(id: $0.id, fingerprint: $0.fingerprint)
+    }
   }
 
   /// The keys of the IDs, in order.
-  var keys: [TransactionKey] { payments(TransactionKey.init(payload:flags:in:)) }
+  var keys: [TransactionKey] {
+    map(plain: TransactionKey.init(payload:flags:in:)) { TransactionKey($0.id) }
+  }
 
-  /// What `read` returns for the payload and the flags of each payment, in order.
-  private func payments<R>(
-    _ read: (ByteReader, UInt8, borrowing RawSpan) throws(DecodeError) -> R
+  /// A value for each record, in order. `plain` gets the payload and the flags of a plain payment.
+  private func map<R>(
+    plain: (ByteReader, UInt8, borrowing RawSpan) throws(DecodeError) -> R,
+    other: (ClientOperation) -> R
   ) -> [R] {
     var found: [R] = []
     found.reserveCapacity(count)
     let span = bytes.span.bytes
     forEachRecord { record in
+      let kind = span.unsafeLoad(fromByteOffset: record.lowerBound + 3, as: UInt8.self)
       let flags = span.unsafeLoad(fromByteOffset: record.lowerBound + 4, as: UInt8.self)
-      let payload = record.lowerBound + Self.headByteCount..<record.upperBound
-      guard let payment = try? read(ByteReader(payload), flags, span) else {
-        preconditionFailure("only checked payments are submitted")
+      let payload = ByteReader(record.lowerBound + Self.headByteCount..<record.upperBound)
+      do throws(DecodeError) {
+        if kind != EventKind.payment.rawValue, let type = EventKind(rawValue: kind)?.operationType {
+          found.append(other(try ClientOperation(type, payload: payload, flags: flags, in: span)))
+        } else {
+          found.append(try plain(payload, flags, span))
+        }
+      } catch {
+        preconditionFailure("only checked records are submitted")
       }
-      found.append(payment)
     }
     return found
   }

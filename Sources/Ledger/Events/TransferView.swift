@@ -2,9 +2,8 @@ public import Bytes
 public import HybridTime
 package import JSONText
 
-/// A decoded view of a record that moves money: numbers as values, texts as ranges of the records
-/// it was read from. Use it wherever code needs the amount and the two accounts; it hides the
-/// differences between such kinds.
+/// A decoded view of a plain payment's record: numbers as values, texts as ranges of the records it
+/// was read from. ``ClientRecord`` reads the records of all operations.
 public struct TransferView: Hashable, Sendable {
   /// The node that accepted it, and when.
   public let stamp: Stamp
@@ -32,10 +31,10 @@ public struct TransferView: Hashable, Sendable {
   static let flagPrincipal: UInt8 = 0x20
   static let exponentShift: UInt8 = 2
 
-  /// Reads a record. Throws if its kind moves no money.
+  /// Reads a record. Throws if it is of another kind.
   @inline(__always)
   public init(_ record: Record, in bytes: borrowing RawSpan) throws(DecodeError) {
-    guard let kind = record.kind, kind.isTransfer else {
+    guard record.kind == .payment else {
       throw .invalidField("record.kind", offset: record.body.lowerBound - 1)
     }
     try self.init(payment: record.body, in: bytes)
@@ -106,7 +105,7 @@ public struct TransferView: Hashable, Sendable {
     return currency
   }
 
-  private static func textID(
+  static func textID(
     _ reader: inout ByteReader, in bytes: borrowing RawSpan
   ) throws(DecodeError) -> Range<Int> {
     let start = reader.offset
@@ -135,7 +134,7 @@ public struct TransferView: Hashable, Sendable {
 
   /// Checks the principal's name. Not inlined, because few payments have one.
   @inline(never)
-  private static func skipPrincipal(
+  static func skipPrincipal(
     _ reader: inout ByteReader, in bytes: borrowing RawSpan
   ) throws(DecodeError) {
     let start = reader.offset
@@ -147,7 +146,7 @@ public struct TransferView: Hashable, Sendable {
   }
 
   @inline(__always)
-  private static func text(
+  static func text(
     _ reader: inout ByteReader, _ field: String, _ scalarCountMax: Int,
     in bytes: borrowing RawSpan
   ) throws(DecodeError) -> Range<Int> {

@@ -29,6 +29,12 @@ public struct Currency: Hashable, Comparable, Sendable, BitwiseCopyable {
   /// The currency with this ``packed`` value, which must be valid.
   @inline(__always) init(valid packed: UInt32) { self.packed = packed }
 
+  /// The currency with this ``packed`` value; nil if the value is invalid.
+  init?(packed: UInt32) {
+    let given = Currency(valid: packed)
+    self.init(letters: given.letters, exponent: given.exponent)
+  }
+
   /// Decimals of the minor unit: 2 for USD, 0 for JPY, 3 for KWD, 4 for CLF.
   @inlinable public var exponent: Int { Int(packed & 0xff) }
 
@@ -43,6 +49,12 @@ public struct Currency: Hashable, Comparable, Sendable, BitwiseCopyable {
   /// The three letters as text: `USD`.
   public var code: String {
     String(decoding: [letters.0, letters.1, letters.2], as: UTF8.self)
+  }
+
+  /// The currency with this ``codeIndex``; nil if the exponent is invalid.
+  init?(codeIndex index: Int, exponent: Int) {
+    func letter(_ place: Int) -> UInt8 { UInt8(65 + place % 26) }
+    self.init(letters: (letter(index / 676), letter(index / 26), letter(index)), exponent: exponent)
   }
 
   /// The code's index among all possible codes, 0 ..< 26³.

@@ -152,7 +152,7 @@ package struct PackedPayments: Sendable {
     var flags = bytes.unsafeLoad(fromByteOffset: payment.lowerBound, as: UInt8.self)
     let payload = payment.dropFirst()
     guard flags & ~(TransferView.flagTextID | TransferView.flagReference) == 0,
-      let currency = Self.currency(payload, in: bytes)
+      let currency = Self.currency(payload, rules, in: bytes)
     else { return .malformed }
     let exponent = UInt8(truncatingIfNeeded: currency.exponent) << TransferView.exponentShift
     flags |= exponent
@@ -199,12 +199,15 @@ package struct PackedPayments: Sendable {
     return writer.bytes
   }
 
-  /// The active currency whose code follows the amount; nil if there is none.
-  private static func currency(_ payload: Range<Int>, in bytes: borrowing RawSpan) -> Currency? {
+  /// The currency whose code follows the amount; nil if there is none.
+  private static func currency(
+    _ payload: Range<Int>, _ rules: PaymentRules, in bytes: borrowing RawSpan
+  ) -> Currency? {
     var reader = ByteReader(payload)
     guard (try? reader.varint(in: bytes)) != nil,
       let code = try? reader.skip(Currency.codeByteCount)
     else { return nil }
-    return try? Currency(iso4217: bytes.extracting(code))
+    return (try? Currency(iso4217: bytes.extracting(code)))
+      ?? rules.currency(bytes.extracting(code).withUnsafeBytes { [UInt8]($0) })
   }
 }

@@ -33,6 +33,8 @@ public struct PaymentRules: Hashable, Sendable {
   public let amountUnitsMax: Int64
   /// Upper limit of ``amountUnitsMax``: its minor units fit 64 bits in every currency.
   public static let unitsMaxMax: Int64 = Int64.max / 10_000
+  /// The currencies that the ledger has besides those of ISO 4217.
+  package var definedCurrencies: [Currency] = []
 
   /// Rules with this limit; nil if it is outside 1 … ``unitsMaxMax``.
   public init?(amountUnitsMax: Int64) {
@@ -42,6 +44,13 @@ public struct PaymentRules: Hashable, Sendable {
 
   /// The default rules, those of the original system: at most 1,000,000.00.
   public init() { amountUnitsMax = 1_000_000 }
+
+  /// The currency with this code, or USD without a code; nil if there is no such currency.
+  package func currency(_ code: [UInt8]?) -> Currency? {
+    guard let code else { return .usd }
+    return (try? Currency(iso4217: code.span.bytes))
+      ?? definedCurrencies.first { $0.code.utf8.elementsEqual(code) }
+  }
 
   /// The limit in minor units of `currency`.
   public func amountLimit(_ currency: Currency) -> Int64 {
@@ -73,7 +82,8 @@ public struct PaymentDraft: Hashable, Sendable {
   public init(
     validating request: PaymentRequest, rules: PaymentRules, makeID: () -> TransactionID
   ) throws(PaymentProblem) {
-    currency = try Self.currency(request.currency)
+    guard let currency = rules.currency(request.currency) else { throw .currencyUnknown }
+    self.currency = currency
     guard let digits = request.amount else { throw .missing(.amount) }
     amountMinorUnits = try Self.amount(
       digits, currency: currency, limit: rules.amountLimit(currency))
@@ -81,14 +91,17 @@ public struct PaymentDraft: Hashable, Sendable {
     receiver = try Self.name(request.receiver, .receiver)
     guard sender != receiver else { throw .sameAccount }
     reference = try Self.reference(request.reference)
-    if let text = request.transactionID {
-      do { id = try TransactionID(validating: text.span.bytes) } catch {
-        let scalars = String(decoding: text, as: UTF8.self).unicodeScalars.map(\.value)
-        let refused = scalars.first { !(0x21...0x7e).contains($0) }
-        throw refused.map { .forbiddenScalar(.transactionID, $0) } ?? .transactionIDInvalid
-      }
-    } else {
-      id = makeID()
+    let given = try Self.id(request.transactionID)
+    id = given ?? makeID()
+  }
+
+  /// The id that a client gave; nil if it gave none.
+  static func id(_ text: [UInt8]?) throws(PaymentProblem) -> TransactionID? {
+    guard let text else { return nil }
+    do { return try TransactionID(validating: text.span.bytes) } catch {
+      let scalars = String(decoding: text, as: UTF8.self).unicodeScalars.map(\.value)
+      let refused = scalars.first { !(0x21...0x7e).contains($0) }
+      throw refused.map { .forbiddenScalar(.transactionID, $0) } ?? .transactionIDInvalid
     }
   }
 
@@ -103,11 +116,6 @@ public struct PaymentDraft: Hashable, Sendable {
     self.sender = sender
     self.receiver = receiver
     self.reference = reference
-  }
-
-  private static func currency(_ code: [UInt8]?) throws(PaymentProblem) -> Currency {
-    guard let code else { return .usd }
-    do { return try Currency(iso4217: code.span.bytes) } catch { throw .currencyUnknown }
   }
 
   private static func amount(

@@ -71,6 +71,11 @@ extension LedgerState {
   /// A ledger with empty tables, ready for loading.
   fileprivate init(loading head: LedgerSnapshotHead, exponents: consuming FlatStorage<UInt8>) {
     self.init(seed: head.seed)
+    for index in 0..<exponents.count where exponents[index] > 0 {
+      if let currency = Currency(codeIndex: index, exponent: Int(exponents[index]) - 1) {
+        currencies.append(currency)
+      }
+    }
     self.exponents = exponents
     old.evictedThrough = head.evictedThrough
     old.evictedIDs = head.evictedIDs
@@ -100,7 +105,9 @@ extension AccountTable {
         throw .invalidField("ledger.account.name", offset: reader.offset - 2)
       }
       let name = try reader.skip(nameByteCount)
-      append(name, in: piece, currency, balance: balance)
+      var state = try AccountState(from: &reader, in: piece)
+      state.sums.balance = balance
+      append(name, in: piece, currency, state)
     }
   }
 
@@ -165,12 +172,8 @@ extension TransactionEntry {
 
   /// Whether the code is a possible outcome of a new id.
   fileprivate var isStorable: Bool {
-    switch OutcomeCode(rawValue: codeNumber) {
-    case .applied, .balanceOverflow, .sameAccount, .exponentMismatch, .accountsFull,
-      .insufficientFunds, .unknownAccount:
-      true
-    case .duplicate, .noted, .idReused, nil: false
-    }
+    guard let code = OutcomeCode(rawValue: codeNumber) else { return false }
+    return code == .applied || code.isRejection && code != .idReused
   }
 }
 
@@ -194,16 +197,5 @@ extension AppliedBitmap {
       chunks.append(chunk)
       count += eventCount
     }
-  }
-}
-
-extension Currency {
-  /// The currency with this ``packed`` value; nil if the value is invalid.
-  fileprivate init?(packed: UInt32) {
-    self.init(
-      letters: (
-        UInt8(truncatingIfNeeded: packed >> 24), UInt8(truncatingIfNeeded: packed >> 16),
-        UInt8(truncatingIfNeeded: packed >> 8)
-      ), exponent: Int(packed & 0xff))
   }
 }

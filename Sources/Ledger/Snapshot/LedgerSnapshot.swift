@@ -4,7 +4,7 @@ import Bytes
 /// be checked and read separately.
 package enum LedgerSnapshot {
   /// The format version in the first piece.
-  static let version: UInt8 = 9
+  static let version: UInt8 = 10
   /// Most bytes of one piece.
   package static let pieceByteCountMax = 1 << 20
   /// Size of a piece's header: kind, zeros, and number of items.
@@ -14,7 +14,7 @@ package enum LedgerSnapshot {
   static let factsByteCountMax =
     10 + PolicyKey.allCases.count * 12 + MembershipChange.byteCountMax + AccessTable.byteCountMax
     + ClusterFacts.formerCountMax * (64 + 3 * ClusterMember.addressByteCountMax)
-  /// Size of an account without its name.
+  /// Size of an account up to its name.
   static let accountByteCountMin = 22
 
   /// The contents of a piece. All pieces of one kind come before the next kind, in this order.

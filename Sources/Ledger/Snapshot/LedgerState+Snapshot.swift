@@ -52,6 +52,15 @@ struct PieceBuffer: ~Copyable {
     itemCount += 1
   }
 
+  /// Appends one item, in the next piece if this one is full.
+  mutating func append<E: Error>(
+    _ item: [UInt8], _ emit: (borrowing RawSpan) throws(E) -> Void
+  ) throws(E) {
+    try reserve(item.count, emit)
+    bytes.append(0..<item.count, of: item.span.bytes)
+    itemCount += 1
+  }
+
   /// Appends up to `countMax` items of `byteCount` bytes each. `fill` writes them and returns their
   /// size together.
   @inline(__always)
@@ -87,46 +96,69 @@ extension ClusterFacts {
     precondition(
       bytes.count <= LedgerSnapshot.factsByteCountMax, "the cluster facts exceed their size limit")
     pieces.start(.cluster)
-    pieces.append(bytes.count) { target in
-      bytes.withUnsafeBytes { source in
-        if let start = source.baseAddress {
-          target.copyMemory(from: start, byteCount: source.count)
-        }
-      }
-      return bytes.count
-    }
+    try pieces.append(bytes, emit)
     try pieces.finish(emit)
   }
 }
 
 extension AccountTable {
-  /// Writes the accounts in the order of their creation: balance, currency, name.
+  /// Writes the accounts in the order of their creation.
   borrowing func write<E: Error>(
     to pieces: inout PieceBuffer, _ emit: (borrowing RawSpan) throws(E) -> Void
   ) throws(E) {
     pieces.start(.accounts)
+    var writer = ByteWriter()
     for number in 0..<count {
       let account = accounts[number]
-      let nameByteCount = Int(account.nameByteCount)
-      let byteCount = LedgerSnapshot.accountByteCountMin + nameByteCount
-      try pieces.reserve(byteCount, emit)
-      let name = UnsafeRawBufferPointer(
-        rebasing: UnsafeRawBufferPointer(names.elements)[account.nameOffset...]
-          .prefix(nameByteCount))
-      pieces.append(byteCount) { target in
-        target.storeBytes(of: account.balance.littleEndian, as: Int128.self)
-        target.storeBytes(
-          of: account.currency.packed.littleEndian, toByteOffset: 16, as: UInt32.self)
-        target.storeBytes(
-          of: UInt16(nameByteCount).littleEndian, toByteOffset: 20, as: UInt16.self)
-        if let start = name.baseAddress {
-          (target + LedgerSnapshot.accountByteCountMin)
-            .copyMemory(from: start, byteCount: nameByteCount)
-        }
-        return byteCount
-      }
+      writer.bytes.removeAll(keepingCapacity: true)
+      writer.integer(account.state.sums.balance)
+      writer.integer(account.currency.packed)
+      writer.integer(UInt16(account.nameByteCount))
+      writer.append(contentsOf: name(number))
+      account.state.encode(into: &writer)
+      try pieces.append(writer.bytes, emit)
     }
     try pieces.finish(emit)
+  }
+}
+
+extension AccountState {
+  /// Appends all but the balance. HAZARD: the ledger's digest covers these bytes, so they must stay
+  /// as they are for the states that exist.
+  func encode(into writer: inout ByteWriter) {
+    writer.wideVarint(sums.received)
+    writer.varint(sums.entryCount)
+    writer.floor(terms.floor)
+    writer.ceiling(terms.ceiling)
+    writer.integer(terms.status.rawValue)
+    writer.varint(terms.version)
+    writer.varint(terms.metadataSequence.rawValue)
+  }
+
+  /// Reads what ``encode(into:)`` wrote.
+  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    sums.received = try reader.wideVarint(in: bytes)
+    sums.entryCount = try reader.varint(in: bytes)
+    terms.floor = try reader.floor(in: bytes)
+    terms.ceiling = try reader.ceiling(in: bytes)
+    terms.status = try reader.status(in: bytes)
+    terms.version = try reader.varint(in: bytes)
+    terms.metadataSequence = EventSequence(try reader.varint(in: bytes))
+  }
+}
+
+extension ByteWriter {
+  /// Appends the lower and the upper 64 bits as varints.
+  mutating func wideVarint(_ value: Int128) {
+    varint(UInt64(truncatingIfNeeded: value))
+    varint(UInt64(truncatingIfNeeded: value >> 64))
+  }
+}
+
+extension ByteReader {
+  mutating func wideVarint(in bytes: borrowing RawSpan) throws(DecodeError) -> Int128 {
+    let (low, high) = (try varint(in: bytes), try varint(in: bytes))
+    return Int128(truncatingIfNeeded: UInt128(high) << 64 | UInt128(low))
   }
 }
 

@@ -1,15 +1,13 @@
 import Bytes
 
-/// All accounts. A name and a currency together identify an account. The first payment opens it;
-/// accounts are never closed.
+/// All accounts. A name and a currency together identify an account. An account keeps its number
+/// forever, also when it is closed.
 struct AccountTable: ~Copyable {
   /// Most accounts a ledger can hold.
   static let countMax = 1 << 30
 
-  /// One account: 64 bytes. What applying a payment reads comes first, so it is in one cache line.
+  /// One account: two cache lines. What finding it reads comes first.
   struct Account: BitwiseCopyable {
-    /// Received − sent, minor units.
-    var balance: Int128
     var nameHead: NameHead
     var currency: Currency
     var nameByteCount: UInt32
@@ -21,10 +19,8 @@ struct AccountTable: ~Copyable {
     var nameOffset: Int
     /// The name's hash in that collection.
     var nameKey: UInt64 = 0
+    var state: AccountState
   }
-
-  /// The balances of a payment's accounts, minor units.
-  typealias Balances = (sender: Int128, receiver: Int128)
 
   var accounts: FlatStorage<Account>
   var names: FlatStorage<UInt8>
@@ -86,14 +82,9 @@ struct AccountTable: ~Copyable {
 
   /// Requests an account.
   @inline(__always)
-  func prefetch(_ number: Int) { accounts.prefetch(number) }
-
-  /// The account's number. Opens the account if it is new; nil if the table is full.
-  mutating func findOrOpen(
-    _ name: AccountName, in records: borrowing RawSpan, _ currency: Currency
-  ) -> Int? {
-    let place = locate(name, in: records, currency)
-    return place.number ?? open(name, in: records, currency, place.slot)
+  func prefetch(_ number: Int) {
+    accounts.prefetch(number)
+    accounts.prefetch(number, byteOffset: 64)
   }
 
   /// The account's number, or the free slot for it.
@@ -123,25 +114,27 @@ struct AccountTable: ~Copyable {
         || names.equals(account.nameOffset, name.range, of: records))
   }
 
-  @inline(never)
-  private mutating func open(
-    _ name: AccountName, in records: borrowing RawSpan, _ currency: Currency, _ slot: Int
-  ) -> Int? {
-    guard accounts.count < Self.countMax else { return nil }
-    append(name.range, in: records, currency, balance: 0)
-    positions[slot] = UInt64(name.hash) << 32 | UInt64(accounts.count)
+  /// Opens an account, and returns its number. Precondition: it is new, and there is room.
+  mutating func open(_ key: AccountKey) -> Int {
+    let text = key.name
+    let bytes = text.span.bytes
+    let name = hasher.name(0..<bytes.byteCount, in: bytes, key.currency)
+    let place = locate(name, in: bytes, key.currency)
+    precondition(place.number == nil && count < Self.countMax)
+    append(name.range, in: bytes, key.currency, AccountState())
+    positions[place.slot] = UInt64(name.hash) << 32 | UInt64(accounts.count)
     if isCrowded(positions.count) { doublePlaces() }
     return accounts.count - 1
   }
 
   /// Adds an account that cannot be found yet.
   mutating func append(
-    _ name: Range<Int>, in bytes: borrowing RawSpan, _ currency: Currency, balance: Int128
+    _ name: Range<Int>, in bytes: borrowing RawSpan, _ currency: Currency, _ state: AccountState
   ) {
     accounts.append(
       Account(
-        balance: balance, nameHead: NameHead(name, in: bytes), currency: currency,
-        nameByteCount: UInt32(name.count), nameOffset: names.count))
+        nameHead: NameHead(name, in: bytes), currency: currency,
+        nameByteCount: UInt32(name.count), nameOffset: names.count, state: state))
     names.append(name, of: bytes)
   }
 
@@ -182,27 +175,23 @@ struct AccountTable: ~Copyable {
   }
 
   @inline(__always)
-  func balance(_ number: Int) -> Int128 { accounts[number].balance }
+  func balance(_ number: Int) -> Int128 { accounts[number].state.sums.balance }
 
-  /// Moves `amount` minor units between two different accounts, and returns their new balances.
-  /// Nil, and nothing changes, if a balance would overflow.
-  @inline(__always)
-  mutating func move(_ amount: Int64, from sender: Int, to receiver: Int) -> Balances? {
-    let (debited, isTooLow) = balance(sender).subtractingReportingOverflow(Int128(amount))
-    guard !isTooLow else { return nil }
-    let (credited, isTooHigh) = balance(receiver).addingReportingOverflow(Int128(amount))
-    guard !isTooHigh else { return nil }
-    accounts[sender].balance = debited
-    accounts[receiver].balance = credited
-    return (debited, credited)
+  /// The bytes of the account's name. Valid until the next account is opened.
+  func name(_ number: Int) -> UnsafeBufferPointer<UInt8> {
+    let (offset, count) = (accounts[number].nameOffset, Int(accounts[number].nameByteCount))
+    return UnsafeBufferPointer(rebasing: names.elements[offset..<offset + count])
+  }
+
+  /// The account's name and currency.
+  func key(_ number: Int) -> AccountKey {
+    AccountKey(name: Array(name(number)), currency: accounts[number].currency)
   }
 
   /// The account's name, currency and balance.
   func account(_ number: Int) -> AccountBalance {
-    let account = accounts[number]
-    let name = account.nameOffset..<account.nameOffset + Int(account.nameByteCount)
-    return AccountBalance(
-      name: names.array(name), currency: account.currency, minorUnits: account.balance)
+    AccountBalance(
+      name: Array(name(number)), currency: accounts[number].currency, minorUnits: balance(number))
   }
 
   /// All account numbers, sorted by name bytes, then currency.
@@ -233,20 +222,27 @@ struct AccountTable: ~Copyable {
     return order.count == count
   }
 
+  /// Calls `visit` with the numbers of the accounts in the order of their names, until it returns
+  /// false. It begins after those for which `precedes` is true.
+  func visitInOrder(after precedes: (Int) -> Bool, _ visit: (Int) -> Bool) {
+    precondition(order.count == count, "the accounts are arranged")
+    var place = order.place(after: precedes)
+    while let number = order.next(&place), visit(number) {}
+  }
+
   /// The accounts after `name`, sorted: `limit` of them, plus all others with the last one's name.
   /// `more` is true if further accounts follow.
   mutating func page(after name: [UInt8]?, limit: Int) -> (accounts: [AccountBalance], more: Bool) {
     _ = arrange(atMost: .max)
-    var place = order.place { number in
-      guard let name else { return false }
-      return !name.lexicographicallyPrecedes(account(number).name)
-    }
-    var page: [AccountBalance] = []
-    while let number = order.next(&place) {
+    var (page, more) = ([AccountBalance](), false)
+    visitInOrder { number in
+      name.map { !$0.lexicographicallyPrecedes(self.name(number)) } ?? false
+    } _: { number in
       let next = account(number)
-      if page.count >= limit, page.last?.name != next.name { return (page, true) }
-      page.append(next)
+      more = page.count >= limit && page.last?.name != next.name
+      if !more { page.append(next) }
+      return !more
     }
-    return (page, false)
+    return (page, more)
   }
 }

@@ -19,10 +19,13 @@ package struct ClusterFacts: Hashable, Sendable {
   package private(set) var memberNumberMax = NodeID(0)
   /// What clients may do.
   package private(set) var access = AccessTable()
-  /// Whether the policy restricts payments (`accountsOpen` or `overdraft` is 0).
-  package private(set) var hasAccountRules = false
+  /// Whether the policy lets payments open accounts.
+  private(set) var opensAccounts = true
   /// Whether the policy forbids overdrafts.
   private(set) var needsFunds = false
+
+  /// Whether the policy restricts payments.
+  package var hasAccountRules: Bool { needsFunds || !opensAccounts }
 
   /// The facts before the first event.
   package init() {}
@@ -44,7 +47,7 @@ package struct ClusterFacts: Hashable, Sendable {
   mutating func setPolicy(_ key: PolicyKey, to value: Int64) {
     policy.set(key, to: value)
     needsFunds = policy[.overdraft] == 0
-    hasAccountRules = policy[.accountsOpen] == 0 || needsFunds
+    opensAccounts = policy[.accountsOpen] == 1
   }
 
   mutating func changeAccess(_ action: AccessAction) { access.apply(action) }

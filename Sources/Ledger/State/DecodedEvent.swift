@@ -12,6 +12,8 @@ struct DecodedEvent: BitwiseCopyable {
   var key: TransactionKey
   /// Whether a client sent it.
   var hasID: Bool
+  /// Whether it has an envelope. ``amount`` is then its index in ``LedgerState/operations``.
+  var isEnveloped = false
   /// For an evicted id: 1 + the index of its entry in ``LedgerState/pastAnswers``. 0 if there
   /// is none.
   var answer: Int32 = 0
@@ -39,7 +41,7 @@ struct Parties: BitwiseCopyable {
   /// `index`: in ``LedgerState/names``.
   init(namesAt index: Int) { self.init(sender: -1, receiver: index) }
 
-  /// Those of an event that is not a payment, or whose accounts have not been searched for.
+  /// Those of an event that is not a plain payment, or whose accounts have not been searched for.
   static var none: Parties { Parties(namesAt: -1) }
 
   /// The account numbers; nil if there are only names.

@@ -14,4 +14,6 @@ package struct LedgerCanary: OptionSet, Sendable {
   /// Transaction ids that are no longer in memory are searched for in the wrong file, always in the
   /// oldest one.
   package static let searchesWrongFile = LedgerCanary(rawValue: 4)
+  /// The fast loop for plain payments does not check ceilings.
+  package static let ignoresCeilings = LedgerCanary(rawValue: 8)
 }

@@ -10,6 +10,7 @@ extension LedgerState {
     decoded.removeAll()
     names.removeAll()
     changes.removeAll()
+    operations.removeAll()
     var offset = 0
     while offset < records.byteCount {
       let firstNames = names.count
@@ -76,7 +77,10 @@ extension LedgerState {
   private mutating func gathered(
     _ record: Record, _ kind: EventKind, in records: borrowing RawSpan
   ) throws(DecodeError) -> DecodedEvent {
-    guard kind.isTransfer else {
+    guard kind == .payment else {
+      if let type = kind.operationType {
+        return gathered(try ClientOperation.read(type, body: record.body, in: records).operation)
+      }
       let event = try record.content(in: records)
       if kind.type.changesCluster { changes.append((decoded.count, event)) }
       return .noted
@@ -95,8 +99,17 @@ extension LedgerState {
       id: RecordRange(transfer.idText))
   }
 
-  /// Replaces the ``names`` from `first` on by account numbers, where both accounts are open. An
-  /// account is never closed, so no event of the batch can make a number wrong.
+  @inline(never)
+  private mutating func gathered(_ operation: ClientOperation) -> DecodedEvent {
+    operations.append(operation)
+    let key = TransactionKey(operation.id)
+    return DecodedEvent(
+      position: transactions.position(key), fingerprint: operation.fingerprint,
+      amount: Int64(operations.count - 1), key: key, hasID: true, isEnveloped: true)
+  }
+
+  /// Replaces the ``names`` from `first` on by account numbers, where both accounts exist. An
+  /// account is never removed, so no event of the batch can make a number wrong.
   @inline(never)
   private mutating func findAccounts(namedFrom first: Int, in records: borrowing RawSpan) {
     let round = UnsafeBufferPointer(rebasing: names.elements[first...])

@@ -3,7 +3,7 @@ import Bytes
 extension LedgerState {
   /// The ledger as it is now, to be written on another thread while this one goes on.
   ///
-  /// Accounts are copied, 64 bytes and the name of each. Transactions and outcomes are shared. An
+  /// Accounts are copied, 128 bytes and the name of each. Transactions and outcomes are shared. An
   /// image finds no transaction by its id, and no account by its name.
   package func image() -> LedgerState { LedgerState(imageOf: self) }
 
@@ -154,9 +154,11 @@ extension LedgerState {
       guard transactions.locate(event.key, at: event.position).entry.isEmpty else { continue }
       guard readsFiles, !forgets else { throw .mustReadFiles }
       let id =
-        event.id.range.isEmpty
-        ? TransactionID(high: event.key.high, low: event.key.low)
-        : TransactionID(stored: event.id.range, in: records)
+        event.isEnveloped
+        ? operations[Int(event.amount)].id
+        : event.id.range.isEmpty
+          ? TransactionID(high: event.key.high, low: event.key.low)
+          : TransactionID(stored: event.id.range, in: records)
       if files == nil { files = oldTransactions }
       let entry: TransactionEntry?
       do throws(TransactionHistoryError) {

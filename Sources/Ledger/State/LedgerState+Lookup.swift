@@ -86,8 +86,7 @@ extension LedgerState {
   package func currencyOutOfBalance() -> Currency? {
     var sums = [Int128](repeating: 0, count: Currency.codeCount)
     for number in 0..<accounts.count {
-      let account = accounts.accounts[number]
-      sums[account.currency.codeIndex] += account.balance
+      sums[accounts.accounts[number].currency.codeIndex] &+= accounts.balance(number)
     }
     for number in 0..<accounts.count {
       let currency = accounts.accounts[number].currency

@@ -51,8 +51,10 @@ package struct LedgerState: ~Copyable, Sendable {
   var eventsToRest = 0
   var accounts: AccountTable
   var bitmap = AppliedBitmap()
-  /// Per currency code: 1 + the exponent of its first payment; 0 if there was none.
+  /// Per currency code: 1 + the exponent that its first account or its definition fixed; else 0.
   var exponents: FlatStorage<UInt8>
+  /// The currencies in ``exponents``, in no order.
+  package internal(set) var currencies: [Currency] = []
   private(set) var phase = Phase.idle
   /// The cluster's members and policy, as set by the events so far.
   package internal(set) var cluster = ClusterFacts()
@@ -62,6 +64,10 @@ package struct LedgerState: ~Copyable, Sendable {
   var decoded = FlatStorage<DecodedEvent>(capacity: 64)
   /// The account names of those payments among them that have no account numbers.
   var names = FlatStorage<PartyNames>(capacity: 64)
+  /// The operations among them that have an envelope.
+  var operations: [ClientOperation] = []
+  /// Memory for the next operation's overlay.
+  var spareOverlay: Overlay? = Overlay()
   /// The hash of the batch in ``decoded``, if that was decoded ahead and has not been used since.
   private var decodedAhead: Digest256?
 
@@ -73,6 +79,12 @@ package struct LedgerState: ~Copyable, Sendable {
 
   /// Number of events by outcome.
   package internal(set) var counts = LedgerCounts()
+  /// Number of operations since this ledger was created or loaded.
+  var operationCounts = OperationCounts()
+  /// Whether ``entries`` is filled.
+  package var listsEntries = false
+  /// The entries that the last batch made, in order, each with the number of its account.
+  package internal(set) var entries: [(account: Int, entry: Entry)] = []
   /// The last event applied; zero before the first.
   package internal(set) var lastSequence = EventSequence.zero
   /// Running digest of all batches, their outcomes and the resulting balances.
@@ -98,6 +110,7 @@ package struct LedgerState: ~Copyable, Sendable {
     accounts = other.accounts.copy()
     bitmap = other.bitmap
     exponents = other.exponents.copy()
+    currencies = other.currencies
     cluster = other.cluster
     counts = other.counts
     lastSequence = other.lastSequence
@@ -160,6 +173,7 @@ package struct LedgerState: ~Copyable, Sendable {
     }
     let (firstSequence, count) = (batch.firstSequence, batch.count)
     var accumulator = OutcomeAccumulator()
+    if listsEntries { entries.removeAll(keepingCapacity: true) }
     let offset = outcomes.count
     outcomes.append(contentsOf: repeatElement(Outcome(.applied), count: decoded.count))
     prefetchRound(from: 0)
@@ -176,7 +190,7 @@ package struct LedgerState: ~Copyable, Sendable {
       if collector.isCollecting { collectNames(first..<end, in: records) }
     }
     if collector.isCollecting {
-      collector.endBatch(decoded.elements, from: firstSequence, in: records)
+      collector.endBatch(decoded.elements, operations, from: firstSequence, in: records)
     }
     for change in changes {
       change.event.change(
@@ -205,137 +219,5 @@ package struct LedgerState: ~Copyable, Sendable {
       accounts.prefetch(sender)
       accounts.prefetch(receiver)
     }
-  }
-
-  /// Applies new payments between open accounts, as nearly all events are. Stops at the first event
-  /// that is anything else or moves no money, and returns its index.
-  ///
-  /// It has the same effect as ``settle(_:in:_:)`` on each, in fewer instructions.
-  @inline(never)
-  private mutating func settleUsual(
-    _ range: Range<Int>, _ accumulator: inout OutcomeAccumulator
-  ) -> Int {
-    // Nothing is decoded meanwhile, so the events stay in their place.
-    let end = decoded.start + range.upperBound
-    var event = decoded.start + range.lowerBound
-    var sequence = lastSequence.next.rawValue + UInt64(range.lowerBound)
-    let needsFunds = cluster.needsFunds
-    while event < end, let (sender, receiver) = event.pointee.parties.numbers,
-      event.pointee.answer == 0
-    {
-      let location = transactions.locate(event.pointee.key, at: event.pointee.position)
-      guard location.entry.isEmpty,
-        !needsFunds || accounts.balance(sender) >= Int128(event.pointee.amount),
-        let balances = accounts.move(event.pointee.amount, from: sender, to: receiver)
-      else { break }
-      accumulator.mix(appliedWithSender: balances.sender, receiver: balances.receiver)
-      transactions.insert(
-        TransactionEntry(
-          key: event.pointee.key, fingerprint: event.pointee.fingerprint,
-          sequence: EventSequence(sequence), code: .applied),
-        at: location)
-      event += 1
-      sequence &+= 1
-    }
-    let count = decoded.start.distance(to: event) - range.lowerBound
-    bitmap.append(applied: count)
-    counts.note(.applied, count: UInt64(count))
-    return range.lowerBound + count
-  }
-
-  /// Applies any event of the batch.
-  @inline(never)
-  private mutating func settle(
-    _ index: Int, in records: borrowing RawSpan, _ accumulator: inout OutcomeAccumulator
-  ) -> Outcome {
-    let event = decoded[index]
-    let sequence = EventSequence(lastSequence.next.rawValue + UInt64(index))
-    var balances: AccountTable.Balances = (0, 0)
-    let outcome =
-      event.hasID ? settleTransfer(event, sequence, in: records, &balances) : Outcome(.noted)
-    let isApplied = outcome.code == .applied
-    if isApplied {
-      accumulator.mix(appliedWithSender: balances.sender, receiver: balances.receiver)
-    } else {
-      accumulator.mix(outcome)
-    }
-    bitmap.append(isApplied)
-    counts.note(outcome.code)
-    return outcome
-  }
-
-  @inline(__always)
-  private mutating func settleTransfer(
-    _ payment: DecodedEvent, _ sequence: EventSequence, in records: borrowing RawSpan,
-    _ balances: inout AccountTable.Balances
-  ) -> Outcome {
-    let location = transactions.locate(payment.key, at: payment.position)
-    let earlier = payment.answer > 0 ? pastAnswers[Int(payment.answer) - 1] : location.entry
-    guard earlier.isEmpty else {
-      if canary.contains(.appliesAgain) { return Outcome(move(payment, in: records, &balances)) }
-      return earlier.fingerprint == payment.fingerprint
-        ? Outcome(.duplicate, originalCode: earlier.code, original: earlier.sequence)
-        : Outcome(.idReused, originalCode: .idReused, original: earlier.sequence)
-    }
-    let code = move(payment, in: records, &balances)
-    transactions.insert(
-      TransactionEntry(
-        key: payment.key, fingerprint: payment.fingerprint, sequence: sequence, code: code),
-      at: location)
-    return Outcome(code)
-  }
-
-  /// Debits the sender and credits the receiver; changes no balance if the payment is rejected.
-  private mutating func move(
-    _ payment: DecodedEvent, in records: borrowing RawSpan, _ balances: inout AccountTable.Balances
-  ) -> OutcomeCode {
-    // Two open accounts of a currency have the exponent of its first payment.
-    if let (sender, receiver) = payment.parties.numbers {
-      return move(payment.amount, from: sender, to: receiver, &balances)
-    }
-    let names = names[payment.parties.namesIndex]
-    guard !records.hasEqual(names.sender.range, names.receiver.range) else { return .sameAccount }
-    let currency = names.currency
-    let exponentMark = UInt8(truncatingIfNeeded: currency.exponent + 1)
-    let fixed = exponents[currency.codeIndex]
-    guard fixed == 0 || fixed == exponentMark else { return .exponentMismatch }
-    if cluster.hasAccountRules, let refusal = refusal(of: payment.amount, names, in: records) {
-      return refusal
-    }
-    guard let sender = accounts.findOrOpen(names.sender, in: records, currency),
-      let receiver = accounts.findOrOpen(names.receiver, in: records, currency)
-    else { return .accountsFull }
-    let code = move(payment.amount, from: sender, to: receiver, &balances)
-    if code == .applied { exponents[currency.codeIndex] = exponentMark }
-    return code
-  }
-
-  private mutating func move(
-    _ amount: Int64, from sender: Int, to receiver: Int, _ balances: inout AccountTable.Balances
-  ) -> OutcomeCode {
-    if cluster.needsFunds, accounts.balance(sender) < Int128(amount) { return .insufficientFunds }
-    guard let moved = accounts.move(amount, from: sender, to: receiver) else {
-      return .balanceOverflow
-    }
-    balances = moved
-    return .applied
-  }
-
-  /// The reason why the cluster's policy rejects a payment before it opens an account; nil if it
-  /// allows it.
-  private mutating func refusal(
-    of amount: Int64, _ names: PartyNames, in records: borrowing RawSpan
-  ) -> OutcomeCode? {
-    let sender = accounts.find(names.sender, in: records, names.currency)
-    if cluster.policy[.accountsOpen] == 0 {
-      guard sender != nil, accounts.find(names.receiver, in: records, names.currency) != nil
-      else { return .unknownAccount }
-    }
-    if cluster.needsFunds {
-      guard let sender, accounts.balance(sender) >= Int128(amount) else {
-        return .insufficientFunds
-      }
-    }
-    return nil
   }
 }

@@ -2,7 +2,7 @@ public import Bytes
 
 /// The result of applying an event, as one byte. It is part of the ledger's running digest.
 public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
-  /// The money moved.
+  /// The operation took effect.
   case applied = 1
   /// A retry of an earlier payment with the same id and payload; no money moved.
   case duplicate = 2
@@ -18,10 +18,24 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   case exponentMismatch = 19
   /// The ledger holds the maximum number of accounts.
   case accountsFull = 20
-  /// The sender's balance would become negative, which the cluster's policy forbids.
+  /// The sender would fall below its floor.
   case insufficientFunds = 21
-  /// An account does not exist, and the cluster's policy forbids payments to open it.
+  /// An account does not exist, and the operation may not open it.
   case unknownAccount = 22
+  /// An account of the payment is frozen.
+  case accountFrozen = 23
+  /// An account of the payment is closed.
+  case accountClosed = 24
+  /// The receiver would rise above its ceiling.
+  case aboveCeiling = 25
+  /// The account to open exists.
+  case accountExists = 26
+  /// The account to change does not have the expected version.
+  case versionDiffers = 27
+  /// The account to close has a balance.
+  case balanceNotZero = 28
+  /// The ledger has fixed the decimals of the currency to define.
+  case currencyExists = 29
 
   /// Whether the ledger rejected the payment.
   @inlinable public var isRejection: Bool { rawValue >= 16 }
@@ -39,6 +53,13 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case .accountsFull: "accounts_full"
     case .insufficientFunds: "insufficient_funds"
     case .unknownAccount: "unknown_account"
+    case .accountFrozen: "account_frozen"
+    case .accountClosed: "account_closed"
+    case .aboveCeiling: "above_ceiling"
+    case .accountExists: "account_exists"
+    case .versionDiffers: "version_differs"
+    case .balanceNotZero: "balance_not_zero"
+    case .currencyExists: "currency_exists"
     }
   }
 }
@@ -49,21 +70,41 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
   public let code: OutcomeCode
   /// For ``OutcomeCode/duplicate``, the outcome of the original event; otherwise equal to ``code``.
   public let originalCode: OutcomeCode
-  /// For ``OutcomeCode/duplicate`` and ``OutcomeCode/idReused``, the earlier event with the same
-  /// id; otherwise zero.
-  public let original: EventSequence
+  /// The account at fault in a rejection, if its code does not say which it is.
+  package private(set) var party: PaymentParty?
+  /// Whether ``word`` is ``movedMinorUnits``, and not ``original``.
+  private var hasAmount = false
+  private var word: UInt64 = 0
 
-  @inlinable init(_ code: OutcomeCode) {
+  @inline(__always) init(_ code: OutcomeCode) {
     self.code = code
     originalCode = code
-    original = .zero
   }
 
-  @inlinable init(_ code: OutcomeCode, originalCode: OutcomeCode, original: EventSequence) {
+  init(_ code: OutcomeCode, originalCode: OutcomeCode, original: EventSequence) {
     self.code = code
     self.originalCode = originalCode
-    self.original = original
+    word = original.rawValue
   }
+
+  init(_ rejection: Rejection) {
+    self.init(rejection.code)
+    party = rejection.party
+  }
+
+  /// An applied payment whose amount the ledger chose.
+  init(moved minorUnits: Int64) {
+    self.init(.applied)
+    (hasAmount, word) = (true, UInt64(minorUnits))
+  }
+
+  /// For ``OutcomeCode/duplicate`` and ``OutcomeCode/idReused``, the earlier event with the same
+  /// id; otherwise zero.
+  public var original: EventSequence { EventSequence(hasAmount ? 0 : word) }
+
+  /// What an applied payment with details moved. Nil for all other events: an applied plain
+  /// payment moves what its record says.
+  package var movedMinorUnits: Int64? { hasAmount ? Int64(word) : nil }
 
   /// Whether the payment has been applied, by this event or by the original that it repeats.
   @inlinable public var stands: Bool { originalCode == .applied }
@@ -144,8 +185,8 @@ public struct LedgerCounts: Hashable, Sendable {
   public internal(set) var duplicates: UInt64 = 0
   /// Payments that the ledger rejected.
   public internal(set) var rejected: UInt64 = 0
-  /// Events that are not payments: clock reports, beacons, and changes of members, leader and
-  /// policy.
+  /// Events that are not payments: clock reports, beacons, and changes of accounts, currencies,
+  /// members, leader and policy.
   public internal(set) var noted: UInt64 = 0
 
   /// Counts for an empty ledger.
@@ -158,9 +199,21 @@ public struct LedgerCounts: Hashable, Sendable {
     case .applied: applied += count
     case .duplicate: duplicates += count
     case .noted: noted += count
-    case .idReused, .balanceOverflow, .sameAccount, .exponentMismatch, .accountsFull,
-      .insufficientFunds, .unknownAccount:
-      rejected += count
+    default: rejected += count
     }
+  }
+}
+
+/// Number of operations by kind and outcome.
+struct OperationCounts: ~Copyable {
+  /// Every number of a kind and of a code is below it.
+  static let numberLimit = 64
+
+  private var counts = FlatStorage<UInt64>(repeating: 0, count: numberLimit * numberLimit)
+
+  @inline(__always)
+  subscript(kind: EventKind, code: OutcomeCode) -> UInt64 {
+    get { counts[Int(kind.rawValue) * Self.numberLimit + Int(code.rawValue)] }
+    set { counts[Int(kind.rawValue) * Self.numberLimit + Int(code.rawValue)] = newValue }
   }
 }

@@ -31,7 +31,21 @@ struct OutcomeAccumulator {
     }
   }
 
-  /// Adds the next event, which moved no money: its outcome, and the earlier event with its id if
+  /// Adds the next event, an applied operation with an envelope: a word with its kind, then all
+  /// that it left in the overlay.
+  mutating func mix(_ overlay: borrowing Overlay, of kind: EventKind) {
+    mix(UInt64(OutcomeCode.applied.rawValue) | UInt64(kind.rawValue) << 24)
+    for currency in overlay.currencies { mix(UInt64(currency.packed)) }
+    for slot in overlay.slots {
+      guard let state = slot.state else { continue }
+      var writer = ByteWriter(capacity: 64)
+      writer.wideVarint(state.sums.balance)
+      state.encode(into: &writer)
+      mix(HashMixer.hash(0..<writer.count, in: writer.bytes.span.bytes, seed: 0))
+    }
+  }
+
+  /// Adds the next event, which changed nothing: its outcome, and the earlier event with its id if
   /// there is one.
   mutating func mix(_ outcome: Outcome) {
     mix(UInt64(outcome.code.rawValue) | UInt64(outcome.originalCode.rawValue) << 8)

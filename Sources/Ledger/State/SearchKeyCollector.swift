@@ -76,7 +76,8 @@ struct SearchKeyCollector: ~Copyable {
 
   /// Adds the names that were noted, and the ids of the batch's events, to ``keys``.
   mutating func endBatch(
-    _ batch: UnsafeBufferPointer<DecodedEvent>, from sequence: EventSequence,
+    _ batch: UnsafeBufferPointer<DecodedEvent>, _ operations: [ClientOperation],
+    from sequence: EventSequence,
     in records: borrowing RawSpan
   ) {
     hashes.move(to: &keys.names)
@@ -98,7 +99,11 @@ struct SearchKeyCollector: ~Copyable {
     if hasTexts {
       for place in 0..<events.count {
         let payment = batch[Int(events[place] &- first)]
-        if payment.key.isText { hashes[place] = hash(payment.id.range, in: records) }
+        guard payment.key.isText else { continue }
+        hashes[place] =
+          payment.isEnveloped
+          ? keys.hash.hash(whole: operations[Int(payment.amount)].id.indexedBytes)
+          : hash(payment.id.range, in: records)
       }
     }
     hashes.move(to: &keys.ids)
@@ -128,6 +133,8 @@ extension LedgerState {
       if let (sender, receiver) = decoded[index].parties.numbers {
         noteName(of: sender, event)
         noteName(of: receiver, event)
+      } else if decoded[index].isEnveloped {
+        noteNames(of: operations[Int(decoded[index].amount)], event)
       } else if decoded[index].hasID {
         noteNames(at: decoded[index].parties.namesIndex, in: records, event)
       }
@@ -138,6 +145,15 @@ extension LedgerState {
   private mutating func noteName(of account: Int, _ event: UInt32) {
     let key = accounts.nameKey(account, in: collector.collection, under: collector.keys.hash)
     collector.noteName(key, event, if: accounts.mark(account, collector.mark))
+  }
+
+  @inline(never)
+  private mutating func noteNames(of operation: ClientOperation, _ event: UInt32) {
+    let accounts = operation.content.accounts
+    collector.reserve(paymentCount: accounts.count + Self.roundEventCount)
+    for account in accounts {
+      collector.noteName(collector.keys.hash.hash(whole: account.name), event)
+    }
   }
 
   @inline(never)
@@ -182,11 +198,16 @@ extension LookupKeys {
     var event = event
     do throws(DecodeError) {
       while let record = try cursor.next(in: records) {
-        if record.kind?.isTransfer ?? false {
+        if record.kind == .payment {
           let transfer = try TransferView(record, in: records)
           noteID(hash.id(of: transfer, in: records), event: event)
           noteName(transfer.sender, in: records, event: event)
           noteName(transfer.receiver, in: records, event: event)
+        } else if let operation = try ClientRecord(record, in: records)?.operation(in: records) {
+          noteID(hash.hash(whole: operation.id.indexedBytes), event: event)
+          for account in operation.content.accounts {
+            noteName(hash.hash(whole: account.name), event: event)
+          }
         }
         event &+= 1
       }
@@ -203,6 +224,8 @@ extension LookupKeys {
 }
 
 extension SipHash {
+  fileprivate func hash(whole text: [UInt8]) -> UInt64 { hash(0..<text.count, in: text.span.bytes) }
+
   /// The hash of a transfer's transaction id.
   @inline(__always)
   func id(of transfer: borrowing TransferView, in records: borrowing RawSpan) -> UInt64 {

@@ -72,7 +72,9 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
 
   /// Requests the memory of an element, so that it is in the cache for a later access.
   @inline(__always)
-  func prefetch(_ index: Int) { syncpay_prefetch(base + index) }
+  func prefetch(_ index: Int, byteOffset: Int = 0) {
+    syncpay_prefetch(UnsafeRawPointer(base + index) + byteOffset)
+  }
 
   @inline(__always)
   mutating func append(_ element: Element) {

@@ -155,22 +155,20 @@ struct TransactionScan {
     var sequence = header.firstSequence
     while let record = try cursor.next(in: span) {
       defer { sequence = sequence.next }
-      guard record.kind?.isTransfer ?? false, sequence >= window.first, sequence <= window.last
-      else {
-        continue
-      }
-      let payment = try TransferView(record, in: span)
-      guard filter.passes(payment, in: span) else { continue }
-      records.append(
-        PaymentRecord(
-          payment.draft(in: span), stamp: payment.stamp, sequence: sequence,
-          index: header.index, term: header.term))
+      guard record.isPayment, sequence >= window.first, sequence <= window.last,
+        let client = try ClientRecord(record, in: span), filter.passes(client, in: span),
+        let draft = client.payment(in: span)
+      else { continue }
+      var payment = PaymentRecord(
+        draft, stamp: client.stamp, sequence: sequence, index: header.index, term: header.term)
+      payment.isAmountStated = record.kind == .payment
+      records.append(payment)
     }
   }
 }
 
 extension TransactionScan.Filter {
-  func passes(_ payment: TransferView, in bytes: borrowing RawSpan) -> Bool {
+  func passes(_ payment: ClientRecord, in bytes: borrowing RawSpan) -> Bool {
     let time = payment.stamp.correctedNanoseconds
     if let fromNanoseconds, time < fromNanoseconds { return false }
     if let toNanoseconds, time >= toNanoseconds { return false }

@@ -256,40 +256,12 @@ extension HTTPProblem {
 
   /// A payment that the ledger rejected. `sequence`: its position in the log.
   static func rejected(_ code: OutcomeCode, sequence: EventSequence) -> HTTPProblem {
-    let position = "rejected at sequence \(sequence.rawValue)"
-    switch code {
-    case .idReused: return .idReused
-    case .balanceOverflow:
-      return HTTPProblem(
-        409, code.name, "The payment was \(position): a balance would exceed 128 bits",
-        field: "amount")
-    case .sameAccount:
-      return HTTPProblem(
-        409, code.name, "The payment was \(position): sender and receiver are the same account",
-        field: "receiver")
-    case .exponentMismatch:
-      return HTTPProblem(
-        409, code.name,
-        "The payment was \(position): this ledger uses another number of decimals for the currency",
-        field: "currency")
-    case .accountsFull:
-      return HTTPProblem(
-        409, code.name,
-        "The payment was \(position): the ledger has reached its maximum number of accounts; use "
-          + "existing accounts")
-    case .insufficientFunds:
-      return HTTPProblem(
-        409, code.name,
-        "The payment was \(position): the sender's balance is lower than the amount, and the "
-          + "cluster's policy allows no overdraft", field: "amount")
-    case .unknownAccount:
-      return HTTPProblem(
-        409, code.name,
-        "The payment was \(position): an account does not exist, and the cluster's policy does not "
-          + "let payments open it", field: "receiver")
-    case .applied, .duplicate, .noted:
-      preconditionFailure("not a rejection: \(code.name)")
-    }
+    guard code != .idReused else { return .idReused }
+    let rejection = Rejection(code)
+    return HTTPProblem(
+      409, code.name,
+      "The payment was rejected at sequence \(sequence.rawValue): \(rejection.reason)",
+      field: code == .unknownAccount ? "receiver" : rejection.field)
   }
 
   static func transactionUnknown(_ id: String, _ consistency: ReadConsistency) -> HTTPProblem {

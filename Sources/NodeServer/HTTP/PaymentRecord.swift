@@ -16,6 +16,8 @@ package struct PaymentRecord: Hashable, Sendable {
   package var id: TransactionID
   /// Amount in minor units of `currency`.
   package var amountMinorUnits: Int64
+  /// Whether that is certainly what moved. Otherwise only the ledger's results say it.
+  package var isAmountStated = true
   /// The currency.
   package var currency: Currency
   /// Sender's account name, UTF-8.

@@ -16,6 +16,8 @@ package enum Canary: String, Sendable, CaseIterable {
   case oldIDsForgotten = "old-ids-forgotten"
   /// The ledger searches for such an id in the wrong file.
   case wrongFileSearched = "wrong-file-searched"
+  /// The ledger's fast loop for plain payments does not check ceilings.
+  case ceilingUnchecked = "ceiling-unchecked"
   /// A damaged log is truncated at the damage, as if the later batches had never existed.
   case damageTakenForAbsence = "damage-taken-for-absence"
   /// Peers accept a node that lost its disk under its old number.
@@ -178,6 +180,8 @@ package struct WorkloadOptions: Sendable {
   package var togetherPermille: Int
   /// Payments that reuse an id with other contents, permille.
   package var changedPermille: Int
+  /// Operations that are not plain payments, permille. They set limits and states.
+  package var otherPermille: Int
 
   init(_ random: inout SeededGenerator) {
     clientCount = random.number(1...8)
@@ -187,6 +191,7 @@ package struct WorkloadOptions: Sendable {
     twicePermille = random.pick([0, 50, 300])
     togetherPermille = random.pick([0, 50, 400])
     changedPermille = random.pick([0, 30])
+    otherPermille = random.pick([0, 50, 300])
   }
 }
 
@@ -296,6 +301,7 @@ package struct SimulationOptions: Sendable {
       faults.partitionMean = 0
       faults.crashMean = 0
     case .fsyncSkipped: faults.crashMean = 2 * Span.second
+    case .ceilingUnchecked: (workload.otherPermille, workload.accountCount) = (300, 5)
     case .deduplicationOff: workload.twicePermille = 300
     case .oldIDsForgotten, .wrongFileSearched:
       workload.twicePermille = 300

@@ -1,11 +1,14 @@
 import Bytes
 import Ledger
+import LedgerModel
 import Replica
 
-/// One payment of a client, with all calls made for it.
+/// One operation of a client, with all calls made for it.
 struct Operation {
   let client: Int
+  /// The payment that it is, or from which it was derived.
   let draft: PaymentDraft
+  let request: ClientOperation
   /// Whether it was sent together with another one, after which the client continues.
   var isExtra = false
   /// Numbers of the calls sent for this payment.
@@ -20,11 +23,11 @@ struct SimulatedCall {
   enum Answer {
     /// No answer yet.
     case none
-    /// Applied, or a duplicate of an applied payment. `sequence` is the event that applied it.
+    /// Applied or rejected, now or before. `sequence` is the event that decided it.
     case stands(sequence: UInt64, isDuplicate: Bool)
     /// The id was used before with other contents.
     case idReused
-    /// Refused or rejected. The call had no effect.
+    /// Refused. The call had no effect.
     case refused
     /// Unknown outcome: the payment may still be applied.
     case inDoubt
@@ -32,7 +35,7 @@ struct SimulatedCall {
 
   let operation: Int
   let host: Int
-  let draft: PaymentDraft
+  let request: ClientOperation
   /// Virtual time at which the call was sent, nanoseconds.
   let invoked: Int64
   /// The highest sequence any client had received when this call was sent.
@@ -72,8 +75,12 @@ struct Workload {
   /// Creates an operation for a client and returns its number. `isPlain`: it has a new id, and
   /// every version knows it.
   mutating func begin(client: Int, isPlain: Bool = false, isExtra: Bool = false) -> Int {
-    operations.append(
-      Operation(client: client, draft: nextDraft(client, isPlain), isExtra: isExtra))
+    let draft = nextDraft(client, isPlain)
+    var request = ClientOperation(draft)
+    if !isPlain, random.chance(options.otherPermille) {
+      request = ClientOperation(id: draft.id, RandomOperations.other(than: draft, using: &random))
+    }
+    operations.append(Operation(client: client, draft: draft, request: request, isExtra: isExtra))
     return operations.count - 1
   }
 
@@ -112,7 +119,7 @@ struct Workload {
   mutating func call(_ operation: Int, host: Int, now: Int64) -> Int {
     calls.append(
       SimulatedCall(
-        operation: operation, host: host, draft: operations[operation].draft, invoked: now,
+        operation: operation, host: host, request: operations[operation].request, invoked: now,
         floor: acknowledgedThrough))
     operations[operation].calls.append(calls.count - 1)
     return calls.count - 1

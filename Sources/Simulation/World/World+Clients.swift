@@ -1,6 +1,7 @@
 import Bytes
 import HybridTime
 import Ledger
+import LedgerModel
 import NodeRuntime
 import Raft
 import Replica
@@ -47,7 +48,7 @@ extension World {
 
   /// Delivers calls to their node. Their payments are one submission.
   func deliver(_ calls: ClosedRange<Int>) {
-    let drafts = calls.map { workload.calls[$0].draft }
+    let requests = calls.map { workload.calls[$0].request }
     let host = hosts[workload.calls[calls.lowerBound].host]
     guard host.pausedUntil <= now else {
       return schedule(.calls(calls), in: host.pausedUntil - now)
@@ -58,14 +59,16 @@ extension World {
       for call in calls { schedule(.answer(call: call), in: clientLatency()) }
       return
     }
-    guard accepts(drafts, at: host) else {
+    guard accepts(requests, at: host) else {
       for call in calls {
         workload.setAnswer(.refused, to: call)
         schedule(.answer(call: call), in: clientLatency())
       }
       return
     }
-    let records = drafts.count == 1 ? drafts[0].unstamped : SubmittedRecords(drafts)
+    var together: [SubmittedRecords] = []
+    for request in requests { together.append(request) }
+    let records = requests.count == 1 ? requests[0].unstamped : together[0]
     act(host, host.life) { node, _ in
       node.submit([
         Submission(token: UInt64(calls.lowerBound), records: records, reading: reading)
@@ -88,13 +91,14 @@ extension World {
       case .applied(let sequence, _, _): .stands(sequence: sequence.rawValue, isDuplicate: false)
       case .duplicate(let sequence): .stands(sequence: sequence.rawValue, isDuplicate: true)
       case .rejected(.idReused, _, _), .refused(.idReused): .idReused
-      case .rejected: .refused
+      case .rejected(_, let sequence, let isRepeated):
+        .stands(sequence: sequence.rawValue, isDuplicate: isRepeated)
       case .refused(.inDoubt): .inDoubt
       case .refused: .refused
       }
     trace.note(
       now,
-      "call \(number) of \(workload.calls[number].draft.id.text) at node "
+      "call \(number) of \(workload.calls[number].request.id.text) at node "
         + "\(hosts[workload.calls[number].host].id.rawValue) is answered: \(result)")
     if case .refused(.unavailable(.notUpgraded)) = result { statistics.notUpgradedCount += 1 }
     workload.setAnswer(answer, to: number)
@@ -110,7 +114,7 @@ extension World {
     case .applied(let sequence, let index, let stamp):
       guard let batch = checks.committed[index], batch.header.firstSequence <= sequence,
         sequence <= batch.header.lastSequence, let event = checks.ledger[sequence],
-        event.draft == call.draft, event.code == .applied, stamp.node == hosts[call.host].id
+        event.operation == call.request, event.code == .applied, stamp.node == hosts[call.host].id
       else {
         throw Violation(
           property, "call \(number) was answered as applied at sequence \(sequence.rawValue)")
@@ -127,18 +131,20 @@ extension World {
         )
       }
     case .duplicate(let sequence):
-      guard let event = checks.ledger[sequence], event.draft == call.draft, event.code == .applied
+      guard let event = checks.ledger[sequence], event.operation == call.request,
+        event.code == .applied
       else {
         throw Violation(
           property, "call \(number) was answered as a duplicate of \(sequence.rawValue)")
       }
     case .rejected(let code, let sequence, _):
-      guard let event = checks.ledger[sequence], event.code == code else {
+      guard let event = checks.ledger[sequence], event.operation == call.request, event.code == code
+      else {
         throw Violation(property, "call \(number) was answered as rejected with code \(code)")
       }
     case .refused(.idReused):
       let others = workload.operations.contains {
-        $0.draft.id == call.draft.id && $0.draft != call.draft
+        $0.request.id == call.request.id && $0.request != call.request
       }
       guard others else {
         throw Violation(property, "call \(number) was refused for a reused id that is not reused")
@@ -155,16 +161,16 @@ extension World {
     switch call.answer {
     case .stands:
       statistics.acknowledgedCount += 1
-      if call.draft.needsPresentLevel { statistics.newPaymentCount += 1 }
+      if call.request.needsPresentLevel { statistics.newPaymentCount += 1 }
       finish(call.operation)
-      if workload.random.chance(300) { beginRead(of: call.draft) }
+      if workload.random.chance(300) { beginRead(of: workload.operations[call.operation].draft) }
       if workload.random.chance(300) {
         let host = placeForClients()
         schedule(.lookup(host: host, operation: call.operation), in: clientLatency())
       }
     case .idReused: finish(call.operation)
     // The upgrade may never end.
-    case .refused where call.draft.needsPresentLevel && workload.random.chance(500):
+    case .refused where call.request.needsPresentLevel && workload.random.chance(500):
       finish(call.operation)
     case .none, .refused, .inDoubt:
       let attempt = workload.operations[call.operation].calls.count
@@ -201,20 +207,27 @@ extension World {
     let answer = readLedger(of: process) { try? $0.lookup(draft.id) }
     guard let found = answer else { return }
     statistics.lookupCount += 1
+    let (sequence, code): (EventSequence, OutcomeCode)
+    switch found {
+    case .unknown: return
+    case .applied(let applied): (sequence, code) = (applied, .applied)
+    case .rejected(let rejected, let reason): (sequence, code) = (rejected, reason)
+    }
+    let first = checks.ledger.first(draft.id)
+    let entry = first?.event.operation?.content.accounts.first.flatMap { account in
+      var history = readLedger(of: process) { $0.history(of: account, at: [.sequence(sequence)]) }
+      return try? history?.lastEntry(by: .sequence(sequence))
+    }
     check { () throws(Violation) in
-      switch found {
-      case .unknown: break
-      case .rejected(let sequence, let code):
+      guard let first, first.sequence == sequence, first.event.code == code else {
         throw Violation(
           "look-ups match the log",
-          "sequence \(sequence.rawValue) is reported as rejected: \(code)")
-      case .applied(let sequence):
-        guard checks.ledger.first(draft.id)?.sequence == sequence else {
-          throw Violation(
-            "look-ups match the log",
-            "node \(host.id.rawValue) reports sequence \(sequence.rawValue), which is another event"
-          )
-        }
+          "node \(host.id.rawValue) reports event \(sequence.rawValue) as \(code), for another id"
+            + " or with another outcome")
+      }
+      if let entry, let line = first.event.lines.first, ModelLedger.Line(entry) != line {
+        throw Violation(
+          "entries match the model", "node \(host.id.rawValue), event \(sequence.rawValue)")
       }
     }
   }

@@ -25,6 +25,7 @@ extension World {
       configuration.raft.canary = .commitsEarlierTerms
     }
     if options.canary == .deduplicationOff { configuration.ledgerCanary = .appliesAgain }
+    if options.canary == .ceilingUnchecked { configuration.ledgerCanary = .ignoresCeilings }
     if options.canary == .oldIDsForgotten { configuration.ledgerCanary = .forgetsOldIDs }
     if options.canary == .wrongFileSearched { configuration.ledgerCanary = .searchesWrongFile }
     configuration.appliesUncommitted = options.canary == .answeredBeforeCommit

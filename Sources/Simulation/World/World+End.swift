@@ -1,6 +1,7 @@
 import Audit
 import Bytes
 import Ledger
+import LedgerModel
 import NodeRuntime
 import Raft
 import Replica
@@ -128,9 +129,9 @@ extension World {
   private func checkRefused() throws(Violation) {
     for operation in workload.operations {
       guard let first = checks.ledger.first(operation.draft.id),
-        first.event.draft == operation.draft,
+        first.event.operation == operation.request,
         operation.calls.allSatisfy({ workload.calls[$0].isRefused }),
-        workload.operations.count(where: { $0.draft == operation.draft }) == 1
+        workload.operations.count(where: { $0.request == operation.request }) == 1
       else { continue }
       throw Violation(
         "a refused payment is not applied",
@@ -144,8 +145,8 @@ extension World {
     var histories: [TransactionID: [SimulatedCall]] = [:]
     var ids: [TransactionID] = []
     for call in workload.calls {
-      if histories[call.draft.id] == nil { ids.append(call.draft.id) }
-      histories[call.draft.id, default: []].append(call)
+      if histories[call.request.id] == nil { ids.append(call.request.id) }
+      histories[call.request.id, default: []].append(call)
     }
     for id in ids {
       let history = TransactionSpecification.history(histories[id, default: []])
@@ -212,7 +213,7 @@ extension TransactionSpecification {
     var history: [TimedCall<Call>] = []
     var open: Set<Int> = []
     for call in calls {
-      let contents = calls.firstIndex { $0.draft == call.draft } ?? 0
+      let contents = calls.firstIndex { $0.request == call.request } ?? 0
       switch call.answer {
       case .refused, .idReused: continue
       case .stands(let sequence, let isDuplicate):

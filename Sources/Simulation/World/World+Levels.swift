@@ -74,10 +74,10 @@ extension World {
     }
   }
 
-  /// Whether a host's version knows these payments. If it does, they count as a request for the
+  /// Whether a host's version knows these operations. If it does, they count as a request for the
   /// level that they need.
-  func accepts(_ drafts: [PaymentDraft], at host: SimulatedHost) -> Bool {
-    guard drafts.contains(where: \.needsPresentLevel) else { return true }
+  func accepts(_ requests: [ClientOperation], at host: SimulatedHost) -> Bool {
+    guard requests.contains(where: \.needsPresentLevel) else { return true }
     guard host.level == FeatureLevel.current else { return false }
     checks.levels.request(FeatureLevel.current)
     return true
@@ -101,7 +101,9 @@ extension SimulatedHost {
   }
 }
 
-extension PaymentDraft {
-  /// Whether only the present version of a simulated node knows such a payment.
-  var needsPresentLevel: Bool { currency == LevelSafety.trialCurrency }
+extension ClientOperation {
+  /// Whether only the present version of a simulated node knows such an operation.
+  var needsPresentLevel: Bool {
+    featureLevel == FeatureLevel.current || payment()?.currency == LevelSafety.trialCurrency
+  }
 }

@@ -97,10 +97,9 @@ extension World {
     act(host, host.life) { node, _ in node.administer(request, token: token) }
   }
 
-  /// A random change of rules that affects neither payments nor clocks, because the ledger model
-  /// has no policy.
+  /// A random change of rules or of rights.
   func nextPolicy() -> OperatorRequest {
-    switch faultRandom.number(0...5) {
+    switch faultRandom.number(0...7) {
     case 5:
       .changeAccess(
         .setRules(
@@ -112,6 +111,8 @@ extension World {
     case 2: .setPolicy(.indexBytes, to: faultRandom.pick([4 << 10, 16 << 10]))
     // Usually refused, because the log is not ahead of the clocks.
     case 3: .setPolicy(.clockEra, to: nextEra)
+    case 6: .setPolicy(.overdraft, to: faultRandom.pick([0, 1]))
+    case 7: .setPolicy(.accountsOpen, to: faultRandom.pick([0, 1]))
     default: .setPolicy(.retainDays, to: Int64(faultRandom.number(0...36_500)))
     }
   }

@@ -2,6 +2,7 @@ import Bytes
 import ClockSync
 import HybridTime
 import Ledger
+import LedgerModel
 import NodeRuntime
 import Raft
 import Replica

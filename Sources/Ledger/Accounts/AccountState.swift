@@ -1,0 +1,108 @@
+package import Bytes
+
+/// A name and a currency, which together identify an account.
+package struct AccountKey: Hashable, Sendable, Comparable {
+  /// UTF-8, as returned by ``NameText/accountName(_:)``.
+  package let name: [UInt8]
+  /// The currency.
+  package let currency: Currency
+
+  /// A key from its parts.
+  package init(name: [UInt8], currency: Currency) {
+    self.name = name
+    self.currency = currency
+  }
+
+  /// Orders by the bytes of the name, then by currency.
+  package static func < (left: AccountKey, right: AccountKey) -> Bool {
+    left.name == right.name
+      ? left.currency < right.currency : left.name.lexicographicallyPrecedes(right.name)
+  }
+}
+
+/// What the entries of an account add up to, in minor units.
+///
+/// No sum can overflow: a log has fewer than 2^55 events, and an amount is below 2^63.
+package struct AccountSums: Hashable, Sendable, BitwiseCopyable {
+  /// Received − sent.
+  package internal(set) var balance: Int128 = 0
+  /// Sum of the credits.
+  package internal(set) var received: Int128 = 0
+  /// Number of entries, and so the number of the last one.
+  package internal(set) var entryCount: UInt64 = 0
+
+  /// The sums of an account without entries.
+  package init() {}
+
+  /// Sum of the debits.
+  package var sent: Int128 { received &- balance }
+  /// What limits count as the account's own. No operation reserves money, so it is the balance.
+  @inline(__always) package var available: Int128 { balance }
+
+  /// Adds an entry.
+  @inline(__always)
+  mutating func post(_ side: EntrySide, _ minorUnits: Int64) {
+    if side == .credit {
+      balance &+= Int128(minorUnits)
+      received &+= Int128(minorUnits)
+    } else {
+      balance &-= Int128(minorUnits)
+    }
+    entryCount &+= 1
+  }
+
+  /// Adds the sums of another account.
+  package mutating func add(_ other: AccountSums) {
+    balance &+= other.balance
+    received &+= other.received
+    entryCount &+= other.entryCount
+  }
+}
+
+/// Whether an entry takes money from its account, or adds to it.
+package enum EntrySide: UInt8, Sendable, BitwiseCopyable {
+  /// The sender's entry.
+  case debit
+  /// The receiver's entry.
+  case credit
+}
+
+/// The change of one account by one operation.
+package struct Entry: Hashable, Sendable, BitwiseCopyable {
+  /// The account's sums after it.
+  package let sums: AccountSums
+  /// The event of the operation.
+  package let sequence: EventSequence
+  /// What moved, zero or more.
+  package let minorUnits: Int64
+  /// The direction.
+  package let side: EntrySide
+
+  /// An account numbers its entries 1, 2, 3, … without gaps.
+  package var number: UInt64 { sums.entryCount }
+  /// The signed change of the balance, minor units.
+  package var change: Int128 { side == .credit ? Int128(minorUnits) : -Int128(minorUnits) }
+}
+
+/// An account as it is after some event.
+package struct AccountState: Hashable, Sendable, BitwiseCopyable {
+  /// The sums of its entries.
+  package internal(set) var sums = AccountSums()
+  /// Its limits and its status.
+  package internal(set) var terms = AccountTerms()
+
+  /// Whether `amount` may leave. `needsFunds`: the rule of the cluster forbids overdrafts. Nothing
+  /// is always allowed, also beyond the limit.
+  @inline(__always)
+  func floorAllows(_ amount: Int64, needsFunds: Bool) -> Bool {
+    guard let lowest = terms.lowest(needsFunds: needsFunds) else { return true }
+    return sums.available &- Int128(amount) >= Int128(lowest) || amount == 0
+  }
+
+  /// Whether `amount` may arrive.
+  @inline(__always)
+  func ceilingAllows(_ amount: Int64) -> Bool {
+    guard let ceiling = terms.ceiling else { return true }
+    return sums.balance &+ Int128(amount) <= Int128(ceiling) || amount == 0
+  }
+}

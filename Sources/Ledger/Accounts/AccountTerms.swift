@@ -1,0 +1,120 @@
+package import Bytes
+
+/// The least that an account must keep available.
+package enum AccountFloor: Hashable, Sendable {
+  /// Zero if the rule `accounts.overdraft` is `no`; otherwise there is no limit.
+  case byRule
+  /// No limit, whatever the rule says.
+  case unlimited
+  /// So many minor units. Below zero it is a credit line.
+  case amount(Int64)
+}
+
+/// Whether an account takes part in payments. The raw value is its number in the log.
+package enum AccountStatus: UInt8, Sendable, CaseIterable, BitwiseCopyable {
+  /// It does.
+  case open
+  /// It does not, and may have a balance.
+  case frozen
+  /// It does not, and has no balance.
+  case closed
+
+  /// Its name in requests and answers.
+  package var name: String {
+    switch self {
+    case .open: "open"
+    case .frozen: "frozen"
+    case .closed: "closed"
+    }
+  }
+}
+
+/// What `open_account` and `change_account` set. An account that a payment opened has the defaults.
+package struct AccountTerms: Hashable, Sendable, BitwiseCopyable {
+  // The limits are stored in parts, so that an account fits two cache lines.
+  private var floorUnits: Int64 = 0
+  private var ceilingUnits: Int64 = 0
+  /// 1 after opening; each applied change adds 1.
+  package internal(set) var version: UInt64 = 1
+  /// The event whose record has the account's metadata; zero if it has none.
+  package internal(set) var metadataSequence = EventSequence.zero
+  /// Whether it takes part in payments.
+  package internal(set) var status = AccountStatus.open
+  private var hasFloor = false
+  private var isUnlimited = false
+  private var hasCeiling = false
+
+  /// The lower limit.
+  package internal(set) var floor: AccountFloor {
+    get { hasFloor ? .amount(floorUnits) : isUnlimited ? .unlimited : .byRule }
+    set {
+      (floorUnits, hasFloor, isUnlimited) = (0, false, newValue == .unlimited)
+      if case .amount(let units) = newValue { (floorUnits, hasFloor) = (units, true) }
+    }
+  }
+
+  /// The upper limit in minor units; nil if there is none.
+  package internal(set) var ceiling: Int64? {
+    @inline(__always) get { hasCeiling ? ceilingUnits : nil }
+    set { (ceilingUnits, hasCeiling) = (newValue ?? 0, newValue != nil) }
+  }
+
+  /// The floor in minor units under the rule of the cluster; nil if there is no limit.
+  @inline(__always)
+  func lowest(needsFunds: Bool) -> Int64? {
+    hasFloor || needsFunds && !isUnlimited ? floorUnits : nil
+  }
+}
+
+extension ByteWriter {
+  /// Appends u8 0 (by the rule), 1 (unlimited), or 2 and a signed varint.
+  mutating func floor(_ floor: AccountFloor) {
+    switch floor {
+    case .byRule: integer(UInt8(0))
+    case .unlimited: integer(UInt8(1))
+    case .amount(let units):
+      integer(UInt8(2))
+      signedVarint(units)
+    }
+  }
+
+  /// Appends u8 0, or 1 and what `write` writes.
+  mutating func optional<Value>(_ value: Value?, _ write: (inout ByteWriter, Value) -> Void) {
+    integer(UInt8(value == nil ? 0 : 1))
+    if let value { write(&self, value) }
+  }
+
+  /// Appends u8 0 (none), or 1 and a signed varint.
+  mutating func ceiling(_ ceiling: Int64?) { optional(ceiling) { $0.signedVarint($1) } }
+}
+
+extension ByteReader {
+  /// Reads a u8 that is at most `most`.
+  mutating func choice(upTo most: UInt8, in bytes: borrowing RawSpan) throws(DecodeError) -> UInt8 {
+    let value = try integer(UInt8.self, in: bytes)
+    guard value <= most else { throw .invalidField("operation.choice", offset: offset - 1) }
+    return value
+  }
+
+  /// Reads whether an optional value follows.
+  mutating func isPresent(in bytes: borrowing RawSpan) throws(DecodeError) -> Bool {
+    try choice(upTo: 1, in: bytes) == 1
+  }
+
+  mutating func floor(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountFloor {
+    switch try choice(upTo: 2, in: bytes) {
+    case 0: .byRule
+    case 1: .unlimited
+    default: .amount(try signedVarint(in: bytes))
+    }
+  }
+
+  mutating func ceiling(in bytes: borrowing RawSpan) throws(DecodeError) -> Int64? {
+    try isPresent(in: bytes) ? try signedVarint(in: bytes) : nil
+  }
+
+  mutating func status(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountStatus {
+    let all = AccountStatus.allCases
+    return all[Int(try choice(upTo: UInt8(all.count - 1), in: bytes))]
+  }
+}

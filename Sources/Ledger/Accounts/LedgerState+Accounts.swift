@@ -1,0 +1,82 @@
+import Bytes
+
+/// The accounts of one currency with a prefix, and what their entries add up to.
+package struct AccountTotal: Hashable, Sendable {
+  /// The currency.
+  package let currency: Currency
+  /// Number of accounts.
+  package fileprivate(set) var accountCount = 0
+  /// The sums of all.
+  package fileprivate(set) var sums = AccountSums()
+}
+
+/// Reading accounts.
+extension LedgerState {
+  /// The state of an account; nil if it does not exist.
+  package func state(of key: AccountKey) -> AccountState? {
+    accounts.find(key.name, key.currency).map { accounts.accounts[$0].state }
+  }
+
+  /// The account with a number of ``entries``.
+  package func account(number: Int) -> AccountKey { accounts.key(number) }
+
+  /// The currencies in which an account with this name exists, ascending.
+  package func currencies(of name: [UInt8]) -> [Currency] {
+    currencies.filter { accounts.find(name, $0) != nil }.sorted()
+  }
+
+  /// Up to `limit` accounts with a prefix that follow `cursor`, ascending, of one currency if that
+  /// is not nil. `next` is the cursor for the rest; nil at the end.
+  ///
+  /// Looks at `visitedCountMax` accounts at most, so a page may be short. See
+  /// ``arrangeAccounts(atMost:)``.
+  package mutating func accounts(
+    prefix: [UInt8], currency: Currency?, after cursor: AccountKey?, limit: Int,
+    visitedCountMax: Int = 100_000
+  ) -> (accounts: [(key: AccountKey, state: AccountState)], next: AccountKey?) {
+    _ = accounts.arrange(atMost: .max)
+    var page: [(key: AccountKey, state: AccountState)] = []
+    var (visitedCount, last, next) = (0, 0, AccountKey?.none)
+    accounts.visitInOrder { number in
+      let key = accounts.key(number)
+      return key.name.lexicographicallyPrecedes(prefix) || cursor.map { key <= $0 } ?? false
+    } _: { number in
+      guard accounts.name(number).starts(with: prefix) else { return false }
+      let account = accounts.accounts[number]
+      let isWanted = currency ?? account.currency == account.currency
+      if isWanted && page.count == limit || visitedCount == visitedCountMax {
+        next = accounts.key(last)
+        return false
+      }
+      if isWanted { page.append((accounts.key(number), account.state)) }
+      (visitedCount, last) = (visitedCount + 1, number)
+      return true
+    }
+    return (page, next)
+  }
+
+  /// The totals of the accounts with a prefix, by currency. Reads all accounts.
+  package func totals(prefix: [UInt8] = []) -> [AccountTotal] {
+    var totals = currencies.sorted().map { AccountTotal(currency: $0) }
+    for number in 0..<accounts.count
+    where prefix.isEmpty || accounts.name(number).starts(with: prefix) {
+      let currency = accounts.accounts[number].currency
+      let place = partition(totals.count) { totals[$0].currency < currency }
+      guard place < totals.count else { continue }
+      totals[place].accountCount += 1
+      totals[place].sums.add(accounts.accounts[number].state.sums)
+    }
+    return totals.filter { $0.accountCount > 0 }
+  }
+
+  /// The number of logged operations by type and outcome, since this ledger was created or loaded.
+  package var operationsByOutcome: [(type: String, code: OutcomeCode, count: UInt64)] {
+    EventKind.operationTypes.flatMap { type in
+      let kinds = EventKind.allCases.filter { $0.type.name == type.name }
+      return OutcomeCode.allCases.compactMap { code in
+        let count = kinds.reduce(0) { $0 + operationCounts[$1, code] }
+        return count > 0 || code == .applied ? (type.name, code, count) : nil
+      }
+    }
+  }
+}

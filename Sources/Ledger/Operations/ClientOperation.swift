@@ -1,0 +1,216 @@
+package import Bytes
+package import HybridTime
+package import JSONText
+
+/// One thing that a client asks of the ledger. It has one id, one record and one outcome.
+///
+/// A plain payment has the record of ``Payment``. All others have this envelope:
+///
+/// | field | form |
+/// | --- | --- |
+/// | flags | u8: bit 0 text id, 5 principal; others zero |
+/// | stamp | `Stamp` |
+/// | id | 16 bytes big-endian; or u8 length and 1–100 visible ASCII bytes |
+/// | principal | as in a payment; only where flagged |
+/// | content | see each ``OperationContent`` |
+public struct ClientOperation: Hashable, Sendable {
+  /// Most bytes of a record. The limits of the fields keep every record below it.
+  package static let recordByteCountMax = 65_535
+
+  /// The idempotency key.
+  package let id: TransactionID
+  /// What is asked.
+  package let content: any OperationContent
+  /// The principal for whom the client acted; nil if it was not authenticated. A repetition by
+  /// another principal is the same operation.
+  package var principal: String?
+
+  /// An operation from its parts.
+  package init(id: TransactionID, _ content: any OperationContent, principal: String? = nil) {
+    self.id = id
+    self.content = content
+    self.principal = principal
+  }
+
+  /// Checks a request. Calls `makeID` if it has no id.
+  package init(
+    _ fields: OperationFields, rules: PaymentRules, makeID: () -> TransactionID
+  ) throws(OperationProblem) {
+    guard let type = try fields.choice("type", of: EventKind.operationTypes, { $0.name }) else {
+      throw .missing("type")
+    }
+    try fields.requireOnly(type.fieldNames + ["transaction_id", "type"], of: type.name)
+    content = try type.init(fields, rules: rules)
+    let text = try fields.text("transaction_id")
+    let given: TransactionID?
+    do { given = try PaymentDraft.id(text) } catch { throw .payment(error) }
+    id = given ?? makeID()
+  }
+
+  /// The operation of a plain payment.
+  package init(_ draft: PaymentDraft) {
+    self.init(id: draft.id, PaymentOperation(draft), principal: draft.principal)
+  }
+
+  /// `type` in requests and answers.
+  package var typeName: String { type(of: content).name }
+
+  /// The operation as a payment of `moved` minor units, or of as many as it asks for; nil if it is
+  /// of another type. For readers only: the amount may be 0.
+  package func payment(moved: Int64? = nil) -> PaymentDraft? {
+    var draft = (content as? PaymentOperation)?.draft(id: id, moved: moved)
+    draft?.principal = principal
+    return draft
+  }
+
+  /// The payment whose record it has; nil unless it is a plain payment.
+  private var plain: PaymentDraft? {
+    (content as? PaymentOperation)?.isPlain == true ? payment() : nil
+  }
+
+  /// Two operations with one id ask for the same only if their fingerprints are equal.
+  package var fingerprint: UInt64 {
+    if let identity = plain?.unstamped.identity { return identity.fingerprint }
+    let payload = content.asRequested.payload
+    let seed = HashMixer.multiplier2 &* UInt64(type(of: content).kind.rawValue)
+    return HashMixer.hash(0..<payload.count, in: payload.span.bytes, seed: seed)
+  }
+
+  /// The lowest level of the log at which it may be logged.
+  package var featureLevel: Int64 {
+    let kind = plain == nil ? type(of: content).kind : .payment
+    return max(kind.featureLevel, FeatureLevel.of(texts: principal ?? ""))
+  }
+
+  /// The parts of the record besides the stamp.
+  var parts: (kind: EventKind, flags: UInt8, payload: [UInt8]) {
+    if let plain { return (.payment, plain.flags, plain.payload) }
+    var writer = ByteWriter(capacity: 160)
+    id.encode(into: &writer)
+    if let principal { ClusterMember.encode(principal, into: &writer) }
+    content.encode(into: &writer)
+    assert(writer.count + 5 + Stamp.encodedByteCountMax <= Self.recordByteCountMax)
+    let flags =
+      (id.compactBits == nil ? TransferView.flagTextID : 0)
+      | (principal == nil ? 0 : TransferView.flagPrincipal)
+    return (type(of: content).kind, flags, writer.bytes)
+  }
+
+  /// The record without its stamp, with its id and fingerprint.
+  package var unstamped: SubmittedRecords {
+    let (kind, flags, payload) = parts
+    return SubmittedRecords(
+      SubmittedRecords.Identity(id: id, fingerprint: fingerprint), kind: kind, flags: flags,
+      payload: payload)
+  }
+
+  /// Appends the record.
+  package func encode(stamp: Stamp, into writer: inout ByteWriter) {
+    let (kind, flags, payload) = parts
+    writer.record(kind) { writer in
+      writer.integer(flags)
+      stamp.encode(into: &writer)
+      writer.append(contentsOf: payload)
+    }
+  }
+
+  /// Reads what follows the stamp of an envelope, up to the reader's end.
+  init(
+    _ type: any OperationContent.Type, payload: ByteReader, flags: UInt8,
+    in bytes: borrowing RawSpan
+  ) throws(DecodeError) {
+    var reader = payload
+    guard flags & ~(TransferView.flagTextID | TransferView.flagPrincipal) == 0 else {
+      throw .invalidField("operation.flags", offset: reader.offset)
+    }
+    if flags & TransferView.flagTextID == 0 {
+      id = TransactionID(
+        high: try reader.integer(UInt64.self, in: bytes).byteSwapped,
+        low: try reader.integer(UInt64.self, in: bytes).byteSwapped)
+    } else {
+      id = TransactionID(stored: try TransferView.textID(&reader, in: bytes), in: bytes)
+    }
+    if flags & TransferView.flagPrincipal != 0 {
+      var checked = reader
+      try TransferView.skipPrincipal(&checked, in: bytes)
+      principal = try ClusterMember.text(from: &reader, in: bytes)
+    }
+    content = try type.init(from: &reader, in: bytes)
+    guard reader.isAtEnd else { throw .invalidField("operation.end", offset: reader.offset) }
+  }
+
+  /// The operation with a stamp, as an event.
+  package func event(stamp: Stamp) -> any EventContent {
+    func event<Content: OperationContent>(_ content: Content) -> any EventContent {
+      OperationEvent<Content>(operation: self, stamp: stamp)
+    }
+    return plain.map { Payment(draft: $0, stamp: stamp) } ?? event(content)
+  }
+
+  /// Writes `transaction_id`, the fields, and `principal` if there is one.
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+    json.key("transaction_id")
+    json.string(utf8: id.bytes)
+    content.write(to: &json, amounts: amounts, moved: moved)
+    guard let principal else { return }
+    json.key("principal")
+    json.string(principal)
+  }
+
+  /// Whether both have the same record.
+  public static func == (left: ClientOperation, right: ClientOperation) -> Bool {
+    left.parts == right.parts
+  }
+
+  /// Hashes the id.
+  public func hash(into hasher: inout Hasher) { hasher.combine(id) }
+}
+
+/// An event whose record has the envelope.
+protocol EnvelopedEvent: EventContent {
+  static var contentType: any OperationContent.Type { get }
+}
+
+/// A logged operation of one type.
+struct OperationEvent<Content: OperationContent>: EnvelopedEvent {
+  let operation: ClientOperation
+  let stamp: Stamp
+
+  static var contentType: any OperationContent.Type { Content.self }
+  static var kind: EventKind { Content.kind }
+  static var name: String { Content.name }
+  static var writer: EventWriter { .client }
+  var featureLevel: Int64 { operation.featureLevel }
+  var text: String { "\(operation.id.text): \(operation.content.text)" }
+
+  func encode(into writer: inout ByteWriter) { operation.encode(stamp: stamp, into: &writer) }
+
+  func write(to json: inout JSONWriter) { operation.write(to: &json, amounts: .number, moved: nil) }
+
+  static func samples(_ stamp: Stamp) -> [OperationEvent] {
+    let made = TransactionID(high: 0x0199_4f3a_7c00_0002, low: UInt64(kind.rawValue))
+    return Content.samples.enumerated().map { number, content in
+      let id = number == 0 ? nil : try? TransactionID(validating: "\(name)-\(number)")
+      let operation = ClientOperation(id: id ?? made, content, principal: id == nil ? nil : "shop")
+      return OperationEvent(operation: operation, stamp: stamp)
+    }
+  }
+}
+
+extension OperationEvent {
+  init(_ body: Range<Int>, in bytes: borrowing RawSpan) throws(DecodeError) {
+    (operation, stamp) = try ClientOperation.read(Content.self, body: body, in: bytes)
+  }
+}
+
+extension ClientOperation {
+  /// Reads the body of a record with an envelope.
+  static func read(
+    _ type: any OperationContent.Type, body: Range<Int>, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> (operation: ClientOperation, stamp: Stamp) {
+    var reader = ByteReader(body)
+    let flags = try reader.integer(UInt8.self, in: bytes)
+    let stamp = try Stamp(from: &reader, in: bytes)
+    return (try ClientOperation(type, payload: reader, flags: flags, in: bytes), stamp)
+  }
+}

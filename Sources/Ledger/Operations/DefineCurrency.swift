@@ -1,0 +1,60 @@
+package import Bytes
+package import JSONText
+
+/// Adds a currency that ISO 4217 does not have, such as points.
+///
+/// Record: three letters, u8 decimals.
+package struct DefineCurrency: OperationContent {
+  /// The new currency.
+  package let currency: Currency
+
+  package static var kind: EventKind { .defineCurrency }
+  package static var name: String { "define_currency" }
+  package static let fieldNames = ["currency", "decimals"]
+  package var accounts: [AccountKey] { [] }
+  package var metadata: Metadata? { nil }
+  package var rights: [OperationRight] {
+    [OperationRight(role: .accounts, account: nil, field: "currency")]
+  }
+
+  /// Defines this currency.
+  package init(_ currency: Currency) { self.currency = currency }
+
+  /// Only the receiving node compares the code with ISO 4217: a log must have the same outcomes
+  /// under every edition of that table.
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+    guard let code = try fields.text("currency") else { throw .missing("currency") }
+    guard let decimals = try fields.integer("decimals", in: 0...UInt64(Currency.exponentMax))
+    else { throw .missing("decimals") }
+    guard code.count == Currency.codeByteCount, (try? Currency(iso4217: code.span.bytes)) == nil,
+      let currency = Currency(letters: (code[0], code[1], code[2]), exponent: Int(decimals))
+    else { throw .invalid("currency", "three capital letters that are no currency of ISO 4217") }
+    self.currency = currency
+  }
+
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    currency = try reader.currency(in: bytes)
+  }
+
+  package func encode(into writer: inout ByteWriter) { writer.currency(currency) }
+
+  package func apply(
+    to overlay: inout Overlay, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    guard overlay.fixed(currency, over: ledger) == nil else { throw Rejection(.currencyExists) }
+    overlay.fix(currency, over: ledger)
+  }
+
+  package var text: String { "define \(currency.code) with \(currency.exponent) decimals" }
+
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+    json.key("currency")
+    json.string(currency.code)
+    json.key("decimals")
+    json.integer(currency.exponent)
+  }
+
+  package static var samples: [DefineCurrency] {
+    [Currency(letters: (80, 84, 83), exponent: 0)].compactMap { $0.map(DefineCurrency.init) }
+  }
+}

@@ -1,0 +1,73 @@
+import Bytes
+package import JSONText
+
+/// Pairs of texts that a client attaches to an account or a payment. They stay in the log forever.
+///
+/// In a record: u8 count, then each key and value as varint length and UTF-8, ascending by key.
+package struct Metadata: Hashable, Sendable {
+  /// A key, which is not empty, and its value. UTF-8.
+  package struct Pair: Hashable, Sendable {
+    let key: [UInt8]
+    let value: [UInt8]
+  }
+
+  /// Most pairs.
+  package static let pairCountMax = 16
+  /// Most bytes of all keys and values together.
+  package static let byteCountMax = 1024
+
+  /// Invariant: ascending by key, without repetitions.
+  private let pairs: [Pair]
+
+  /// No pairs.
+  package init() { pairs = [] }
+
+  /// Nil if the pairs exceed a limit, or if a key is empty or repeated.
+  init?(_ given: [Pair]) {
+    pairs = given.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+    guard pairs.count <= Self.pairCountMax, pairs.first?.key != [],
+      pairs.reduce(0, { $0 + $1.key.count + $1.value.count }) <= Self.byteCountMax,
+      zip(pairs, pairs.dropFirst()).allSatisfy({ $0.key != $1.key })
+    else { return nil }
+  }
+
+  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    let fault = DecodeError.invalidField("operation.metadata", offset: reader.offset)
+    func text() throws(DecodeError) -> [UInt8] {
+      let text = try reader.array(Int(clamping: try reader.varint(in: bytes)), in: bytes)
+      guard String(validating: text, as: UTF8.self) != nil else { throw fault }
+      return text
+    }
+    var pairs: [Pair] = []
+    for _ in 0..<(try reader.integer(UInt8.self, in: bytes)) {
+      pairs.append(Pair(key: try text(), value: try text()))
+    }
+    guard let checked = Metadata(pairs), checked.pairs == pairs else { throw fault }
+    self = checked
+  }
+
+  /// Whether there are no pairs.
+  package var isEmpty: Bool { pairs.isEmpty }
+
+  func encode(into writer: inout ByteWriter) {
+    writer.integer(UInt8(pairs.count))
+    for pair in pairs {
+      writer.text(pair.key)
+      writer.text(pair.value)
+    }
+  }
+
+  /// Writes the member `metadata`.
+  package func write(to json: inout JSONWriter) {
+    json.key("metadata")
+    json.beginObject()
+    for pair in pairs {
+      json.key(utf8: pair.key)
+      json.string(utf8: pair.value)
+    }
+    json.endObject()
+  }
+
+  /// A sample for fuzzing.
+  package static let sample = Metadata([Pair(key: Array("tier".utf8), value: Array("göld".utf8))])
+}

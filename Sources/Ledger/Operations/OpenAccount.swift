@@ -1,0 +1,103 @@
+package import Bytes
+package import JSONText
+import PlainText
+
+/// Opens an account with its limits.
+///
+/// Record: currency, name, floor, ceiling, metadata.
+package struct OpenAccount: OperationContent {
+  /// The new account.
+  package var account: AccountKey
+  /// Its lower limit.
+  package var floor = AccountFloor.byRule
+  /// Its upper limit, minor units.
+  package var ceiling: Int64?
+  /// Never empty.
+  package var metadata: Metadata?
+
+  package static var kind: EventKind { .openAccount }
+  package static var name: String { "open_account" }
+  package static let fieldNames = ["account", "currency", "floor", "ceiling", "metadata"]
+  package var accounts: [AccountKey] { [account] }
+  package var rights: [OperationRight] {
+    [OperationRight(role: .accounts, account: account.name, field: "account")]
+  }
+
+  /// Opens an account without limits of its own.
+  package init(_ account: AccountKey) { self.account = account }
+
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+    account = try fields.account(rules: rules)
+    floor = try fields.floor(account.currency) ?? .byRule
+    ceiling = try fields.limit("ceiling", account.currency)
+    metadata = try fields.metadata().flatMap { $0.isEmpty ? nil : $0 }
+  }
+
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    account = try reader.account(in: bytes)
+    floor = try reader.floor(in: bytes)
+    ceiling = try reader.ceiling(in: bytes)
+    let read = try Metadata(from: &reader, in: bytes)
+    metadata = read.isEmpty ? nil : read
+  }
+
+  package func encode(into writer: inout ByteWriter) {
+    writer.account(account)
+    writer.floor(floor)
+    writer.ceiling(ceiling)
+    (metadata ?? Metadata()).encode(into: &writer)
+  }
+
+  package func apply(
+    to overlay: inout Overlay, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    let slot = overlay.slot(account, over: ledger)
+    try overlay.checkDecimals(of: account.currency, over: ledger)
+    guard overlay.slots[slot].state == nil else { throw Rejection(.accountExists) }
+    try overlay.checkRoom(for: 1, over: ledger)
+
+    var terms = AccountTerms()
+    (terms.floor, terms.ceiling) = (floor, ceiling)
+    if metadata != nil { terms.metadataSequence = overlay.sequence }
+    overlay.open(slot, over: ledger)
+    overlay.set(terms, of: slot)
+  }
+
+  package var text: String {
+    let limits = AccountTerms.words(
+      floor: floor == .byRule ? nil : floor, ceiling: ceiling.map { $0 }, account.currency)
+    return (["open \(ReportText.safe(account.name)) in \(account.currency.code)"] + limits)
+      .joined(separator: ", ")
+  }
+
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+    json.members(of: account)
+    json.member(floor: floor, account.currency, as: amounts)
+    json.member(ceiling: ceiling, account.currency, as: amounts)
+    metadata?.write(to: &json)
+  }
+
+  package static var samples: [OpenAccount] {
+    var full = OpenAccount(AccountKey(name: Array("Zoë".utf8), currency: .usd))
+    (full.floor, full.ceiling, full.metadata) = (.amount(-5_000), 100_000, Metadata.sample)
+    return [OpenAccount(AccountKey(name: Array("alice".utf8), currency: .usd)), full]
+  }
+}
+
+extension AccountTerms {
+  /// The limits that are not nil, for people.
+  static func words(floor: AccountFloor?, ceiling: Int64??, _ currency: Currency) -> [String] {
+    func text(_ units: Int64) -> String {
+      Amount.text(minorUnits: Int128(units), currency: currency)
+    }
+    let lower: String? =
+      switch floor {
+      case nil: nil
+      case .byRule: "floor by the rule"
+      case .unlimited: "no floor"
+      case .amount(let units): "floor \(text(units))"
+      }
+    let upper = ceiling.map { $0.map { "ceiling \(text($0))" } ?? "no ceiling" }
+    return [lower, upper].compactMap { $0 }
+  }
+}

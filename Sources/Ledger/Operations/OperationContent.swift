@@ -1,0 +1,144 @@
+package import Bytes
+package import JSONText
+
+/// One type of operation: its fields, its record, its rights and its rules.
+///
+/// To add a type: write a file with such a struct, and give it a row in ``EventKind``.
+package protocol OperationContent: Hashable, Sendable {
+  /// The number of its records.
+  static var kind: EventKind { get }
+  /// `type` in requests and answers.
+  static var name: String { get }
+  /// The fields that a request may have, besides `type` and `transaction_id`.
+  static var fieldNames: [String] { get }
+  /// Operations that together use every field and form: seeds for fuzzing.
+  static var samples: [Self] { get }
+
+  /// Checks a request.
+  init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem)
+  /// Reads what ``encode(into:)`` wrote, and rejects everything else.
+  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
+
+  /// Appends the part of the record that follows the envelope.
+  func encode(into writer: inout ByteWriter)
+  /// The operation without what the receiving node has added. Its encoding is the fingerprint's
+  /// input, so a repetition through another node has the same fingerprint.
+  var asRequested: Self { get }
+  /// The accounts that it names; a sender comes before its receiver.
+  var accounts: [AccountKey] { get }
+  /// What a client needs for it.
+  var rights: [OperationRight] { get }
+  /// The metadata that it states; nil if it states none.
+  var metadata: Metadata? { get }
+
+  /// Checks the rules in their order. Only if all hold, it makes the changes in `overlay`.
+  func apply(to overlay: inout Overlay, over ledger: borrowing LedgerState) throws(Rejection)
+
+  /// A short description for people.
+  var text: String { get }
+  /// Writes the fields. `moved`: the minor units that the ledger moved, if they are known.
+  func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?)
+}
+
+extension OperationContent {
+  /// The operation itself.
+  package var asRequested: Self { self }
+
+  /// The encoding.
+  var payload: [UInt8] {
+    var writer = ByteWriter(capacity: 128)
+    encode(into: &writer)
+    return writer.bytes
+  }
+}
+
+/// A role that a client needs for an operation.
+package struct OperationRight: Hashable, Sendable {
+  /// The role.
+  package let role: AccessRole
+  /// The name that the role's prefix must cover; nil if the role must have no prefix.
+  package let account: [UInt8]?
+  /// The field of the request that needs it.
+  package let field: String
+}
+
+/// How JSON has amounts.
+package enum AmountStyle: Sendable {
+  /// As numbers, in the audit's reports.
+  case number
+  /// As strings, in answers: browsers and generated clients round long numbers.
+  case text
+}
+
+extension JSONWriter {
+  /// Writes an amount with the decimals of its currency.
+  package mutating func amount(_ minorUnits: Int128, _ currency: Currency, as style: AmountStyle) {
+    switch style {
+    case .number: decimal(minorUnits, decimals: currency.exponent)
+    case .text: string { appendDecimal(minorUnits, decimals: currency.exponent, to: &$0) }
+    }
+  }
+
+  /// Writes the members `account` and `currency`.
+  package mutating func members(of account: AccountKey) {
+    key("account")
+    string(utf8: account.name)
+    key("currency")
+    string(account.currency.appendCode)
+  }
+
+  /// Writes the member `floor`.
+  package mutating func member(floor: AccountFloor, _ currency: Currency, as style: AmountStyle) {
+    key("floor")
+    switch floor {
+    case .byRule: null()
+    case .unlimited: string("unlimited")
+    case .amount(let units): amount(Int128(units), currency, as: style)
+    }
+  }
+
+  /// Writes the member `ceiling`.
+  package mutating func member(ceiling: Int64?, _ currency: Currency, as style: AmountStyle) {
+    key("ceiling")
+    if let ceiling { amount(Int128(ceiling), currency, as: style) } else { null() }
+  }
+}
+
+extension ByteWriter {
+  /// Appends a varint length and the bytes.
+  mutating func text(_ bytes: [UInt8]) {
+    varint(UInt64(bytes.count))
+    append(contentsOf: bytes)
+  }
+
+  /// Appends three letters, and the decimals as u8.
+  mutating func currency(_ currency: Currency) { integer(currency.packed.byteSwapped) }
+
+  /// Appends the currency, then the name.
+  mutating func account(_ key: AccountKey) {
+    currency(key.currency)
+    text(key.name)
+  }
+}
+
+extension ByteReader {
+  /// Reads a text that ``NameText`` allows.
+  mutating func text(
+    scalarCountMax: Int = NameText.nameScalarCountMax, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> [UInt8] {
+    let range = try TransferView.text(&self, "operation.text", scalarCountMax, in: bytes)
+    return bytes.extracting(range).withUnsafeBytes { [UInt8]($0) }
+  }
+
+  mutating func currency(in bytes: borrowing RawSpan) throws(DecodeError) -> Currency {
+    guard let currency = Currency(packed: try integer(UInt32.self, in: bytes).byteSwapped) else {
+      throw .invalidField("operation.currency", offset: offset - 4)
+    }
+    return currency
+  }
+
+  mutating func account(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountKey {
+    let currency = try currency(in: bytes)
+    return AccountKey(name: try text(in: bytes), currency: currency)
+  }
+}

@@ -1,0 +1,247 @@
+import Bytes
+package import JSONText
+import PlainText
+
+/// Why a request is not an operation. It is not logged.
+package enum OperationProblem: Error, Hashable, Sendable {
+  /// The text is not JSON.
+  case json(JSONError)
+  /// It is JSON, but this instead of an object.
+  case notObject(noun: String)
+  /// A field is wrong. The code is the field's name and `fault`.
+  case field(String, fault: String, sentence: String)
+  /// The operation has no field of this name.
+  case unknownField(String, sentence: String)
+  /// A field is wrong in a way that all routes for payments know.
+  case payment(PaymentProblem)
+
+  static func invalid(_ field: String, _ expected: String) -> OperationProblem {
+    .field(field, fault: "invalid", sentence: "Field \(field) must be \(expected)")
+  }
+
+  static func missing(_ field: String) -> OperationProblem {
+    .field(field, fault: "missing", sentence: "Field \(field) is missing; add it to the request")
+  }
+}
+
+/// The members of a request's JSON object, not checked yet.
+package struct OperationFields: Sendable {
+  /// The value of a member.
+  enum Value: Hashable {
+    case text([UInt8])
+    case number([UInt8])
+    case null
+    /// An object whose values are all strings.
+    case pairs([Metadata.Pair])
+    case other
+  }
+
+  /// A name has at most 100 characters; longer strings are read so that the error names the field.
+  private static let limits = JSONLimits(
+    depthMax: 16, stringByteCountMax: 4096, numberByteCountMax: 64)
+  private static let memberCountMax = 64
+
+  private var members: [(name: String, value: Value)] = []
+
+  /// Reads a JSON object.
+  package init(json bytes: borrowing RawSpan) throws(OperationProblem) {
+    var scanner = JSONScanner(bytes, limits: Self.limits)
+    let value: JSONValue
+    do throws(JSONError) {
+      value = try scanner.value(in: bytes)
+      if value == .object { try read(&scanner, bytes) }
+    } catch {
+      throw .json(error)
+    }
+    guard value == .object else { throw .notObject(noun: value.noun) }
+  }
+
+  private mutating func read(
+    _ scanner: inout JSONScanner, _ bytes: borrowing RawSpan
+  ) throws(JSONError) {
+    while let key = try scanner.member(in: bytes) {
+      let (name, offset) = (key.text(in: bytes), key.range.lowerBound - 1)
+      guard self[name] == nil else { throw JSONError(.duplicateKey, at: offset) }
+      guard members.count < Self.memberCountMax else {
+        throw JSONError(.tooManyMembers(limit: Self.memberCountMax), at: offset)
+      }
+      members.append((name, try Self.value(&scanner, bytes)))
+    }
+    try scanner.finish(in: bytes)
+  }
+
+  private static func value(
+    _ scanner: inout JSONScanner, _ bytes: borrowing RawSpan
+  ) throws(JSONError) -> Value {
+    let value = try scanner.value(in: bytes)
+    switch value {
+    case .string(let text): return .text(text.utf8(in: bytes))
+    case .number(let number): return .number(number.text(in: bytes))
+    case .null: return .null
+    case .array, .boolean:
+      try scanner.skipRest(of: value, in: bytes)
+      return .other
+    case .object:
+      var pairs: [Metadata.Pair]? = []
+      while let key = try scanner.member(in: bytes) {
+        guard case .text(let text) = try Self.value(&scanner, bytes) else {
+          pairs = nil
+          continue
+        }
+        pairs?.append(Metadata.Pair(key: key.utf8(in: bytes), value: text))
+      }
+      return pairs.map(Value.pairs) ?? .other
+    }
+  }
+
+  /// The value of a member; nil if it is absent.
+  subscript(name: String) -> Value? { members.first { $0.name == name }?.value }
+
+  /// The value of a member; nil if it is absent or null.
+  func given(_ name: String) -> Value? { self[name] == .null ? nil : self[name] }
+
+  /// Adds a field that the request has outside its body, in `place`. Throws if the body says
+  /// something else.
+  package mutating func add(
+    _ name: String, _ text: [UInt8], from place: String
+  ) throws(OperationProblem) {
+    guard given(name) ?? .text(text) == .text(text) else {
+      throw .field(
+        name, fault: "differs", sentence: "Field \(name) differs from \(place); give only one")
+    }
+    members.removeAll { $0.name == name }
+    members.append((name, .text(text)))
+  }
+
+  /// Throws if a member has none of these names.
+  func requireOnly(_ names: [String], of type: String) throws(OperationProblem) {
+    guard let member = members.first(where: { !names.contains($0.name) }) else { return }
+    let name = String(member.name.prefix(100))
+    let distances = names.map {
+      Spelling.distance(PaymentField.simpleName(name), PaymentField.simpleName($0))
+    }
+    let nearest = distances.indices.min { distances[$0] < distances[$1] } ?? 0
+    throw .unknownField(
+      name,
+      sentence: "The operation \(type) has no field \(ReportText.safe(Array(name.utf8))); the "
+        + "nearest is \(names[nearest]). It has " + names.joined(separator: ", "))
+  }
+
+  // MARK: Values
+
+  /// A string; nil if it is absent or null.
+  package func text(_ name: String) throws(OperationProblem) -> [UInt8]? {
+    guard let value = given(name) else { return nil }
+    guard case .text(let text) = value else {
+      throw .field(name, fault: "not_text", sentence: "Field \(name) must be a JSON string")
+    }
+    return text
+  }
+
+  /// The one of `all` whose name the field has; nil if it is absent or null.
+  func choice<Choice>(
+    _ field: String, of all: [Choice], _ name: (Choice) -> String
+  ) throws(OperationProblem) -> Choice? {
+    guard let text = try text(field) else { return nil }
+    guard let found = all.first(where: { name($0).utf8.elementsEqual(text) }) else {
+      throw .invalid(field, "one of " + all.map(name).joined(separator: ", "))
+    }
+    return found
+  }
+
+  /// A whole number; nil if it is absent or null.
+  func integer(_ name: String, in range: ClosedRange<UInt64>) throws(OperationProblem) -> UInt64? {
+    guard let value = given(name) else { return nil }
+    guard let digits = value.digits, let number = UInt64(String(decoding: digits, as: UTF8.self)),
+      range.contains(number)
+    else {
+      let end = range.upperBound == .max ? "on" : "to \(range.upperBound)"
+      throw .invalid(name, "a whole number from \(range.lowerBound) \(end)")
+    }
+    return number
+  }
+
+  /// The fields `account` and `currency`.
+  func account(rules: PaymentRules) throws(OperationProblem) -> AccountKey {
+    let currency = try currency(rules: rules)
+    guard let text = try text("account") else { throw .missing("account") }
+    guard let name = try? NameText.accountName(text) else {
+      throw .invalid(
+        "account",
+        "1 to \(NameText.nameScalarCountMax) characters without control or invisible ones")
+    }
+    return AccountKey(name: name, currency: currency)
+  }
+
+  /// The field `currency`.
+  func currency(rules: PaymentRules) throws(OperationProblem) -> Currency {
+    guard let currency = rules.currency(try text("currency")) else {
+      throw .payment(.currencyUnknown)
+    }
+    return currency
+  }
+
+  /// The field `floor`; nil if it is absent.
+  func floor(_ currency: Currency) throws(OperationProblem) -> AccountFloor? {
+    guard let value = self["floor"] else { return nil }
+    if value == .text(Array("unlimited".utf8)) { return .unlimited }
+    return try limit("floor", currency, or: "\"unlimited\" or null").map(AccountFloor.amount)
+      ?? .byRule
+  }
+
+  /// An amount that may be zero or negative; nil if it is absent or null.
+  func limit(
+    _ name: String, _ currency: Currency, or others: String = "or null"
+  ) throws(OperationProblem) -> Int64? {
+    guard let value = given(name) else { return nil }
+    let digits = value.digits ?? []
+    let isNegative = digits.first == UInt8(ascii: "-")
+    let magnitude = Array(digits.dropFirst(isNegative ? 1 : 0))
+    do throws(AmountProblem) {
+      let units = try Amount.minorUnits(of: magnitude.span.bytes, currency: currency, limit: .max)
+      return isNegative ? -units : units
+    } catch {
+      switch error {
+      case .zero: return 0
+      case .notANumber, .negative: throw .invalid(name, "an amount such as -50.00, \(others)")
+      case .tooManyDecimals(let allowed):
+        throw .field(
+          name, fault: "too_precise",
+          sentence: "Field \(name) must have at most \(allowed) decimals in \(currency.code)")
+      case .overLimit:
+        throw .field(
+          name, fault: "too_large", sentence: "Field \(name) must be below 2^63 minor units")
+      }
+    }
+  }
+
+  /// The field `metadata`; nil if it is absent, and empty if it is null.
+  func metadata() throws(OperationProblem) -> Metadata? {
+    guard let value = self["metadata"] else { return nil }
+    if value == .null { return Metadata() }
+    guard case .pairs(let pairs) = value, let metadata = Metadata(pairs) else {
+      throw .invalid(
+        "metadata",
+        "an object of at most \(Metadata.pairCountMax) strings with different, nonempty keys, and "
+          + "\(Metadata.byteCountMax) bytes in all")
+    }
+    return metadata
+  }
+}
+
+extension OperationFields.Value {
+  /// The characters of a number or of a string, without the leading zeros that JSON forbids.
+  var digits: [UInt8]? {
+    switch self {
+    case .number(let digits): return digits
+    case .text(let text):
+      let sign = text.prefix(text.first == UInt8(ascii: "-") ? 1 : 0)
+      var rest = text.dropFirst(sign.count)
+      while rest.first == 48, let next = rest.dropFirst().first, next &- 48 < 10 {
+        rest.removeFirst()
+      }
+      return Array(sign + rest)
+    case .null, .pairs, .other: return nil
+    }
+  }
+}

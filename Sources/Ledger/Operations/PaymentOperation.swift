@@ -1,0 +1,220 @@
+package import Bytes
+package import JSONText
+import PlainText
+
+/// Whose limit lowers the amount of a payment. The raw value is its number in the log.
+package enum Balancing: UInt8, Sendable, CaseIterable {
+  /// No more than the sender has available above zero, and above its floor.
+  case sender = 1
+  /// No more than brings the receiver up to its ceiling, or to zero if it has none.
+  case receiver
+  /// The smaller of the two.
+  case both
+
+  /// Its name in requests and answers.
+  package var name: String {
+    switch self {
+    case .sender: "sender"
+    case .receiver: "receiver"
+    case .both: "both"
+    }
+  }
+}
+
+/// Moves money from one account to another. Its rules are those of every payment.
+///
+/// Without balancing and metadata it has the record of ``Payment``. Otherwise: currency, sender,
+/// receiver, varint amount, u8 balancing (0: none), u8 1 if all was asked for, u8 1 and the
+/// reference or u8 0, metadata.
+package struct PaymentOperation: OperationContent {
+  /// The account that pays.
+  package let sender: AccountKey
+  /// The account that is paid, in the same currency.
+  package let receiver: AccountKey
+  /// Minor units, 1 or more. With balancing it is the most to move.
+  package private(set) var minorUnits: Int64
+  /// Free text; never empty.
+  package var reference: [UInt8]?
+  /// Whose limit lowers the amount.
+  package var balancing: Balancing?
+  /// Whether the client asked for `"all"`. The amount is then the receiving node's limit.
+  package private(set) var isAll = false
+  /// Never empty.
+  package var metadata: Metadata?
+
+  package static var kind: EventKind { .detailedPayment }
+  package static var name: String { Payment.name }
+  package static let fieldNames = [
+    "sender", "receiver", "amount", "currency", "reference", "metadata", "balancing",
+  ]
+  package var accounts: [AccountKey] { [sender, receiver] }
+  var isPlain: Bool { balancing == nil && metadata == nil }
+
+  package var rights: [OperationRight] {
+    let pay = OperationRight(role: .pay, account: sender.name, field: "sender")
+    guard balancing == .receiver || balancing == .both else { return [pay] }
+    // The amount that moves discloses the receiver's balance.
+    return [pay, OperationRight(role: .readBalances, account: receiver.name, field: "receiver")]
+  }
+
+  package var asRequested: PaymentOperation {
+    var requested = self
+    if isAll { requested.minorUnits = 1 }
+    return requested
+  }
+
+  init(sender: AccountKey, receiver: AccountKey, minorUnits: Int64) {
+    self.sender = sender
+    self.receiver = receiver
+    self.minorUnits = minorUnits
+  }
+
+  /// The operation of a plain payment.
+  package init(_ draft: PaymentDraft) {
+    self.init(
+      sender: AccountKey(name: draft.sender, currency: draft.currency),
+      receiver: AccountKey(name: draft.receiver, currency: draft.currency),
+      minorUnits: draft.amountMinorUnits)
+    reference = draft.reference
+  }
+
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+    let balancing = try fields.choice("balancing", of: Balancing.allCases, \.name)
+    let isAll = fields["amount"] == .text(Array("all".utf8))
+    guard balancing != nil || !isAll else {
+      throw .invalid("amount", "a number; \"all\" needs the field balancing")
+    }
+    let request = PaymentRequest(
+      amount: isAll
+        ? Array(String(rules.amountUnitsMax).utf8) : fields.given("amount").map { $0.digits ?? [] },
+      sender: try fields.text("sender"), receiver: try fields.text("receiver"),
+      currency: try fields.text("currency"), reference: try fields.text("reference"))
+    do throws(PaymentProblem) {
+      self.init(
+        try PaymentDraft(validating: request, rules: rules) { TransactionID(high: 0, low: 0) })
+    } catch {
+      throw .payment(error)
+    }
+    (self.balancing, self.isAll) = (balancing, isAll)
+    metadata = try fields.metadata().flatMap { $0.isEmpty ? nil : $0 }
+  }
+
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    let start = reader.offset
+    sender = try reader.account(in: bytes)
+    receiver = AccountKey(name: try reader.text(in: bytes), currency: sender.currency)
+    minorUnits = Int64(truncatingIfNeeded: try reader.varint(in: bytes))
+    balancing = Balancing(rawValue: try reader.choice(upTo: Balancing.both.rawValue, in: bytes))
+    isAll = try reader.isPresent(in: bytes)
+    if try reader.isPresent(in: bytes) {
+      reference = try reader.text(scalarCountMax: NameText.referenceScalarCountMax, in: bytes)
+    }
+    let read = try Metadata(from: &reader, in: bytes)
+    metadata = read.isEmpty ? nil : read
+    guard minorUnits >= 1, !isPlain, balancing != nil || !isAll else {
+      throw .invalidField("operation.payment", offset: start)
+    }
+  }
+
+  package func encode(into writer: inout ByteWriter) {
+    writer.account(sender)
+    writer.text(receiver.name)
+    writer.varint(UInt64(minorUnits))
+    writer.integer(balancing?.rawValue ?? 0)
+    writer.integer(UInt8(isAll ? 1 : 0))
+    writer.optional(reference) { $0.text($1) }
+    (metadata ?? Metadata()).encode(into: &writer)
+  }
+
+  package func apply(
+    to overlay: inout Overlay, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    let slots = (overlay.slot(sender, over: ledger), overlay.slot(receiver, over: ledger))
+    let found = (overlay.slots[slots.0].state, overlay.slots[slots.1].state)
+    let (from, to) = (found.0 ?? AccountState(), found.1 ?? AccountState())
+    let amount = amount(from: from, to: to)
+
+    guard slots.0 != slots.1 else { throw Rejection(.sameAccount) }
+    try overlay.checkDecimals(of: sender.currency, over: ledger)
+    if !ledger.cluster.opensAccounts {
+      guard found.0 != nil else { throw Rejection(.unknownAccount, of: .sender) }
+      guard found.1 != nil else { throw Rejection(.unknownAccount, of: .receiver) }
+    }
+    try Self.checkOpen(from, .sender)
+    try Self.checkOpen(to, .receiver)
+    guard from.floorAllows(amount, needsFunds: ledger.cluster.needsFunds) else {
+      throw Rejection(.insufficientFunds)
+    }
+    guard to.ceilingAllows(amount) else { throw Rejection(.aboveCeiling) }
+    try overlay.checkRoom(for: (found.0 == nil ? 1 : 0) + (found.1 == nil ? 1 : 0), over: ledger)
+
+    overlay.open(slots.0, over: ledger)
+    overlay.open(slots.1, over: ledger)
+    overlay.post(.debit, amount, to: slots.0)
+    overlay.post(.credit, amount, to: slots.1)
+  }
+
+  private static func checkOpen(_ account: AccountState, _ party: PaymentParty) throws(Rejection) {
+    switch account.terms.status {
+    case .open: return
+    case .frozen: throw Rejection(.accountFrozen, of: party)
+    case .closed: throw Rejection(.accountClosed, of: party)
+    }
+  }
+
+  /// The minor units to move between accounts in these states.
+  private func amount(from: AccountState, to: AccountState) -> Int64 {
+    var most = Int128(minorUnits)
+    if balancing == .sender || balancing == .both {
+      let floor = from.terms.lowest(needsFunds: false) ?? 0
+      most = min(most, from.sums.available &- Int128(max(floor, 0)))
+    }
+    if balancing == .receiver || balancing == .both {
+      most = min(most, Int128(to.terms.ceiling ?? 0) &- to.sums.balance)
+    }
+    return Int64(max(most, 0))
+  }
+
+  /// The payment with an id, and with `moved` minor units if that is not nil.
+  func draft(id: TransactionID, moved: Int64?) -> PaymentDraft {
+    PaymentDraft(
+      id: id, amountMinorUnits: moved ?? minorUnits, currency: sender.currency,
+      sender: sender.name, receiver: receiver.name, reference: reference)
+  }
+
+  package var text: String {
+    let amount = Amount.text(minorUnits: Int128(minorUnits), currency: sender.currency)
+    return "\(ReportText.safe(sender.name)) pays \(ReportText.safe(receiver.name)) "
+      + (balancing == nil ? "" : "at most ") + "\(amount) \(sender.currency.code)"
+  }
+
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+    json.key("sender")
+    json.string(utf8: sender.name)
+    json.key("receiver")
+    json.string(utf8: receiver.name)
+    json.key("amount")
+    json.amount(Int128(moved ?? minorUnits), sender.currency, as: amounts)
+    json.key("currency")
+    json.string(sender.currency.appendCode)
+    if let reference {
+      json.key("reference")
+      json.string(utf8: reference)
+    }
+    if let balancing {
+      json.key("balancing")
+      json.string(balancing.name)
+    }
+    metadata?.write(to: &json)
+  }
+
+  package static var samples: [PaymentOperation] {
+    var sweep = PaymentOperation(
+      sender: AccountKey(name: Array("alice".utf8), currency: .usd),
+      receiver: AccountKey(name: Array("bob".utf8), currency: .usd), minorUnits: 15_075)
+    var noted = sweep
+    (sweep.balancing, sweep.isAll) = (.both, true)
+    (noted.reference, noted.metadata) = (Array("rent".utf8), Metadata.sample)
+    return [sweep, noted]
+  }
+}

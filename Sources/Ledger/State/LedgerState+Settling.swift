@@ -1,0 +1,138 @@
+import Bytes
+
+/// Deciding the outcomes of a batch's events.
+extension LedgerState {
+  /// Applies new plain payments between accounts that allow them, as nearly all events are. Stops
+  /// at the first event that is anything else, and returns its index.
+  ///
+  /// It has the same effect as ``settle(_:in:_:)`` on each, in fewer instructions. It rejects
+  /// nothing: ``PaymentOperation`` has the rules and their order.
+  @inline(never)
+  mutating func settleUsual(_ range: Range<Int>, _ accumulator: inout OutcomeAccumulator) -> Int {
+    // Nothing is decoded meanwhile, so the events stay in their place.
+    let end = decoded.start + range.upperBound
+    var event = decoded.start + range.lowerBound
+    var sequence = EventSequence(lastSequence.next.rawValue + UInt64(range.lowerBound))
+    let (needsFunds, ignoresCeilings) = (cluster.needsFunds, canary.contains(.ignoresCeilings))
+    while event < end, let (sender, receiver) = event.pointee.parties.numbers,
+      event.pointee.answer == 0
+    {
+      let amount = event.pointee.amount
+      let location = transactions.locate(event.pointee.key, at: event.pointee.position)
+      guard location.entry.isEmpty, accounts.accounts[sender].state.terms.status == .open,
+        accounts.accounts[receiver].state.terms.status == .open,
+        accounts.accounts[sender].state.floorAllows(amount, needsFunds: needsFunds),
+        accounts.accounts[receiver].state.ceilingAllows(amount) || ignoresCeilings
+      else { break }
+      let debited = post(.debit, amount, to: sender, sequence)
+      let credited = post(.credit, amount, to: receiver, sequence)
+      accumulator.mix(appliedWithSender: debited, receiver: credited)
+      transactions.insert(
+        TransactionEntry(
+          key: event.pointee.key, fingerprint: event.pointee.fingerprint, sequence: sequence,
+          code: .applied),
+        at: location)
+      event += 1
+      sequence = EventSequence(sequence.rawValue &+ 1)
+    }
+    let count = decoded.start.distance(to: event) - range.lowerBound
+    bitmap.append(applied: count)
+    counts.note(.applied, count: UInt64(count))
+    operationCounts[.payment, .applied] += UInt64(count)
+    return range.lowerBound + count
+  }
+
+  /// Makes an entry, and returns the new balance.
+  @inline(__always)
+  private mutating func post(
+    _ side: EntrySide, _ minorUnits: Int64, to account: Int, _ sequence: EventSequence
+  ) -> Int128 {
+    accounts.accounts[account].state.sums.post(side, minorUnits)
+    let sums = accounts.accounts[account].state.sums
+    emit(Entry(sums: sums, sequence: sequence, minorUnits: minorUnits, side: side), of: account)
+    return sums.balance
+  }
+
+  /// Hands an entry to those who keep them.
+  @inline(__always)
+  mutating func emit(_ entry: Entry, of account: Int) {
+    if listsEntries { entries.append((account, entry)) }
+  }
+
+  /// Applies any event of the batch.
+  @inline(never)
+  mutating func settle(
+    _ index: Int, in records: borrowing RawSpan, _ accumulator: inout OutcomeAccumulator
+  ) -> Outcome {
+    let event = decoded[index]
+    var (outcome, isPayment) = (Outcome(.noted), false)
+    if event.hasID {
+      let kind = event.isEnveloped ? type(of: content(of: event, in: records)).kind : .payment
+      let sequence = EventSequence(lastSequence.next.rawValue + UInt64(index))
+      outcome = settle(event, kind, sequence, in: records, &accumulator)
+      operationCounts[kind, outcome.code] += 1
+      isPayment = kind.isPayment
+    }
+    if outcome.code != .applied { accumulator.mix(outcome) }
+    bitmap.append(isPayment && outcome.code == .applied)
+    counts.note(isPayment ? outcome.code : .noted)
+    return outcome
+  }
+
+  /// Applies an operation, unless its id is known.
+  private mutating func settle(
+    _ event: DecodedEvent, _ kind: EventKind, _ sequence: EventSequence,
+    in records: borrowing RawSpan, _ accumulator: inout OutcomeAccumulator
+  ) -> Outcome {
+    let location = transactions.locate(event.key, at: event.position)
+    let earlier = event.answer > 0 ? pastAnswers[Int(event.answer) - 1] : location.entry
+    guard earlier.isEmpty || canary.contains(.appliesAgain) else {
+      return earlier.fingerprint == event.fingerprint
+        ? Outcome(.duplicate, originalCode: earlier.code, original: earlier.sequence)
+        : Outcome(.idReused, originalCode: .idReused, original: earlier.sequence)
+    }
+    var overlay = spareOverlay.take() ?? Overlay()
+    overlay.reset(for: sequence)
+    var outcome = Outcome(.applied)
+    do throws(Rejection) {
+      try content(of: event, in: records).apply(to: &overlay, over: self)
+      commit(&overlay)
+      if kind == .payment {
+        accumulator.mix(
+          appliedWithSender: overlay.entries[0].entry.sums.balance,
+          receiver: overlay.entries[1].entry.sums.balance)
+      } else {
+        accumulator.mix(overlay, of: kind)
+        if let first = overlay.entries.first { outcome = Outcome(moved: first.entry.minorUnits) }
+      }
+    } catch {
+      outcome = Outcome(error)
+    }
+    spareOverlay = overlay
+    guard earlier.isEmpty else { return outcome }
+    transactions.insert(
+      TransactionEntry(
+        key: event.key, fingerprint: event.fingerprint, sequence: sequence, code: outcome.code),
+      at: location)
+    return outcome
+  }
+
+  /// What an event with an id asks for.
+  private func content(
+    of event: DecodedEvent, in records: borrowing RawSpan
+  ) -> any OperationContent {
+    if event.isEnveloped { return operations[Int(event.amount)].content }
+    if let (sender, receiver) = event.parties.numbers {
+      return PaymentOperation(
+        sender: accounts.key(sender), receiver: accounts.key(receiver), minorUnits: event.amount)
+    }
+    let names = names[event.parties.namesIndex]
+    func key(_ name: AccountName) -> AccountKey {
+      AccountKey(
+        name: records.extracting(name.range).withUnsafeBytes { [UInt8]($0) },
+        currency: names.currency)
+    }
+    return PaymentOperation(
+      sender: key(names.sender), receiver: key(names.receiver), minorUnits: event.amount)
+  }
+}

@@ -1,0 +1,53 @@
+import Bytes
+package import Ledger
+package import LedgerModel
+package import SegmentLog
+
+/// The reference model gets the committed batches. All answers, balances and audits are compared
+/// with it.
+extension ModelLedger {
+  /// Applies the next committed batch.
+  package mutating func apply(_ batch: Batch) throws(Violation) {
+    guard batch.header.firstSequence.rawValue == UInt64(events.count) + 1 else {
+      throw Violation(
+        "sequences have no gap",
+        "batch \(batch.index.rawValue) does not start with event \(events.count + 1)")
+    }
+    do { try apply(batch.records) } catch {
+      throw Violation("committed records decode", "batch \(batch.index.rawValue): \(error)")
+    }
+    guard events.count == Int(batch.header.lastSequence.rawValue) else {
+      throw Violation(
+        "batch headers count their events",
+        "the header of batch \(batch.index.rawValue) has another last sequence than its records")
+    }
+  }
+
+  /// All balances of an account in order, with the sequence of the event that produced each. The
+  /// first entry is 0 with sequence 0.
+  func balances(of name: [UInt8], _ currency: Currency) -> [(sequence: Int, balance: Int128)] {
+    let lines = accounts[AccountKey(name: name, currency: currency)]?.lines ?? []
+    return [(0, 0)] + lines.map { (Int($0.sequence), $0.balance) }
+  }
+
+  /// Compares a ledger that has applied the same batches with this model: all balances and counts
+  /// must be equal. This covers conservation of money, lost payments and payments applied twice.
+  package func check(
+    _ node: String, balances theirs: [AccountBalance], counts: LedgerCounts
+  ) throws(Violation) {
+    guard theirs.reduce(Int128(0), { $0 + $1.minorUnits }) == 0 else {
+      throw Violation("conservation of money", "\(node): balances do not sum to zero")
+    }
+    guard theirs.count == accounts.count,
+      theirs.allSatisfy({
+        accounts[AccountKey(name: $0.name, currency: $0.currency)]?.balance == $0.minorUnits
+      })
+    else { throw Violation("balances match the model", "\(node): a balance differs") }
+    guard counts.applied == appliedCount, counts.duplicates == duplicateCount else {
+      throw Violation(
+        "no payment lost or applied twice",
+        "\(node) counts \(counts.applied) applied payments and \(counts.duplicates) duplicates; "
+          + "the model counts \(appliedCount) and \(duplicateCount)")
+    }
+  }
+}

@@ -1,0 +1,115 @@
+import Bytes
+import HybridTime
+import Ledger
+import LedgerModel
+import Testing
+
+/// A ledger and the reference model, which get the same batches and must agree.
+struct LedgerAndModel: ~Copyable {
+  var ledger: LedgerState
+  var model = ModelLedger()
+  let seed: UInt64
+
+  init(seed: UInt64, canary: LedgerCanary = []) {
+    self.seed = seed
+    ledger = LedgerState(seed: seed, canary: canary)
+  }
+
+  /// The first event of the batch on which they differ; nil if there is none.
+  mutating func difference(_ bytes: [UInt8], startsSegment: Bool = false) throws -> String? {
+    let first = model.events.count
+    try model.apply(bytes)
+    let events = model.events[first...]
+    var outcomes: [Outcome] = []
+    ledger.listsEntries = true
+    let batch = BatchContext(
+      firstSequence: ledger.lastSequence.next, count: UInt64(events.count),
+      hash: Digest256Hasher.digest(bytes.span.bytes), stamp: stamp(), startsSegment: startsSegment)
+    try ledger.apply(batch, records: bytes.span.bytes, outcomes: &outcomes)
+    for (place, outcome) in zip(events.indices, outcomes) {
+      let event = events[place]
+      let isSame =
+        outcome.code == event.code && outcome.party == event.party
+        && ledger.wasApplied(EventSequence(UInt64(place + 1))) == !event.lines.isEmpty
+        && outcome.movedMinorUnits.map { Int128($0) == event.lines.last?.change } ?? true
+      if !isSame { return "seed \(seed), event \(place + 1): \(outcome) is not \(event)" }
+    }
+    let isSame = ledger.entries.map { ModelLedger.Line($0.entry) } == events.flatMap(\.lines)
+    return isSame ? nil : "seed \(seed): the entries from event \(first + 1) on differ"
+  }
+
+  mutating func apply(_ bytes: [UInt8], startsSegment: Bool = false) throws {
+    let difference = try difference(bytes, startsSegment: startsSegment)
+    try #require(difference == nil)
+  }
+
+  /// Compares all accounts, the counts, and what the ledger knows of ids.
+  func compare() throws {
+    let keys = ledger.balances().map { AccountKey(name: $0.name, currency: $0.currency) }
+    try #require(keys == model.accounts.keys.sorted(), "seed \(seed)")
+    for (key, account) in model.accounts {
+      let state = ledger.state(of: key)
+      try #require(state.map(account.agrees) == true, "seed \(seed), \(key)")
+    }
+    let (counts, totals) = (ledger.counts, ledger.totals())
+    #expect((counts.applied, counts.duplicates) == (model.appliedCount, model.duplicateCount))
+    #expect(totals.allSatisfy { $0.sums.balance == 0 })
+    for event in model.events {
+      guard let id = event.operation?.id, let (sequence, first) = model.first(id),
+        let fingerprint = first.operation?.fingerprint
+      else { continue }
+      let known = try ledger.precheck(id, fingerprint: fingerprint)
+      try #require(known == .known(sequence, first.code), "seed \(seed)")
+    }
+  }
+}
+
+/// Batches of random operations of all types, with repetitions, reused ids and changes of rules.
+struct RandomBatches {
+  var random: SeededGenerator
+  var accountCount = 12
+  private var recent: [ClientOperation] = []
+  private var count: UInt64 = 0
+
+  init(seed: UInt64) { random = SeededGenerator(seed: seed) }
+
+  mutating func next(countMax: Int = 60) throws -> [UInt8] {
+    var writer = ByteWriter()
+    if Int.random(in: 0..<20, using: &random) == 0 {
+      let key: PolicyKey = Bool.random(using: &random) ? .overdraft : .accountsOpen
+      PolicyChange(stamp: stamp(), key: key, value: .random(in: 0...1, using: &random))
+        .encode(into: &writer)
+    }
+    for _ in 0..<Int.random(in: 1...countMax, using: &random) {
+      try operation().encode(stamp: stamp(1_000_000 * Int64(count)), into: &writer)
+    }
+    return writer.bytes
+  }
+
+  private mutating func operation() throws -> ClientOperation {
+    count += 1
+    let roll = Int.random(in: 0..<100, using: &random)
+    let earlier = recent.randomElement(using: &random)
+    if roll < 3, let earlier { return earlier }
+    // New accounts keep coming, and old ones fall quiet.
+    let base = Int(count / 2_000)
+    let sender = Int.random(in: 0..<accountCount, using: &random)
+    let receiver = (sender + .random(in: 1..<accountCount, using: &random)) % accountCount
+    let made = roll < 30 ? "order-\(count)" : TransactionID(high: random.next(), low: count).text
+    let payment = try draft(
+      (roll == 99 ? earlier?.id.text : nil) ?? made,
+      "\(Int.random(in: 1...(roll % 9 == 0 ? 2 : 90), using: &random))",
+      "a\(base + sender)", "a\(base + receiver)", roll % 9 == 0 ? "JPY" : "USD")
+    var operation = ClientOperation(payment)
+    if Int.random(in: 0..<5, using: &random) == 0 {
+      operation = ClientOperation(
+        id: payment.id, RandomOperations.other(than: payment, using: &random))
+    }
+    if recent.count < 500 {
+      recent.append(operation)
+    } else if roll < 10 {
+      recent[.random(in: recent.indices, using: &random)] = operation
+    }
+    return operation
+  }
+}
