@@ -2,7 +2,7 @@ import Ledger
 import SegmentLog
 
 /// An open file of old transaction ids.
-final class OpenIDFile<File: LogFile>: IDFileContent {
+final class OpenIDFile<File: LogFile>: DerivedFile {
   private let file: File
   private let isDurable: Bool
 
@@ -12,28 +12,28 @@ final class OpenIDFile<File: LogFile>: IDFileContent {
     self.isDurable = isDurable
   }
 
-  func size() throws(IDFileProblem) -> UInt64 {
+  func size() throws(DerivedFileProblem) -> UInt64 {
     try idFiles { () throws(FileError) in try file.size() }
   }
 
   func read(
     at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer
-  ) throws(IDFileProblem) {
+  ) throws(DerivedFileProblem) {
     let count = try idFiles { () throws(FileError) in try file.read(at: offset, into: buffer) }
     guard count == buffer.count else { throw .damaged }
   }
 
-  func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(IDFileProblem) {
+  func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(DerivedFileProblem) {
     try idFiles { () throws(FileError) in try file.write(bytes.bytes, at: offset) }
   }
 
-  func sync() throws(IDFileProblem) {
+  func sync() throws(DerivedFileProblem) {
     guard isDurable else { return }
     try idFiles { () throws(FileError) in try file.sync() }
   }
 }
 
-/// Runs a file operation and turns its error into an ``Ledger/IDFileProblem``.
-func idFiles<T>(_ body: () throws(FileError) -> T) throws(IDFileProblem) -> T {
+/// Runs a file operation and turns its error into an ``Ledger/DerivedFileProblem``.
+func idFiles<T>(_ body: () throws(FileError) -> T) throws(DerivedFileProblem) -> T {
   do { return try body() } catch { throw .file("\(error)") }
 }

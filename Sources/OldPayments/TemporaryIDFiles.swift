@@ -4,7 +4,7 @@ package import SegmentLog
 
 /// Files of old transaction ids for a ledger that is rebuilt for a report. They have no names, so
 /// nothing is left when the process ends, however it ends.
-package final class TemporaryIDFiles<FileSystem: LogFileSystem>: IDFileStorage {
+package final class TemporaryIDFiles<FileSystem: LogFileSystem>: DerivedFileStorage {
   private let fileSystem: FileSystem
   private let tasks = BackgroundTasks()
 
@@ -19,14 +19,14 @@ package final class TemporaryIDFiles<FileSystem: LogFileSystem>: IDFileStorage {
   /// Fails: there is no file to open.
   package func open(
     _ range: ClosedRange<EventSequence>
-  ) throws(IDFileProblem) -> any IDFileContent {
+  ) throws(DerivedFileProblem) -> any DerivedFile {
     throw .file("a temporary file cannot be opened again")
   }
 
   /// Creates a file. It is gone when the ledger releases it.
   package func create(
     _ range: ClosedRange<EventSequence>
-  ) throws(IDFileProblem) -> any IDFileContent {
+  ) throws(DerivedFileProblem) -> any DerivedFile {
     OpenIDFile(
       try idFiles { () throws(FileError) in
         guard let file = try fileSystem.temporaryFile() else { throw FileError.noRoom("") }
@@ -47,7 +47,7 @@ package final class TemporaryIDFiles<FileSystem: LogFileSystem>: IDFileStorage {
   package var freeByteCount: UInt64? { nil }
 
   /// Reports that the payments stay in memory.
-  package func failed(_ problem: IDFileProblem) {
+  package func failed(_ problem: DerivedFileProblem) {
     let reason =
       switch problem {
       case .file(let reason): reason

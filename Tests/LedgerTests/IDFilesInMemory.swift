@@ -3,32 +3,32 @@ import Ledger
 import Synchronization
 
 /// Files of old transaction ids in memory. A copy has the same complete files.
-final class IDFilesInMemory: IDFileStorage {
-  final class File: IDFileContent {
+final class IDFilesInMemory: DerivedFileStorage {
+  final class File: DerivedFile {
     let bytes: Mutex<[UInt8]>
     let readCount = Atomic(0)
 
     init(_ bytes: [UInt8] = []) { self.bytes = Mutex(bytes) }
 
-    func size() throws(IDFileProblem) -> UInt64 { UInt64(bytes.withLock { $0.count }) }
+    func size() throws(DerivedFileProblem) -> UInt64 { UInt64(bytes.withLock { $0.count }) }
 
     func read(
       at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer
-    ) throws(IDFileProblem) {
+    ) throws(DerivedFileProblem) {
       readCount.add(1, ordering: .relaxed)
       let piece = bytes.withLock { Array($0.dropFirst(Int(offset)).prefix(buffer.count)) }
       guard piece.count == buffer.count else { throw .damaged }
       buffer.copyBytes(from: piece)
     }
 
-    func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(IDFileProblem) {
+    func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(DerivedFileProblem) {
       self.bytes.withLock { all in
         precondition(Int(offset) == all.count)
         all.append(contentsOf: bytes)
       }
     }
 
-    func sync() throws(IDFileProblem) {}
+    func sync() throws(DerivedFileProblem) {}
   }
 
   private struct State {
@@ -75,14 +75,14 @@ final class IDFilesInMemory: IDFileStorage {
 
   func open(
     _ range: ClosedRange<EventSequence>
-  ) throws(IDFileProblem) -> any IDFileContent {
+  ) throws(DerivedFileProblem) -> any DerivedFile {
     guard let file = state.withLock({ $0.complete[range] }) else { throw .file("missing") }
     return file
   }
 
   func create(
     _ range: ClosedRange<EventSequence>
-  ) throws(IDFileProblem) -> any IDFileContent {
+  ) throws(DerivedFileProblem) -> any DerivedFile {
     let file = File()
     let fails = state.withLock { state in
       state.partial[range] = file
@@ -93,7 +93,7 @@ final class IDFilesInMemory: IDFileStorage {
     return file
   }
 
-  func complete(_ range: ClosedRange<EventSequence>) throws(IDFileProblem) {
+  func complete(_ range: ClosedRange<EventSequence>) throws(DerivedFileProblem) {
     state.withLock { $0.complete[range] = $0.partial.removeValue(forKey: range) }
   }
 
@@ -108,7 +108,7 @@ final class IDFilesInMemory: IDFileStorage {
     set { state.withLock { $0.freeByteCount = newValue } }
   }
 
-  func failed(_ problem: IDFileProblem) { state.withLock { $0.failureCount += 1 } }
+  func failed(_ problem: DerivedFileProblem) { state.withLock { $0.failureCount += 1 } }
 
   var savedThrough: EventSequence { state.withLock { $0.saved } }
 

@@ -2,12 +2,15 @@ import Bytes
 import HybridTime
 import Ledger
 import LedgerModel
+import Synchronization
 import Testing
 
 /// A ledger and the reference model, which get the same batches and must agree.
 struct LedgerAndModel: ~Copyable {
   var ledger: LedgerState
   var model = ModelLedger()
+  /// Takes the records, for a ledger that evicts ids.
+  var log: LoggedRecords?
   let seed: UInt64
 
   init(seed: UInt64, canary: LedgerCanary = []) {
@@ -19,6 +22,7 @@ struct LedgerAndModel: ~Copyable {
   mutating func difference(_ bytes: [UInt8], startsSegment: Bool = false) throws -> String? {
     let first = model.events.count
     try model.apply(bytes)
+    defer { log?.append(bytes) }
     let events = model.events[first...]
     var outcomes: [Outcome] = []
     ledger.listsEntries = true
@@ -61,6 +65,25 @@ struct LedgerAndModel: ~Copyable {
       let known = try ledger.precheck(id, fingerprint: fingerprint)
       try #require(known == .known(sequence, first.code), "seed \(seed)")
     }
+  }
+}
+
+/// All records of a log.
+final class LoggedRecords: TransactionHistory {
+  private let records = Mutex<[[UInt8]]>([])
+
+  func append(_ batch: [UInt8]) {
+    var cursor = RecordCursor(batch.span.bytes)
+    while let record = try? cursor.next(in: batch.span.bytes) {
+      records.withLock { $0.append(Array(batch[record.bytes])) }
+    }
+  }
+
+  var searchableThrough: EventSequence { EventSequence(UInt64(records.withLock { $0.count })) }
+
+  func find(_ id: TransactionID, at sequence: EventSequence) -> LoggedTransaction? {
+    let bytes = records.withLock { $0[Int(sequence.rawValue) - 1] }
+    return try? LoggedTransaction(id, Record(firstOf: bytes.span.bytes), in: bytes.span.bytes)
   }
 }
 

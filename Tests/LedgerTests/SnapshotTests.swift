@@ -172,7 +172,7 @@ extension LedgerState {
     }
     // A piece that claims 2^31 transactions.
     var others = pieces
-    others[others.count - 1][7] = 0x80
+    others[others.count - 2][7] = 0x80
     expectRefused(others, "a piece of 2^31 transactions")
   }
 

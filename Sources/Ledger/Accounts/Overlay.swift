@@ -126,6 +126,7 @@ extension LedgerState {
       accounts.accounts[number].state = state
       overlay.slots[place].number = number
     }
+    if results.isKept { results.rows.reserve(keyCount: accounts.count + 1) }
     for (slot, entry) in overlay.entries {
       if let number = overlay.slots[slot].number { emit(entry, of: number) }
     }

@@ -6,7 +6,7 @@ import Synchronization
 final class IDFile: Sendable {
   let shape: IDFileShape
   let pageCount: UInt64
-  private let content: any IDFileContent
+  private let content: any DerivedFile
   private let failureCount = Atomic(0)
 
   /// "SPIDFILE" as a little-endian word.
@@ -14,7 +14,7 @@ final class IDFile: Sendable {
   private static let version: UInt64 = 2
   private static let trailerByteCount = 7 * 8 + Digest256.byteCount
 
-  init(_ shape: IDFileShape, pageCount: UInt64, _ content: any IDFileContent) {
+  init(_ shape: IDFileShape, pageCount: UInt64, _ content: any DerivedFile) {
     self.shape = shape
     self.pageCount = pageCount
     self.content = content
@@ -22,8 +22,8 @@ final class IDFile: Sendable {
 
   /// Opens a file. Throws if it is not the file for these events and positions with this seed.
   init(
-    _ content: any IDFileContent, _ events: ClosedRange<EventSequence>, seed: UInt64
-  ) throws(IDFileProblem) {
+    _ content: any DerivedFile, _ events: ClosedRange<EventSequence>, seed: UInt64
+  ) throws(DerivedFileProblem) {
     let size = try content.size()
     guard size > UInt64(Self.trailerByteCount) else { throw .damaged }
     let trailer = UnsafeMutableRawBufferPointer.allocate(
@@ -78,7 +78,7 @@ final class IDFile: Sendable {
   /// none or one. Reads one page, after an overflow two or three.
   func events(
     at position: UInt64
-  ) throws(IDFileProblem) -> [(sequence: EventSequence, code: OutcomeCode)] {
+  ) throws(DerivedFileProblem) -> [(sequence: EventSequence, code: OutcomeCode)] {
     let prefix = IDFileShape.prefix(position)
     let low = prefix & (1 << shape.lowBitCount - 1)
     var found: [(sequence: EventSequence, code: OutcomeCode)] = []

@@ -3,7 +3,7 @@ import Bytes
 /// Writes a file of transaction ids, bucket by bucket.
 struct IDFileWriter: ~Copyable {
   let shape: IDFileShape
-  private let content: any IDFileContent
+  private let content: any DerivedFile
   /// Takes the ids too.
   private let filter: IDFilter?
   /// Pages that are not written to the file yet.
@@ -25,7 +25,7 @@ struct IDFileWriter: ~Copyable {
   private static let syncByteCount: UInt64 = 8 << 20
 
   /// A writer to an empty file. Adds the ids to `filter` too.
-  init(_ shape: IDFileShape, _ content: any IDFileContent, filter: IDFilter? = nil) {
+  init(_ shape: IDFileShape, _ content: any DerivedFile, filter: IDFilter? = nil) {
     self.shape = shape
     self.content = content
     self.filter = filter
@@ -39,7 +39,7 @@ struct IDFileWriter: ~Copyable {
   /// Writes all ids of these buckets, in any order. The calls' buckets ascend without gaps.
   mutating func write(
     _ entries: borrowing FlatStorage<IDEntry>, of buckets: Range<UInt64>
-  ) throws(IDFileProblem) {
+  ) throws(DerivedFileProblem) {
     starts.reset(count: buckets.count + 1, filledWith: 0)
     for index in 0..<entries.count {
       starts[Int(shape.bucket(entries[index].prefix) - buckets.lowerBound) + 1] += 1
@@ -56,7 +56,7 @@ struct IDFileWriter: ~Copyable {
   }
 
   @inline(__always)
-  private mutating func add(_ entry: IDEntry) throws(IDFileProblem) {
+  private mutating func add(_ entry: IDEntry) throws(DerivedFileProblem) {
     let bucket = shape.bucket(entry.prefix)
     while page < bucket || used == shape.pageEntryCountMax { try finishPage() }
     guard page - bucket <= IDFileShape.overflowPageCountMax else { throw .crowded }
@@ -73,7 +73,7 @@ struct IDFileWriter: ~Copyable {
     return base + (Int(page) % Self.bufferedPageCount) * IDFileShape.pageByteCount
   }
 
-  private mutating func finishPage() throws(IDFileProblem) {
+  private mutating func finishPage() throws(DerivedFileProblem) {
     start.storeBytes(of: UInt16(used), toByteOffset: IDFileShape.pageCountOffset, as: UInt16.self)
     start.storeBytes(
       of: shape.check(start, number: page), toByteOffset: IDFileShape.pageCheckOffset,
@@ -84,14 +84,14 @@ struct IDFileWriter: ~Copyable {
   }
 
   /// Writes the first `count` pages in memory to the file.
-  private mutating func flush(_ count: Int) throws(IDFileProblem) {
+  private mutating func flush(_ count: Int) throws(DerivedFileProblem) {
     guard count > 0 else { return }
     let bytes = UnsafeRawBufferPointer(memory)[..<(count * IDFileShape.pageByteCount)]
     try append(UnsafeRawBufferPointer(rebasing: bytes))
     memory.initializeMemory(as: UInt8.self, repeating: 0)
   }
 
-  private mutating func append(_ bytes: UnsafeRawBufferPointer) throws(IDFileProblem) {
+  private mutating func append(_ bytes: UnsafeRawBufferPointer) throws(DerivedFileProblem) {
     try content.write(bytes, at: offset)
     offset += UInt64(bytes.count)
     guard offset - syncedOffset >= Self.syncByteCount else { return }
@@ -101,15 +101,17 @@ struct IDFileWriter: ~Copyable {
 
   /// Writes the trailer, and returns the file when it is durable. Precondition: all ids are
   /// written.
-  consuming func finish() throws(IDFileProblem) -> IDFile {
+  consuming func finish() throws(DerivedFileProblem) -> IDFile {
     precondition(written == shape.count, "a file has as many ids as it says")
     while page < shape.bucketCount || used > 0 { try finishPage() }
     try flush(Int(page) % Self.bufferedPageCount)
     let file = IDFile(shape, pageCount: page, content)
     let trailer = file.trailer()
-    var problem: IDFileProblem?
+    var problem: DerivedFileProblem?
     trailer.withUnsafeBytes { bytes in
-      do throws(IDFileProblem) { try content.write(bytes, at: offset) } catch { problem = error }
+      do throws(DerivedFileProblem) { try content.write(bytes, at: offset) } catch {
+        problem = error
+      }
     }
     if let problem { throw problem }
     try content.sync()
@@ -124,7 +126,7 @@ extension IDFileWriter {
   /// Writes the ids of transactions that are in memory.
   consuming func write(
     _ recent: borrowing RecentTransactions, _ offsets: Range<Int>
-  ) throws(IDFileProblem) -> IDFile {
+  ) throws(DerivedFileProblem) -> IDFile {
     var entries = FlatStorage<IDEntry>(capacity: offsets.count)
     for offset in offsets {
       let transaction = recent.entry(at: offset)
@@ -139,7 +141,7 @@ extension IDFileWriter {
   }
 
   /// Writes the ids of all these files, in the order of their prefixes.
-  consuming func write(merging files: [IDFile]) throws(IDFileProblem) -> IDFile {
+  consuming func write(merging files: [IDFile]) throws(DerivedFileProblem) -> IDFile {
     var scanners = IDScanners(files)
     var window = FlatStorage<IDEntry>(capacity: 64)
     // Ids of later buckets that were on the pages read so far.
@@ -183,7 +185,7 @@ private struct IDScanners: ~Copyable {
 
   /// Reads all pages that may contain prefixes below `limit`.
   @inline(__always)
-  mutating func read(below limit: UInt64, _ body: (IDEntry) -> Void) throws(IDFileProblem) {
+  mutating func read(below limit: UInt64, _ body: (IDEntry) -> Void) throws(DerivedFileProblem) {
     for box in scanners {
       while box.scanner.mayHave(below: limit) { try box.scanner.read(body) }
     }

@@ -99,7 +99,7 @@ final class IDFilter: @unchecked Sendable {
   /// too little memory for a useful one.
   static func over(
     _ files: [IDFile], for expectedCount: UInt64 = 0, byteCountMax: Int
-  ) throws(IDFileProblem) -> IDFilter? {
+  ) throws(DerivedFileProblem) -> IDFilter? {
     let count = files.reduce(0) { $0 + $1.shape.count }
     // What is expected needs no room for later ids.
     let roomyCount = max(count, expectedCount / Self.bitsPerIDMax * Self.bitsPerIDExpected)

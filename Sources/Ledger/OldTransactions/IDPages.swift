@@ -4,13 +4,13 @@ import Bytes
 struct IDPages: ~Copyable {
   private let shape: IDFileShape
   private let pageCount: UInt64
-  private let content: any IDFileContent
+  private let content: any DerivedFile
   private let memory: UnsafeMutableRawBufferPointer
   /// The pages in memory.
   private var loaded: Range<UInt64> = 0..<0
 
   init(
-    _ shape: IDFileShape, pageCount: UInt64, _ content: any IDFileContent, aheadCount: Int = 1
+    _ shape: IDFileShape, pageCount: UInt64, _ content: any DerivedFile, aheadCount: Int = 1
   ) {
     self.shape = shape
     self.pageCount = pageCount
@@ -21,7 +21,7 @@ struct IDPages: ~Copyable {
   deinit { memory.deallocate() }
 
   /// A page whose check holds. Valid until the next call.
-  mutating func page(_ number: UInt64) throws(IDFileProblem) -> IDPage {
+  mutating func page(_ number: UInt64) throws(DerivedFileProblem) -> IDPage {
     guard number < pageCount else { throw .damaged }
     let byteCount = IDFileShape.pageByteCount
     if !loaded.contains(number) {
@@ -96,7 +96,7 @@ struct IDScanner: ~Copyable {
 
   /// Reads the next page.
   @inline(__always)
-  mutating func read(_ body: (IDEntry) -> Void) throws(IDFileProblem) {
+  mutating func read(_ body: (IDEntry) -> Void) throws(DerivedFileProblem) {
     let shape = file.shape
     let page = try pages.page(next)
     let end = shape.start(ofBucket: next + 1)

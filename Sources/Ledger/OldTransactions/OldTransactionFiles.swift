@@ -14,7 +14,7 @@ package struct OldTransactionFiles: Sendable {
   /// The seed of the positions.
   let seed: UInt64
   let history: any TransactionHistory
-  let storage: (any IDFileStorage)?
+  let storage: (any DerivedFileStorage)?
 
   /// Reads of one file that may fail before it counts as damaged.
   private static let failureCountMax = 8
@@ -51,7 +51,7 @@ package struct OldTransactionFiles: Sendable {
   private func events(
     in file: IDFile, at position: UInt64
   ) throws(TransactionHistoryError) -> [(sequence: EventSequence, code: OutcomeCode)] {
-    do throws(IDFileProblem) { return try file.events(at: position) } catch {
+    do throws(DerivedFileProblem) { return try file.events(at: position) } catch {
       // A single failed read is tried again.
       guard error == .damaged || file.countFailure() > Self.failureCountMax else {
         throw .segment(.zero)

@@ -20,7 +20,7 @@ struct OldTransactions: ~Copyable, Sendable {
   var evictedThrough = EventSequence.zero
   /// The ids of the transactions up to that event.
   var evictedIDs = EvictedIDs()
-  private var storage: (any IDFileStorage)?
+  private var storage: (any DerivedFileStorage)?
   /// Most bytes of the filter.
   private var filterByteCountMax = 0
   /// Number of ids for which a filter is made at least.
@@ -43,7 +43,7 @@ struct OldTransactions: ~Copyable, Sendable {
   /// Opens the files that cover the events from the first one on, and removes all others. Returns
   /// false if they do not reach to ``evictedThrough``: then the ledger cannot be used.
   mutating func open(
-    _ storage: any IDFileStorage, seed: UInt64, last: EventSequence, filterByteCountMax: Int,
+    _ storage: any DerivedFileStorage, seed: UInt64, last: EventSequence, filterByteCountMax: Int,
     expectedCount: UInt64
   ) -> Bool {
     self.storage = storage
@@ -59,7 +59,7 @@ struct OldTransactions: ~Copyable, Sendable {
     for range in ranges {
       // Files with later events only are written again while the log is replayed.
       guard range.lowerBound == next, range.lowerBound <= last,
-        let file = try? Self.again({ () throws(IDFileProblem) in
+        let file = try? Self.again({ () throws(DerivedFileProblem) in
           try IDFile(storage.open(range), range, seed: seed)
         })
       else {
@@ -70,10 +70,10 @@ struct OldTransactions: ~Copyable, Sendable {
       next = range.upperBound.next
     }
     guard coveredThrough >= evictedThrough else { return false }
-    do throws(IDFileProblem) {
+    do throws(DerivedFileProblem) {
       let files = files
       set(
-        try Self.again { () throws(IDFileProblem) in
+        try Self.again { () throws(DerivedFileProblem) in
           try IDFilter.over(files, for: expectedCount, byteCountMax: filterByteCountMax)
         })
     } catch {
@@ -87,10 +87,10 @@ struct OldTransactions: ~Copyable, Sendable {
 
   /// Reads again if a file operation fails.
   private static func again<R>(
-    _ read: () throws(IDFileProblem) -> R
-  ) throws(IDFileProblem) -> R {
+    _ read: () throws(DerivedFileProblem) -> R
+  ) throws(DerivedFileProblem) -> R {
     for _ in 0..<2 {
-      do throws(IDFileProblem) { return try read() } catch {
+      do throws(DerivedFileProblem) { return try read() } catch {
         guard case .file = error else { throw error }
       }
     }
@@ -162,7 +162,7 @@ struct OldTransactions: ~Copyable, Sendable {
     let filter = filter.flatMap { filter in
       filter.hasRoom(for: count + shape.count, byteCountMax: filterByteCountMax) ? filter : nil
     }
-    writing = IDFileTask(events, in: storage) { () throws(IDFileProblem) in
+    writing = IDFileTask(events, in: storage) { () throws(DerivedFileProblem) in
       let file = try IDFileWriter(shape, storage.create(events), filter: filter)
         .write(shared.recent, offsets)
       try storage.complete(events)
@@ -211,20 +211,20 @@ struct OldTransactions: ~Copyable, Sendable {
     return isSound
   }
 
-  private mutating func fail(_ problem: IDFileProblem, in storage: any IDFileStorage) {
+  private mutating func fail(_ problem: DerivedFileProblem, in storage: any DerivedFileStorage) {
     guard problem == .damaged else { return storage.failed(problem) }
     isDamaged = true
     for file in files { storage.remove(file.shape.events) }
   }
 
-  private mutating func merge(_ range: Range<Int>, in storage: any IDFileStorage) {
+  private mutating func merge(_ range: Range<Int>, in storage: any DerivedFileStorage) {
     let merged = Array(files[range])
     guard let first = merged.first, let last = merged.last else { return }
     let shape = IDFileShape(
       seed: first.shape.seed,
       events: first.shape.events.lowerBound...last.shape.events.upperBound,
       count: merged.reduce(0) { $0 + $1.shape.count })
-    let task = IDFileTask(shape.events, in: storage) { () throws(IDFileProblem) in
+    let task = IDFileTask(shape.events, in: storage) { () throws(DerivedFileProblem) in
       let file = try IDFileWriter(shape, storage.create(shape.events)).write(merging: merged)
       try storage.complete(shape.events)
       // They stay open, and can be searched, until the ledger takes the new file.
@@ -244,7 +244,7 @@ struct OldTransactions: ~Copyable, Sendable {
   /// of such a file that are applied again would have to be searched for in it.
   ///
   /// If that would leave little room for the log, they are the two smallest neighbours instead.
-  private func dueForMerging(in storage: any IDFileStorage) -> Range<Int>? {
+  private func dueForMerging(in storage: any DerivedFileStorage) -> Range<Int>? {
     let saved = storage.savedThrough
     let start = files.firstIndex { $0.shape.events.upperBound > saved } ?? files.count
     let group = start > Self.savedFileCountMax ? 0..<start : start..<files.count
@@ -283,17 +283,17 @@ private struct WrittenIDs: Sendable {
 
 /// Writes files beside the ledger.
 private final class IDFileTask<Output: Sendable>: Sendable {
-  private let result = Mutex<Result<Output, IDFileProblem>?>(nil)
+  private let result = Mutex<Result<Output, DerivedFileProblem>?>(nil)
   /// Signalled once, when there is a result.
   let end = ThreadSemaphore()
 
   /// Starts the task, which writes the file for `events`.
   init(
-    _ events: ClosedRange<EventSequence>, in storage: any IDFileStorage,
-    _ work: @escaping @Sendable () throws(IDFileProblem) -> Output
+    _ events: ClosedRange<EventSequence>, in storage: any DerivedFileStorage,
+    _ work: @escaping @Sendable () throws(DerivedFileProblem) -> Output
   ) {
     storage.beside { [self] in
-      let result = Result { () throws(IDFileProblem) in try work() }
+      let result = Result { () throws(DerivedFileProblem) in try work() }
       if case .failure = result { storage.remove(events) }
       self.result.withLock { $0 = result }
       end.signal()
@@ -301,5 +301,5 @@ private final class IDFileTask<Output: Sendable>: Sendable {
   }
 
   /// The result; nil if the task is not finished.
-  func takeResult() -> Result<Output, IDFileProblem>? { result.withLock { $0.take() } }
+  func takeResult() -> Result<Output, DerivedFileProblem>? { result.withLock { $0.take() } }
 }

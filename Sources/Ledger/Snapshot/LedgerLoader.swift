@@ -10,6 +10,7 @@ package struct LedgerLoader: ~Copyable {
   /// Total size of all pieces, bytes.
   private let byteCount: UInt64
   private var hasFacts = false
+  private var hasResults = false
 
   /// A loader for pieces with a total size of `byteCount` bytes.
   package init(byteCount: UInt64) {
@@ -48,6 +49,7 @@ package struct LedgerLoader: ~Copyable {
       if ledger.accounts.count == Int(head.accountCount) { try ledger.accounts.endLoading() }
     case .applied: try ledger.bitmap.load(itemCount, from: &reader, in: piece, head)
     case .transactions: try ledger.transactions.load(itemCount, from: &reader, in: piece, head)
+    case .results: hasResults = try ledger.results.load(itemCount, from: &reader, in: piece, head)
     }
     guard reader.isAtEnd else { throw .invalidField("ledger.piece.end", offset: reader.offset) }
   }
@@ -57,7 +59,8 @@ package struct LedgerLoader: ~Copyable {
     if !hasFacts { return .cluster }
     if ledger.accounts.count < Int(head.accountCount) { return .accounts }
     if ledger.bitmap.count < head.counts.events { return .applied }
-    return ledger.transactions.count < Int(head.transactionCount) ? .transactions : nil
+    if ledger.transactions.count < Int(head.transactionCount) { return .transactions }
+    return hasResults ? nil : .results
   }
 
   /// Returns the ledger. Throws if a piece is missing.

@@ -24,6 +24,7 @@ package enum LedgerSnapshot {
     case accounts = 3
     case applied = 4
     case transactions = 5
+    case results = 6
   }
 }
 

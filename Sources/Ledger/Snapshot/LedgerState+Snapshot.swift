@@ -9,6 +9,8 @@ extension LedgerState {
     _ emit: (borrowing RawSpan) throws(E) -> Void
   ) throws(E) {
     precondition(phase.isIdle, "cannot write a snapshot: a batch is only partly applied")
+    // The snapshot is of no use without these files.
+    results.finishWriting()
     let head = LedgerSnapshotHead(self).encode(exponents: exponents)
     try emit(head.span.bytes)
     var pieces = PieceBuffer()
@@ -16,6 +18,7 @@ extension LedgerState {
     try accounts.write(to: &pieces, emit)
     try bitmap.write(to: &pieces, emit)
     try transactions.recent.write(to: &pieces, emit)
+    try results.write(to: &pieces, emit)
   }
 }
 

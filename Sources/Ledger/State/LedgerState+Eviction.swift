@@ -23,7 +23,7 @@ extension LedgerState {
   /// Returns false if this ledger is from a snapshot and needs files that are missing or damaged.
   /// Then it must not be used. Precondition: `past` is the log that this ledger is built from.
   package mutating func keep(
-    newest recentCount: Int, past: any TransactionHistory, ids storage: any IDFileStorage,
+    newest recentCount: Int, past: any TransactionHistory, ids storage: any DerivedFileStorage,
     filterByteCountMax: Int = LedgerState.filterByteCountDefault, expectedCount: UInt64 = 0
   ) -> Bool {
     precondition(recentCount > 0)

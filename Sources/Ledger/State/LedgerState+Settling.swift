@@ -56,6 +56,7 @@ extension LedgerState {
   /// Hands an entry to those who keep them.
   @inline(__always)
   mutating func emit(_ entry: Entry, of account: Int) {
+    if results.isKept { results.rows.add(entry, key: account + 1) }
     if listsEntries { entries.append((account, entry)) }
   }
 
@@ -107,6 +108,7 @@ extension LedgerState {
       }
     } catch {
       outcome = Outcome(error)
+      if results.isKept { results.add(error, at: sequence) }
     }
     spareOverlay = overlay
     guard earlier.isEmpty else { return outcome }

@@ -51,6 +51,8 @@ package struct LedgerState: ~Copyable, Sendable {
   var eventsToRest = 0
   var accounts: AccountTable
   var bitmap = AppliedBitmap()
+  /// The entries and rejections of all events.
+  var results = LedgerResults()
   /// Per currency code: 1 + the exponent that its first account or its definition fixed; else 0.
   var exponents: FlatStorage<UInt8>
   /// The currencies in ``exponents``, in no order.
@@ -109,6 +111,7 @@ package struct LedgerState: ~Copyable, Sendable {
     old = other.old.image()
     accounts = other.accounts.copy()
     bitmap = other.bitmap
+    results = other.results.copy()
     exponents = other.exponents.copy()
     currencies = other.currencies
     cluster = other.cluster
@@ -172,6 +175,14 @@ package struct LedgerState: ~Copyable, Sendable {
       preconditionFailure("call prepare() before applyPrepared()")
     }
     let (firstSequence, count) = (batch.firstSequence, batch.count)
+    if results.isKept {
+      if batch.startsSegment {
+        if waitsForFiles { results.finishWriting() }
+        endSegment()
+      }
+      results.noteTimes(of: batch, records)
+      results.rows.reserve(keyCount: accounts.count + 1)
+    }
     var accumulator = OutcomeAccumulator()
     if listsEntries { entries.removeAll(keepingCapacity: true) }
     let offset = outcomes.count
@@ -218,6 +229,8 @@ package struct LedgerState: ~Copyable, Sendable {
       guard let (sender, receiver) = event.parties.numbers else { continue }
       accounts.prefetch(sender)
       accounts.prefetch(receiver)
+      results.rows.tails.prefetch(sender + 1)
+      results.rows.tails.prefetch(receiver + 1)
     }
   }
 }

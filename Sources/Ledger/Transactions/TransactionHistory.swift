@@ -12,7 +12,7 @@ package enum TransactionHistoryError: Error, Hashable, Sendable {
   /// succeed later.
   case segment(LogIndex)
   /// A file of old transaction ids is damaged. The next start of the node writes it again.
-  case idFile(IDFileProblem)
+  case idFile(DerivedFileProblem)
 }
 
 /// Reads transactions that a ledger no longer holds in memory. It must read the log that the ledger

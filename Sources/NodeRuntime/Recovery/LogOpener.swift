@@ -22,7 +22,9 @@ struct LogOpener<FileSystem: LogFileSystem> {
   let knownDurable: LogIndex
   let ledgerSeed: UInt64
   /// The files of old transaction ids.
-  let ids: IDFileDirectory<FileSystem>
+  let ids: DerivedFileDirectory<FileSystem>
+  /// The results of the segments.
+  let results: DerivedFileDirectory<FileSystem>
 
   /// Opens the log with the newest readable snapshot that matches it. Without such a snapshot it
   /// replays the log from the start.
@@ -59,12 +61,14 @@ struct LogOpener<FileSystem: LogFileSystem> {
     return try open(recovery, from: nil, positions, notes)
   }
 
-  /// Lets a ledger move old transactions from memory to files and to this log.
+  /// Lets a ledger move old transactions from memory to files and to this log, and keep the results
+  /// of its segments. False if files are missing that it needs.
   private func keep(_ ledger: inout LedgerState, _ positions: LogPositions) -> Bool {
-    ledger.keep(
-      newest: configuration.heldTransactionsMax,
-      past: SealedTransactions(LogReader(files, directory: logDirectory, positions: positions)),
-      ids: ids, filterByteCountMax: configuration.idFilterByteCountMax)
+    ledger.keepResults(in: results)
+      && ledger.keep(
+        newest: configuration.heldTransactionsMax,
+        past: SealedTransactions(LogReader(files, directory: logDirectory, positions: positions)),
+        ids: ids, filterByteCountMax: configuration.idFilterByteCountMax)
   }
 
   private func open(

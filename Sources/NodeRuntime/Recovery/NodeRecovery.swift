@@ -60,7 +60,7 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
   /// - `signedThrough`: the batch of a checkpoint that this node has signed. A log that ends before
   ///   it has lost durable entries.
   /// - `reserveByteCount`: free disk space below which the node refuses payments.
-  /// - `idFileFailed`: called if a file of old transaction ids cannot be written.
+  /// - `idFileFailed`: called if a file of old transaction ids or of results cannot be written.
   ///
   /// Errors: file errors; damage; a log that the ledger cannot apply (`stopped`); a log that ends
   /// before a snapshot (`lost`), because every applied entry was durable.
@@ -68,7 +68,7 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
     _ files: FileSystem, directory: String, configuration: ReplicaConfiguration,
     ledgerSeed: UInt64, seed: UInt64, isVouchedFor: Bool = false,
     signedThrough: LogIndex = .zero, reserveByteCount: UInt64 = 0,
-    idFileFailed: @escaping @Sendable (IDFileProblem) -> Void = { _ in }
+    idFileFailed: @escaping @Sendable (DerivedFileProblem) -> Void = { _ in }
   ) throws(LogError) {
     let logDirectory = directory + "/log"
     let isEmpty = try Self.isEmpty(files, logDirectory)
@@ -83,8 +83,11 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
     let opening = LogOpener(
       files: files, logDirectory: logDirectory, configuration: configuration,
       knownDurable: hardStateFile.state.knownDurable, ledgerSeed: ledgerSeed,
-      ids: IDFileDirectory(
-        files, dataDirectory: directory, reserveByteCount: reserveByteCount, report: idFileFailed))
+      ids: DerivedFileDirectory(
+        files, .ids, dataDirectory: directory, reserveByteCount: reserveByteCount,
+        report: idFileFailed),
+      results: DerivedFileDirectory(files, .results, dataDirectory: directory, report: idFileFailed)
+    )
     let snapshots = SnapshotDirectory(
       files, dataDirectory: directory, clusterID: configuration.cluster)
     // Leftover files use disk space, and a node without free space makes no snapshot that would

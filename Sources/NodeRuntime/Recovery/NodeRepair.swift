@@ -337,9 +337,11 @@ package struct NodeRepair<FileSystem: LogFileSystem>: ~Copyable {
       state.knownDurable = min(state.knownDurable, index.previous)
       state.isTailSuspect = true
     }
-    let ids = IDFileDirectory(files, dataDirectory: directory)
     do throws(FileError) {
-      if !ids.ranges().isEmpty { try ids.removeAll() }
+      for kind in DerivedFileKind.allCases {
+        let derived = DerivedFileDirectory(files, kind, dataDirectory: directory)
+        if !derived.ranges().isEmpty { try derived.removeAll() }
+      }
     } catch {
       throw .file(error)
     }

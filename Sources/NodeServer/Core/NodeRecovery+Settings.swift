@@ -25,7 +25,7 @@ extension NodeRecovery<PosixFileSystem> {
         reserveByteCount: UInt64(settings[.storageReserve])
       ) { problem in
         logger.warning(
-          "a file of old transaction ids could not be written",
+          "a file of old transaction ids or of segment results could not be written",
           metadata: ["reason": "\(problem)"])
       }
     } catch {

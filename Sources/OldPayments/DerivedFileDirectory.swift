@@ -3,33 +3,43 @@ package import Ledger
 package import SegmentLog
 import Synchronization
 
-/// The files of a node's old transaction ids, in `ids/` in its data directory. Each is named by its
-/// first and last event. While a file is being written, its name ends in `.partial`.
-package final class IDFileDirectory<FileSystem: LogFileSystem>: IDFileStorage {
+/// What derived files contain. The raw value is the name of their folder, and their ending.
+package enum DerivedFileKind: String, Sendable, CaseIterable {
+  /// Old transaction ids.
+  case ids
+  /// Segment results.
+  case results
+}
+
+/// The files that a node's ledger derives from the log, in a folder of its data directory. Each is
+/// named by its first and last event. While a file is being written, its name ends in `.partial`.
+package final class DerivedFileDirectory<FileSystem: LogFileSystem>: DerivedFileStorage {
   private let files: FileSystem
   private let path: String
+  private let suffix: String
   private let reserveByteCount: UInt64
-  private let report: @Sendable (IDFileProblem) -> Void
+  private let report: @Sendable (DerivedFileProblem) -> Void
   private let saved = Mutex(EventSequence.zero)
   private let tasks = BackgroundTasks()
 
-  private static var suffix: String { ".ids" }
   private static var partialSuffix: String { ".partial" }
 
   /// The files in the data directory `dataDirectory`. `report` is called if one cannot be written.
   /// `reserveByteCount`: free space that merges must leave to the log.
   package init(
-    _ files: FileSystem, dataDirectory: String, reserveByteCount: UInt64 = 0,
-    report: @escaping @Sendable (IDFileProblem) -> Void = { _ in }
+    _ files: FileSystem, _ kind: DerivedFileKind, dataDirectory: String,
+    reserveByteCount: UInt64 = 0,
+    report: @escaping @Sendable (DerivedFileProblem) -> Void = { _ in }
   ) {
     self.files = files
-    path = dataDirectory + "/ids"
+    path = dataDirectory + "/" + kind.rawValue
+    suffix = "." + kind.rawValue
     self.reserveByteCount = reserveByteCount
     self.report = report
   }
 
   private func name(_ range: ClosedRange<EventSequence>) -> String {
-    "\(path)/\(Self.digits(range.lowerBound))-\(Self.digits(range.upperBound))\(Self.suffix)"
+    "\(path)/\(Self.digits(range.lowerBound))-\(Self.digits(range.upperBound))\(suffix)"
   }
 
   private static func digits(_ sequence: EventSequence) -> String {
@@ -37,12 +47,12 @@ package final class IDFileDirectory<FileSystem: LogFileSystem>: IDFileStorage {
     return String(repeating: "0", count: 20 - text.count) + text
   }
 
-  private static func range(_ name: String) -> ClosedRange<EventSequence>? {
+  private func range(_ name: String) -> ClosedRange<EventSequence>? {
     guard name.hasSuffix(suffix) else { return nil }
     let parts = name.dropLast(suffix.count).split(separator: "-", omittingEmptySubsequences: false)
     guard parts.count == 2, let first = UInt64(parts[0]), let last = UInt64(parts[1]),
       first <= last,
-      name == "\(digits(EventSequence(first)))-\(digits(EventSequence(last)))\(suffix)"
+      "\(path)/\(name)" == self.name(EventSequence(first)...EventSequence(last))
     else { return nil }
     return EventSequence(first)...EventSequence(last)
   }
@@ -55,13 +65,13 @@ package final class IDFileDirectory<FileSystem: LogFileSystem>: IDFileStorage {
     for name in names where name.hasSuffix(Self.partialSuffix) {
       try? files.remove(path + "/" + name)
     }
-    return names.compactMap { Self.range($0) }
+    return names.compactMap { range($0) }
   }
 
   /// Opens the complete file for a range.
   package func open(
     _ range: ClosedRange<EventSequence>
-  ) throws(IDFileProblem) -> any IDFileContent {
+  ) throws(DerivedFileProblem) -> any DerivedFile {
     let name = name(range)
     return OpenIDFile(
       try idFiles { () throws(FileError) in try files.open(name, .read) })
@@ -70,7 +80,7 @@ package final class IDFileDirectory<FileSystem: LogFileSystem>: IDFileStorage {
   /// Creates a file under a partial name.
   package func create(
     _ range: ClosedRange<EventSequence>
-  ) throws(IDFileProblem) -> any IDFileContent {
+  ) throws(DerivedFileProblem) -> any DerivedFile {
     let partial = name(range) + Self.partialSuffix
     return OpenIDFile(
       try idFiles { () throws(FileError) in
@@ -80,7 +90,7 @@ package final class IDFileDirectory<FileSystem: LogFileSystem>: IDFileStorage {
   }
 
   /// Renames a created file, durably.
-  package func complete(_ range: ClosedRange<EventSequence>) throws(IDFileProblem) {
+  package func complete(_ range: ClosedRange<EventSequence>) throws(DerivedFileProblem) {
     let name = name(range)
     try idFiles { () throws(FileError) in
       try files.rename(name + Self.partialSuffix, to: name)
@@ -109,7 +119,7 @@ package final class IDFileDirectory<FileSystem: LogFileSystem>: IDFileStorage {
   }
 
   /// Reports that a file could not be written.
-  package func failed(_ problem: IDFileProblem) { report(problem) }
+  package func failed(_ problem: DerivedFileProblem) { report(problem) }
 
   /// The last event in the newest snapshot.
   package var savedThrough: EventSequence { saved.withLock { $0 } }

@@ -1,7 +1,7 @@
 package import Bytes
 
-/// Why a file of old transaction ids cannot be used or written.
-package enum IDFileProblem: Error, Hashable, Sendable {
+/// Why a file of old transaction ids or of results cannot be used or written.
+package enum DerivedFileProblem: Error, Hashable, Sendable {
   /// A file operation failed, for this reason.
   case file(String)
   /// The file's data has changed since it was written.
@@ -10,16 +10,17 @@ package enum IDFileProblem: Error, Hashable, Sendable {
   case crowded
 }
 
-/// The files of a ledger's old transaction ids, each for a range of events. Any thread may call.
-package protocol IDFileStorage: AnyObject, Sendable {
+/// Files that a ledger derives from the log, each for a range of events: its old transaction ids,
+/// or its segment results. Any thread may call.
+package protocol DerivedFileStorage: AnyObject, Sendable {
   /// The ranges of the complete files. Waits for the end of all work that was started.
   func ranges() -> [ClosedRange<EventSequence>]
   /// Opens the complete file for a range.
-  func open(_ range: ClosedRange<EventSequence>) throws(IDFileProblem) -> any IDFileContent
+  func open(_ range: ClosedRange<EventSequence>) throws(DerivedFileProblem) -> any DerivedFile
   /// Creates a file. It counts only after ``complete(_:)``.
-  func create(_ range: ClosedRange<EventSequence>) throws(IDFileProblem) -> any IDFileContent
+  func create(_ range: ClosedRange<EventSequence>) throws(DerivedFileProblem) -> any DerivedFile
   /// Makes a created file complete and durable, under the name of its range.
-  func complete(_ range: ClosedRange<EventSequence>) throws(IDFileProblem)
+  func complete(_ range: ClosedRange<EventSequence>) throws(DerivedFileProblem)
   /// Removes a file, complete or not. Open ones can still be read.
   func remove(_ range: ClosedRange<EventSequence>)
   /// Starts work beside the caller. An implementation may also do it at once.
@@ -27,7 +28,7 @@ package protocol IDFileStorage: AnyObject, Sendable {
   /// Free space on the disk, bytes; nil if it is not known.
   var freeByteCount: UInt64? { get }
   /// Reports that a file could not be written.
-  func failed(_ problem: IDFileProblem)
+  func failed(_ problem: DerivedFileProblem)
   /// The last event in the newest snapshot of the ledger. After a restart, the events after it are
   /// applied again, and files with such events only are written again.
   var savedThrough: EventSequence { get }
@@ -36,15 +37,15 @@ package protocol IDFileStorage: AnyObject, Sendable {
 }
 
 /// An open file.
-package protocol IDFileContent: AnyObject, Sendable {
+package protocol DerivedFile: AnyObject, Sendable {
   /// Length in bytes.
-  func size() throws(IDFileProblem) -> UInt64
+  func size() throws(DerivedFileProblem) -> UInt64
   /// Fills the whole buffer.
   func read(
     at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer
-  ) throws(IDFileProblem)
+  ) throws(DerivedFileProblem)
   /// Writes all bytes.
-  func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(IDFileProblem)
+  func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(DerivedFileProblem)
   /// Makes the bytes written so far durable.
-  func sync() throws(IDFileProblem)
+  func sync() throws(DerivedFileProblem)
 }

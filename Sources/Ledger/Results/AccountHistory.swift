@@ -1,0 +1,193 @@
+package import Bytes
+
+/// The entries of an account, as of one moment of the ledger. Any thread can read it while the
+/// ledger goes on; that reads files.
+///
+/// Of the open segment it has only the rows for the positions that it was made for.
+package struct AccountHistory: Sendable {
+  private let key: Int
+  private let storage: any DerivedFileStorage
+  private let sealed: [SealedResults]
+  private let links: SegmentLinks
+  private let openRows: [(head: EntryRow, bytes: [UInt8])]
+  /// The row that was read last, with the number of its segment; 0 for the open one.
+  private var cached: (entries: [Entry], segment: Int)?
+
+  fileprivate init?(_ results: borrowing LedgerResults, key: Int, at positions: [EntryPosition]) {
+    guard let storage = results.storage else { return nil }
+    (self.key, self.storage) = (key, storage)
+    sealed = results.sealed
+    links = results.links(of: key)
+    openRows = results.chain(key).rows(for: positions)
+  }
+
+  /// The last entry at or before a position; nil if there is none. Successive calls are fastest in
+  /// descending order.
+  package mutating func lastEntry(by position: EntryPosition) throws(DerivedFileProblem) -> Entry? {
+    if !isCached(position) { cached = try row(for: position) }
+    guard let entries = cached?.entries else { return nil }
+    let count = partition(entries.count) { position.includes(entries[$0]) }
+    return count > 0 ? entries[count - 1] : nil
+  }
+
+  /// The sums after an event.
+  package mutating func sums(
+    after sequence: EventSequence
+  ) throws(DerivedFileProblem) -> AccountSums {
+    try lastEntry(by: .sequence(sequence))?.sums ?? AccountSums()
+  }
+
+  /// Whether the position lies within the row that was read last.
+  private func isCached(_ position: EntryPosition) -> Bool {
+    guard let first = cached?.entries.first, let last = cached?.entries.last,
+      position.includes(first)
+    else { return false }
+    return !position.includes(last) || position == .number(last.number)
+      || position == .sequence(last.sequence)
+  }
+
+  private func row(
+    for position: EntryPosition
+  ) throws(DerivedFileProblem) -> (entries: [Entry], segment: Int)? {
+    let openCount = partition(openRows.count) { openRows[$0].head.begins(by: position) }
+    if openCount > 0 {
+      let bytes = openRows[openCount - 1].bytes
+      return ((try? EntryRow.entries(bytes.span.bytes)) ?? [], 0)
+    }
+    var links = links
+    if let guess = guess(position) {
+      switch try lookup(guess, position) {
+      case .found(let entries): return (entries, guess)
+      case .earlier(let earlier): links = earlier
+      case .absent: break
+      }
+    }
+    // Mostly it is the segment just before. Otherwise: long steps first, each as long as it still
+    // lands after the position.
+    var best: (entries: [Entry], segment: Int)?
+    var (level, isFirst) = (0, true)
+    while level >= 0 {
+      let segment = links[level]
+      if segment <= best?.segment ?? 0 {
+        level -= 1
+        continue
+      }
+      switch try lookup(segment, position) {
+      case .found(let entries): best = (entries, segment)
+      case .earlier(let earlier):
+        links = earlier
+        if isFirst { level = SegmentLinks.levelCount - 1 }
+      case .absent: throw .damaged
+      }
+      isFirst = false
+    }
+    return best
+  }
+
+  /// A segment after which no entry lies at or before the position; nil if none is known.
+  private func guess(_ position: EntryPosition) -> Int? {
+    if case .sequence(let sequence) = position {
+      let count = partition(sealed.count) { sealed[$0].events.upperBound < sequence }
+      return count < sealed.count ? count + 1 : nil
+    }
+    guard let (entries, segment) = cached, segment > 0, let first = entries.first,
+      !position.includes(first)
+    else { return nil }
+    return segment
+  }
+
+  private func lookup(
+    _ segment: Int, _ position: EntryPosition
+  ) throws(DerivedFileProblem) -> RowLookup {
+    try sealed[segment - 1].row(key: key, at: position, in: storage)
+  }
+}
+
+/// The rejections of operations, as of one moment of the ledger. See ``AccountHistory``.
+package struct RejectionHistory: Sendable {
+  fileprivate var history: AccountHistory
+
+  /// The rejection of an event; nil if it was not rejected.
+  package mutating func rejection(
+    at sequence: EventSequence
+  ) throws(DerivedFileProblem) -> Rejection? {
+    guard let entry = try history.lastEntry(by: .sequence(sequence)), entry.sequence == sequence,
+      let code = OutcomeCode(rawValue: UInt8(truncatingIfNeeded: entry.minorUnits))
+    else { return nil }
+    let party = PaymentParty(rawValue: UInt8(truncatingIfNeeded: entry.minorUnits >> 8))
+    return Rejection(code, of: party)
+  }
+}
+
+/// When the operations of the log were made, as of one moment of the ledger. Any thread can read
+/// it; that reads files.
+package struct LedgerTimes: Sendable {
+  fileprivate let storage: any DerivedFileStorage
+  fileprivate let sealed: [SealedResults]
+  fileprivate let open: [TimeStretch]
+
+  /// All events in ranges, each with the certainty that all its operations have at `time`; nil
+  /// where they may differ.
+  package func ranges(
+    at time: Int64
+  ) throws(DerivedFileProblem) -> [(events: ClosedRange<EventSequence>, is: MomentCertainty?)] {
+    var ranges: [(events: ClosedRange<EventSequence>, is: MomentCertainty?)] = []
+    func take(_ stretch: TimeStretch) {
+      let certainty = stretch.certainty(at: time)
+      guard let last = ranges.last, last.is == certainty else {
+        return ranges.append((stretch.events, certainty))
+      }
+      ranges[ranges.count - 1].events = last.events.lowerBound...stretch.events.upperBound
+    }
+    for segment in sealed {
+      let isUniform = segment.facts.times.certainty(at: time) != nil
+      for stretch in isUniform ? [segment.facts.times] : try segment.stretches(in: storage) {
+        take(stretch)
+      }
+    }
+    for stretch in open { take(stretch) }
+    return ranges
+  }
+
+  /// Events that include all operations with a corrected time from `from` on and before `to`; nil
+  /// if there is no such operation.
+  package func events(
+    from: Int64?, to: Int64?
+  ) throws(DerivedFileProblem) -> ClosedRange<EventSequence>? {
+    func overlaps(_ stretch: TimeStretch) -> Bool {
+      stretch.correctedMax >= from ?? .min && stretch.correctedMin < to ?? .max
+    }
+    var first = open.first(where: overlaps)?.events
+    var last = open.last(where: overlaps)?.events
+    if let segment = sealed.first(where: { overlaps($0.facts.times) }) {
+      first = try segment.stretches(in: storage).first(where: overlaps)?.events ?? segment.events
+    }
+    if last == nil, let segment = sealed.last(where: { overlaps($0.facts.times) }) {
+      last = try segment.stretches(in: storage).last(where: overlaps)?.events ?? segment.events
+    }
+    guard let first, let last else { return nil }
+    return first.lowerBound...last.upperBound
+  }
+}
+
+extension LedgerState {
+  /// The entries of an account, to be read at `positions`, which ascend. Nil if the account does
+  /// not exist, or if this ledger keeps no results.
+  package func history(of key: AccountKey, at positions: [EntryPosition]) -> AccountHistory? {
+    guard let number = accounts.find(key.name, key.currency) else { return nil }
+    return AccountHistory(results, key: number + 1, at: positions)
+  }
+
+  /// The rejections, to be read at `sequences`, which ascend. Nil if this ledger keeps no results.
+  package func rejections(at sequences: [EventSequence]) -> RejectionHistory? {
+    AccountHistory(results, key: LedgerResults.rejectionsKey, at: sequences.map { .sequence($0) })
+      .map(RejectionHistory.init)
+  }
+
+  /// The times of the operations; nil if this ledger keeps no results.
+  package var times: LedgerTimes? {
+    results.storage.map {
+      LedgerTimes(storage: $0, sealed: results.sealed, open: results.stretches)
+    }
+  }
+}

@@ -1,0 +1,127 @@
+import Bytes
+import HybridTime
+
+/// The entries and rejections of all events: of the open segment in memory, and of each earlier one
+/// in a file (<doc:SegmentResults>).
+struct LedgerResults: ~Copyable {
+  /// The key of the rows with rejections. That of an account is its number + 1.
+  static let rejectionsKey = 0
+
+  /// Where the files are; nil if this ledger keeps no results.
+  var storage: (any DerivedFileStorage)? {
+    didSet { isKept = storage != nil }
+  }
+  /// Whether there is a storage. The loops over events ask this.
+  private(set) var isKept = false
+  /// The segments with events that have ended, in order.
+  var sealed: [SealedResults] = []
+  /// Those among them that may not be in files yet.
+  private var unwritten: [SealedResults] = []
+  /// The links of each key from the end of ``sealed``; keys beyond it have none.
+  var links = FlatStorage<SegmentLinks>()
+  /// The rows of the open segment.
+  var rows = OpenRows()
+  /// The stretches of the open segment.
+  var stretches: [TimeStretch] = []
+  /// The sums of the open segment's rows with rejections. Only their number means something.
+  var rejectionSums = AccountSums()
+
+  func copy() -> LedgerResults {
+    var copy = LedgerResults()
+    (copy.storage, copy.sealed, copy.unwritten) = (storage, sealed, unwritten)
+    copy.links = links.copy()
+    copy.rows = rows.copy()
+    copy.stretches = stretches
+    return copy
+  }
+
+  func links(of key: Int) -> SegmentLinks { key < links.count ? links[key] : SegmentLinks() }
+
+  /// The rows of the open segment with a key. Valid until the next change.
+  func chain(_ key: Int) -> RowChain {
+    RowChain(buffer: UnsafeRawBufferPointer(rows.bytes.elements), last: rows.lastRow(key))
+  }
+
+  /// Notes a rejection as an entry whose amount is its code, with its party above eight bits.
+  mutating func add(_ rejection: Rejection, at sequence: EventSequence) {
+    let units = Int64(rejection.code.rawValue) | Int64(rejection.party?.rawValue ?? 0) << 8
+    rejectionSums.post(.credit, units)
+    rows.reserve(keyCount: Self.rejectionsKey + 1)
+    rows.add(
+      Entry(sums: rejectionSums, sequence: sequence, minorUnits: units, side: .credit),
+      key: Self.rejectionsKey)
+  }
+
+  /// Notes the times of a batch's operations. Precondition: its records have been decoded.
+  mutating func noteTimes(of batch: BatchContext, _ records: borrowing RawSpan) {
+    guard batch.count > 0 else { return }
+    let first = batch.firstSequence
+    var stretch = TimeStretch(first...EventSequence(first.rawValue + batch.count - 1))
+    for run in (try? StampRun.all(in: records)) ?? [] {
+      stretch.take(run.first, batchStamp: batch.stamp)
+    }
+    if let last = stretches.last,
+      first.rawValue - last.events.lowerBound.rawValue < TimeStretch.eventCountMin
+    {
+      stretches[stretches.count - 1].join(stretch)
+    } else {
+      stretches.append(stretch)
+    }
+  }
+
+  /// Ends the open segment, and begins to write its file. `digest`: the ledger's digest now.
+  mutating func endSegment(digest: Digest256) {
+    guard let storage, var times = stretches.first else { return }
+    for stretch in stretches { times.join(stretch) }
+    let number = sealed.count + 1
+    while links.count < rows.tails.count { links.append(SegmentLinks()) }
+    var keys: [UnwrittenResults.Key] = []
+    keys.reserveCapacity(rows.keys.count)
+    for key in rows.sortedKeys {
+      keys.append(
+        UnwrittenResults.Key(
+          key: key, lastRow: rows.lastRow(key), links: links[key].seen(from: number)))
+      links[key] = links[key].adding(number)
+    }
+    let segment = SealedResults(
+      SegmentFacts(number: number, times: times, digest: digest),
+      unwritten: UnwrittenResults(rows.takeBytes(), keys: keys, stretches: stretches))
+    (stretches, rejectionSums) = ([], AccountSums())
+    sealed.append(segment)
+    unwritten.removeAll(where: \.isWritten)
+    // One whose file could not be written is tried again.
+    let retried = unwritten.first
+    unwritten.append(segment)
+    storage.beside {
+      segment.write(to: storage)
+      retried?.write(to: storage)
+    }
+  }
+
+  /// Returns when the files of all ended segments are written, or have failed.
+  func finishWriting() {
+    guard let storage else { return }
+    for segment in unwritten { segment.write(to: storage) }
+  }
+}
+
+extension LedgerState {
+  /// From now on, keeps the results of every segment in `storage`.
+  ///
+  /// Returns false if this ledger has events without results, or if files are missing. Then it must
+  /// not be used: a replay makes them.
+  package mutating func keepResults(in storage: any DerivedFileStorage) -> Bool {
+    let (present, last) = (Set(storage.ranges()), results.stretches.last?.events.upperBound)
+    guard last ?? results.sealed.last?.events.upperBound ?? .zero == lastSequence,
+      results.sealed.allSatisfy({ present.contains($0.events) })
+    else { return false }
+    results.storage = storage
+    return true
+  }
+
+  /// Ends the results of the open segment, which the next batch would do by itself.
+  package mutating func endSegment() { results.endSegment(digest: digest) }
+
+  /// Memory of the results of the open segment, bytes.
+  package var openResultsByteCount: Int { results.rows.bytes.count }
+}

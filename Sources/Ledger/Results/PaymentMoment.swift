@@ -1,0 +1,76 @@
+package import HybridTime
+
+/// When a payment was made, as far as stamps prove it.
+///
+/// The interval of a stamp is a proof only if its clock was synchronized or in holdover, and was
+/// measured against cluster time or a time server. Any other payment was made no later than its
+/// batch was closed: if the batch's own stamp is a proof, the end of that stamp's interval is the
+/// payment's latest time. There is then no earliest time, because the hybrid time rests on the same
+/// clock as the stamp.
+package struct PaymentMoment: Hashable, Sendable {
+  /// What proves ``latest``.
+  package enum Proof: String, Sendable {
+    /// The payment's own stamp.
+    case stamp
+    /// The stamp with which the leader closed the payment's batch.
+    case batchStamp = "batch_stamp"
+    /// Neither stamp is a proof.
+    case none
+  }
+
+  /// Lower limit of the payment's time, nanoseconds since 1970; nil if none is proven.
+  package let earliest: Int64?
+  /// Upper limit of the payment's time, nanoseconds since 1970; nil if none is proven.
+  package let latest: Int64?
+  /// The source of ``latest``.
+  package let proof: Proof
+  /// The time scale of both limits; nil if none is proven.
+  package let reference: ClockReference?
+
+  /// The moment of a payment with `stamp` in a batch that was closed at `batchStamp`.
+  init(_ stamp: Stamp, batchStamp: Stamp) {
+    if stamp.provesTime {
+      earliest = stamp.earliestNanoseconds
+      latest = stamp.latestNanoseconds
+      proof = .stamp
+      reference = stamp.reading.reference
+    } else if batchStamp.provesTime {
+      earliest = nil
+      latest = batchStamp.latestNanoseconds
+      proof = .batchStamp
+      reference = batchStamp.reading.reference
+    } else {
+      earliest = nil
+      latest = nil
+      proof = .none
+      reference = nil
+    }
+  }
+
+  /// Whether the payment was made before or after `time`, nanoseconds since 1970.
+  package func certainty(at time: Int64) -> MomentCertainty {
+    guard let latest else { return .undatable }
+    if latest <= time { return .certain }
+    if let earliest, earliest > time { return .after }
+    return .astride
+  }
+}
+
+/// Whether a payment was made before or after the requested time.
+package enum MomentCertainty: String, Sendable {
+  /// It was made at or before that time.
+  case certain
+  /// It was made after that time.
+  case after
+  /// That time lies within the payment's interval.
+  case astride
+  /// No stamp proves anything about its time.
+  case undatable
+}
+
+extension Stamp {
+  /// Whether its interval proves something about the time of its reference.
+  package var provesTime: Bool {
+    reading.reference != .local && (reading.status == .synchronized || reading.status == .holdover)
+  }
+}

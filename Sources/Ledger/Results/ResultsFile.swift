@@ -1,0 +1,242 @@
+import Bytes
+
+/// What a segment has of an account at a position.
+enum RowLookup {
+  /// The last row that begins by the position.
+  case found([Entry])
+  /// All its entries there come later.
+  case earlier(SegmentLinks)
+  /// It has no entries there.
+  case absent
+}
+
+/// The results of one segment in a file (<doc:SegmentResults>). Every byte that is used has been
+/// checked.
+struct ResultsFile {
+  static let pageByteCount = 4096
+  /// Where a page has its check.
+  static let checkOffset = pageByteCount - 8
+  /// "SPRESULT" as a little-endian word.
+  private static let magic: UInt64 = 0x544c_5553_4552_5053
+  private static let version: UInt64 = 1
+  private static let trailerByteCount = 5 * 8
+
+  private let file: any DerivedFile
+  private let segment: SegmentFacts
+  private let pageCount: UInt64
+  private let stretchCount: Int
+
+  /// Opens the results of a segment. Throws if the file has others.
+  init(_ file: any DerivedFile, of segment: SegmentFacts) throws(DerivedFileProblem) {
+    (self.file, self.segment) = (file, segment)
+    let size = try file.size()
+    guard size >= Self.trailerByteCount else { throw .damaged }
+    let trailer = try file.bytes(at: size - UInt64(Self.trailerByteCount), Self.trailerByteCount)
+    let counts = trailer.withUnsafeBytes {
+      (
+        $0.loadUnaligned(fromByteOffset: 16, as: UInt64.self),
+        $0.loadUnaligned(fromByteOffset: 24, as: UInt32.self)
+      )
+    }
+    (pageCount, stretchCount) = (counts.0, Int(counts.1))
+    guard trailer == Self.trailer(of: segment, pageCount: pageCount, stretchCount: stretchCount)
+    else { throw .damaged }
+  }
+
+  static func trailer(of segment: SegmentFacts, pageCount: UInt64, stretchCount: Int) -> [UInt8] {
+    var writer = ByteWriter()
+    for word in [magic, version, pageCount, UInt64(stretchCount)] { writer.integer(word) }
+    let check = segment.check(writer.bytes.span.bytes, part: .max)
+    writer.integer(check)
+    return writer.bytes
+  }
+
+  /// Reads `count` bytes and the check that follows them.
+  private func checked(part: UInt64, count: Int) throws(DerivedFileProblem) -> [UInt8] {
+    let bytes = try file.bytes(at: part * UInt64(Self.pageByteCount), count + 8)
+    let span = bytes.span.bytes
+    let stored = span.unsafeLoadUnaligned(fromByteOffset: count, as: UInt64.self)
+    guard stored == segment.check(span.extracting(..<count), part: part) else { throw .damaged }
+    return bytes
+  }
+
+  /// The segment's stretches, in order.
+  func stretches() throws(DerivedFileProblem) -> [TimeStretch] {
+    let bytes = try checked(part: pageCount, count: stretchCount * TimeStretch.byteCount)
+    var (reader, stretches) = (ByteReader(0..<bytes.count), [TimeStretch]())
+    do throws(DecodeError) {
+      for _ in 0..<stretchCount {
+        stretches.append(try TimeStretch(from: &reader, in: bytes.span.bytes))
+      }
+    } catch { throw .damaged }
+    return stretches
+  }
+
+  /// Finds a row by bisection over the pages.
+  func row(key: Int, at position: EntryPosition) throws(DerivedFileProblem) -> RowLookup {
+    // The number of pages whose first row is at or before the place that is searched.
+    var pages = 0..<pageCount
+    while !pages.isEmpty {
+      let middle = pages.lowerBound + UInt64(pages.count / 2)
+      var isBefore = false
+      try visitRows(page: middle) { found, _, row, _ in
+        isBefore = found < key || found == key && row.begins(by: position)
+        return false
+      }
+      pages = isBefore ? middle + 1..<pages.upperBound : pages.lowerBound..<middle
+    }
+    var result = RowLookup.absent
+    // The first row of the key may begin the next page.
+    for page in max(pages.lowerBound, 1) - 1..<min(pages.lowerBound + 1, pageCount) {
+      guard case .absent = result else { break }
+      try visitRows(page: page) { found, links, row, entries in
+        guard found == key else { return found < key }
+        if row.begins(by: position) {
+          result = .found(entries())
+          return true
+        }
+        if case .absent = result { result = .earlier(links) }
+        return false
+      }
+    }
+    return result
+  }
+
+  /// Calls `visit` with the key, the links, the head and the entries of each row of a page, until
+  /// it returns false.
+  private func visitRows(
+    page: UInt64, _ visit: (Int, SegmentLinks, EntryRow, () -> [Entry]) -> Bool
+  ) throws(DerivedFileProblem) {
+    let bytes = try checked(part: page, count: Self.checkOffset)
+    var (reader, key) = (ByteReader(0..<Self.checkOffset), -1)
+    do throws(DecodeError) {
+      while !reader.isAtEnd, case let step = try reader.varint(in: bytes.span.bytes), step > 0 {
+        key &+= Int(truncatingIfNeeded: step)
+        let links = try SegmentLinks(from: segment.number, &reader, in: bytes.span.bytes)
+        guard links[0] < segment.number else { throw .invalidField("results.link", offset: 0) }
+        let start = reader.offset
+        let row = try EntryRow(from: &reader, in: bytes.span.bytes)
+        try row.read(&reader, in: bytes.span.bytes) { _ in }
+        let range = start..<reader.offset
+        let entries = { (try? EntryRow.entries(bytes.span.bytes.extracting(range))) ?? [] }
+        guard visit(key, links, row, entries) else { return }
+      }
+    } catch { throw .damaged }
+  }
+}
+
+/// Writes a ``ResultsFile``.
+struct ResultsWriter: ~Copyable {
+  /// Bytes that are written at once.
+  private static let pieceByteCount = 256 << 10
+  /// Room that a new row needs: key, links, head, one entry and its end.
+  private static let rowByteCountMax = 10 + 41 + EntryRow.headByteCountMax + 20 + 1
+
+  private let file: any DerivedFile
+  private let segment: SegmentFacts
+  private let page = UnsafeMutableRawBufferPointer.allocate(
+    byteCount: ResultsFile.pageByteCount, alignment: 16)
+  private var used = 0
+  private var pageCount: UInt64 = 0
+  /// The key of the page's last row; -1 if it has none.
+  private var lastKey = -1
+  private var lastSequence = EventSequence.zero
+  private var links = ByteWriter()
+  private var piece = ByteWriter()
+  private var offset: UInt64 = 0
+  private var failure: DerivedFileProblem?
+
+  init(_ file: any DerivedFile, of segment: SegmentFacts) {
+    (self.file, self.segment) = (file, segment)
+  }
+
+  deinit { page.deallocate() }
+
+  /// Writes the entries with a key. Keys ascend.
+  mutating func write(key: Int, _ earlier: SegmentLinks, _ rows: RowChain) {
+    links.bytes.removeAll(keepingCapacity: true)
+    earlier.encode(from: segment.number, into: &links)
+    rows.forEach { add($0, key: key) }
+  }
+
+  @inline(__always)
+  private mutating func add(_ entry: Entry, key: Int) {
+    var step = RowOutput.step(entry.sequence.rawValue &- lastSequence.rawValue, entry.side)
+    if key != lastKey || used + 21 > ResultsFile.checkOffset {
+      beginRow(entry, key: key)
+      step = RowOutput.step(0, entry.side)
+    }
+    guard let start = page.baseAddress else { return }
+    var output = RowOutput(start + used)
+    output.entry(step: step, entry)
+    (used, lastSequence) = (output.next - start, entry.sequence)
+  }
+
+  private mutating func beginRow(_ entry: Entry, key: Int) {
+    if lastKey >= 0 {
+      page[used] = 0
+      used += 1
+    }
+    if used + Self.rowByteCountMax > ResultsFile.checkOffset { finishPage() }
+    guard let start = page.baseAddress else { return }
+    var output = RowOutput(start + used)
+    output.varint(UInt64(key - lastKey))
+    used = output.next - start
+    UnsafeMutableRawBufferPointer(rebasing: page[used...]).copyBytes(from: links.bytes)
+    output = RowOutput(start + used + links.count)
+    output.head(entry)
+    (used, lastKey) = (output.next - start, key)
+  }
+
+  private mutating func finishPage() {
+    UnsafeMutableRawBufferPointer(rebasing: page[used...]).initializeMemory(
+      as: UInt8.self, repeating: 0)
+    append(UnsafeRawBufferPointer(rebasing: page[..<ResultsFile.checkOffset]))
+    (used, lastKey, pageCount) = (0, -1, pageCount + 1)
+    if piece.count >= Self.pieceByteCount { flush() }
+  }
+
+  /// Appends the next part with its check.
+  private mutating func append(_ part: UnsafeRawBufferPointer) {
+    piece.append(contentsOf: part)
+    piece.integer(segment.check(part.bytes, part: pageCount))
+  }
+
+  private mutating func flush() {
+    let (file, offset) = (file, offset)
+    failure =
+      failure
+      ?? piece.bytes.withUnsafeBytes { bytes in
+        do throws(DerivedFileProblem) { try file.write(bytes, at: offset) } catch { return error }
+        return nil
+      }
+    self.offset += UInt64(piece.count)
+    piece.bytes.removeAll(keepingCapacity: true)
+  }
+
+  /// Writes the stretches and the trailer, and makes the file durable.
+  consuming func finish(_ stretches: [TimeStretch]) throws(DerivedFileProblem) {
+    if lastKey >= 0 { finishPage() }
+    var times = ByteWriter()
+    for stretch in stretches { stretch.encode(into: &times) }
+    times.bytes.withUnsafeBytes { append($0) }
+    piece.append(
+      contentsOf: ResultsFile.trailer(
+        of: segment, pageCount: pageCount, stretchCount: stretches.count))
+    flush()
+    if let failure { throw failure }
+    try file.sync()
+  }
+}
+
+extension DerivedFile {
+  fileprivate func bytes(at offset: UInt64, _ count: Int) throws(DerivedFileProblem) -> [UInt8] {
+    var bytes = [UInt8](repeating: 0, count: count)
+    let failure = bytes.withUnsafeMutableBytes { buffer -> DerivedFileProblem? in
+      do throws(DerivedFileProblem) { try read(at: offset, into: buffer) } catch { return error }
+      return nil
+    }
+    if let failure { throw failure }
+    return bytes
+  }
+}

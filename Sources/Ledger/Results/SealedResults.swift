@@ -1,0 +1,126 @@
+import Bytes
+import Synchronization
+
+/// What a ledger keeps in memory of a segment that has ended.
+struct SegmentFacts: Sendable {
+  /// Its number among the segments with events, from 1.
+  let number: Int
+  /// Its events, and when they were made.
+  let times: TimeStretch
+  /// The ledger's digest after it.
+  let digest: Digest256
+
+  /// The check of a part of its file: the first eight bytes of SHA-256 over the digest, the part's
+  /// number and its bytes. So no part of another file, or from another place, passes.
+  func check(_ bytes: borrowing RawSpan, part: UInt64) -> UInt64 {
+    var hasher = Digest256Hasher()
+    hasher.update(digest)
+    withUnsafeBytes(of: part.littleEndian) { hasher.update($0) }
+    hasher.update(bytes)
+    return hasher.finalize().withBytes { $0.loadUnaligned(as: UInt64.self) }
+  }
+}
+
+/// The results of a segment before they are in a file.
+///
+/// `@unchecked Sendable`: nothing changes it after its creation.
+final class UnwrittenResults: @unchecked Sendable {
+  /// A key with rows: the offset of its last one, and its links.
+  struct Key {
+    let key: Int
+    let lastRow: Int
+    let links: SegmentLinks
+  }
+
+  private let bytes: FlatStorage<UInt8>
+  /// Ascending.
+  private let keys: [Key]
+  let stretches: [TimeStretch]
+
+  init(_ bytes: consuming FlatStorage<UInt8>, keys: [Key], stretches: [TimeStretch]) {
+    self.bytes = bytes
+    self.keys = keys
+    self.stretches = stretches
+  }
+
+  private func rows(_ key: Key) -> RowChain {
+    RowChain(buffer: UnsafeRawBufferPointer(bytes.elements), last: key.lastRow)
+  }
+
+  func row(key: Int, at position: EntryPosition) -> RowLookup {
+    let place = partition(keys.count) { keys[$0].key < key }
+    guard place < keys.count, keys[place].key == key else { return .absent }
+    guard let row = withExtendedLifetime(self, { rows(keys[place]).rows(for: [position]).first })
+    else { return .earlier(keys[place].links) }
+    let bytes = row.bytes
+    return .found((try? EntryRow.entries(bytes.span.bytes)) ?? [])
+  }
+
+  func write(to file: any DerivedFile, of segment: SegmentFacts) throws(DerivedFileProblem) {
+    var writer = ResultsWriter(file, of: segment)
+    for key in keys { writer.write(key: key.key, key.links, rows(key)) }
+    try writer.finish(stretches)
+  }
+}
+
+/// The results of a segment that has ended: in memory until their file is complete. Any thread may
+/// read them.
+final class SealedResults: Sendable {
+  let facts: SegmentFacts
+  private let unwritten: Mutex<UnwrittenResults?>
+  /// Locked while the file is written.
+  private let writing = Mutex(())
+
+  init(_ facts: SegmentFacts, unwritten: UnwrittenResults? = nil) {
+    self.facts = facts
+    self.unwritten = Mutex(unwritten)
+  }
+
+  var events: ClosedRange<EventSequence> { facts.times.events }
+  var isWritten: Bool { unwritten.withLock { $0 == nil } }
+
+  /// Writes the file unless it is there, and returns when that is over, whoever does it. After a
+  /// failure the results stay in memory.
+  func write(to storage: any DerivedFileStorage) {
+    writing.withLock { _ in
+      guard let results = unwritten.withLock({ $0 }) else { return }
+      do throws(DerivedFileProblem) {
+        // A replay finds the files of the run before it.
+        if (try? ResultsFile(storage.open(events), of: facts)) == nil {
+          try results.write(to: try storage.create(events), of: facts)
+          try storage.complete(events)
+        }
+        unwritten.withLock { $0 = nil }
+      } catch {
+        storage.remove(events)
+        storage.failed(error)
+      }
+    }
+  }
+
+  func row(
+    key: Int, at position: EntryPosition, in storage: any DerivedFileStorage
+  ) throws(DerivedFileProblem) -> RowLookup {
+    if let results = unwritten.withLock({ $0 }) { return results.row(key: key, at: position) }
+    return try read(storage) { file throws(DerivedFileProblem) in
+      try file.row(key: key, at: position)
+    }
+  }
+
+  func stretches(in storage: any DerivedFileStorage) throws(DerivedFileProblem) -> [TimeStretch] {
+    if let results = unwritten.withLock({ $0 }) { return results.stretches }
+    return try read(storage) { file throws(DerivedFileProblem) in try file.stretches() }
+  }
+
+  private func read<Value>(
+    _ storage: any DerivedFileStorage, _ body: (ResultsFile) throws(DerivedFileProblem) -> Value
+  ) throws(DerivedFileProblem) -> Value {
+    do throws(DerivedFileProblem) {
+      return try body(ResultsFile(storage.open(events), of: facts))
+    } catch {
+      // Without the file, the next start replays the segment and writes it again.
+      if error == .damaged { storage.remove(events) }
+      throw error
+    }
+  }
+}

@@ -1,0 +1,70 @@
+import Bytes
+import HybridTime
+
+/// When the operations among successive events were made. A search by time skips or takes such a
+/// stretch as a whole, and reads the log only where that is not possible.
+struct TimeStretch: Hashable, Sendable {
+  /// A stretch ends with the batch that gives it so many events.
+  static let eventCountMin: UInt64 = 1024
+  static let byteCount = 49
+
+  /// Its events.
+  private(set) var events: ClosedRange<EventSequence>
+  /// Extremes of the corrected times, nanoseconds since 1970.
+  private(set) var correctedMin = Int64.max
+  private(set) var correctedMax = Int64.min
+  /// Extremes of the ``PaymentMoment``s; an end that is not proven counts as infinite.
+  private var earliestMin = Int64.max
+  private var latestMax = Int64.min
+  /// Whether any operation's time is proven.
+  private var hasProof = false
+
+  init(_ events: ClosedRange<EventSequence>) { self.events = events }
+
+  /// Takes the stamp of operations in a batch that was closed at `batchStamp`.
+  mutating func take(_ stamp: Stamp, batchStamp: Stamp) {
+    let moment = PaymentMoment(stamp, batchStamp: batchStamp)
+    correctedMin = min(correctedMin, stamp.correctedNanoseconds)
+    correctedMax = max(correctedMax, stamp.correctedNanoseconds)
+    earliestMin = min(earliestMin, moment.earliest ?? .min)
+    latestMax = max(latestMax, moment.latest ?? .max)
+    hasProof = hasProof || moment.proof != .none
+  }
+
+  /// Adds the stretch that follows.
+  mutating func join(_ next: TimeStretch) {
+    events = events.lowerBound...max(events.upperBound, next.events.upperBound)
+    correctedMin = min(correctedMin, next.correctedMin)
+    correctedMax = max(correctedMax, next.correctedMax)
+    earliestMin = min(earliestMin, next.earliestMin)
+    latestMax = max(latestMax, next.latestMax)
+    hasProof = hasProof || next.hasProof
+  }
+
+  /// The certainty that all its operations have at `time`; nil if they may differ.
+  func certainty(at time: Int64) -> MomentCertainty? {
+    if latestMax == .max { return hasProof ? nil : .undatable }
+    return latestMax <= time ? .certain : earliestMin > time ? .after : nil
+  }
+
+  func encode(into writer: inout ByteWriter) {
+    writer.integer(events.lowerBound.rawValue)
+    writer.integer(events.upperBound.rawValue)
+    for time in [correctedMin, correctedMax, earliestMin, latestMax] { writer.integer(time) }
+    writer.integer(UInt8(hasProof ? 1 : 0))
+  }
+
+  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    let first = try reader.integer(UInt64.self, in: bytes)
+    let last = try reader.integer(UInt64.self, in: bytes)
+    guard first >= 1, first <= last, last <= LedgerState.sequenceMax.rawValue else {
+      throw .invalidField("results.events", offset: reader.offset)
+    }
+    events = EventSequence(first)...EventSequence(last)
+    correctedMin = try reader.integer(Int64.self, in: bytes)
+    correctedMax = try reader.integer(Int64.self, in: bytes)
+    earliestMin = try reader.integer(Int64.self, in: bytes)
+    latestMax = try reader.integer(Int64.self, in: bytes)
+    hasProof = try reader.isPresent(in: bytes)
+  }
+}

@@ -1,0 +1,153 @@
+import Bytes
+import Glibc
+import HybridTime
+import Ledger
+import LedgerModel
+import Testing
+
+@Suite struct ResultsTests {
+  /// Applies batches until there are `count` events. One in `segmentOdds` begins a segment.
+  private func fill(
+    _ pair: inout LedgerAndModel, _ batches: inout RandomBatches, to count: Int,
+    segmentOdds: Int, batchCountMax: Int = 60
+  ) throws {
+    while pair.model.events.count < count {
+      let starts = Int.random(in: 0..<segmentOdds, using: &batches.random) == 0
+      try pair.apply(try batches.next(countMax: batchCountMax), startsSegment: starts)
+    }
+  }
+
+  private func pair(seed: UInt64, _ files: IDFilesInMemory) -> LedgerAndModel {
+    var pair = LedgerAndModel(seed: seed)
+    let isKept = pair.ledger.keepResults(in: files)
+    #expect(isKept)
+    return pair
+  }
+
+  /// Reads pages, sums in the past and rejections, and compares them with the model.
+  private func compareHistories(
+    _ pair: borrowing LedgerAndModel, _ random: inout SeededGenerator
+  ) throws {
+    let (model, seed) = (pair.model, pair.seed)
+    for key in model.accounts.keys.sorted().shuffled(using: &random).prefix(30) {
+      let lines = try #require(model.accounts[key]).lines
+      let first = Int.random(in: 0...lines.count, using: &random)
+      let numbers = Array(lines.indices.dropFirst(first).prefix(40))
+      let made = pair.ledger.history(of: key, at: numbers.map { .number(UInt64($0 + 1)) })
+      var history = try #require(made)
+      for number in numbers.reversed() {
+        let entry = try history.lastEntry(by: .number(UInt64(number + 1)))
+        try #require(entry.map(ModelLedger.Line.init) == lines[number], "seed \(seed)")
+      }
+      for _ in 0..<5 {
+        let sequence = UInt64.random(in: 0...UInt64(model.events.count), using: &random)
+        var past = pair.ledger.history(of: key, at: [.sequence(EventSequence(sequence))])
+        let entry = try past?.lastEntry(by: .sequence(EventSequence(sequence)))
+        let expected = lines.last { $0.sequence <= sequence }
+        try #require(entry.map(ModelLedger.Line.init) == expected, "seed \(seed)")
+      }
+    }
+    let sequences = model.events.indices.shuffled(using: &random).prefix(200).sorted()
+      .map { EventSequence(UInt64($0 + 1)) }
+    var rejections = pair.ledger.rejections(at: sequences)
+    for sequence in sequences {
+      let event = try #require(model[sequence])
+      let isRejected = event.code.isRejection && event.code != .idReused
+      let found = try rejections?.rejection(at: sequence)
+      try #require(found == (isRejected ? Rejection(event.code, of: event.party) : nil))
+    }
+  }
+
+  /// `SYNCPAY_OPERATIONS` sets the number of operations.
+  @Test(arguments: [(1, 3, 4), (2, 150, 60)] as [(UInt64, Int, Int)])
+  func `results agree with the model, with ids evicted and snapshots in between`(
+    seed: UInt64, segmentOdds: Int, batchCountMax: Int
+  ) throws {
+    let count = getenv("SYNCPAY_OPERATIONS").flatMap { Int(String(cString: $0)) } ?? 12_000
+    let (files, ids, log) = (IDFilesInMemory(), IDFilesInMemory(), LoggedRecords())
+    var pair = pair(seed: seed, files)
+    var batches = RandomBatches(seed: seed)
+    pair.log = log
+    var isKept = pair.ledger.keep(newest: 100, past: log, ids: ids)
+    for step in 1...4 {
+      try fill(
+        &pair, &batches, to: count * step / 4, segmentOdds: segmentOdds,
+        batchCountMax: batchCountMax)
+      try compareHistories(pair, &batches.random)
+      pair.ledger = try LedgerState(pieces: pair.ledger.image().pieces())
+      isKept = isKept && pair.ledger.keepResults(in: files)
+      isKept = isKept && pair.ledger.keep(newest: 100, past: log, ids: ids)
+    }
+    try compareHistories(pair, &batches.random)
+    try pair.compare()
+    let oldCount = pair.ledger.oldTransactionCount
+    #expect(isKept && oldCount > count / 2 && !files.ranges().isEmpty)
+  }
+
+  private func contents(_ files: IDFilesInMemory) -> [[UInt8]] {
+    files.ranges().map { range in
+      var copy: [UInt8] = []
+      files.change(range) { copy = $0 }
+      return copy
+    }
+  }
+
+  @Test func `the files are equal under any table seed, and after a snapshot`() throws {
+    let all = try [(1, false), (2, true)].map { (seed: UInt64, restarts: Bool) in
+      let files = IDFilesInMemory()
+      var pair = pair(seed: seed, files)
+      var batches = RandomBatches(seed: 7)
+      try fill(&pair, &batches, to: 3_000, segmentOdds: 40)
+      if restarts {
+        pair.ledger = try LedgerState(pieces: pair.ledger.pieces())
+        _ = pair.ledger.keepResults(in: files)
+      }
+      try fill(&pair, &batches, to: 6_000, segmentOdds: 40)
+      return contents(files)
+    }
+    #expect(all[0] == all[1] && all[0].count > 2)
+  }
+
+  @Test func `an entry among a thousand segments takes few reads`() throws {
+    let files = IDFilesInMemory()
+    var pair = pair(seed: 1, files)
+    for number in 0..<1_000 {
+      try pair.apply(records([try draft("p\(number)", "1", "a", "b")]), startsSegment: true)
+    }
+    for number in stride(from: 1, to: 1_000, by: 37) as StrideTo<UInt64> {
+      let before = files.readCount
+      var history = pair.ledger.history(
+        of: AccountKey(name: [0x61], currency: .usd), at: [.number(number)])
+      #expect(try history?.lastEntry(by: .number(number))?.sequence == EventSequence(number))
+      #expect(files.readCount - before < 100)
+    }
+  }
+
+  @Test func `a damaged file gives no wrong entry, and makes a replay necessary`() throws {
+    let files = IDFilesInMemory()
+    var pair = pair(seed: 1, files)
+    for id in ["p", "q"] {
+      try pair.apply(records([try draft(id, "1", "a", "b")]), startsSegment: true)
+    }
+    files.change(try #require(files.ranges().first)) { $0[9] ^= 1 }
+    var history = pair.ledger.history(of: AccountKey(name: [0x61], currency: .usd), at: [])
+    #expect(throws: DerivedFileProblem.damaged) { try history?.lastEntry(by: .number(1)) }
+    var loaded = try LedgerState(pieces: pair.ledger.pieces())
+    let isKept = loaded.keepResults(in: files)
+    #expect(!isKept)
+  }
+
+  @Test func `results that cannot be written are read from memory, and written later`() throws {
+    let files = IDFilesInMemory()
+    var pair = pair(seed: 1, files)
+    var batches = RandomBatches(seed: 1)
+    files.fail(1_000)
+    try fill(&pair, &batches, to: 2_000, segmentOdds: 10)
+    #expect(files.ranges().isEmpty && files.failureCount > 0)
+    try compareHistories(pair, &batches.random)
+    files.fail(0)
+    var loaded = try LedgerState(pieces: pair.ledger.pieces())
+    let isKept = loaded.keepResults(in: files)
+    #expect(isKept)
+  }
+}
