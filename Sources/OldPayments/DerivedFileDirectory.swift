@@ -38,7 +38,8 @@ package final class DerivedFileDirectory<FileSystem: LogFileSystem>: DerivedFile
     self.report = report
   }
 
-  private func name(_ range: ClosedRange<EventSequence>) -> String {
+  /// The path of the file for a range.
+  package func name(_ range: ClosedRange<EventSequence>) -> String {
     "\(path)/\(Self.digits(range.lowerBound))-\(Self.digits(range.upperBound))\(suffix)"
   }
 

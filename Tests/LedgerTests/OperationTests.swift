@@ -103,12 +103,10 @@ func operation(
 
   @Test func `a rehearsal says what will happen, and changes nothing`() throws {
     var ledger = LedgerState(seed: 1)
-    var overlay = Overlay()
     let requests = [Self.open("a", ",'floor':-1"), Self.pay("ab", "1"), Self.pay("ab", "1")]
-    var balances: [[Int128]?] = []
-    for request in requests {
-      let content = try operation(request).content
-      balances.append(try? ledger.rehearse(content, in: &overlay).map(\.sums.balance))
+    let operations = try requests.enumerated().map { try operation($1, id: "\($0)") }
+    let balances = ledger.rehearse(operations).map { step -> [Int128]? in
+      if case .applied(let entries) = step { entries.map(\.sums.balance) } else { nil }
     }
     #expect(balances == [[], [-100, 100], nil])
     let counts = (ledger.accountCount, ledger.currencies.count)

@@ -23,7 +23,7 @@ private let stamp = Stamp(
 
 /// A node with fixed answers.
 struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, AdministrationResource,
-  EvidenceResource, LogResource, MetricsResource
+  EvidenceResource, LogResource, MetricsResource, AccountResource
 {
   var identity = NodeIdentity(
     id: NodeID(1), clusterName: "loopback", rules: PaymentRules(), names: MemberNames())
@@ -280,7 +280,7 @@ private let membersText =
     node.identity.requestPaymentsMax = 2
     let cases: [(String, BodyContent, Int, String)] = [
       ("", .json, 400, "body_empty"), ("[]", .json, 400, "body_empty"),
-      ("\n \n", .jsonLines, 400, "body_empty"), (Self.payment, .json, 400, "body_not_array"),
+      ("\n \n", .jsonLines, 400, "body_empty"), ("7", .json, 400, "body_not_array"),
       ("[\(Self.payment)", .json, 400, "json_invalid"),
       ("[\(Self.payment)]x", .json, 400, "json_invalid"),
       ("[1,2,3]", .json, 413, "too_many_payments"),

@@ -116,6 +116,7 @@ private func balances(_ query: String) -> Result<BalanceQuery, HTTPProblem> {
   {
     for endpoint in EndpointTable.all {
       let target = endpoint.path.replacing("{id}", with: "txn%5F1/2").replacing("{name}", with: "x")
+        .replacing("{account}", with: "x")
       for method in endpoint.methods {
         let found = try EndpointTable.find(method: method, target: target + "?a=1&b")
         #expect(found.endpoint.path == endpoint.path && found.endpoint.method == endpoint.method)
@@ -123,7 +124,7 @@ private func balances(_ query: String) -> Result<BalanceQuery, HTTPProblem> {
         #expect(
           found.name
             == (endpoint.path.contains("{id}")
-              ? "txn_1/2" : endpoint.path.contains("{name}") ? "x" : ""))
+              ? "txn_1/2" : endpoint.path.contains("{") ? "x" : ""))
       }
     }
   }

@@ -56,6 +56,8 @@ struct LedgerCheck: ~Copyable {
   private var membersReference: MembersReference?
   private let complete: () -> LedgerState
   private let directory: String
+  /// The results that the node keeps beside the log; nil if it has none.
+  let results: ComparedResults?
   private let marking: Set<LogIndex>
   /// The segments that were begun, each with its last batch that was applied.
   private var applied: [(segment: ScannedSegment, last: LogIndex)] = []
@@ -68,10 +70,12 @@ struct LedgerCheck: ~Copyable {
   /// checkpoints cover.
   init(
     _ state: consuming LedgerState, directory: String, marking: Set<LogIndex>,
-    complete: @escaping () -> LedgerState
+    results: ComparedResults?, complete: @escaping () -> LedgerState
   ) {
     self.state = state
+    self.results = results
     (self.directory, self.marking, self.complete) = (directory, marking, complete)
+    if let results { _ = self.state.keepResults(in: results) }
   }
 
   /// The ledger's digest.
@@ -148,6 +152,7 @@ struct LedgerCheck: ~Copyable {
   /// fails.
   private mutating func rebuildWithAllIDs() throws(LogError) -> LogFault? {
     state = complete()
+    if let results { _ = state.keepResults(in: results) }
     membersReference = nil
     var part = ReadPart()
     for (segment, last) in applied {

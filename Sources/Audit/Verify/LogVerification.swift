@@ -38,6 +38,8 @@ package struct LogVerification: Sendable {
   package var lastTerm: Term { before?.lastTerm ?? .zero }
   /// The first fault.
   package internal(set) var fault: LogFault?
+  /// The first file of segment results that differs from the replay.
+  package private(set) var resultsFault: LogFault?
   /// Why the log could not be read completely.
   package private(set) var failure: String?
   /// Whether ``failure`` is a frame or a record of a newer version.
@@ -162,6 +164,7 @@ package struct LogVerification: Sendable {
       ? LedgerCheck(
         LedgerState(for: eventCount, recentIDCount: recentIDCount, seed: files.hashSeed),
         directory: directory, marking: marking,
+        results: ComparedResults(ofLog: directory, in: files),
         complete: { LedgerState(for: eventCount, of: past, in: files) }) : nil
     self = VerificationPipeline(self, in: files, scanner, isLedger: isLedger, rebuilding: ledger)
       .run(CheckedParts(ids, after: self, scanner, marking: marking, meter))
@@ -219,6 +222,7 @@ package struct LogVerification: Sendable {
   mutating func finish(_ ledger: borrowing LedgerCheck) {
     guard !isStopped else { return }
     (ledgerDigest, members) = (ledger.digest, ledger.members)
+    resultsFault = ledger.results?.fault
   }
 
   private mutating func stop(at error: LogError) {

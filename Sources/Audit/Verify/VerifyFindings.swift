@@ -24,7 +24,7 @@ extension VerifyReport {
   /// What is wrong with a node; nil if nothing is.
   private func clause(_ node: NodeVerification) -> String? {
     guard let fault = node.fault else { return nil }
-    if fault == node.backupFault || fault == node.originals?.fault {
+    if [node.backupFault, node.originals?.fault, node.log?.resultsFault].contains(fault) {
       return "\(fault.path): \(fault.reason)"
     }
     let isJournal = fault == node.journal?.fault

@@ -112,7 +112,8 @@ package struct NodeVerification: Sendable {
 
   /// The first fault. Damage takes precedence over missing parts.
   package var fault: LogFault? {
-    let faults = [log?.fault, journal?.fault, originals?.fault, backupFault].compactMap { $0 }
+    let faults = [log?.fault, journal?.fault, originals?.fault, backupFault, log?.resultsFault]
+      .compactMap { $0 }
     return faults.first { !$0.isCut } ?? faults.first
   }
   /// Why some files could not be read.

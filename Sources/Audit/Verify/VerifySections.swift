@@ -68,7 +68,9 @@ extension VerifyReport: Report {
     }
     if let fault = node.originals?.fault { lines.append(line(fault, fault.sentence)) }
     lines += (node.originals?.notes ?? []).map { "note: \($0)" }
-    if let fault = node.backupFault { lines.append(line(fault, "\(fault.path): \(fault.reason)")) }
+    for case let fault? in [node.backupFault, node.log?.resultsFault] {
+      lines.append(line(fault, "\(fault.path): \(fault.reason)"))
+    }
     return lines
   }
 
@@ -174,7 +176,10 @@ extension Divergence: JSONObject {
 
 extension NodeVerification: JSONObject {
   package var json: JSONMembers {
-    ["directory": label, "failures": failures, "backup_fault": backupFault]
+    [
+      "directory": label, "failures": failures, "backup_fault": backupFault,
+      "results_fault": log?.resultsFault,
+    ]
       + (log.map { ["log": $0] } ?? [:]) + (journal.map { ["journal": $0] } ?? [:])
       + (originals.map { ["originals": $0] } ?? [:])
   }

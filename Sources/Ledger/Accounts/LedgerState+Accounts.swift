@@ -25,41 +25,44 @@ extension LedgerState {
     currencies.filter { accounts.find(name, $0) != nil }.sorted()
   }
 
-  /// Up to `limit` accounts with a prefix that follow `cursor`, ascending, of one currency if that
-  /// is not nil. `next` is the cursor for the rest; nil at the end.
+  /// Up to `limit` accounts with one of the prefixes that follow `cursor`, ascending, of one
+  /// currency if that is not nil. `next` is the cursor for the rest; nil at the end.
   ///
-  /// Looks at `visitedCountMax` accounts at most, so a page may be short. See
-  /// ``arrangeAccounts(atMost:)``.
+  /// Looks at `visitedCountMax` accounts at most, so a page may be short. Precondition: the
+  /// prefixes ascend, and none begins another. See ``arrangeAccounts(atMost:)``.
   package mutating func accounts(
-    prefix: [UInt8], currency: Currency?, after cursor: AccountKey?, limit: Int,
+    prefixes: [[UInt8]], currency: Currency?, after cursor: AccountKey?, limit: Int,
     visitedCountMax: Int = 100_000
   ) -> (accounts: [(key: AccountKey, state: AccountState)], next: AccountKey?) {
     _ = accounts.arrange(atMost: .max)
     var page: [(key: AccountKey, state: AccountState)] = []
     var (visitedCount, last, next) = (0, 0, AccountKey?.none)
-    accounts.visitInOrder { number in
-      let key = accounts.key(number)
-      return key.name.lexicographicallyPrecedes(prefix) || cursor.map { key <= $0 } ?? false
-    } _: { number in
-      guard accounts.name(number).starts(with: prefix) else { return false }
-      let account = accounts.accounts[number]
-      let isWanted = currency ?? account.currency == account.currency
-      if isWanted && page.count == limit || visitedCount == visitedCountMax {
-        next = accounts.key(last)
-        return false
+    for prefix in prefixes where next == nil {
+      accounts.visitInOrder { number in
+        let key = accounts.key(number)
+        return key.name.lexicographicallyPrecedes(prefix) || cursor.map { key <= $0 } ?? false
+      } _: { number in
+        guard accounts.name(number).starts(with: prefix) else { return false }
+        let account = accounts.accounts[number]
+        let isWanted = currency ?? account.currency == account.currency
+        if isWanted && page.count == limit || visitedCount == visitedCountMax {
+          next = accounts.key(last)
+          return false
+        }
+        if isWanted { page.append((accounts.key(number), account.state)) }
+        (visitedCount, last) = (visitedCount + 1, number)
+        return true
       }
-      if isWanted { page.append((accounts.key(number), account.state)) }
-      (visitedCount, last) = (visitedCount + 1, number)
-      return true
     }
     return (page, next)
   }
 
-  /// The totals of the accounts with a prefix, by currency. Reads all accounts.
-  package func totals(prefix: [UInt8] = []) -> [AccountTotal] {
+  /// The totals of the accounts with one of the prefixes, by currency. Reads all accounts.
+  package func totals(prefixes: [[UInt8]] = [[]]) -> [AccountTotal] {
     var totals = currencies.sorted().map { AccountTotal(currency: $0) }
-    for number in 0..<accounts.count
-    where prefix.isEmpty || accounts.name(number).starts(with: prefix) {
+    for number in 0..<accounts.count {
+      let name = accounts.name(number)
+      guard prefixes.contains(where: { name.starts(with: $0) }) else { continue }
       let currency = accounts.accounts[number].currency
       let place = partition(totals.count) { totals[$0].currency < currency }
       guard place < totals.count else { continue }

@@ -131,14 +131,4 @@ extension LedgerState {
       if let number = overlay.slots[slot].number { emit(entry, of: number) }
     }
   }
-
-  /// What an operation would do after those that `overlay` has, which takes its changes too.
-  /// Returns its entries. Does not look at its id.
-  package func rehearse(
-    _ operation: any OperationContent, in overlay: inout Overlay
-  ) throws(Rejection) -> [Entry] {
-    let first = overlay.entries.count
-    try operation.apply(to: &overlay, over: self)
-    return overlay.entries[first...].map(\.entry)
-  }
 }

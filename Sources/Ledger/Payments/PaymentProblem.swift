@@ -118,7 +118,8 @@ public enum PaymentProblem: Error, Hashable, Sendable {
         + "\(currency.code) (the setting payment.amount_max); split the payment"
     case .sameAccount: "Sender and receiver must be different accounts"
     case .currencyUnknown:
-      "Currency must be an active ISO 4217 code in three upper-case letters, such as USD"
+      "Currency must be an active ISO 4217 code in three upper-case letters, such as USD, or one "
+        + "that was defined"
     case .transactionIDInvalid:
       "Transaction id must be \(TransactionID.textByteCountMax) characters or fewer of visible "
         + "ASCII, without spaces"

@@ -28,7 +28,7 @@ package struct PaymentMoment: Hashable, Sendable {
   package let reference: ClockReference?
 
   /// The moment of a payment with `stamp` in a batch that was closed at `batchStamp`.
-  init(_ stamp: Stamp, batchStamp: Stamp) {
+  package init(_ stamp: Stamp, batchStamp: Stamp) {
     if stamp.provesTime {
       earliest = stamp.earliestNanoseconds
       latest = stamp.latestNanoseconds

@@ -107,24 +107,6 @@ final class NodeGateway: PaymentResource, LedgerResource {
     }
   }
 
-  /// Accounts that are arranged by name while payments wait: a few milliseconds of work.
-  private static let arrangedCount = 2000
-
-  /// Arranges all accounts by name, in steps. A step also takes as many as payments have opened
-  /// since the last one, so the steps come to an end.
-  private func arrangeAccounts() async throws {
-    var known: Int?
-    while true {
-      let step = try await core.withLedger(isLong: true) { [known] ledger in
-        let count = ledger.accountCount
-        let isDone = ledger.arrangeAccounts(atMost: Self.arrangedCount + count - (known ?? count))
-        return (count: count, isDone: isDone)
-      }
-      if step.isDone { return }
-      known = step.count
-    }
-  }
-
   func balances(_ query: BalanceQuery) async throws(ReadProblem) -> BalancePage {
     do {
       guard let account = query.account else {
@@ -132,7 +114,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
         return try await core.withLedger(isLong: true) { BalancePage(&$0, query) }
       }
       return try await core.withLedger { ledger in
-        let balances = Currency.allActive.sorted().compactMap { currency in
+        let balances = ledger.currencies.sorted().compactMap { currency in
           ledger.balance(of: account, currency).map {
             AccountBalance(name: account, currency: currency, minorUnits: $0)
           }
@@ -216,7 +198,8 @@ extension NodeGateway: MetricsResource {
       node: environment.currentSnapshot(), clock: environment.readClock(),
       counters: environment.counters, disk: environment.disk.current,
       scrub: environment.scrub.progress, segments: try? await segments(),
-      accountCount: try? await core.withLedger { $0.accountCount }, identity: identity,
+      ledger: try? await core.withLedger(isLong: true) { ($0.totals(), $0.operationsByOutcome) },
+      identity: identity,
       monotonicNanoseconds: environment.hostTime().monotonicNanoseconds)
     return NodeMetrics.families(scrape)
   }

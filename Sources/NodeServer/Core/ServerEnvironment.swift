@@ -35,7 +35,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   private let catchUp: CatchUpReader<PosixFileSystem>
   let timeServers: NTPClient
   let journal: JournalService?
-  private let logger: Logger
+  let logger: Logger
   let names: MemberNames
   let counters: NodeCounters
   private let haltProcess: @Sendable (String) -> Void

@@ -156,7 +156,7 @@ struct AnswerText {
     json.endObject()
   }
 
-  private func stamp(_ stamp: Stamp, into json: inout JSONWriter) {
+  func stamp(_ stamp: Stamp, into json: inout JSONWriter) {
     json.beginObject()
     json.key("raw")
     json.nanoseconds(stamp.reading.rawNanoseconds)

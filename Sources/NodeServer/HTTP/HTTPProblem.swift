@@ -21,6 +21,8 @@ package struct HTTPProblem: Error, Hashable {
   /// Whether the connection is closed after the answer, because the rest of the request is not
   /// read.
   var closes = false
+  /// The currencies that the name of an unknown account has.
+  var currencies: [String]?
 
   init(
     _ status: Int, _ code: String, _ sentence: String, field: String? = nil,
@@ -55,6 +57,23 @@ extension HTTPProblem {
       json.string(field)
     }
     if let consistency { json.consistency(consistency) }
+    if let currencies {
+      json.key("currencies")
+      json.value(currencies)
+    }
+  }
+
+  /// Writes the members of an element in the answer to a list.
+  func writeItem(id: [UInt8]?, to json: inout JSONWriter) {
+    json.key("status")
+    json.string("error")
+    if let id {
+      json.key("transaction_id")
+      json.string(utf8: id)
+    }
+    write(to: &json)
+    json.key("http_status")
+    json.integer(status)
   }
 }
 
@@ -294,6 +313,11 @@ extension HTTPProblem {
         400, "node_unknown",
         "No node is named \"\(name)\"; the nodes are " + known.joined(separator: ", "),
         field: "node")
+    case .resultsUnreadable:
+      self.init(
+        500, "results_unreadable",
+        "This node could not read the results of a segment; ask another node. A restart of this "
+          + "node makes them anew")
     case .unreadable:
       self.init(
         500, "log_unreadable",

@@ -13,15 +13,7 @@ extension TransactionQuery {
     fromNanoseconds = try text.time("from")
     toNanoseconds = try text.time("to")
     if let bytes = text["node"] { node = String(decoding: bytes, as: UTF8.self) }
-    if let bytes = text["order"] {
-      switch String(decoding: bytes, as: UTF8.self) {
-      case "asc": newestFirst = false
-      case "desc": newestFirst = true
-      default:
-        throw HTTPProblem(
-          400, "parameter_invalid", "order must be asc or desc", field: "order")
-      }
-    }
+    newestFirst = try text.choice("order", ["asc", "desc"]) == "desc"
     if let bytes = text["cursor"] {
       guard let (sequence, mark) = CursorText.position(bytes) else { throw .badCursor }
       guard mark == filterMark else { throw .otherList }
@@ -65,13 +57,31 @@ extension BalanceQuery {
 }
 
 extension QueryText {
-  fileprivate func limit(default usual: Int, max most: Int) throws(HTTPProblem) -> Int {
+  func limit(default usual: Int, max most: Int) throws(HTTPProblem) -> Int {
     guard let bytes = self["limit"] else { return usual }
     guard let limit = Int(String(decoding: bytes, as: UTF8.self)), (1...most).contains(limit) else {
       throw HTTPProblem(
         400, "parameter_invalid", "limit must be a whole number from 1 to \(most)", field: "limit")
     }
     return limit
+  }
+
+  /// The value of a parameter that must be one of `words`; nil if it is absent.
+  func choice(_ name: String, _ words: [String]) throws(HTTPProblem) -> String? {
+    guard let word = self[name].map({ String(decoding: $0, as: UTF8.self) }) else { return nil }
+    guard words.contains(word) else {
+      throw HTTPProblem(
+        400, "parameter_invalid", "\(name) must be " + words.joined(separator: " or "), field: name)
+    }
+    return word
+  }
+
+  func sequence(_ name: String) throws(HTTPProblem) -> EventSequence? {
+    guard let bytes = self[name] else { return nil }
+    guard let number = UInt64(String(decoding: bytes, as: UTF8.self)) else {
+      throw HTTPProblem(400, "parameter_invalid", "\(name) must be a whole number", field: name)
+    }
+    return EventSequence(number)
   }
 
   fileprivate func account() throws(HTTPProblem) -> [UInt8]? {
@@ -84,7 +94,7 @@ extension QueryText {
     }
   }
 
-  fileprivate func time(_ name: String) throws(HTTPProblem) -> Int64? {
+  func time(_ name: String) throws(HTTPProblem) -> Int64? {
     guard let bytes = self[name] else { return nil }
     do {
       return try TimeText.nanoseconds(bytes)
@@ -97,9 +107,9 @@ extension QueryText {
 }
 
 extension HTTPProblem {
-  fileprivate static let badCursor = HTTPProblem(
+  static let badCursor = HTTPProblem(
     400, "cursor_invalid", "cursor must be a next_cursor of an earlier answer", field: "cursor")
-  fileprivate static let otherList = HTTPProblem(
+  static let otherList = HTTPProblem(
     400, "cursor_invalid",
     "cursor belongs to a list with other filters or another order: use those, or omit the cursor",
     field: "cursor")

@@ -57,6 +57,8 @@ package enum ReadProblem: Error, Hashable, Sendable {
   case unknownNode(String, known: [String])
   /// The log could not be read. The reason is for the node's log, not for the client.
   case unreadable(reason: String)
+  /// A file of segment results is missing or damaged.
+  case resultsUnreadable
 }
 
 /// Filter and page of `GET /get_ledger`.

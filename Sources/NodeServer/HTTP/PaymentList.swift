@@ -40,60 +40,10 @@ struct PaymentList {
     self.makeID = makeID
   }
 
-  /// Reads an array. Throws if it is not valid JSON as a whole: then nobody can tell its payments
-  /// apart.
-  mutating func readArray(_ bytes: borrowing RawSpan) throws(HTTPProblem) {
-    let (value, elements): (JSONValue, [Range<Int>])
-    do { (value, elements) = try Self.elements(bytes, countMax: countMax + 1) } catch {
-      throw error.reason == .empty ? .noPayments : HTTPProblem(error, field: nil)
-    }
-    guard case .array = value else { throw .listNotArray(value.noun) }
-    guard elements.count <= countMax else { throw .tooManyPayments(limit: countMax) }
-    for element in elements { add(bytes.extracting(element)) }
-  }
-
-  /// The first value, and the places of its elements if it is an array. Stops after `countMax`
-  /// elements; otherwise the whole text is checked.
-  private static func elements(
-    _ bytes: borrowing RawSpan, countMax: Int
-  ) throws(JSONError) -> (JSONValue, [Range<Int>]) {
-    // Only the payment that exceeds the limits of a payment is refused for that.
-    let limits = JSONLimits(
-      depthMax: JSONLimits.depthCeiling, stringByteCountMax: bytes.byteCount,
-      numberByteCountMax: max(bytes.byteCount, 1))
-    var scanner = JSONScanner(bytes, limits: limits)
-    var elements: [Range<Int>] = []
-    let value = try scanner.value(in: bytes)
-    guard case .array = value else { return (value, []) }
-    while try scanner.element(in: bytes) {
-      guard elements.count < countMax else { return (value, elements) }
-      let start = scanner.offset
-      try scanner.skip(in: bytes)
-      elements.append(start..<scanner.offset)
-    }
-    try scanner.finish(in: bytes)
-    return (value, elements)
-  }
-
-  /// Reads lines. Empty lines are skipped. A line that is not valid JSON is one refused payment.
-  mutating func readLines(_ bytes: borrowing RawSpan) throws(HTTPProblem) {
-    var start = 0
-    while start < bytes.byteCount {
-      var end = start
-      var isEmpty = true
-      while end < bytes.byteCount {
-        let byte = bytes.unsafeLoad(fromByteOffset: end, as: UInt8.self)
-        if byte == UInt8(ascii: "\n") { break }
-        if byte != UInt8(ascii: " "), byte != UInt8(ascii: "\t"), byte != UInt8(ascii: "\r") {
-          isEmpty = false
-        }
-        end += 1
-      }
-      if !isEmpty {
-        guard ids.count < countMax else { throw .tooManyPayments(limit: countMax) }
-        add(bytes.extracting(start..<end))
-      }
-      start = end + 1
+  /// Reads an array or lines. A line that is not valid JSON is one refused payment.
+  mutating func read(_ bytes: borrowing RawSpan, isLines: Bool) throws(HTTPProblem) {
+    for element in try JSONList.elements(bytes, isLines: isLines, countMax: countMax) {
+      add(bytes.extracting(element))
     }
   }
 
@@ -136,7 +86,7 @@ extension PaymentList {
       if let id, let result = rest.popFirst() {
         write(result, id, problem(result, id), to: &json)
       } else if let refusal = refusals[position] {
-        write(refusal.problem, refusal.id, to: &json)
+        refusal.problem.writeItem(id: refusal.id, to: &json)
       }
       json.ignoredFields(ignored[position] ?? [])
       json.endObject()
@@ -155,7 +105,7 @@ extension PaymentList {
     case .applied(let applied, _, _): (sequence, isDuplicate) = (applied, false)
     case .duplicate(let first): (sequence, isDuplicate) = (first, true)
     case .rejected, .refused:
-      if let problem { write(problem, id.bytes, to: &json) }
+      problem?.writeItem(id: id.bytes, to: &json)
       return
     }
     json.key("status")
@@ -169,17 +119,5 @@ extension PaymentList {
     json.key("duplicate")
     json.boolean(isDuplicate)
     json.endObject()
-  }
-
-  private func write(_ problem: HTTPProblem, _ id: [UInt8]?, to json: inout JSONWriter) {
-    json.key("status")
-    json.string("error")
-    if let id {
-      json.key("transaction_id")
-      json.string(utf8: id)
-    }
-    problem.write(to: &json)
-    json.key("http_status")
-    json.integer(problem.status)
   }
 }

@@ -68,7 +68,7 @@ final class NodeCounters: Sendable {
 
   /// Counts an answered request.
   func answered(_ route: String, _ method: String, code: Int, nanoseconds: Int64) {
-    let isKnown = route != Self.noRoute || ["GET", "POST", "PUT", "HEAD"].contains(method)
+    let isKnown = route != Self.noRoute || ["GET", "POST", "PUT", "PATCH", "HEAD"].contains(method)
     requests.add(Request(route: route, method: isKnown ? method : Self.noMethod, code: code))
     requestSeconds[route]?.observe(nanoseconds: nanoseconds)
   }

@@ -19,8 +19,9 @@ struct Scrape: Sendable {
   let scrub: ScrubProgress
   /// The log's segments; nil if they could not be listed.
   let segments: [SegmentExtent]?
-  /// Number of accounts in the ledger; nil while the node stops.
-  let accountCount: Int?
+  /// The totals of all accounts, and the numbers of operations; nil while the node stops.
+  let ledger:
+    (totals: [AccountTotal], operations: [(type: String, code: OutcomeCode, count: UInt64)])?
   let identity: NodeIdentity
   /// Monotonic clock at this instant, nanoseconds.
   let monotonicNanoseconds: Int64
@@ -94,7 +95,7 @@ package enum NodeMetrics {
       by: [
         Metric.Label(
           "route", "the paths of the API, and none", atMost: EndpointTable.paths.count + 1),
-        Metric.Label("method", "GET, HEAD, POST, PUT, other", atMost: 5),
+        Metric.Label("method", "GET, HEAD, POST, PUT, PATCH, other", atMost: 6),
         Metric.Label("code", "the status codes that were given", atMost: 14),
       ]
     ) { scrape in
@@ -176,7 +177,22 @@ package enum NodeMetrics {
       [Sample($0.node.counts.events)]
     },
     NodeMetric(.gauge, "ledger_accounts", "Accounts; a name in two currencies counts twice") {
-      $0.accountCount.map { [Sample($0)] } ?? []
+      $0.ledger.map { [Sample($0.totals.reduce(0) { $0 + $1.accountCount })] } ?? []
+    },
+    NodeMetric(
+      .counter, "ledger_operations_total", "Logged operations that the ledger has decided",
+      by: [
+        Metric.Label("type", "the types of operations", atMost: EventKind.operationTypes.count),
+        Metric.Label("outcome", "the ledger's codes", atMost: OutcomeCode.allCases.count),
+      ]
+    ) { ($0.ledger?.operations ?? []).map { Sample($0.count, labels: [$0.type, $0.code.name]) } },
+    NodeMetric(
+      .gauge, "ledger_balance_sum", "Sum of all balances in minor units; anything but 0 is a fault",
+      by: [Metric.Label("currency", "the currencies with accounts", atMost: 26 * 26 * 26)]
+    ) {
+      ($0.ledger?.totals ?? []).map {
+        Sample(Int64(clamping: $0.sums.balance), labels: [$0.currency.code])
+      }
     },
   ]
 

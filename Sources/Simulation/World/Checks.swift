@@ -1,3 +1,5 @@
+import LedgerModel
+
 /// All checkers that observe a running world.
 struct Checks {
   var elections = ElectionSafety()

@@ -10,7 +10,7 @@ final class Endpoint: Sendable {
   typealias Answer =
     @Sendable (EndpointRequest, NodeResources) async throws(HTTPProblem) -> HTTPAnswer
 
-  /// GET, POST or PUT. GET also covers HEAD (RFC 9110 §9.3.2).
+  /// GET, POST, PUT or PATCH. GET also covers HEAD (RFC 9110 §9.3.2).
   let method: String
   /// The path. One part may be a variable: `/transactions/{id}`.
   let path: String
@@ -43,7 +43,7 @@ final class Endpoint: Sendable {
 
   /// Whether its requests may have many payments: larger ones are allowed, and fewer of them at a
   /// time.
-  var takesMany: Bool { contents.contains(.packedPayments) }
+  var takesMany: Bool { contents.contains(.jsonLines) }
 
   /// Whether its answers take so little time that they are made on the event loop of their
   /// connection.

@@ -14,9 +14,10 @@ enum EndpointTable {
 
   /// Every endpoint, in the order of the API's documentation.
   static let all: [Endpoint] =
-    Endpoint.payments + Endpoint.lists + Endpoint.states + Endpoint.metrics + Endpoint.evidence
-    + Endpoint.log
-    + Endpoint.administration
+    [
+      Endpoint.payments, Endpoint.accounts, Endpoint.operations, Endpoint.lists, Endpoint.states,
+      Endpoint.metrics, Endpoint.evidence, Endpoint.log, Endpoint.administration,
+    ].flatMap(\.self)
 
   /// Endpoints without a variable in their path, by path.
   private static let fixed: [Substring: [Endpoint]] = Dictionary(

@@ -2,7 +2,7 @@ import Bytes
 import Ledger
 
 /// Writes the text of a page that was read.
-private typealias PageText = @Sendable () -> [UInt8]
+typealias PageText = @Sendable () -> [UInt8]
 
 extension Endpoint {
   /// Endpoints for payments and balances.
@@ -14,8 +14,12 @@ extension Endpoint {
       let query = try TransactionQuery(request.query)
       try request.party.require(query.account, field: "account")
       try await node.confirm(query.consistency)
-      return try await node.page { () async throws(ReadProblem) in
-        var page = try await node.ledger.transactions(query)
+      return try await node.page { () async throws(HTTPProblem) in
+        var page: TransactionPage
+        do throws(ReadProblem) { page = try await node.ledger.transactions(query) } catch {
+          throw HTTPProblem(error)
+        }
+        page.records = try await node.withMovedAmounts(page.records)
         if request.party.isLimited { page.totalCount = nil }
         return { [page] in node.text.page(page, query) }
       }
@@ -30,16 +34,14 @@ extension Endpoint {
       let query = try BalanceQuery(request.query)
       try request.party.require(query.account, field: "account")
       try await node.confirm(query.consistency)
-      func read() async throws(ReadProblem) -> PageText {
-        var page = try await node.ledger.balances(query)
+      let read = { () async throws(HTTPProblem) -> PageText in
+        var page = try await node.balances(query)
         if request.party.isLimited { page.totalAccounts = nil }
         return { [page] in node.text.balances(page, query.consistency) }
       }
       guard query.account != nil else { return try await node.page(read) }
       // The balances of one account must not wait for long pages.
-      do throws(ReadProblem) { return HTTPAnswer(200, try await read()()) } catch {
-        throw HTTPProblem(error)
-      }
+      return HTTPAnswer(200, try await read()())
     },
   ]
 
@@ -56,11 +58,17 @@ extension Endpoint {
     switch found.known {
     case .applied(let sequence):
       guard let record = await node.ledger.record(at: sequence) else {
-        throw request.party.isLimited
-          ? .transactionUnknown(id.text, consistency) : .recordUnreadable(sequence)
+        // It is of another type, or the log cannot be read.
+        let decided = DecidedOperation(sequence: sequence, code: .applied)
+        do throws(HTTPProblem) {
+          return try await node.answer(about: decided, id, to: request.party, consistency)
+        } catch {
+          throw error.status == 404 ? error : .recordUnreadable(sequence)
+        }
       }
       guard request.party.covers(record) else { throw .transactionUnknown(id.text, consistency) }
-      return HTTPAnswer(200, node.text.applied(record, consistency))
+      let moved = try await node.withMovedAmounts([record])
+      return HTTPAnswer(200, node.text.applied(moved[0], consistency))
     case .rejected(let sequence, let code):
       try await node.require(request.party, mayRead: sequence, id, consistency)
       return HTTPAnswer(
@@ -85,15 +93,20 @@ extension TransactionID {
 }
 
 extension NodeResources {
+  fileprivate func balances(_ query: BalanceQuery) async throws(HTTPProblem) -> BalancePage {
+    do { return try await ledger.balances(query) } catch { throw HTTPProblem(error) }
+  }
+
   /// Answers with the page that `read` returns, or with 503 if too many pages are in progress. Its
   /// text is written below payments.
-  fileprivate func page(
-    _ read: () async throws(ReadProblem) -> PageText
+  func page(
+    _ read: () async throws(HTTPProblem) -> PageText
   ) async throws(HTTPProblem) -> HTTPAnswer {
     guard pages.enter() else { throw HTTPProblem(ReadProblem.busy(retryAfterSeconds: 1)) }
     defer { pages.leave() }
+    let write = try await read()
     do throws(ReadProblem) {
-      return HTTPAnswer(200, try await ledger.belowPayments(try await read()))
+      return HTTPAnswer(200, try await ledger.belowPayments(write))
     } catch {
       throw HTTPProblem(error)
     }
@@ -127,7 +140,10 @@ extension NodeResources {
     _ consistency: ReadConsistency
   ) async throws(HTTPProblem) {
     guard party.isLimited else { return }
-    guard let record = await ledger.record(at: sequence), party.covers(record) else {
+    let accounts = try? await readFiles(isLong: false) {
+      try $0.operation(at: sequence).logged.operation.content.accounts
+    }
+    guard accounts?.contains(where: { party.covers($0.name) }) == true else {
       throw .transactionUnknown(id.text, consistency)
     }
   }

@@ -5,6 +5,7 @@ import Ledger
 import NIOCore
 import Replica
 import SegmentLog
+import Synchronization
 import Trust
 
 /// The node's functions that the HTTP API uses, grouped by resource.
@@ -19,6 +20,7 @@ final class NodeResources: Sendable {
   let identity: NodeIdentity
   let payments: any PaymentResource
   let ledger: any LedgerResource
+  let accounts: any AccountResource
   let status: any StatusResource
   let administration: any AdministrationResource
   let evidence: any EvidenceResource
@@ -30,16 +32,20 @@ final class NodeResources: Sendable {
   let wallNanoseconds: @Sendable () -> Int64
   /// Limits the pages of all listeners to ``pageCountMax``.
   let pages = RequestLimit(pageCountMax)
+  /// The ledger's currencies, as of the last request with an unknown one.
+  let currencies = Mutex<[Currency]>([])
 
   /// Takes all resources from `node`, except `payments`.
   init(
-    _ node: some LedgerResource & StatusResource & AdministrationResource & EvidenceResource
+    _ node: some LedgerResource & AccountResource & StatusResource & AdministrationResource
+      & EvidenceResource
       & LogResource & MetricsResource, payments: any PaymentResource, identity: NodeIdentity,
     counters: NodeCounters, wallNanoseconds: @escaping @Sendable () -> Int64
   ) {
     self.identity = identity
     self.payments = payments
     ledger = node
+    accounts = node
     status = node
     administration = node
     evidence = node

@@ -12,34 +12,50 @@ extension Endpoint {
         pay)
     } + [
       Endpoint(
-        "POST", "/v1/payments", for: [.pay], "makes up to 8,192 payments",
-        contents: BodyContent.payments
-      ) { request, node async throws(HTTPProblem) in
-        request.content == .packedPayments
-          ? try await payPacked(request, node) : try await payList(request, node)
-      }
+        "POST", "/v1/payments", for: [.pay],
+        "makes one payment and answers with its entries, or makes up to 8,192 payments",
+        parameters: [dryRun], contents: BodyContent.payments, payAny)
     ]
+
+  @Sendable private static func payAny(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    if request.content == .json, try request.read({ JSONList.beginsWithObject($0) }) {
+      return try await operate(PaymentOperation.self, request, node)
+    }
+    guard try !request.query.isDryRun else {
+      throw HTTPProblem(
+        400, "parameter_invalid", "Send the dry run of a list to POST /v1/operations", field: dryRun
+      )
+    }
+    return request.content == .packedPayments
+      ? try await payPacked(request, node) : try await payList(request, node)
+  }
 
   private static func payPacked(
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let party = request.party
-    let packed = try request.read { body throws(HTTPProblem) in
-      do throws(DecodeError) {
-        return try PackedPayments(
-          body, rules: node.identity.rules, principal: party.principal,
-          mayPay: { sender in party.covers(sender) })
-      } catch {
-        if case .invalidField(PackedPayments.countTooGreat, _) = error {
-          throw .tooManyPayments(limit: node.identity.requestPaymentsMax)
+    let packed: PackedPayments = try await node.parsing {
+      $0.problems.contains(.malformed)
+    } _: { rules throws(HTTPProblem) in
+      try request.read { body throws(HTTPProblem) in
+        do throws(DecodeError) {
+          return try PackedPayments(
+            body, rules: rules, principal: party.principal,
+            mayPay: { sender in party.covers(sender) })
+        } catch {
+          if case .invalidField(PackedPayments.countTooGreat, _) = error {
+            throw .tooManyPayments(limit: node.identity.requestPaymentsMax)
+          }
+          throw .packedMalformed(error)
         }
-        throw .packedMalformed(error)
       }
     }
     guard packed.problems.count <= node.identity.requestPaymentsMax else {
       throw .tooManyPayments(limit: node.identity.requestPaymentsMax)
     }
-    let results = try await submit(packed.submissions, node)
+    let results = try await node.submit(packed.submissions)
     var answer = HTTPAnswer(200, PackedAnswer.bytes(packed.problems, results))
     answer.contentType = BodyContent.packedPayments.mediaType
     return answer
@@ -49,31 +65,22 @@ extension Endpoint {
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let isLines = request.content == .jsonLines
-    let list = try request.read { body throws(HTTPProblem) in
-      var list = PaymentList(
-        from: request.party, key: request.idempotencyKey, rules: node.identity.rules,
-        countMax: node.identity.requestPaymentsMax, makeID: node.makeTransactionID)
-      if isLines { try list.readLines(body) } else { try list.readArray(body) }
-      return list
+    let list: PaymentList = try await node.parsing {
+      $0.refusals.values.contains(where: \.problem.isUnknownCurrency)
+    } _: { rules throws(HTTPProblem) in
+      try request.read { body throws(HTTPProblem) in
+        var list = PaymentList(
+          from: request.party, key: request.idempotencyKey, rules: rules,
+          countMax: node.identity.requestPaymentsMax, makeID: node.makeTransactionID)
+        try list.read(body, isLines: isLines)
+        return list
+      }
     }
     guard !list.ids.isEmpty else { throw .noPayments }
-    let results = try await submit(list.submissions, node)
+    let results = try await node.submit(list.submissions)
     var answer = HTTPAnswer(200, list.answer(results, isLines: isLines, problem: node.problem))
     answer.contentType = request.content.mediaType
     return answer
-  }
-
-  /// Submits the payments of one request. Throws if none was recorded, all for the same reason.
-  private static func submit(
-    _ submissions: [SubmittedRecords], _ node: NodeResources
-  ) async throws(HTTPProblem) -> [SubmissionResult] {
-    let results = await node.payments.submit(submissions)
-    if case .refused(.unavailable(let obstacle))? = results.first,
-      results.allSatisfy({ $0.isUnavailable })
-    {
-      throw HTTPProblem(notRecorded: node.status.explain(obstacle))
-    }
-    return results
   }
 
   @Sendable private static func pay(
@@ -84,8 +91,9 @@ extension Endpoint {
       try PaymentBody.request(body)
     }
     if fields.transactionID == nil { fields.transactionID = try request.idempotencyKey.id() }
-    var draft = try PaymentBody.draft(
-      fields, rules: node.identity.rules, makeID: node.makeTransactionID)
+    var draft = try await node.parsing { rules throws(HTTPProblem) in
+      try PaymentBody.draft(fields, rules: rules, makeID: node.makeTransactionID)
+    }
     try request.party.require(draft.sender, field: "sender")
     draft.principal = request.party.principal
     let record: PaymentRecord
@@ -116,6 +124,17 @@ extension Endpoint {
 }
 
 extension NodeResources {
+  /// Submits the records of one request. Throws if none was recorded, all for the same reason.
+  func submit(_ submissions: [SubmittedRecords]) async throws(HTTPProblem) -> [SubmissionResult] {
+    let results = await payments.submit(submissions)
+    if case .refused(.unavailable(let obstacle))? = results.first,
+      results.allSatisfy({ $0.isUnavailable })
+    {
+      throw HTTPProblem(notRecorded: status.explain(obstacle))
+    }
+    return results
+  }
+
   /// Why a payment was not made, or may not have been; nil if it was made.
   fileprivate func problem(_ result: SubmissionResult, _ id: TransactionID) -> HTTPProblem? {
     switch result {

@@ -7,6 +7,8 @@ struct RequestParty: Sendable {
   /// Prefixes of the accounts that the principal's rules allow for the endpoint; nil for all
   /// accounts.
   var prefixes: [[UInt8]]?
+  /// All rules of the principal.
+  private var rules: [AccessRule] = []
 
   /// Whether the request came through an administration socket.
   var isLocal = false
@@ -20,7 +22,7 @@ struct RequestParty: Sendable {
   init?(_ principal: String, _ rules: [AccessRule], roles: [AccessRole]) {
     let prefixes = rules.filter { roles.contains($0.role) }.map(\.prefix)
     guard !prefixes.isEmpty else { return nil }
-    self.principal = principal
+    (self.principal, self.rules) = (principal, rules)
     self.prefixes = prefixes.contains([]) ? nil : prefixes
   }
 
@@ -35,6 +37,34 @@ struct RequestParty: Sendable {
         "Clients' rights are set through a node's administration socket (admin.socket), or by a "
           + "principal with the role access")
     }
+  }
+
+  /// The party as far as it has a role; nil if it does not have it.
+  func with(_ role: AccessRole) -> RequestParty? {
+    guard let principal else { return self }
+    return RequestParty(principal, rules, roles: [role])
+  }
+
+  /// Throws unless the party has a right that an operation needs.
+  func require(_ right: OperationRight) throws(HTTPProblem) {
+    guard let party = with(right.role), right.account != nil || !party.isLimited else {
+      throw HTTPProblem(
+        403, "role_missing",
+        "\(principal ?? "") needs the role \(right.role.name) "
+          + (right.account == nil ? "without a prefix" : "for the \(right.field)"),
+        field: right.field)
+    }
+    try party.require(right.account, field: right.field)
+  }
+
+  /// The prefixes of the accounts that begin with `prefix` and that the rules cover: ascending, and
+  /// none begins another.
+  func prefixes(within prefix: [UInt8]) -> [[UInt8]] {
+    guard let prefixes, !covers(prefix) else { return [prefix] }
+    return prefixes.filter { $0.starts(with: prefix) }.sorted { $0.lexicographicallyPrecedes($1) }
+      .reduce(into: []) { kept, next in
+        if kept.last.map({ next.starts(with: $0) }) != true { kept.append(next) }
+      }
   }
 
   /// Whether the party may know only some accounts.

@@ -1,0 +1,57 @@
+import Bytes
+import Ledger
+import Logging
+import NIOPosix
+import SegmentLog
+
+extension NodeGateway: AccountResource {
+  /// Accounts that are arranged by name while payments wait: a few milliseconds of work.
+  private static let arrangedCount = 2000
+
+  func withLedger<Value: Sendable>(
+    isLong: Bool, _ body: @escaping @Sendable (inout LedgerState) -> Value
+  ) async throws(ReadProblem) -> Value {
+    do { return try await core.withLedger(isLong: isLong, body) } catch { throw .stopping }
+  }
+
+  /// A step also takes as many accounts as payments have opened since the last one, so the steps
+  /// come to an end.
+  func arrangeAccounts() async throws(ReadProblem) {
+    var known: Int?
+    while true {
+      let step = try await withLedger(isLong: true) { [known] ledger in
+        let count = ledger.accountCount
+        let isDone = ledger.arrangeAccounts(atMost: Self.arrangedCount + count - (known ?? count))
+        return (count: count, isDone: isDone)
+      }
+      if step.isDone { return }
+      known = step.count
+    }
+  }
+
+  func readFiles<Value: Sendable>(
+    isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
+  ) async throws(ReadProblem) -> Value {
+    let work: @Sendable () throws -> Value = { [environment] in
+      var reader = OperationReader { try environment.reader.batch(containing: $0) }
+      return try body(&reader)
+    }
+    do {
+      return isLong
+        ? try await environment.scans.runBelowPayments(work)
+        : try await environment.readers.runIfActive(work)
+    } catch let error as LogError {
+      environment.scrub.met(error)
+      throw .unreadable(reason: "\(error)")
+    } catch let error as DerivedFileProblem {
+      environment.logger.error(
+        "segment results cannot be read; the next start makes missing and damaged ones anew",
+        metadata: ["reason": "\(error)"])
+      throw .resultsUnreadable
+    } catch is CancellationError {
+      throw .stopping
+    } catch {
+      throw .unreadable(reason: "\(error)")
+    }
+  }
+}

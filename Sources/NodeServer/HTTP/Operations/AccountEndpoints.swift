@@ -1,0 +1,221 @@
+import Bytes
+import JSONText
+import Ledger
+
+extension Endpoint {
+  /// Endpoints that read accounts. That of entries comes first: a name may contain slashes.
+  static let accounts = [
+    Endpoint(
+      "GET", "/v1/accounts/{account}/entries", for: [.readBalances],
+      "lists the entries of an account",
+      parameters: EntriesQuery.parameters + [ReadConsistency.parameter], entries),
+    Endpoint(
+      "GET", "/v1/accounts/{account}", for: [.readBalances],
+      "reports an account, now or in the past",
+      parameters: ["currency", "at_sequence", "at", ReadConsistency.parameter], account),
+    Endpoint(
+      "GET", "/v1/accounts", for: [.readBalances], "lists accounts",
+      parameters: ["prefix", "currency", "limit", "cursor", ReadConsistency.parameter], list),
+    Endpoint(
+      "GET", "/v1/totals", for: [.readBalances], "adds up the accounts with a prefix",
+      parameters: ["prefix", ReadConsistency.parameter], totals),
+    Endpoint(
+      "GET", "/v1/currencies", for: AccessRole.allCases, "lists the currencies",
+      parameters: [ReadConsistency.parameter], currencies),
+  ]
+
+  @Sendable private static func account(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    let (sequence, time) = (try request.query.sequence("at_sequence"), try request.query.time("at"))
+    guard sequence == nil || time == nil else {
+      throw HTTPProblem(400, "parameter_invalid", "Give at or at_sequence, not both", field: "at")
+    }
+    let (key, state) = try await node.account(named: request)
+    if let sequence { return try await node.sums(of: key, after: sequence) }
+    if let time { return try await node.balance(of: key, at: time) }
+    let metadata = try await node.metadata(of: [state], isLong: false)
+    var json = JSONWriter(capacity: 512)
+    json.account(key, state, metadata[0])
+    return HTTPAnswer(200, json.bytes)
+  }
+
+  @Sendable private static func list(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    let query = request.query
+    let limit = try query.limit(default: 100, max: 1000)
+    let currency = query["currency"] == nil ? nil : try await node.currency(query)
+    let prefixes = request.party.prefixes(within: query["prefix"] ?? [])
+    var cursor: AccountKey?
+    if let text = query["cursor"] {
+      guard let key = CursorText.accountKey(text) else { throw .badCursor }
+      cursor = key
+    }
+    try await node.confirm(query)
+    return try await node.page { [cursor] () async throws(HTTPProblem) in
+      do throws(ReadProblem) { try await node.accounts.arrangeAccounts() } catch {
+        throw HTTPProblem(error)
+      }
+      let page = try await node.withLedger(isLong: true) { ledger in
+        ledger.accounts(prefixes: prefixes, currency: currency, after: cursor, limit: limit)
+      }
+      let metadata = try await node.metadata(of: page.accounts.map(\.state), isLong: true)
+      return {
+        var json = JSONWriter(capacity: 320 * page.accounts.count)
+        json.beginObject()
+        json.key("accounts")
+        json.beginArray()
+        for (account, metadata) in zip(page.accounts, metadata) {
+          json.account(account.key, account.state, metadata)
+        }
+        json.endArray()
+        json.key("next_cursor")
+        json.optional(page.next) { $0.string(CursorText.text($1)) }
+        json.endObject()
+        return json.bytes
+      }
+    }
+  }
+
+  @Sendable private static func totals(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    let prefixes = request.party.prefixes(within: request.query["prefix"] ?? [])
+    try await node.confirm(request.query)
+    return try await node.page { () async throws(HTTPProblem) in
+      let totals = try await node.withLedger(isLong: true) { $0.totals(prefixes: prefixes) }
+      return {
+        var json = JSONWriter(capacity: 256)
+        json.beginObject()
+        json.key("totals")
+        json.beginArray()
+        for total in totals {
+          json.beginObject()
+          json.key("currency")
+          json.string(total.currency.code)
+          json.key("accounts")
+          json.integer(total.accountCount)
+          json.members(of: total.sums, total.currency)
+          json.endObject()
+        }
+        json.endArray()
+        json.endObject()
+        return json.bytes
+      }
+    }
+  }
+
+  @Sendable private static func currencies(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    try await node.confirm(request.query)
+    let fixed = try await node.withLedger { $0.currencies }
+    let (used, standard) = (Set(fixed.map(\.code)), Set(Currency.allActive.map(\.code)))
+    let all = (fixed + Currency.allActive.filter { !used.contains($0.code) }).sorted()
+    let list = all.map { currency -> JSONMembers in
+      [
+        "currency": currency.code, "decimals": currency.exponent,
+        "iso_4217": standard.contains(currency.code), "in_ledger": used.contains(currency.code),
+      ]
+    }
+    return HTTPAnswer(200, ["currencies": list])
+  }
+}
+
+extension NodeResources {
+  /// Confirms a read that is linearizable unless its query says otherwise.
+  func confirm(_ query: QueryText) async throws(HTTPProblem) {
+    try await confirm(query.consistency(default: .linearizable))
+  }
+
+  /// The parameter `currency`; USD if it is absent.
+  fileprivate func currency(_ query: QueryText) async throws(HTTPProblem) -> Currency {
+    if let currency = rules.currency(query["currency"]) { return currency }
+    try await confirm(query)
+    var rules = rules
+    rules.definedCurrencies = try await withLedger { $0.currencies }
+    guard let currency = rules.currency(query["currency"]) else {
+      throw HTTPProblem(PaymentProblem.currencyUnknown)
+    }
+    return currency
+  }
+
+  /// The account that a request's path and query name, as it is now.
+  func account(
+    named request: EndpointRequest
+  ) async throws(HTTPProblem) -> (key: AccountKey, state: AccountState) {
+    guard let name = try? NameText.accountName(Array(request.name.utf8)) else {
+      throw HTTPProblem(
+        400, "account_invalid",
+        "An account has 1 to \(NameText.nameScalarCountMax) characters without control or "
+          + "invisible ones", field: "account")
+    }
+    try request.party.require(name, field: "account")
+    let key = AccountKey(name: name, currency: try await currency(request.query))
+    try await confirm(request.query)
+    let (state, others) = try await withLedger { ledger in
+      let state = ledger.state(of: key)
+      return (state, state == nil ? ledger.currencies(of: name).map(\.code) : [])
+    }
+    guard let state else {
+      var problem = HTTPProblem(
+        404, OutcomeCode.unknownAccount.name,
+        "There is no account \(String(decoding: name, as: UTF8.self)) in \(key.currency.code)"
+          + (others.isEmpty ? "" : "; it has " + others.joined(separator: ", ")),
+        field: others.isEmpty ? "account" : "currency")
+      problem.currencies = others
+      throw problem
+    }
+    return (key, state)
+  }
+
+  /// The metadata of accounts, from the log.
+  fileprivate func metadata(
+    of states: [AccountState], isLong: Bool
+  ) async throws(HTTPProblem) -> [Metadata] {
+    let sequences = states.map(\.terms.metadataSequence)
+    let wanted = Set(sequences).subtracting([.zero]).sorted()
+    guard !wanted.isEmpty else { return sequences.map { _ in Metadata() } }
+    return try await readFiles(isLong: isLong) { reader in
+      var found: [EventSequence: Metadata] = [:]
+      for sequence in wanted {
+        found[sequence] = try reader.operation(at: sequence).logged.operation.content.metadata
+      }
+      return sequences.map { found[$0] ?? Metadata() }
+    }
+  }
+}
+
+extension JSONWriter {
+  fileprivate mutating func account(_ key: AccountKey, _ state: AccountState, _ metadata: Metadata)
+  {
+    beginObject()
+    members(of: key)
+    members(of: state.sums, key.currency)
+    member(floor: state.terms.floor, key.currency, as: .text)
+    member(ceiling: state.terms.ceiling, key.currency, as: .text)
+    self.key("state")
+    string(state.terms.status.name)
+    self.key("version")
+    integer(state.terms.version)
+    self.key("entry_count")
+    integer(state.sums.entryCount)
+    metadata.write(to: &self)
+    endObject()
+  }
+}
+
+extension CursorText {
+  /// The currency's code and decimals, and the cursor of the name.
+  fileprivate static func text(_ key: AccountKey) -> String {
+    "\(key.currency.code)\(key.currency.exponent)" + text(account: key.name)
+  }
+
+  fileprivate static func accountKey(_ bytes: [UInt8]) -> AccountKey? {
+    guard bytes.count > 4, let name = account(Array(bytes.dropFirst(4))),
+      let currency = Currency(letters: (bytes[0], bytes[1], bytes[2]), exponent: Int(bytes[3]) - 48)
+    else { return nil }
+    return AccountKey(name: name, currency: currency)
+  }
+}

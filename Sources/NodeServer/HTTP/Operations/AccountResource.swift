@@ -1,0 +1,128 @@
+import Bytes
+import HybridTime
+import JSONText
+import Ledger
+import SegmentLog
+import Synchronization
+
+/// Reads the ledger, its results and the log, for the routes of accounts and operations.
+protocol AccountResource: Sendable {
+  /// Calls `body` between two batches. `isLong`: its work grows with the number of accounts.
+  func withLedger<Value: Sendable>(
+    isLong: Bool, _ body: @escaping @Sendable (inout LedgerState) -> Value
+  ) async throws(ReadProblem) -> Value
+
+  /// Arranges all accounts by name, in steps.
+  func arrangeAccounts() async throws(ReadProblem)
+
+  /// Calls `body` on a thread that may wait for files. `isLong`: below the priority of payments.
+  func readFiles<Value: Sendable>(
+    isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
+  ) async throws(ReadProblem) -> Value
+}
+
+/// An operation with its place in the log.
+struct LoggedOperation: Sendable {
+  let operation: ClientOperation
+  let sequence: EventSequence
+  let index: LogIndex
+  let stamp: Stamp
+}
+
+/// Reads operations from the log. It keeps the last batch, so neighbours cost little.
+struct OperationReader {
+  /// Reads the batch that contains an event; nil if the log does not have it.
+  let batch: (EventSequence) throws -> Batch?
+  private var last: (header: BatchHeader, bytes: [UInt8], records: [Record])?
+
+  init(batch: @escaping (EventSequence) throws -> Batch?) { self.batch = batch }
+
+  /// The operation of an event, and when it was made. Throws if the event is none.
+  mutating func operation(
+    at sequence: EventSequence
+  ) throws -> (logged: LoggedOperation, moment: PaymentMoment) {
+    if last.map({ $0.header.firstSequence > sequence || $0.header.lastSequence < sequence }) ?? true
+    {
+      guard let batch = try batch(sequence) else { throw LogError.failed }
+      let bytes = batch.records
+      var (cursor, records) = (RecordCursor(bytes.span.bytes), [Record]())
+      records.reserveCapacity(batch.header.count)
+      while let record = try cursor.next(in: bytes.span.bytes) { records.append(record) }
+      last = (batch.header, bytes, records)
+    }
+    guard let (header, bytes, records) = last,
+      let record = records.dropFirst(Int(sequence.rawValue - header.firstSequence.rawValue)).first,
+      let client = try ClientRecord(record, in: bytes.span.bytes)
+    else { throw LogError.failed }
+    let logged = LoggedOperation(
+      operation: client.operation(in: bytes.span.bytes), sequence: sequence, index: header.index,
+      stamp: client.stamp)
+    return (logged, PaymentMoment(client.stamp, batchStamp: header.stamp))
+  }
+}
+
+extension NodeResources {
+  /// See ``AccountResource/withLedger(isLong:_:)``.
+  func withLedger<Value: Sendable>(
+    isLong: Bool = false, _ body: @escaping @Sendable (inout LedgerState) -> Value
+  ) async throws(HTTPProblem) -> Value {
+    do { return try await accounts.withLedger(isLong: isLong, body) } catch {
+      throw HTTPProblem(error)
+    }
+  }
+
+  /// See ``AccountResource/readFiles(isLong:_:)``.
+  func readFiles<Value: Sendable>(
+    isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
+  ) async throws(HTTPProblem) -> Value {
+    do { return try await accounts.readFiles(isLong: isLong, body) } catch {
+      throw HTTPProblem(error)
+    }
+  }
+
+  /// The node's limits, with the currencies that it has seen in the ledger.
+  var rules: PaymentRules {
+    var rules = identity.rules
+    rules.definedCurrencies = currencies.withLock { $0 }
+    return rules
+  }
+
+  /// Parses a request. If that meets an unknown currency, which `mayLackCurrency` tells of a
+  /// result, it asks the cluster for the currencies and parses again: another node may just have
+  /// defined it.
+  func parsing<Value>(
+    mayLackCurrency: (Value) -> Bool = { _ in false },
+    _ parse: (PaymentRules) throws(HTTPProblem) -> Value
+  ) async throws(HTTPProblem) -> Value {
+    do {
+      let value = try parse(rules)
+      guard mayLackCurrency(value) else { return value }
+    } catch {
+      guard error.isUnknownCurrency else { throw error }
+    }
+    try await confirm(.linearizable)
+    let known = try await withLedger { $0.currencies }
+    // The ledger never loses a currency.
+    currencies.withLock { if known.count > $0.count { $0 = known } }
+    return try parse(rules)
+  }
+}
+
+extension HTTPProblem {
+  var isUnknownCurrency: Bool { code == PaymentProblem.currencyUnknown.code }
+
+  init(_ problem: OperationProblem) {
+    switch problem {
+    case .json(let error) where error.reason == .empty:
+      self.init(400, "body_empty", "The body is empty; send a JSON object")
+    case .json(let error): self.init(error, field: nil)
+    case .notObject(let noun):
+      self.init(400, "body_not_object", "An operation is a JSON object, and this is \(noun)")
+    case .field(let name, let fault, let sentence):
+      self.init(400, "\(name)_\(fault)", sentence, field: name)
+    case .unknownField(let name, let sentence):
+      self.init(400, "field_unknown", sentence, field: name)
+    case .payment(let problem): self.init(problem)
+    }
+  }
+}

@@ -1,0 +1,36 @@
+import Bytes
+import HybridTime
+import Ledger
+import SegmentLog
+
+@testable import NodeServer
+
+/// The scripted node has an empty ledger, and a log in which every event is its one payment.
+extension ScriptedNode {
+  func withLedger<Value: Sendable>(
+    isLong: Bool, _ body: @escaping @Sendable (inout LedgerState) -> Value
+  ) async -> Value {
+    var ledger = LedgerState(seed: 1)
+    return body(&ledger)
+  }
+
+  func arrangeAccounts() async {}
+
+  func readFiles<Value: Sendable>(
+    isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
+  ) async throws(ReadProblem) -> Value {
+    var reader = OperationReader { sequence in
+      guard let logged else { return nil }
+      let stamp = Self.record(logged).stamp
+      var writer = ByteWriter()
+      logged.encode(stamp: stamp, into: &writer)
+      let fields = BatchFields(
+        startsSegment: false, index: LogIndex(9), term: Term(2), firstSequence: sequence, count: 1,
+        commit: .zero, stamp: stamp, correctedMin: stamp.correctedNanoseconds,
+        correctedMax: stamp.correctedNanoseconds, hybridMax: stamp.hybrid, previousHash: .zero)
+      var builder = BatchBuilder()
+      return try builder.build(fields, records: writer.bytes)
+    }
+    do { return try body(&reader) } catch { throw .unreadable(reason: "\(error)") }
+  }
+}
