@@ -62,12 +62,13 @@ class Fields:
                 "hlc_wall_ns": raw + correction + ahead, "hlc_logical": logical, "hlc_era": era,
                 "status": CLOCK[clock & 3], "reference": REFERENCE[clock >> 2 & 3]}
 
+def transaction_id(fields, flags):
+    if flags & 1: return fields.text(fields.number("B"))
+    bits = int.from_bytes(fields.take(16), "big")
+    return "txn_" + "".join(CROCKFORD[bits >> 5 * place & 31] for place in range(25, -1, -1))
 def payment(fields):
     flags, stamp, minor, currency = fields.number("B"), fields.stamp(), fields.varint(), fields.text(3)
-    if flags & 1: name = fields.text(fields.number("B"))
-    else:
-        bits = int.from_bytes(fields.take(16), "big")
-        name = "txn_" + "".join(CROCKFORD[bits >> 5 * place & 31] for place in range(25, -1, -1))
+    name = transaction_id(fields, flags)
     event = {"stamp": stamp, "transaction_id": name, "currency": currency, "minor_units": minor,
              "exponent": flags >> 2 & 7, "sender": fields.text(fields.varint()), "receiver": fields.text(fields.varint())}
     if flags & 2: event["reference"] = fields.text(fields.varint())
@@ -105,6 +106,27 @@ def access(fields):
     if event["action"] == 2:
         event |= {"principal": fields.name(), "secret_sha256": fields.take(32).hex(), "expires": fields.number("q")}
     return event
+def operation(content):
+    """The decoder of a record with the envelope of operations."""
+    def decode(fields):
+        flags, event = fields.number("B"), {"stamp": fields.stamp()}
+        event["transaction_id"] = transaction_id(fields, flags)
+        if flags & 32: event["principal"] = fields.name()
+        return event | {"currency": fields.text(3), "exponent": fields.number("B")} | content(fields)
+    return decode
+def string(fields): return fields.text(fields.varint())
+def floor(fields): return fields.signed() if (form := fields.number("B")) == 2 else [None, "unlimited"][form]
+def ceiling(fields): return fields.signed() if fields.number("B") else None
+def metadata(fields): return {string(fields): string(fields) for _ in range(fields.number("B"))}
+def present(fields, **readers): return {name: read(fields) for name, read in readers.items() if fields.number("B")}
+def open_account(f): return {"account": string(f), "floor": floor(f), "ceiling": ceiling(f), "metadata": metadata(f)}
+def change_account(f):
+    return {"account": string(f)} | present(f, floor=floor, ceiling=ceiling, state=lambda f: [
+        "open", "frozen", "closed"][f.number("B")], metadata=metadata, expected_version=Fields.varint)
+def detailed_payment(f):
+    event = {"sender": string(f), "receiver": string(f), "minor_units": f.varint(),
+             "balancing": [None, "sender", "receiver", "both"][f.number("B")], "all": f.number("B") == 1}
+    return event | present(f, reference=string) | {"metadata": metadata(f)}
 KINDS = {1: ("payment", payment), 2: ("clock_report", clock_report), 3: ("beacon", lambda f: {"stamp": f.stamp()}),
          5: ("members", membership), 6: ("policy", lambda f: {"stamp": f.stamp(), "key": f.number("H"), "value": f.signed()}),
          7: ("leadership", lambda f: {"stamp": f.stamp(), "target": f.number("H")}), 8: ("clock_measurement", lambda f: {
@@ -113,7 +135,8 @@ KINDS = {1: ("payment", payment), 2: ("clock_report", clock_report), 3: ("beacon
          9: ("log_progress", log_progress), 10: ("node_event", lambda f: {
              "stamp": f.stamp(), "topic": f.number("B"), "peer": f.varint(), "number": f.varint(),
              "transaction_id": f.text(f.number("B")), "word": f.text(f.number("B"))}),
-         11: ("access", access)}
+         11: ("access", access), 4: ("open_account", operation(open_account)), 12: ("change_account", operation(change_account)),
+         13: ("define_currency", operation(lambda f: {})), 14: ("payment", operation(detailed_payment))}
 class Tree:
     """The Merkle tree of RFC 6962 section 2.1, stored as its right edge."""
     def __init__(self): self.size, self.edge, self.tiles = 0, [], []

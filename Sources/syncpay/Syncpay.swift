@@ -22,7 +22,7 @@ struct Syncpay: AsyncParsableCommand {
     version: CommandLineTool.version(of: "syncpay"),
     subcommands: [
       PayCommand.self, TransactionsCommand.self, ExportCommand.self, BalanceCommand.self,
-      StatusCommand.self,
+      AccountsCommand.self, CurrenciesCommand.self, ShowCommand.self, StatusCommand.self,
       ClockCommand.self,
       MembersCommand.self, LeaderCommand.self, PolicyCommand.self, AccessCommand.self,
       KeysCommand.self, BackupCommand.self,

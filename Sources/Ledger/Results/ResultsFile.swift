@@ -60,6 +60,12 @@ struct ResultsFile {
     return bytes
   }
 
+  /// Checks every part.
+  func checkAll() throws(DerivedFileProblem) {
+    for page in 0..<pageCount { _ = try checked(part: page, count: Self.checkOffset) }
+    _ = try stretches()
+  }
+
   /// The segment's stretches, in order.
   func stretches() throws(DerivedFileProblem) -> [TimeStretch] {
     let bytes = try checked(part: pageCount, count: stretchCount * TimeStretch.byteCount)

@@ -85,8 +85,8 @@ final class SealedResults: Sendable {
     writing.withLock { _ in
       guard let results = unwritten.withLock({ $0 }) else { return }
       do throws(DerivedFileProblem) {
-        // A replay finds the files of the run before it.
-        if (try? ResultsFile(storage.open(events), of: facts)) == nil {
+        // A replay finds the files of the run before it, and replaces only damaged ones.
+        if (try? ResultsFile(storage.open(events), of: facts).checkAll()) == nil {
           try results.write(to: try storage.create(events), of: facts)
           try storage.complete(events)
         }

@@ -46,7 +46,13 @@ struct Payer: Sendable {
   /// - Parameter first: position in `nodes` of the node that is tried first.
   /// - Returns: the result and the number of tries.
   func pay(_ order: PaymentOrder, startingAt first: Int = 0) async -> (PaymentResult, tries: Int) {
-    let request = NodeRequest.post("/payment", order.body)
+    await send(.post("/payment", order.body), id: order.id, startingAt: first)
+  }
+
+  /// The same for the request of any operation, which has this id.
+  func send(
+    _ request: NodeRequest, id: String, startingAt first: Int = 0
+  ) async -> (PaymentResult, tries: Int) {
     var reason = "no try was made"
     var tries = 0
     var mayBeMade = false
@@ -56,7 +62,7 @@ struct Payer: Sendable {
       tries += 1
       do throws(NoAnswer) {
         let answer = try await rounds.send(request, attempt, with: client)
-        if answer.isSuccess, answer.body?["transaction_id"]?.text == order.id {
+        if answer.isSuccess, answer.body?["transaction_id"]?.text == id {
           return (.acknowledged(answer), tries)
         }
         if answer.isWorthRetrying {

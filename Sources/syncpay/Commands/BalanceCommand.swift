@@ -29,10 +29,7 @@ struct BalanceCommand: OperatorCommand {
   var accounts: [String] = []
 
   func perform() async throws {
-    let rows = try await nodes.withClient { client in
-      let view = try await nodes.reach(client)
-      guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
-      let reader = Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
+    let rows = try await nodes.read { reader in
       guard !accounts.isEmpty else { return try await reader.ledger(account: nil, consistency) }
       var rows: [LedgerRow] = []
       for typed in accounts {

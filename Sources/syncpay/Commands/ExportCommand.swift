@@ -62,10 +62,7 @@ struct ExportCommand: OperatorCommand {
   private func export(_ reached: (String?) -> Void) async throws {
     let columns = PaymentFile.columns + PaymentFile.addedColumns
     var count = 0
-    try await nodes.withClient { client in
-      let view = try await nodes.reach(client)
-      guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
-      let reader = Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
+    try await nodes.read { reader in
       if output == .csv, cursor == nil { Terminal.data(columns.joined(separator: ",")) }
       var next = cursor
       repeat {
@@ -76,10 +73,12 @@ struct ExportCommand: OperatorCommand {
               ("limit", String(TransactionPage.limitMax)), ("cursor", next), ("order", "asc"),
               ("consistency", Consistency.linearizable.rawValue),
             ]))
-        for transaction in page.transactions {
-          Terminal.data(line(transaction, columns))
+        // Balancing may have moved nothing, and no file can pay that.
+        let moving = page.transactions.filter {
+          $0["amount"]?.text?.contains { $0 != "0" && $0 != "." } ?? true
         }
-        count += page.transactions.count
+        for transaction in moving { Terminal.data(line(transaction, columns)) }
+        count += moving.count
         Terminal.progress("\(count) payments")
         next = try page.cursor(after: next)
         reached(next)

@@ -3,7 +3,6 @@ import CommandKit
 import Ledger
 import PaymentFiles
 import PlainText
-import Synchronization
 
 /// `syncpay pay`: one payment, or those of a file, sent until there is a definite answer.
 struct PayCommand: OperatorCommand {
@@ -49,7 +48,7 @@ struct PayCommand: OperatorCommand {
   @Option(parsing: .unconditional, help: "The amount in digits: 150.75.")
   var amount: String?
 
-  @Option(help: "The currency's ISO 4217 code; default: USD. With --file, where it names none.")
+  @Option(help: "The currency's code; default: USD. With --file, where it names none.")
   var currency: String?
 
   @Option(help: "The transaction id, to send an earlier payment again.")
@@ -57,6 +56,13 @@ struct PayCommand: OperatorCommand {
 
   @Option(help: "A text stored with the payment.")
   var reference: String?
+
+  @Option(
+    help: "Pay less if the sender lacks money or the receiver room; --amount may then be 'all'.")
+  var balancing: Balancing?
+
+  @Option(help: ArgumentHelp("A pair stored with the payment. Repeatable.", valueName: "key=value"))
+  var metadata: [String] = []
 
   @Option(help: "Make the payments of this file; - for standard input.")
   var file: String?
@@ -69,7 +75,9 @@ struct PayCommand: OperatorCommand {
   mutating func validate() throws {
     currency = currency.map { NameText.trimmed($0).uppercased() }
     guard file == nil else {
-      guard [receiver, amount, id, reference].allSatisfy({ $0 == nil }) else {
+      guard [receiver, amount, id, reference].allSatisfy({ $0 == nil }), balancing == nil,
+        metadata.isEmpty
+      else {
         throw ValidationError("with --file, the file says what is paid.")
       }
       return
@@ -86,8 +94,12 @@ struct PayCommand: OperatorCommand {
     _ = try number(amount)
   }
 
+  /// The amount that lets balancing decide.
+  private static let all = "all"
+
   /// A typed amount as a JSON number.
   private func number(_ typed: String) throws -> String {
+    if balancing != nil, typed == Self.all { return typed }
     guard let amount = AmountText(Array(typed.utf8)) else {
       throw ValidationError("--amount must be digits such as 150.75; it is '\(typed)'.")
     }
@@ -110,55 +122,19 @@ struct PayCommand: OperatorCommand {
     let order = PaymentOrder(
       id: id ?? TransactionID.random().text, sender: sender, receiver: receiver, amount: amount,
       currency: currency, reference: reference)
-    _ = try nodes.addresses()
-    if id == nil {
-      Terminal.note("Transaction id: \(order.id) (send it again with --id: it is paid once)")
+    guard balancing == nil, metadata.isEmpty, !fileOptions.dryRun else {
+      var body = order.body
+      if amount == Self.all { body = body.setting(["amount"], to: .string(amount)) }
+      return try await nodes.operate(
+        "POST", "/v1/payments",
+        (body.members ?? []).map { ($0.name, $0.value) } + [
+          ("balancing", balancing.map { .string($0.name) }),
+          ("metadata", try JSONDocument(metadata: metadata)),
+        ], id: id, isDry: fileOptions.dryRun)
     }
-    let interruption = Interruption.onEnd { [id = order.id] in
-      Terminal.complain(
-        "interrupted; the payment may or may not have been made. Run the same command again"
-          + " with --id \(id): it is made at most once.")
-    }
-    defer { Interruption.forget(interruption) }
-    let (result, tries) = try await nodes.withClient { client in
-      let start = ContinuousClock.now
-      let view = try await nodes.reachOne(client)
-      guard !view.nodes.isEmpty else {
-        return (PaymentResult.undecided(reason: view.silence, mayBeMade: false), tries: 0)
-      }
-      let left = nodes.timeoutDuration - (ContinuousClock.now - start)
-      var payer = Payer(client: client, nodes: view.nodes, policy: RetryPolicy(total: left))
-      payer.refresh = { [nodes] left in
-        let again = try? await nodes.reach(client, within: left)
-        return again.flatMap { $0.isSameCluster(as: view) ? $0.nodes : nil } ?? []
-      }
-      return await payer.pay(order)
-    }
-    switch result {
-    case .acknowledged(let answer):
-      let id = order.id
-      Terminal.cleanUp.withLock { $0 = { Terminal.complain("the payment \(id) was made.") } }
-      show(answer, order, tries: tries)
-    case .refused(let answer):
-      if nodes.format == .json { Terminal.line(answer.text.printable) }
-      throw CommandFailure(.refused, "\(order.id) was refused: \(answer.sentence)")
-    case .undecided(let reason, mayBeMade: false):
-      let why =
-        tries == 0 ? "no node answers (\(reason))" : "no node took it in \(tries) tries (\(reason))"
-      throw CommandFailure(
-        .unreachable,
-        id == nil
-          ? "the payment was not made: \(why)."
-          : "this command did not make the payment: \(why). An earlier one with the id \(order.id) "
-            + "may have: run it again for a definite answer; it is made at most once.")
-    case .undecided(let reason, mayBeMade: true):
-      throw CommandFailure(
-        .unreachable,
-        """
-        no definite answer after \(tries) tries (\(reason)). The payment may or may not have been \
-        made. Run the same command again with --id \(order.id): it is made at most once.
-        """)
-    }
+    let (answer, tries) = try await nodes.decide(
+      .post("/payment", order.body), id: order.id, isNew: id == nil, noun: "payment")
+    show(answer, order, tries: tries)
   }
 
   private func show(_ answer: Answer, _ order: PaymentOrder, tries: Int) {
@@ -180,4 +156,13 @@ struct PayCommand: OperatorCommand {
     if tries > 1 { facts.append("\(tries) tries") }
     if !facts.isEmpty { Terminal.line("  " + facts.joined(separator: ", ").printable) }
   }
+}
+
+extension Balancing: ExpressibleByArgument {
+  package init?(argument: String) {
+    guard let found = Self.allCases.first(where: { $0.name == argument }) else { return nil }
+    self = found
+  }
+
+  package static var allValueStrings: [String] { allCases.map(\.name) }
 }

@@ -9,7 +9,7 @@ struct FileOptions: ParsableArguments {
     help: "Write a copy of the file with ids that begin with this, and pay that.")
   var idPrefix: String?
 
-  @Flag(help: "Show how the file is read, with its count and sums, and pay nothing.")
+  @Flag(help: "Pay nothing. Show how the file is read, or what one payment would do.")
   var dryRun = false
 
   @Option(help: ArgumentHelp("Pay nothing unless the file has so many rows.", valueName: "count"))
@@ -57,7 +57,7 @@ struct FileOptions: ParsableArguments {
   /// The name of an option that was given, and means nothing without a file.
   var given: String? {
     let options = [
-      ("--ids", idPrefix != nil), ("--dry-run", dryRun), ("--expect-count", expectCount != nil),
+      ("--ids", idPrefix != nil), ("--expect-count", expectCount != nil),
       ("--expect-total", !expectTotal.isEmpty), ("--encoding", encoding != nil),
       ("--column", !column.isEmpty), ("--ignore-column", !ignoreColumn.isEmpty),
       ("--raw-text", rawText), ("--guarded-text", guardedText),

@@ -1,0 +1,173 @@
+import ArgumentParser
+import CommandKit
+import PlainText
+
+/// The options of every command that reads accounts or operations.
+struct ReadOptions: ParsableArguments {
+  @OptionGroup var nodes: NodeOptions
+
+  @Option(help: "How recent the answer must be: linearizable or local.")
+  var consistency: Consistency = .linearizable
+
+  func get(_ path: String, _ query: [(String, String?)] = []) async throws -> JSONDocument {
+    try await nodes.read { try await $0.get(path, query + [("consistency", consistency.rawValue)]) }
+  }
+
+  /// Shows up to `limit` elements of the list `name`, from as many pages as that takes.
+  func list(
+    _ name: String, _ path: String, _ query: [(String, String?)], limit: Int, columns: [String]
+  ) async throws {
+    guard limit > 0 else { throw ValidationError("--limit must be 1 or more.") }
+    var (rows, count, cursor) = ([JSONDocument](), 0, String?.none)
+    try await nodes.read { reader in
+      repeat {
+        let page = try await reader.get(
+          path,
+          query + [
+            ("limit", String(min(limit - count, TransactionPage.limitMax))), ("cursor", cursor),
+            ("consistency", consistency.rawValue),
+          ])
+        let found = page[name]?.elements ?? []
+        count += found.count
+        if nodes.format == .json { nodes.show(found, columns: columns) } else { rows += found }
+        cursor = try TransactionPage(page).cursor(after: cursor)
+      } while cursor != nil && count < limit
+    }
+    if !rows.isEmpty { nodes.show(rows, columns: columns) }
+    if count == 0 { Terminal.note("No \(name).") }
+    if cursor != nil { Terminal.note("There may be more; raise --limit.") }
+  }
+}
+
+/// `syncpay accounts show`.
+struct AccountsShow: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "show", abstract: "Show an account, now or in the past.")
+
+  @OptionGroup var name: AccountName
+  @OptionGroup var reading: ReadOptions
+
+  @Option(help: "Show the least and the greatest balance that it may have had at this time.")
+  var at: String?
+
+  @Option(help: "Show its sums after this event.")
+  var atSequence: UInt64?
+
+  func perform() async throws {
+    let body = try await reading.get(
+      name.path,
+      [("currency", name.currency), ("at", at), ("at_sequence", atSequence.map { String($0) })])
+    guard reading.nodes.format == .table else { return Terminal.data(body.description) }
+    let members = (body.members ?? []).filter { $0.name != "entries" }
+    let width = members.map(\.name.count).max() ?? 0
+    for member in members {
+      let gap = String(repeating: " ", count: width + 2 - member.name.count)
+      Terminal.line((member.name + gap + member.value.cell).printable)
+    }
+    if let entries = body["entries"]?.elements, !entries.isEmpty {
+      Terminal.line("These entries may have been made before or after that time:")
+      reading.nodes.show(entries, columns: AccountsEntries.columns)
+    }
+  }
+}
+
+/// `syncpay accounts list`.
+struct AccountsList: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "list", abstract: "List accounts by name.",
+    discussion: "With --format json: one object per account, each on its own line.")
+
+  @OptionGroup var reading: ReadOptions
+
+  @Option(help: "Only accounts whose names begin with this.")
+  var prefix: String?
+
+  @Option(help: "Only accounts in this currency.", transform: { $0.uppercased() })
+  var currency: String?
+
+  @Option(help: "Most accounts to show.")
+  var limit = 1000
+
+  func perform() async throws {
+    try await reading.list(
+      "accounts", "/v1/accounts", [("prefix", prefix), ("currency", currency)], limit: limit,
+      columns: ["account", "currency", "balance", "available", "floor", "ceiling", "state"])
+  }
+}
+
+/// `syncpay accounts entries`.
+struct AccountsEntries: OperatorCommand {
+  /// The order of a list.
+  enum Order: String, ExpressibleByArgument, CaseIterable {
+    case asc, desc
+  }
+
+  static let configuration = CommandConfiguration(
+    commandName: "entries", abstract: "List the entries of an account with its balances.",
+    discussion: "With --format json: one object per entry, each on its own line.")
+  static let columns = [
+    "number", "time", "transaction_id", "other_account", "amount", "balance", "reference",
+  ]
+
+  @OptionGroup var name: AccountName
+  @OptionGroup var reading: ReadOptions
+
+  @Option(help: "Only entries at this time or later.")
+  var from: String?
+
+  @Option(help: "Only entries before this time.")
+  var to: String?
+
+  @Option(help: "Only entries of payments with this reference.")
+  var reference: String?
+
+  @Option(help: "asc for the oldest first, desc for the newest first.")
+  var order = Order.asc
+
+  @Option(help: "Most entries to show.")
+  var limit = 100
+
+  func perform() async throws {
+    try await reading.list(
+      "entries", name.path + "/entries",
+      [
+        ("currency", name.currency), ("from", from), ("to", to), ("reference", reference),
+        ("order", order.rawValue),
+      ], limit: limit, columns: Self.columns)
+  }
+}
+
+/// `syncpay accounts totals`.
+struct AccountsTotals: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "totals", abstract: "Add up accounts, for each currency.",
+    discussion: "With --format json: one object per currency, each on its own line.")
+
+  @OptionGroup var reading: ReadOptions
+
+  @Option(help: "Only accounts whose names begin with this.")
+  var prefix: String?
+
+  func perform() async throws {
+    let totals = try await reading.get("/v1/totals", [("prefix", prefix)])["totals"]?.elements ?? []
+    guard !totals.isEmpty else { return Terminal.note("No accounts.") }
+    reading.nodes.show(
+      totals, columns: ["currency", "accounts", "balance", "available", "received", "sent"])
+  }
+}
+
+/// `syncpay show`.
+struct ShowCommand: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "show", abstract: "Show an operation with its outcome and its entries.",
+    discussion: "Exit codes: 0 it is in the log, applied or rejected; 1 the id is unknown.")
+
+  @OptionGroup var reading: ReadOptions
+
+  @Argument(help: "The transaction id.")
+  var id: String
+
+  func perform() async throws {
+    reading.nodes.show(operation: try await reading.get("/v1/operations/" + id.queryEncoded))
+  }
+}

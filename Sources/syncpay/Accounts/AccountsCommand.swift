@@ -1,0 +1,149 @@
+import ArgumentParser
+import CommandKit
+import Ledger
+import PlainText
+
+/// `syncpay accounts`: accounts with their limits, states and entries.
+struct AccountsCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "accounts", abstract: "Open, change and show accounts.",
+    discussion: """
+      An account is a name and a currency. Money may leave it down to its floor, and arrive up to \
+      its ceiling. Accounts.md has the rules.
+
+      Example: syncpay accounts open wallets/ann --currency EUR --floor 0
+      """,
+    subcommands: [
+      AccountsOpen.self, AccountsShow.self, AccountsList.self, AccountsSet.self,
+      AccountsFreeze.self, AccountsClose.self, AccountsReopen.self, AccountsEntries.self,
+      AccountsTotals.self,
+    ], defaultSubcommand: AccountsList.self)
+}
+
+/// The account that a command concerns.
+struct AccountName: ParsableArguments {
+  @Argument(help: "The account's name.")
+  var account: String
+
+  @Option(help: "The account's currency; default: USD.", transform: { $0.uppercased() })
+  var currency: String?
+
+  func validate() throws {
+    guard !NameText.trimmed(account).isEmpty else { throw ValidationError("name an account.") }
+  }
+
+  var path: String { "/v1/accounts/" + account.queryEncoded }
+}
+
+/// The limits and the metadata of an account.
+struct AccountLimits: ParsableArguments {
+  @Option(
+    parsing: .unconditional,
+    help: "The least it must keep: an amount, 'unlimited', or 'rule' for accounts.overdraft.")
+  var floor: String?
+
+  @Option(parsing: .unconditional, help: "The most it may have: an amount, or 'none'.")
+  var ceiling: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "A pair of texts; all given pairs replace the earlier ones. Repeatable. They can never be"
+        + " erased from the log.", valueName: "key=value"))
+  var metadata: [String] = []
+
+  func validate() throws { _ = try fields() }
+
+  func fields() throws -> [(String, JSONDocument?)] {
+    [
+      ("floor", floor.map { $0 == "rule" ? .null : .string($0) }),
+      ("ceiling", ceiling.map { $0 == "none" ? .null : .string($0) }),
+      ("metadata", try JSONDocument(metadata: metadata)),
+    ]
+  }
+}
+
+/// What all changes of an account have.
+struct AccountChange: ParsableArguments {
+  @OptionGroup var name: AccountName
+  @OptionGroup var operation: OperationOptions
+
+  @Option(help: "Change it only if it has this version.")
+  var expectedVersion: UInt64?
+
+  func make(_ fields: [(String, JSONDocument?)]) async throws {
+    try await operation.make(
+      "PATCH", name.path,
+      fields + [
+        ("currency", name.currency.map { .string($0) }),
+        ("expected_version", expectedVersion.map { .number(String($0)) }),
+      ])
+  }
+}
+
+/// `syncpay accounts open`.
+struct AccountsOpen: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "open", abstract: "Open an account.", discussion: OperationOptions.discussion)
+
+  @OptionGroup var name: AccountName
+  @OptionGroup var limits: AccountLimits
+  @OptionGroup var operation: OperationOptions
+
+  func perform() async throws {
+    try await operation.make(
+      "POST", "/v1/accounts",
+      [("account", .string(name.account)), ("currency", name.currency.map { .string($0) })]
+        + limits.fields())
+  }
+}
+
+/// `syncpay accounts set`.
+struct AccountsSet: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "set", abstract: "Change the limits or the metadata of an account.",
+    discussion: OperationOptions.discussion)
+
+  @OptionGroup var change: AccountChange
+  @OptionGroup var limits: AccountLimits
+
+  func validate() throws {
+    guard try limits.fields().contains(where: { $0.1 != nil }) else {
+      throw ValidationError("give --floor, --ceiling or --metadata.")
+    }
+  }
+
+  func perform() async throws { try await change.make(limits.fields()) }
+}
+
+/// `syncpay accounts freeze`.
+struct AccountsFreeze: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "freeze", abstract: "Stop all payments from and to an account.",
+    discussion: OperationOptions.discussion)
+
+  @OptionGroup var change: AccountChange
+
+  func perform() async throws { try await change.make([("state", "frozen")]) }
+}
+
+/// `syncpay accounts close`.
+struct AccountsClose: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "close", abstract: "Close an account whose balance is 0.",
+    discussion: OperationOptions.discussion)
+
+  @OptionGroup var change: AccountChange
+
+  func perform() async throws { try await change.make([("state", "closed")]) }
+}
+
+/// `syncpay accounts reopen`.
+struct AccountsReopen: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "reopen", abstract: "Open a frozen or closed account again.",
+    discussion: OperationOptions.discussion)
+
+  @OptionGroup var change: AccountChange
+
+  func perform() async throws { try await change.make([("state", "open")]) }
+}

@@ -1,0 +1,53 @@
+import ArgumentParser
+import CommandKit
+import PlainText
+
+/// `syncpay currencies`: the currencies that accounts may have.
+struct CurrenciesCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "currencies", abstract: "List currencies, and define others than ISO 4217's.",
+    subcommands: [CurrenciesList.self, CurrenciesDefine.self],
+    defaultSubcommand: CurrenciesList.self)
+}
+
+/// `syncpay currencies list`.
+struct CurrenciesList: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "list", abstract: "List the currencies that are defined or have accounts.",
+    discussion: "With --format json: one object per currency, each on its own line.")
+
+  @OptionGroup var reading: ReadOptions
+
+  @Flag(help: "Also list the other currencies of ISO 4217.")
+  var all = false
+
+  func perform() async throws {
+    let currencies = (try await reading.get("/v1/currencies")["currencies"]?.elements ?? [])
+      .filter { all || $0["in_ledger"]?.bool == true }
+    guard !currencies.isEmpty else {
+      return Terminal.note("The ledger has no currency yet; --all lists those of ISO 4217.")
+    }
+    reading.nodes.show(currencies, columns: ["currency", "decimals", "iso_4217"])
+  }
+}
+
+/// `syncpay currencies define`.
+struct CurrenciesDefine: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "define", abstract: "Define a currency, such as points.",
+    discussion: OperationOptions.discussion)
+
+  @OptionGroup var operation: OperationOptions
+
+  @Argument(help: "Three letters that are no currency of ISO 4217.")
+  var currency: String
+
+  @Option(help: "Its number of decimals, 0 to 4. It can never be changed.")
+  var decimals: UInt
+
+  func perform() async throws {
+    try await operation.make(
+      "POST", "/v1/currencies",
+      [("currency", .string(currency.uppercased())), ("decimals", .number(String(decimals)))])
+  }
+}

@@ -1,0 +1,114 @@
+import ArgumentParser
+import CommandKit
+import Ledger
+import PlainText
+
+/// The options of every command that makes an operation.
+struct OperationOptions: ParsableArguments {
+  /// The end of these commands' help.
+  static let discussion = """
+    It is sent again with the same id until there is a definite answer, and made at most once.
+
+    Exit codes: 0 applied; 1 refused or rejected, with the reason; 2 no definite answer in time: \
+    run the command again with the printed --id; 64 invalid command line.
+    """
+
+  @OptionGroup var nodes: NodeOptions
+
+  @Option(help: "The transaction id, to send an earlier operation again.")
+  var id: String?
+
+  @Flag(help: "Show what would happen now, and change nothing.")
+  var dryRun = false
+
+  /// Makes the operation with the fields that are not nil, and shows the answer.
+  func make(_ method: String, _ path: String, _ fields: [(String, JSONDocument?)]) async throws {
+    try await nodes.operate(method, path, fields, id: id, isDry: dryRun)
+  }
+}
+
+extension NodeOptions {
+  /// Makes an operation with the fields that are not nil, and shows the answer.
+  func operate(
+    _ method: String, _ path: String, _ fields: [(String, JSONDocument?)], id given: String?,
+    isDry: Bool
+  ) async throws {
+    let id = given ?? TransactionID.random().text
+    let body = JSONDocument.object(
+      fields.compactMap { name, value in value.map { .init(name: name, value: $0) } }
+    ).setting(["transaction_id"], to: .string(id))
+    let request = NodeRequest(
+      method: method, path: path + (isDry ? "?dry_run=true" : ""),
+      body: Array(body.description.utf8))
+    guard isDry else {
+      let decided = try await decide(request, id: id, isNew: given == nil, noun: "operation")
+      return show(operation: decided.answer.body ?? .null)
+    }
+    switch try await send(request, id: id).0 {
+    case .acknowledged(let answer): show(operation: answer.body ?? .null)
+    case .refused(let answer):
+      if format == .json { Terminal.line(answer.text.printable) }
+      throw CommandFailure(.refused, "it would be refused: \(answer.sentence)")
+    case .undecided(let reason, _): throw CommandFailure(.unreachable, "no answer: \(reason).")
+    }
+  }
+
+  /// Shows the answer about an operation.
+  func show(operation answer: JSONDocument) {
+    guard format == .table else { return Terminal.data(answer.description) }
+    func text(_ name: String) -> String { answer[name]?.text ?? "" }
+    let sequence = answer["event"]?["sequence"]?.text
+    let status =
+      sequence.map { "\(text("status")), sequence \($0)" }
+      ?? "would be \(text("status")); nothing was changed"
+    Terminal.line(
+      ("\(text("transaction_id"))  \(text("type"))  \(status)"
+        + (answer["duplicate"]?.bool == true ? "; it was recorded before" : "")).printable)
+    let shown = ["transaction_id", "type", "status", "code", "duplicate", "event", "entries"]
+    let fields = (answer.members ?? []).filter {
+      !shown.contains($0.name) && !["error", "field"].contains($0.name)
+    }
+    Terminal.line(
+      "  " + fields.map { "\($0.name) \($0.value.cell)" }.joined(separator: ", ").printable)
+    if let error = answer["error"]?.text {
+      Terminal.line("  \(error) (\(text("code")))".printable)
+    }
+    if let entries = answer["entries"]?.elements, !entries.isEmpty {
+      show(entries, columns: ["account", "number", "amount", "balance", "available", "currency"])
+    }
+  }
+
+  /// Shows objects as a table with these members, or as JSON lines.
+  func show(_ rows: [JSONDocument], columns: [String]) {
+    guard format == .table else {
+      for row in rows { Terminal.data(row.description) }
+      return
+    }
+    let numbers = [
+      "number", "sequence", "amount", "balance", "available", "received", "sent", "floor",
+      "ceiling", "accounts", "decimals", "entry_count", "version",
+    ]
+    var table = TextTable(columns.map { .init($0, numbers.contains($0) ? .right : .left) })
+    for row in rows { table.add(columns.map { (row[$0]?.cell ?? "-").printable }) }
+    Terminal.show(table)
+  }
+}
+
+extension JSONDocument {
+  /// The value in a table.
+  var cell: String { self == .null ? "-" : text ?? description }
+
+  /// An object of pairs that were typed as `key=value`; nil if there are none.
+  init?(metadata pairs: [String]) throws {
+    guard !pairs.isEmpty else { return nil }
+    self = .object(
+      try pairs.map { pair in
+        guard let mark = pair.utf8.firstIndex(of: UInt8(ascii: "=")) else {
+          throw ValidationError("--metadata must be KEY=VALUE; it is '\(pair.printable)'.")
+        }
+        return Member(
+          name: String(decoding: pair.utf8[..<mark], as: UTF8.self),
+          value: .string(String(decoding: pair.utf8[mark...].dropFirst(), as: UTF8.self)))
+      })
+  }
+}
