@@ -15,6 +15,8 @@ struct BatchesSettings: Sendable {
   /// Connections that make single payments at the same time.
   var singles = 0
   var accounts = 10_000
+  /// Whether every account has a floor, which no payment reaches.
+  var hasFloors = false
   var warmupSeconds = 1.0
   var runSeconds = 3.0
   var runs = 3
@@ -30,6 +32,7 @@ struct BatchesSettings: Sendable {
     settings.clients = [1, 2]
     settings.batchEvents = 50
     settings.singles = 2
+    settings.hasFloors = true
     settings.accounts = 20
     settings.warmupSeconds = 0.05
     settings.runSeconds = 0.2
@@ -69,12 +72,14 @@ struct BatchesBenchmark: Sendable {
       settings: [
         .count("replicas", settings.replicas), .count("batch_events", settings.batchEvents),
         .text("form", settings.form.rawValue), .count("singles", settings.singles),
-        .count("accounts", settings.accounts), .flag("tls", settings.hasTLS),
+        .count("accounts", settings.accounts), .flag("floors", settings.hasFloors),
+        .flag("tls", settings.hasTLS),
         .count("runs", settings.runs), .real("run_seconds", settings.runSeconds, decimals: 2),
       ])
     let before = try await NodeState.ask(nodes.addresses, on: group)
     let leaders = zip(nodes.addresses, before).filter(\.1.isLeader).map(\.0)
     let targets = leaders + nodes.addresses.filter { !leaders.contains($0) }
+    if settings.hasFloors { try await openAccounts(at: targets[0], on: group) }
     var total = 0
     let (rowCount, runs) = settings.listsRuns ? (settings.runs, 1) : (1, settings.runs)
     for clients in settings.clients {
@@ -109,6 +114,23 @@ struct BatchesBenchmark: Sendable {
       "Bytes are those of log and index on one replica; a merge of id files briefly takes up to 8 "
         + "more. The limits hold for packed batches of 8,192 and three replicas on two cores.")
     return section
+  }
+
+  private func openAccounts(at node: NodeAddress, on group: MultiThreadedEventLoopGroup)
+    async throws
+  {
+    let connection = try await RequestConnection.open(node, on: group.next())
+    defer { connection.close() }
+    for first in stride(from: 0, to: settings.accounts, by: 4096) {
+      let list = (first..<min(first + 4096, settings.accounts)).map {
+        #"{"type":"open_account","account":"account-\#(100_000 + $0)","floor":-1e12}"#
+      }
+      let answer = try await connection.send(
+        "POST /v1/operations", "[\(list.joined(separator: ","))]")
+      guard !answer.contains(#""error""#) else {
+        throw CommandFailure(.refused, "an account could not be opened.")
+      }
+    }
   }
 
   private func measure(

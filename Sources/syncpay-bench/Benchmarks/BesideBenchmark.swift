@@ -15,6 +15,11 @@ enum OtherWork: String, Sendable {
   case balances
   /// Clients search for the payments of an account that does not exist.
   case search
+  /// Clients read the newest entries of an account.
+  case entries
+
+  /// The account whose entries are read. It has one in each segment.
+  fileprivate static let listedAccount = "listed"
 
   /// Number of clients.
   fileprivate var clientCount: Int {
@@ -23,6 +28,7 @@ enum OtherWork: String, Sendable {
     case .batches: 4
     case .balances: 4
     case .search: 8
+    case .entries: 6
     }
   }
 
@@ -31,6 +37,7 @@ enum OtherWork: String, Sendable {
     case .repeats, .batches: ""
     case .balances: "/get_ledger?limit=10000"
     case .search: "/transactions?account=NOBODY"
+    case .entries: "/v1/accounts/\(Self.listedAccount)/entries?order=desc"
     }
   }
 }
@@ -63,7 +70,7 @@ struct BesideSettings: Sendable {
   /// Long lists.
   static var reads: BesideSettings {
     var settings = BesideSettings()
-    settings.works = [.balances, .search]
+    settings.works = [.balances, .search, .entries]
     settings.replicas = 3
     settings.segments = 200
     return settings
@@ -160,6 +167,9 @@ struct BesideBenchmark: Sendable {
       }
       var batch = requests(ofSegment: segment, to: bench.leader)
       try await batch.pay(over: connection)
+      guard settings.works.contains(.entries) else { continue }
+      _ = try await connection.send(
+        "POST /payment", #"{"sender":"\#(OtherWork.listedAccount)","receiver":"other","amount":1}"#)
     }
   }
 
@@ -206,7 +216,7 @@ struct BesideBenchmark: Sendable {
     switch work {
     case .repeats: try await repeats(bench, seconds: settings.runSeconds)
     case .batches: try await repeatBatches(bench, seconds: settings.runSeconds)
-    case .balances, .search:
+    case .balances, .search, .entries:
       try await read(work, bench, perSecond: perSecond, seconds: settings.runSeconds)
     }
   }

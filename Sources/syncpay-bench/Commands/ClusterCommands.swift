@@ -205,6 +205,9 @@ struct BatchesCommand: AsyncParsableCommand {
   @Option(help: "Number of accounts.")
   var accounts = BatchesSettings().accounts
 
+  @Flag(help: "Every account has a floor.")
+  var floors = false
+
   @Option(help: "Seconds per run.")
   var seconds = BatchesSettings().runSeconds
 
@@ -242,6 +245,7 @@ struct BatchesCommand: AsyncParsableCommand {
       if let clients { settings.clients = [clients] }
       settings.batchEvents = events
       settings.accounts = accounts
+      settings.hasFloors = floors
       settings.runSeconds = seconds
       settings.runs = runs
     }
@@ -320,9 +324,9 @@ struct ReadsCommand: AsyncParsableCommand {
     abstract: "Measure new payments while clients request long lists.",
     discussion: """
       Starts a cluster with 300,000 accounts, and compares the p99 of new payments without and \
-      with clients that list all balances, and then with clients that search for the payments of \
-      an unknown account. Their rate is the one that takes a tenth of the machine's processor time \
-      alone.
+      with clients that list all balances, that search for the payments of an unknown account, \
+      and that read an account's entries. Their rate is the one that takes a tenth of the \
+      machine's processor time alone.
       """)
 
   @OptionGroup var options: BesideOptions

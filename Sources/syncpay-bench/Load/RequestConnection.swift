@@ -46,6 +46,19 @@ struct RequestConnection: Sendable {
     return try await answer.futureResult.get()
   }
 
+  /// Sends a request with a JSON body or none, and returns the answer's body. Throws unless its
+  /// status is 200.
+  func send(_ line: String, _ body: String = "") async throws -> String {
+    let request =
+      "\(line) HTTP/1.1\r\nHost: bench\r\nContent-Type: application/json\r\n"
+      + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)"
+    let answer = try await ask(ByteBuffer(string: request), within: .seconds(60))
+    guard answer.status == 200 else {
+      throw CommandFailure(.refused, "\(line) was answered \(answer.status).")
+    }
+    return String(decoding: answer.body, as: UTF8.self)
+  }
+
   /// Closes the connection.
   func close() { channel.close(promise: nil) }
 }
