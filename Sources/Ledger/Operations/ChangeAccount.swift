@@ -6,7 +6,7 @@ import PlainText
 ///
 /// Record: currency, name; then floor, ceiling, status (u8), metadata and expected version
 /// (varint), each after a u8 that is 1 if it is present.
-package struct ChangeAccount: OperationContent {
+package struct ChangeAccount {
   /// The account.
   package var account: AccountKey
   /// Its new lower limit.
@@ -20,6 +20,11 @@ package struct ChangeAccount: OperationContent {
   /// The version that the account must have.
   package var expectedVersion: UInt64?
 
+  /// Changes only the version.
+  package init(_ account: AccountKey) { self.account = account }
+}
+
+extension ChangeAccount: OperationContent {
   package static var kind: EventKind { .changeAccount }
   package static var name: String { "change_account" }
   package static let fieldNames = [
@@ -29,9 +34,6 @@ package struct ChangeAccount: OperationContent {
   package var rights: [OperationRight] {
     [OperationRight(role: .accounts, account: account.name, field: "account")]
   }
-
-  /// Changes only the version.
-  package init(_ account: AccountKey) { self.account = account }
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
     account = try fields.account(rules: rules)

@@ -4,10 +4,15 @@ package import JSONText
 /// Adds a currency that ISO 4217 does not have, such as points.
 ///
 /// Record: three letters, u8 decimals.
-package struct DefineCurrency: OperationContent {
+package struct DefineCurrency {
   /// The new currency.
   package let currency: Currency
 
+  /// Defines this currency.
+  package init(_ currency: Currency) { self.currency = currency }
+}
+
+extension DefineCurrency: OperationContent {
   package static var kind: EventKind { .defineCurrency }
   package static var name: String { "define_currency" }
   package static let fieldNames = ["currency", "decimals"]
@@ -16,9 +21,6 @@ package struct DefineCurrency: OperationContent {
   package var rights: [OperationRight] {
     [OperationRight(role: .accounts, account: nil, field: "currency")]
   }
-
-  /// Defines this currency.
-  package init(_ currency: Currency) { self.currency = currency }
 
   /// Only the receiving node compares the code with ISO 4217: a log must have the same outcomes
   /// under every edition of that table.

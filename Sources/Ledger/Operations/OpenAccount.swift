@@ -5,7 +5,7 @@ import PlainText
 /// Opens an account with its limits.
 ///
 /// Record: currency, name, floor, ceiling, metadata.
-package struct OpenAccount: OperationContent {
+package struct OpenAccount {
   /// The new account.
   package var account: AccountKey
   /// Its lower limit.
@@ -15,6 +15,11 @@ package struct OpenAccount: OperationContent {
   /// Never empty.
   package var metadata: Metadata?
 
+  /// Opens an account without limits of its own.
+  package init(_ account: AccountKey) { self.account = account }
+}
+
+extension OpenAccount: OperationContent {
   package static var kind: EventKind { .openAccount }
   package static var name: String { "open_account" }
   package static let fieldNames = ["account", "currency", "floor", "ceiling", "metadata"]
@@ -22,9 +27,6 @@ package struct OpenAccount: OperationContent {
   package var rights: [OperationRight] {
     [OperationRight(role: .accounts, account: account.name, field: "account")]
   }
-
-  /// Opens an account without limits of its own.
-  package init(_ account: AccountKey) { self.account = account }
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
     account = try fields.account(rules: rules)

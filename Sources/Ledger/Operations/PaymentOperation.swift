@@ -26,7 +26,7 @@ package enum Balancing: UInt8, Sendable, CaseIterable {
 /// Without balancing and metadata it has the record of ``Payment``. Otherwise: currency, sender,
 /// receiver, varint amount, u8 balancing (0: none), u8 1 if all was asked for, u8 1 and the
 /// reference or u8 0, metadata.
-package struct PaymentOperation: OperationContent {
+package struct PaymentOperation {
   /// The account that pays.
   package let sender: AccountKey
   /// The account that is paid, in the same currency.
@@ -42,6 +42,23 @@ package struct PaymentOperation: OperationContent {
   /// Never empty.
   package var metadata: Metadata?
 
+  init(sender: AccountKey, receiver: AccountKey, minorUnits: Int64) {
+    self.sender = sender
+    self.receiver = receiver
+    self.minorUnits = minorUnits
+  }
+
+  /// The operation of a plain payment.
+  package init(_ draft: PaymentDraft) {
+    self.init(
+      sender: AccountKey(name: draft.sender, currency: draft.currency),
+      receiver: AccountKey(name: draft.receiver, currency: draft.currency),
+      minorUnits: draft.amountMinorUnits)
+    reference = draft.reference
+  }
+}
+
+extension PaymentOperation: OperationContent {
   package static var kind: EventKind { .detailedPayment }
   package static var name: String { Payment.name }
   package static let fieldNames = [
@@ -61,21 +78,6 @@ package struct PaymentOperation: OperationContent {
     var requested = self
     if isAll { requested.minorUnits = 1 }
     return requested
-  }
-
-  init(sender: AccountKey, receiver: AccountKey, minorUnits: Int64) {
-    self.sender = sender
-    self.receiver = receiver
-    self.minorUnits = minorUnits
-  }
-
-  /// The operation of a plain payment.
-  package init(_ draft: PaymentDraft) {
-    self.init(
-      sender: AccountKey(name: draft.sender, currency: draft.currency),
-      receiver: AccountKey(name: draft.receiver, currency: draft.currency),
-      minorUnits: draft.amountMinorUnits)
-    reference = draft.reference
   }
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
