@@ -187,7 +187,7 @@ package enum NodeMetrics {
       ]
     ) { ($0.ledger?.operations ?? []).map { Sample($0.count, labels: [$0.type, $0.code.name]) } },
     NodeMetric(
-      .gauge, "ledger_balance_sum", "Sum of all balances in minor units; anything but 0 is a fault",
+      .gauge, "ledger_imbalance", "Sum of all balances in minor units; anything but 0 is a fault",
       by: [Metric.Label("currency", "the currencies with accounts", atMost: 26 * 26 * 26)]
     ) {
       ($0.ledger?.totals ?? []).map {

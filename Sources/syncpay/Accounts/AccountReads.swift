@@ -42,7 +42,11 @@ struct ReadOptions: ParsableArguments {
 /// `syncpay accounts show`.
 struct AccountsShow: OperatorCommand {
   static let configuration = CommandConfiguration(
-    commandName: "show", abstract: "Show an account, now or in the past.")
+    commandName: "show", abstract: "Show an account, now or in the past.",
+    discussion: """
+      Gives its sums, limits and state. For a time in the past it gives a range, because a \
+      payment whose interval contains that time may have been made before or after it.
+      """)
 
   @OptionGroup var name: AccountName
   @OptionGroup var reading: ReadOptions

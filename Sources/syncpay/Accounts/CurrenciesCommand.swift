@@ -6,6 +6,7 @@ import PlainText
 struct CurrenciesCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "currencies", abstract: "List currencies, and define others than ISO 4217's.",
+    discussion: "A currency's number of decimals is fixed once it is defined or used.",
     subcommands: [CurrenciesList.self, CurrenciesDefine.self],
     defaultSubcommand: CurrenciesList.self)
 }

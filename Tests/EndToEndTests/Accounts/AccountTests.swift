@@ -121,7 +121,7 @@ extension EndToEnd {
         let names = try other.all("accounts", "/v1/accounts?limit=3").map { $0.words("account") }
         #expect(names == ["ann", "issuer", "shop", "x"])
         let metrics = try other.get("/metrics").body
-        #expect(metrics.contains(#"syncpay_ledger_balance_sum{currency="PTS"} 0"#))
+        #expect(metrics.contains(#"syncpay_ledger_imbalance{currency="PTS"} 0"#))
         #expect(metrics.contains(#"{type="payment",outcome="insufficient_funds"} 1"#))
 
         try cluster.waitForAgreement()
