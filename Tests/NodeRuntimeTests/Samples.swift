@@ -5,6 +5,7 @@ import HostFiles
 import HybridTime
 import Ledger
 import NodeRuntime
+import OldPayments
 import Raft
 import Replica
 import SegmentLog
@@ -144,10 +145,15 @@ struct SampleNode {
 
   func path(_ id: SnapshotID) -> String { directory.path + "/snapshots/" + id.fileName }
 
-  /// Writes the snapshot after batch `count`.
+  /// Writes the snapshot after batch `count` of this log or of `other`, and the results up to it.
   @discardableResult
-  func snapshot(_ count: Int) throws -> WrittenSnapshot {
-    let recovery = try recovered(Array(batches.prefix(count)))
+  func snapshot(_ count: Int, of other: [Batch]? = nil) throws -> WrittenSnapshot {
+    var ledger = LedgerState(seed: 5)
+    let results = DerivedFileDirectory(PosixFileSystem(), .results, dataDirectory: directory.path)
+    _ = ledger.keepResults(in: results)
+    var recovery = ReplicaRecovery(
+      configuration: configuration(), knownCommitted: LogIndex(UInt64(count)), ledger: ledger)
+    for batch in (other ?? batches).prefix(count) { try recovery.restore(batch) }
     return try snapshots.write(recovery.image()!)
   }
 

@@ -181,13 +181,7 @@ import Testing
 
   @Test func `a snapshot of another history is skipped and the log replayed`() throws {
     let node = try SampleNode(sampleLog(30, every: 5, seed: 19))
-    let stranger = try SampleNode(sampleLog(30, every: 5, seed: 20))
-    for count in [12, 15] {
-      try stranger.snapshot(count)
-      let id = SnapshotID(LogIndex(UInt64(count)))
-      try PosixFileSystem().createDirectory(node.directory.path + "/snapshots")
-      writeBytes(readBytes(stranger.path(id)), to: node.path(id))
-    }
+    for count in [12, 15] { try node.snapshot(count, of: sampleLog(30, every: 5, seed: 20)) }
     var recovered = try node.recover()
     #expect(recovered.snapshot == nil)
     #expect(
@@ -202,11 +196,7 @@ import Testing
   @Test func `a log that ends before its snapshot has lost durable batches`() throws {
     let batches = sampleLog(30, every: 5, seed: 21)
     let node = try SampleNode(Array(batches.prefix(20)))
-    let whole = try SampleNode(batches)
-    try whole.snapshot(25)
-    let id = SnapshotID(LogIndex(25))
-    try PosixFileSystem().createDirectory(node.directory.path + "/snapshots")
-    writeBytes(readBytes(whole.path(id)), to: node.path(id))
+    try node.snapshot(25, of: batches)
     do throws(LogError) {
       _ = try node.recover()
       Issue.record("the node continues as if nothing were lost")

@@ -27,8 +27,8 @@ package enum SnapshotProblem: Error, Hashable, Sendable {
   case otherHistory(at: LogIndex)
   /// A segment before the snapshot has lost its footer, which only a full replay can restore.
   case segmentNotSealed(SegmentID)
-  /// Files of old transaction ids that the snapshot needs are missing or damaged. A replay writes
-  /// them again.
+  /// Files of old transaction ids or results that the snapshot needs are missing or damaged. A
+  /// replay writes them again.
   case idFilesMissing
   /// The caller cancelled the snapshot.
   case givenUp
