@@ -23,6 +23,7 @@ package enum FormatOneRecords {
         let length = Int(try reader.integer(UInt16.self, in: span))
         guard length >= 1, length <= byteCountMax - 2 else { return nil }
         let kind = try reader.integer(UInt8.self, in: span)
+        guard !isOperation(kind) else { return nil }
         var body = records[try reader.skip(length - 1)]
         if kind == EventKind.membership.rawValue {
           body = try members(Array(body), addsKeys: true)[...]
@@ -47,7 +48,9 @@ package enum FormatOneRecords {
       while let record = try cursor.next(in: span) {
         var body = records[record.body]
         if record.kind == .membership { body = try members(Array(body), addsKeys: false)[...] }
-        guard headerByteCount + body.count <= byteCountMax else { return nil }
+        guard headerByteCount + body.count <= byteCountMax, !isOperation(record.kindNumber) else {
+          return nil
+        }
         writer.integer(UInt16(body.count + 1))
         writer.integer(record.kindNumber)
         writer.append(contentsOf: body)
@@ -57,6 +60,11 @@ package enum FormatOneRecords {
       return nil
     }
     return (writer.bytes, ends)
+  }
+
+  /// Whether a kind is an operation other than the plain payment. Format 1 has none.
+  private static func isOperation(_ kind: UInt8) -> Bool {
+    EventKind(rawValue: kind).map { $0.featureLevel >= FeatureLevel.accounts } ?? false
   }
 
   /// Copies the body of a change of members, and adds or removes the empty key of each member.
