@@ -36,6 +36,15 @@ import Testing
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
+  func `reads of the past are timed for a quiet and a busy account`() async throws {
+    var settings = StatementsSettings.toy
+    settings.daemon = Self.daemon
+    let json = try await printed(try await StatementsBenchmark(settings).run())
+    #expect(json.results.compactMap { $0["account"] as? String } == ["quiet", "busy"])
+    for row in json.results { #expect(try row.number("oldest_page_ms") > 0) }
+  }
+
+  @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `payments are compared without and with old ids, lists and searches`() async throws {
     for var settings in [BesideSettings.history.toy, BesideSettings.reads.toy] {
       settings.replicas = 1

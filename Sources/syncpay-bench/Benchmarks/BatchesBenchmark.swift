@@ -102,10 +102,11 @@ struct BatchesBenchmark: Sendable {
     try await nodes.waitForIDFiles()
     let stored = Double(nodes.logByteCount) / Double(max(total * settings.replicas, 1))
     let terms = [before, after].map { $0.map(\.term).max() ?? 0 }
-    section.totals = [
-      .count("payments", total), .real("bytes_per_payment", stored, decimals: 1),
-      .count("elections", terms[1] - terms[0]),
-    ]
+    section.totals =
+      [
+        .count("payments", total), .real("bytes_per_payment", stored, decimals: 1),
+        .count("elections", terms[1] - terms[0]),
+      ] + nodes.resultsFields
     section.limits = [
       .count("payments_per_second_min", 500_000), .count("turn_cpu_ms_max", 5),
       .count("bytes_per_payment_max", 55), .count("elections_max", 0),

@@ -152,6 +152,19 @@ final class LoopbackNodes: Sendable {
     }
   }
 
+  /// The number of the first node's files of results, and their bytes for each event in them.
+  var resultsFields: [Field] {
+    let folder = "\(directory.path)/node1/results"
+    let paths = Files.paths(under: folder).filter { $0.hasSuffix(".results") }
+    // A name ends with the last event: 20 digits and the suffix.
+    let last = paths.compactMap { Int($0.dropLast(8).suffix(20)) }.max()
+    let byteCount = last.map { Double(Files.byteCount(under: folder)) / Double($0) }
+    return [
+      .count("results_files", paths.count),
+      .real("results_bytes_per_payment", byteCount ?? 0, decimals: 1),
+    ]
+  }
+
   /// Waits up to a minute until no node writes a file of old ids. During a merge, its ids are on
   /// the disk twice.
   func waitForIDFiles() async throws {
