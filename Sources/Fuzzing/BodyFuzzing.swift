@@ -9,9 +9,10 @@ import SegmentLog
 enum BodyFuzzing {
   private static let madeID = TransactionID(high: 1, low: 2)
 
-  /// Parses the body as a payment and as each operator request.
+  /// Parses the body as a payment, as operations and as each operator request.
   static func run(_ bytes: [UInt8]) {
     checkPayment(bytes)
+    OperationFuzzing.run(bytes)
     for action in OperatorAction.allCases { checkOperator(action, bytes) }
   }
 
@@ -167,7 +168,7 @@ struct DecimalNumber: Equatable {
 /// Valid bodies, and bodies with small errors.
 enum BodySeeds {
   static var all: [[UInt8]] {
-    texts.map { Array($0.utf8) }
+    texts.map { Array($0.utf8) } + OperationFuzzing.seeds
   }
 
   private static let texts = [

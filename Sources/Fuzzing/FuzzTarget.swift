@@ -9,7 +9,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
   case records
   /// A peer frame without its length prefix: a greeting or any message.
   case peerFrame = "peer-frame"
-  /// The body of a payment request or of an operator request.
+  /// The body of a request: a payment, operations, or an operator's.
   case httpBody = "http-body"
   /// A signed note, a checkpoint, a proof file or a trust policy.
   case evidence
@@ -17,6 +17,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
   case formatOne = "format-1"
   /// A file with payments, in CSV or JSON.
   case paymentFile = "payment-file"
+  /// A page of a segment's results.
+  case results
 
   /// Decodes `bytes` and checks the properties that must hold for every input.
   public func run(_ bytes: UnsafeRawBufferPointer) {
@@ -29,6 +31,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .evidence: EvidenceFuzzing.run(input)
     case .formatOne: FormatOneFuzzing.run(input)
     case .paymentFile: PaymentFileFuzzing.run(input)
+    case .results: ResultsFuzzing.run(input)
     }
   }
 
@@ -42,6 +45,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .evidence: EvidenceSeeds.all
     case .formatOne: FormatOneSeeds.all
     case .paymentFile: PaymentFileSeeds.all
+    case .results: ResultsFuzzing.seeds
     }
   }
 }

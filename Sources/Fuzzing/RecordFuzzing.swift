@@ -12,6 +12,13 @@ enum RecordFuzzing {
     if fitted != bytes { check(fitted) }
   }
 
+  /// Checks a record that a node has made from a request: every reader must accept it.
+  static func requireAccepted(_ record: [UInt8]) {
+    var ledger = LedgerState(seed: 1)
+    precondition(apply(record, 1, to: &ledger), "the ledger accepts the record of a request")
+    check(record)
+  }
+
   private static func check(_ bytes: [UInt8]) {
     let span = bytes.span.bytes
     var cursor = RecordCursor(span)

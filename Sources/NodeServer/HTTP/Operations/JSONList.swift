@@ -2,10 +2,10 @@ import Bytes
 import JSONText
 
 /// Finds the elements of a list in JSON: an array, or one value in each line.
-enum JSONList {
+package enum JSONList {
   /// The places of the elements. Throws if there are more than `countMax`, or if an array is not
   /// valid JSON as a whole: then nobody can tell its elements apart. Empty lines are skipped.
-  static func elements(
+  package static func elements(
     _ bytes: borrowing RawSpan, isLines: Bool, countMax: Int
   ) throws(HTTPProblem) -> [Range<Int>] {
     var (value, elements) = (JSONValue.array, [Range<Int>]())

@@ -1,0 +1,26 @@
+import Bytes
+import Fuzzing
+import Testing
+
+@Suite struct MutationTests {
+  @Test(arguments: [FuzzTarget.paymentFile, .httpBody, .results])
+  func `seeds whose parts are moved, removed or replaced satisfy all properties`(
+    target: FuzzTarget
+  ) {
+    let seeds = target.seeds
+    let signs = Array("\"',;\t\r\n {}[]:.-+=e019\\\0".utf8) + [1, 2, 0xc3, 0xef, 0xff]
+    var random = SeededGenerator(seed: 52)
+    #expect(seeds.count > 2)
+    for round in 0..<(target == .results ? 300 : 3000) {
+      var bytes = seeds[round % seeds.count]
+      for _ in 0...round % 3 where !bytes.isEmpty {
+        let start = Int.random(in: 0..<bytes.count, using: &random)
+        let end = min(bytes.count, start + Int.random(in: 0...3, using: &random))
+        let other = bytes.dropFirst(Int.random(in: 0..<bytes.count, using: &random)).prefix(12)
+        let sign = signs[Int.random(in: signs.indices, using: &random)]
+        bytes.replaceSubrange(start..<end, with: [[], [sign], [sign], other][round / 16 % 4])
+      }
+      bytes.withUnsafeBytes { target.run($0) }
+    }
+  }
+}
