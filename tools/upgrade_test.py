@@ -69,6 +69,28 @@ def a_long_address_is_logged(cluster: Cluster) -> None:
     require(done.returncode == 0, f"members remove: {done}")
 
 
+def an_account_is_refused(cluster: Cluster) -> None:
+    """No node logs an operation that an old member could not apply."""
+    if cluster.old_level >= 4:
+        return
+    for node in cluster.running():
+        done = cluster.ask_at(node, "accounts", "open", "early", "--floor", "0")
+        # An old node does not have the route.
+        is_named = node.programs == cluster.old or f"has level {cluster.old_level}" in done.stderr
+        require(done.returncode != 0 and is_named, f"accounts open at {node.name}: {done}")
+
+
+def a_floor_holds(cluster: Cluster) -> None:
+    """An account can be opened, and every node keeps it above its floor."""
+    done = cluster.ask_at(cluster.nodes[1], "accounts", "open", "wallet", "--floor", "0")
+    require(done.returncode == 0, f"accounts open: {done}")
+    for node in cluster.members():
+        payment = ("--from", "wallet", "--to", "shop", "--amount", "1", "--dry-run")
+        done = cluster.ask_at(node, "pay", *payment)
+        is_refused = "insufficient_funds" in done.stdout + done.stderr
+        require(done.returncode == 1 and is_refused, f"pay at {node.name}: {done}")
+
+
 def every_node_has_the_new_level(cluster: Cluster) -> None:
     """The log has the level of the new version."""
     for node in cluster.running():
@@ -100,6 +122,7 @@ def reports(node: Node, problem: str) -> Callable[[], bool]:
 WHILE_MIXED: list[Check] = [
     finalize_names_an_old_member,
     a_long_address_is_refused,
+    an_account_is_refused,
     the_level_stays,
 ]
 # Run once, under load.
@@ -107,6 +130,7 @@ AFTER_FINALIZE: list[Check] = [
     every_node_has_the_new_level,
     an_old_node_cannot_join,
     a_long_address_is_logged,
+    a_floor_holds,
 ]
 
 
