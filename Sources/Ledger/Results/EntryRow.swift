@@ -49,14 +49,27 @@ struct EntryRow: Sendable {
   func read(
     _ reader: inout ByteReader, in bytes: borrowing RawSpan, _ visit: (Entry) -> Void
   ) throws(DecodeError) {
-    var (sequence, sums) = (first.rawValue, before)
-    while case let step = try reader.varint(in: bytes), step > 0 {
-      let side: EntrySide = (step - 1) & 1 == 0 ? .debit : .credit
-      let units = Int64(truncatingIfNeeded: try reader.varint(in: bytes))
-      sequence &+= (step - 1) >> 1
-      sums.post(side, units)
-      visit(Entry(sums: sums, sequence: EventSequence(sequence), minorUnits: units, side: side))
+    var (sequence, sums) = (first, before)
+    while let entry = try Self.entry(after: sequence, sums, &reader, in: bytes) {
+      (sequence, sums) = (entry.sequence, entry.sums)
+      visit(entry)
     }
+  }
+
+  /// Reads the entry that follows one of this event with these sums; nil at the end of the row.
+  @inline(__always)
+  static func entry(
+    after sequence: EventSequence, _ sums: AccountSums, _ reader: inout ByteReader,
+    in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> Entry? {
+    guard case let step = try reader.varint(in: bytes), step > 0 else { return nil }
+    let side: EntrySide = (step - 1) & 1 == 0 ? .debit : .credit
+    let units = Int64(truncatingIfNeeded: try reader.varint(in: bytes))
+    var sums = sums
+    sums.post(side, units)
+    return Entry(
+      sums: sums, sequence: EventSequence(sequence.rawValue &+ (step - 1) >> 1), minorUnits: units,
+      side: side)
   }
 
   /// The entries of the row that begins `bytes`.
@@ -83,6 +96,22 @@ struct RowOutput {
   @inline(__always)
   static func byteCount(step: UInt64, _ entry: Entry) -> Int {
     (70 &- step.leadingZeroBitCount) / 7 &+ (70 &- (entry.minorUnits | 1).leadingZeroBitCount) / 7
+  }
+
+  /// An entry as a little-endian word; nil unless both integers are below 2^28. Its length does not
+  /// decide any branch: the processor could not predict it.
+  @inline(__always)
+  static func shortEntry(step: UInt64, _ entry: Entry) -> (word: UInt64, byteCount: Int)? {
+    func varint(_ value: UInt64) -> (word: UInt64, byteCount: Int) {
+      let byteCount = ((70 &- (value | 1).leadingZeroBitCount) &* 37) &>> 8
+      let halves = value & 0x3fff | (value & 0xfff_c000) &<< 2
+      let bytes = halves & 0x7f_007f | (halves & 0x3f80_3f80) &<< 1
+      return (bytes | 0x80_8080 &>> (32 &- 8 &* byteCount), byteCount)
+    }
+    let units = UInt64(truncatingIfNeeded: entry.minorUnits)
+    guard (step | units) >> 28 == 0 else { return nil }
+    let (first, second) = (varint(step), varint(units))
+    return (first.word | second.word &<< (8 &* first.byteCount), first.byteCount &+ second.byteCount)
   }
 
   @inline(__always)

@@ -2,7 +2,7 @@ import Bytes
 
 /// The rows of the segment that is being applied, in one buffer.
 ///
-/// Each row follows a u64: the offset of the row before it with the same key, or 0. A row is
+/// Each row follows the ``RowPlace`` of the row before it with the same key. A row is
 /// allocated with room for more entries, which is zero, so it is complete at any time.
 struct OpenRows: ~Copyable {
   /// Where the next entry with a key goes.
@@ -17,6 +17,11 @@ struct OpenRows: ~Copyable {
     var room: Int32 = 0
     /// The room of the last row when it was new. It doubles, so quiet accounts take little.
     var capacity: Int32 = 0
+
+    /// The last row.
+    var place: RowPlace {
+      RowPlace(start: row, lastSequence: sequence, byteCount: UInt16(next - row))
+    }
   }
 
   private static let capacities: ClosedRange<Int32> = 24...1536
@@ -33,15 +38,26 @@ struct OpenRows: ~Copyable {
     while tails.count < count { tails.append(Tail()) }
   }
 
+  /// Requests the memory for the next entry with a key. Reads its tail.
+  @inline(__always)
+  func prefetchEnd(key: Int) { bytes.prefetch(tails[key].next) }
+
   /// Adds an entry after all others with its key.
   @inline(__always)
   mutating func add(_ entry: Entry, key: Int) {
     let tail = tails[key]
     let step = RowOutput.step(entry.sequence.rawValue &- tail.sequence.rawValue, entry.side)
-    let byteCount = RowOutput.byteCount(step: step, entry)
-    guard byteCount < Int(tail.room) else { return beginRow(entry, key: key) }
-    var output = RowOutput(UnsafeMutableRawPointer(mutating: bytes.start) + tail.next)
-    output.entry(step: step, entry)
+    let target = UnsafeMutableRawPointer(mutating: bytes.start) + tail.next
+    let byteCount: Int
+    if tail.room > 8, let short = RowOutput.shortEntry(step: step, entry) {
+      target.storeBytes(of: short.word.littleEndian, as: UInt64.self)
+      byteCount = short.byteCount
+    } else {
+      byteCount = RowOutput.byteCount(step: step, entry)
+      guard byteCount < Int(tail.room) else { return beginRow(entry, key: key) }
+      var output = RowOutput(target)
+      output.entry(step: step, entry)
+    }
     tails[key].next = tail.next &+ byteCount
     tails[key].sequence = entry.sequence
     tails[key].room = tail.room &- Int32(truncatingIfNeeded: byteCount)
@@ -54,23 +70,23 @@ struct OpenRows: ~Copyable {
     let capacity = min(
       max(2 * tail.capacity, Self.capacities.lowerBound), Self.capacities.upperBound)
     let start = bytes.count
-    bytes.append(8 + EntryRow.headByteCountMax + Int(capacity)) { target in
-      target.storeBytes(of: tail.row, as: Int.self)
-      var output = RowOutput(target + 8)
+    bytes.append(RowPlace.size + EntryRow.headByteCountMax + Int(capacity)) { target in
+      target.storeBytes(of: tail.place, as: RowPlace.self)
+      var output = RowOutput(target + RowPlace.size)
       output.head(entry)
       let end = output.next + Int(capacity)
       output.next.initializeMemory(as: UInt8.self, repeating: 0, count: Int(capacity))
       output.entry(step: RowOutput.step(0, entry.side), entry)
       tail = Tail(
-        row: start + 8, next: start + (output.next - target), sequence: entry.sequence,
+        row: start + RowPlace.size, next: start + (output.next - target), sequence: entry.sequence,
         room: Int32(end - output.next), capacity: capacity)
       return end - target
     }
     tails[key] = tail
   }
 
-  /// The offset of the last row with a key; 0 if there is none.
-  func lastRow(_ key: Int) -> Int { key < tails.count ? tails[key].row : 0 }
+  /// The last row with a key.
+  func lastRow(_ key: Int) -> RowPlace { (key < tails.count ? tails[key] : Tail()).place }
 
   /// The keys with rows, ascending.
   var sortedKeys: [Int] {
@@ -91,69 +107,62 @@ struct OpenRows: ~Copyable {
   func copy() -> OpenRows { OpenRows(bytes: bytes.copy(), tails: tails.copy(), keys: keys) }
 }
 
+/// Where a row is in a buffer of ``OpenRows``.
+struct RowPlace: BitwiseCopyable {
+  static var size: Int { MemoryLayout<Self>.size }
+
+  /// Its offset; 0 if there is no such row.
+  let start: Int
+  /// The event of its last entry.
+  let lastSequence: EventSequence
+  /// Its length without the zero that ends it.
+  let byteCount: UInt16
+
+  /// The offset of that zero.
+  var end: Int { start + Int(byteCount) }
+}
+
 /// The rows with one key in a buffer of ``OpenRows``. Valid while the buffer does not change.
 struct RowChain {
   let buffer: UnsafeRawBufferPointer
-  /// Offset of the last row; 0 if there is none.
-  let last: Int
+  let last: RowPlace
 
-  /// The offsets of the rows, the last first.
-  var offsets: some Sequence<Int> {
+  /// The rows, the last first.
+  var places: some Sequence<RowPlace> {
     sequence(state: last) { next in
-      guard next != 0 else { return nil }
-      defer { next = buffer.loadUnaligned(fromByteOffset: next - 8, as: Int.self) }
+      guard next.start != 0 else { return nil }
+      defer {
+        next = buffer.loadUnaligned(fromByteOffset: next.start - RowPlace.size, as: RowPlace.self)
+      }
       return next
     }
   }
 
   /// The head of a row, and a reader of its entries.
-  private func row(at offset: Int) -> (EntryRow, ByteReader) {
-    var reader = ByteReader(offset..<buffer.count)
+  func row(at place: RowPlace) -> (EntryRow, ByteReader) {
+    var reader = ByteReader(place.start..<place.end + 1)
     guard let row = try? EntryRow(from: &reader, in: buffer.bytes) else {
       preconditionFailure("rows in memory are complete")
     }
     return (row, reader)
   }
 
-  /// Calls `visit` with every entry in order.
-  @inline(__always)
-  func forEach(_ visit: (Entry) -> Void) {
-    for offset in Array(offsets).reversed() {
-      var (row, reader) = row(at: offset)
-      do { try row.read(&reader, in: buffer.bytes, visit) } catch {
-        preconditionFailure("rows in memory are complete")
-      }
-    }
-  }
-
   /// The bytes of all rows in order.
   var allRows: [Slice<UnsafeRawBufferPointer>] {
-    Array(offsets).reversed().map { buffer[$0..<end(after: row(at: $0).1)] }
+    places.reversed().map { buffer[$0.start...$0.end] }
   }
 
   /// Copies, for each position, the last row that begins by it. Rows and positions ascend.
   func rows(for positions: [EntryPosition]) -> [(head: EntryRow, bytes: [UInt8])] {
     var rest = positions[...]
     var rows: [(head: EntryRow, bytes: [UInt8])] = []
-    for offset in offsets {
+    for place in places {
       guard let position = rest.last else { break }
-      let (head, reader) = row(at: offset)
+      let (head, _) = row(at: place)
       guard head.begins(by: position) else { continue }
-      rows.append((head, Array(buffer[offset..<end(after: reader)])))
+      rows.append((head, Array(buffer[place.start...place.end])))
       while let position = rest.last, head.begins(by: position) { rest.removeLast() }
     }
     return rows.reversed()
-  }
-
-  /// The offset after the zero that ends the entries at `reader`.
-  private func end(after reader: ByteReader) -> Int {
-    var offset = reader.offset
-    while buffer[offset] != 0 {
-      for _ in 0..<2 {
-        while buffer[offset] >= 0x80 { offset += 1 }
-        offset += 1
-      }
-    }
-    return offset + 1
   }
 }

@@ -135,8 +135,10 @@ struct ResultsFile {
 struct ResultsWriter: ~Copyable {
   /// Bytes that are written at once.
   private static let pieceByteCount = 256 << 10
+  /// Room that an entry needs, with the end of its row.
+  private static let entryByteCountMax = 21
   /// Room that a new row needs: key, links, head, one entry and its end.
-  private static let rowByteCountMax = 10 + 41 + EntryRow.headByteCountMax + 20 + 1
+  private static let rowByteCountMax = 10 + 41 + EntryRow.headByteCountMax + entryByteCountMax
 
   private let file: any DerivedFile
   private let segment: SegmentFacts
@@ -162,13 +164,26 @@ struct ResultsWriter: ~Copyable {
   mutating func write(key: Int, _ earlier: SegmentLinks, _ rows: RowChain) {
     links.bytes.removeAll(keepingCapacity: true)
     earlier.encode(from: segment.number, into: &links)
-    rows.forEach { add($0, key: key) }
+    for place in rows.places.reversed() {
+      var (row, reader) = rows.row(at: place)
+      var (sequence, sums) = (row.first, row.before)
+      while let entry = try? EntryRow.entry(after: sequence, sums, &reader, in: rows.buffer.bytes) {
+        add(entry, key: key)
+        (sequence, sums) = (entry.sequence, entry.sums)
+        // Entries that all fit in the page have the same bytes there as in memory.
+        let rest = UnsafeRawBufferPointer(rebasing: rows.buffer[reader.offset..<place.end])
+        guard used + rest.count + Self.entryByteCountMax <= ResultsFile.checkOffset else { continue }
+        UnsafeMutableRawBufferPointer(rebasing: page[used...]).copyMemory(from: rest)
+        (used, lastSequence) = (used + rest.count, place.lastSequence)
+        break
+      }
+    }
   }
 
   @inline(__always)
   private mutating func add(_ entry: Entry, key: Int) {
     var step = RowOutput.step(entry.sequence.rawValue &- lastSequence.rawValue, entry.side)
-    if key != lastKey || used + 21 > ResultsFile.checkOffset {
+    if key != lastKey || used + Self.entryByteCountMax > ResultsFile.checkOffset {
       beginRow(entry, key: key)
       step = RowOutput.step(0, entry.side)
     }

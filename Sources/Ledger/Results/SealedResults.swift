@@ -25,10 +25,10 @@ struct SegmentFacts: Sendable {
 ///
 /// `@unchecked Sendable`: nothing changes it after its creation.
 final class UnwrittenResults: @unchecked Sendable {
-  /// A key with rows: the offset of its last one, and its links.
+  /// A key with rows: its last one, and its links.
   struct Key {
     let key: Int
-    let lastRow: Int
+    let lastRow: RowPlace
     let links: SegmentLinks
   }
 

@@ -229,6 +229,16 @@ package struct LedgerState: ~Copyable, Sendable {
       guard let (sender, receiver) = event.parties.numbers else { continue }
       accounts.prefetch(sender)
       accounts.prefetch(receiver)
+    }
+    guard results.isKept else { return }
+    // Where an entry goes is read from its tail, so the tails are requested one round earlier.
+    for event in events {
+      guard let (sender, receiver) = event.parties.numbers else { continue }
+      results.rows.prefetchEnd(key: sender + 1)
+      results.rows.prefetchEnd(key: receiver + 1)
+    }
+    for event in decoded.elements[(first + events.count)...].prefix(Self.roundEventCount) {
+      guard let (sender, receiver) = event.parties.numbers else { continue }
       results.rows.tails.prefetch(sender + 1)
       results.rows.tails.prefetch(receiver + 1)
     }
