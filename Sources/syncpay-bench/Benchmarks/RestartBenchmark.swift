@@ -73,7 +73,9 @@ struct RestartBenchmark: Sendable {
       memory.afterSnapshot = nodes.residentByteCountMax(last)
     }
     let states = try await NodeState.settled(nodes.addresses, on: group)
-    return section(replayed, ended, killed, states, memory)
+    var section = section(replayed, ended, killed, states, memory)
+    section.totals = nodes.resultsFields
+    return section
   }
 
   /// Measures one start without a snapshot, while the other nodes run.

@@ -34,9 +34,10 @@ extension Files {
   /// Total size of all files under a directory, bytes.
   static func byteCount(under directory: String) -> Int {
     paths(under: directory).reduce(0) { sum, name in
-      let facts = try? FileManager.default.attributesOfItem(atPath: "\(directory)/\(name)")
-      guard facts?[.type] as? FileAttributeType == .typeRegular else { return sum }
-      return sum + (facts?[.size] as? Int ?? 0)
+      // Foundation's attributes need casts that fail in a statically linked program.
+      var facts = stat()
+      let isFile = lstat("\(directory)/\(name)", &facts) == 0 && facts.st_mode & S_IFMT == S_IFREG
+      return sum + (isFile ? Int(facts.st_size) : 0)
     }
   }
 
