@@ -147,10 +147,12 @@ struct SampleNode {
 
   /// Writes the snapshot after batch `count` of this log or of `other`, and the results up to it.
   @discardableResult
-  func snapshot(_ count: Int, of other: [Batch]? = nil) throws -> WrittenSnapshot {
+  func snapshot(_ count: Int, of other: [Batch]? = nil, keepsResults: Bool = true) throws
+    -> WrittenSnapshot
+  {
     var ledger = LedgerState(seed: 5)
     let results = DerivedFileDirectory(PosixFileSystem(), .results, dataDirectory: directory.path)
-    _ = ledger.keepResults(in: results)
+    if keepsResults { _ = ledger.keepResults(in: results) }
     var recovery = ReplicaRecovery(
       configuration: configuration(), knownCommitted: LogIndex(UInt64(count)), ledger: ledger)
     for batch in (other ?? batches).prefix(count) { try recovery.restore(batch) }

@@ -16,7 +16,7 @@ import Testing
     let expected = whole.contents()
     for count in 1...batches.count {
       let node = try SampleNode(batches)
-      let written = try node.snapshot(count)
+      let written = try node.snapshot(count, keepsResults: false)
       #expect(written.lastSequence == batches[count - 1].header.lastSequence)
       var recovery = try node.snapshots.load(SnapshotID(LogIndex(UInt64(count))))
         .recovery(configuration(), knownCommitted: LogIndex(40))
@@ -58,8 +58,10 @@ import Testing
     #expect(quick.applied == EntryID(index: LogIndex(20), term: node.batches[19].term))
     // The next batch chains to the one in the snapshot. Append it through a whole recovery.
     let longer = sampleLog(21, every: 5, seed: 13)
+    let plain = try SampleNode(node.batches)
+    try plain.snapshot(20, keepsResults: false)
     #expect(longer[19].header.hash == node.batches[19].header.hash)
-    var recovery = try node.snapshots.load(SnapshotID(LogIndex(20)))
+    var recovery = try plain.snapshots.load(SnapshotID(LogIndex(20)))
       .recovery(configuration(), knownCommitted: LogIndex(21))
     try recovery.restore(longer[20])
     let whole = try recovered(longer)
