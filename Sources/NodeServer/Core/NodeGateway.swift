@@ -198,7 +198,9 @@ extension NodeGateway: MetricsResource {
       node: environment.currentSnapshot(), clock: environment.readClock(),
       counters: environment.counters, disk: environment.disk.current,
       scrub: environment.scrub.progress, segments: try? await segments(),
-      ledger: try? await core.withLedger(isLong: true) { ($0.totals(), $0.operationsByOutcome) },
+      ledger: try? await core.withLedger(isLong: true) {
+        ($0.totals(), $0.operationsByOutcome, $0.openResultsByteCount)
+      },
       identity: identity,
       monotonicNanoseconds: environment.hostTime().monotonicNanoseconds)
     return NodeMetrics.families(scrape)

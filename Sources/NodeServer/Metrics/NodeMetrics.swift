@@ -21,7 +21,10 @@ struct Scrape: Sendable {
   let segments: [SegmentExtent]?
   /// The totals of all accounts, and the numbers of operations; nil while the node stops.
   let ledger:
-    (totals: [AccountTotal], operations: [(type: String, code: OutcomeCode, count: UInt64)])?
+    (
+      totals: [AccountTotal], operations: [(type: String, code: OutcomeCode, count: UInt64)],
+      openResultsByteCount: Int
+    )?
   let identity: NodeIdentity
   /// Monotonic clock at this instant, nanoseconds.
   let monotonicNanoseconds: Int64
@@ -179,6 +182,10 @@ package enum NodeMetrics {
     NodeMetric(.gauge, "ledger_accounts", "Accounts; a name in two currencies counts twice") {
       $0.ledger.map { [Sample($0.totals.reduce(0) { $0 + $1.accountCount })] } ?? []
     },
+    NodeMetric(
+      .gauge, "ledger_open_results_bytes", unit: "bytes",
+      "Memory of the entries in the segment that is still open"
+    ) { $0.ledger.map { [Sample($0.openResultsByteCount)] } ?? [] },
     NodeMetric(
       .counter, "ledger_operations_total", "Logged operations that the ledger has decided",
       by: [
