@@ -84,6 +84,26 @@ import Testing
     #expect(isKept && oldCount > count / 2 && !files.ranges().isEmpty)
   }
 
+  @Test func `amounts of every length are kept, and the end of a segment frees their memory`()
+    throws
+  {
+    var pair = pair(seed: 3, IDFilesInMemory())
+    var random = SeededGenerator(seed: 3)
+    let amounts = (1..<30).flatMap { [(1 << $0) - 1, 1 << $0] }
+    for round in 0..<40 {
+      let drafts = try amounts.shuffled(using: &random).map {
+        try draft("p-\(round)-\($0)", "\($0)e-3", "a", "b", "KWD")
+      }
+      try pair.apply(records(drafts))
+    }
+    for _ in 0..<20 { try compareHistories(pair, &random) }
+    let open = pair.ledger.openResultsByteCount
+    pair.ledger.endSegment()
+    let ended = pair.ledger.openResultsByteCount
+    #expect(open > 10_000 && ended < 100)
+    for _ in 0..<20 { try compareHistories(pair, &random) }
+  }
+
   private func contents(_ files: IDFilesInMemory) -> [[UInt8]] {
     files.ranges().map { range in
       var copy: [UInt8] = []

@@ -25,6 +25,8 @@ struct LedgerResults: ~Copyable {
   var stretches: [TimeStretch] = []
   /// The sums of the open segment's rows with rejections. Only their number means something.
   var rejectionSums = AccountSums()
+  /// The runs of stamps in the last batch.
+  private(set) var lastRuns: [StampRun] = []
 
   func copy() -> LedgerResults {
     var copy = LedgerResults()
@@ -54,12 +56,11 @@ struct LedgerResults: ~Copyable {
 
   /// Notes the times of a batch's operations. Precondition: its records have been decoded.
   mutating func noteTimes(of batch: BatchContext, _ records: borrowing RawSpan) {
+    lastRuns = (try? StampRun.all(in: records)) ?? []
     guard batch.count > 0 else { return }
     let first = batch.firstSequence
     var stretch = TimeStretch(first...EventSequence(first.rawValue + batch.count - 1))
-    for run in (try? StampRun.all(in: records)) ?? [] {
-      stretch.take(run.first, batchStamp: batch.stamp)
-    }
+    for run in lastRuns { stretch.take(run.first, batchStamp: batch.stamp) }
     if let last = stretches.last,
       first.rawValue - last.events.lowerBound.rawValue < TimeStretch.eventCountMin
     {
@@ -121,6 +122,9 @@ extension LedgerState {
 
   /// Ends the results of the open segment, which the next batch would do by itself.
   package mutating func endSegment() { results.endSegment(digest: digest) }
+
+  /// The runs of stamps in the batch that was applied last; nil if this ledger keeps no results.
+  package var lastStampRuns: [StampRun]? { results.isKept ? results.lastRuns : nil }
 
   /// Memory of the results of the open segment, bytes.
   package var openResultsByteCount: Int { results.rows.bytes.count }

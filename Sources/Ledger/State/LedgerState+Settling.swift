@@ -14,9 +14,12 @@ extension LedgerState {
     var event = decoded.start + range.lowerBound
     var sequence = EventSequence(lastSequence.next.rawValue + UInt64(range.lowerBound))
     let (needsFunds, ignoresCeilings) = (cluster.needsFunds, canary.contains(.ignoresCeilings))
+    let prefetchEnd =
+      decoded.start + (accounts.isLarge ? max(decoded.count - 2 * Self.prefetchDistance, 0) : 0)
     while event < end, let (sender, receiver) = event.pointee.parties.numbers,
       event.pointee.answer == 0
     {
+      if event < prefetchEnd { prefetchAccounts(after: event) }
       let amount = event.pointee.amount
       let location = transactions.locate(event.pointee.key, at: event.pointee.position)
       guard location.entry.isEmpty, accounts.accounts[sender].state.terms.status == .open,
@@ -40,6 +43,28 @@ extension LedgerState {
     counts.note(.applied, count: UInt64(count))
     operationCounts[.payment, .applied] += UInt64(count)
     return range.lowerBound + count
+  }
+
+  /// Events from the request of an account's memory to its use.
+  private static var prefetchDistance: Int { 6 }
+
+  /// Requests the accounts of later events. Where an entry goes is read from its tail, so that is
+  /// requested still earlier. Why not for a whole round: a processor drops requests beyond a few
+  /// dozen. Precondition: twice ``prefetchDistance`` events follow.
+  @inline(__always)
+  private mutating func prefetchAccounts(after event: UnsafePointer<DecodedEvent>) {
+    if let (sender, receiver) = event[Self.prefetchDistance].parties.numbers {
+      accounts.prefetch(sender)
+      accounts.prefetch(receiver)
+      if results.isKept {
+        results.rows.prefetchEnd(key: sender + 1)
+        results.rows.prefetchEnd(key: receiver + 1)
+      }
+    }
+    if results.isKept, let (sender, receiver) = event[2 * Self.prefetchDistance].parties.numbers {
+      results.rows.tails.prefetch(sender + 1)
+      results.rows.tails.prefetch(receiver + 1)
+    }
   }
 
   /// Makes an entry, and returns the new balance.

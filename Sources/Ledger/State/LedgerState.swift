@@ -214,7 +214,7 @@ package struct LedgerState: ~Copyable, Sendable {
     age(decoded.count)
   }
 
-  /// Requests the memory that the round of events from `first` on will need.
+  /// Requests the places of the ids of the round of events from `first` on.
   ///
   /// Why many at once: the processor waits for the translation of an address, often to a page that
   /// is not in the TLB, but it translates several at the same time. (`mutating` only because
@@ -224,23 +224,5 @@ package struct LedgerState: ~Copyable, Sendable {
       rebasing: decoded.elements[first...].prefix(Self.roundEventCount))
     for event in events { transactions.prefetch(event.position) }
     transactions.prefetchInsertions(after: Self.roundEventCount)
-    guard accounts.isLarge else { return }
-    for event in events {
-      guard let (sender, receiver) = event.parties.numbers else { continue }
-      accounts.prefetch(sender)
-      accounts.prefetch(receiver)
-    }
-    guard results.isKept else { return }
-    // Where an entry goes is read from its tail, so the tails are requested one round earlier.
-    for event in events {
-      guard let (sender, receiver) = event.parties.numbers else { continue }
-      results.rows.prefetchEnd(key: sender + 1)
-      results.rows.prefetchEnd(key: receiver + 1)
-    }
-    for event in decoded.elements[(first + events.count)...].prefix(Self.roundEventCount) {
-      guard let (sender, receiver) = event.parties.numbers else { continue }
-      results.rows.tails.prefetch(sender + 1)
-      results.rows.tails.prefetch(receiver + 1)
-    }
   }
 }

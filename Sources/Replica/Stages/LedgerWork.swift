@@ -168,7 +168,8 @@ package struct LedgerWork: Sendable {
 
   private func results(of batch: Batch, from node: NodeID) -> [StampedResults] {
     let (records, outcomes, header) = (batch.records, ledger.state.outcomes, batch.header)
-    guard let runs = try? StampRun.all(in: records.span.bytes) else {
+    let known = ledger.state.ledger.lastStampRuns
+    guard let runs = known ?? (try? StampRun.all(in: records.span.bytes)) else {
       preconditionFailure("the ledger has read these records")
     }
     let (index, firstSequence) = (header.index, header.firstSequence.rawValue)
