@@ -34,10 +34,11 @@ extension Files {
   /// Total size of all files under a directory, bytes.
   static func byteCount(under directory: String) -> Int {
     paths(under: directory).reduce(0) { sum, name in
-      // Foundation's attributes need casts that fail in a statically linked program.
-      var facts = stat()
-      let isFile = lstat("\(directory)/\(name)", &facts) == 0 && facts.st_mode & S_IFMT == S_IFREG
-      return sum + (isFile ? Int(facts.st_size) : 0)
+      let facts = try? FileManager.default.attributesOfItem(atPath: "\(directory)/\(name)")
+      guard facts?[.type] as? FileAttributeType == .typeRegular else { return sum }
+      // The size is unsigned. It can be cast to `Int` only if all of Foundation is linked.
+      let size = facts?[.size]
+      return sum + (size as? Int ?? (size as? any BinaryInteger).map { Int($0) } ?? 0)
     }
   }
 
