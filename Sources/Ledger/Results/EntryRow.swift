@@ -111,7 +111,9 @@ struct RowOutput {
     let units = UInt64(truncatingIfNeeded: entry.minorUnits)
     guard (step | units) >> 28 == 0 else { return nil }
     let (first, second) = (varint(step), varint(units))
-    return (first.word | second.word &<< (8 &* first.byteCount), first.byteCount &+ second.byteCount)
+    return (
+      first.word | second.word &<< (8 &* first.byteCount), first.byteCount &+ second.byteCount
+    )
   }
 
   @inline(__always)

@@ -172,7 +172,9 @@ struct ResultsWriter: ~Copyable {
         (sequence, sums) = (entry.sequence, entry.sums)
         // Entries that all fit in the page have the same bytes there as in memory.
         let rest = UnsafeRawBufferPointer(rebasing: rows.buffer[reader.offset..<place.end])
-        guard used + rest.count + Self.entryByteCountMax <= ResultsFile.checkOffset else { continue }
+        guard used + rest.count + Self.entryByteCountMax <= ResultsFile.checkOffset else {
+          continue
+        }
         UnsafeMutableRawBufferPointer(rebasing: page[used...]).copyMemory(from: rest)
         (used, lastSequence) = (used + rest.count, place.lastSequence)
         break
