@@ -56,6 +56,7 @@ struct Payer: Sendable {
     var reason = "no try was made"
     var tries = 0
     var mayBeMade = false
+    var notUpgraded: Answer?
     var rounds = NodeRounds(nodes, startingAt: first, policy)
     while let attempt = await rounds.next() {
       let name = attempt.node.name
@@ -64,6 +65,12 @@ struct Payer: Sendable {
         let answer = try await rounds.send(request, attempt, with: client)
         if answer.isSuccess, answer.body?["transaction_id"]?.text == id {
           return (.acknowledged(answer), tries)
+        }
+        let code = answer.body?["code"]?.text
+        if code == "cluster_not_upgraded" { notUpgraded = answer }
+        // A node of the earlier version does not have the route. The other answer says what to do.
+        if let notUpgraded, code == "path_unknown", !mayBeMade {
+          return (.refused(notUpgraded), tries)
         }
         if answer.isWorthRetrying {
           mayBeMade = mayBeMade || answer.mayHaveRecorded
