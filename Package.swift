@@ -101,7 +101,7 @@ let package = Package(
     library("Ledger", ["CCacheLine", "Bytes", "HybridTime", "JSONText", "PlainText"]),
     library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
     library("PaymentFiles", ["JSONText", "PlainText", "Ledger", "SegmentLog"]),
-    library("LedgerModel", ["Bytes", "Ledger"]),
+    library("LedgerModel", ["Bytes", "HybridTime", "Ledger"]),
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
     library("FormatOne", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
     library("Trust", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),

@@ -112,21 +112,36 @@ def operation(content):
         flags, event = fields.number("B"), {"stamp": fields.stamp()}
         event["transaction_id"] = transaction_id(fields, flags)
         if flags & 32: event["principal"] = fields.name()
-        return event | {"currency": fields.text(3), "exponent": fields.number("B")} | content(fields)
+        if flags & 2: event["scope"] = {role: [fields.take(fields.varint()).hex() for _ in range(fields.number("B"))]
+                                        for role in ("pay", "capture")}
+        return event | content(fields)
     return decode
+def currency(f): return {"currency": f.text(3), "exponent": f.number("B")}
 def string(fields): return fields.text(fields.varint())
 def floor(fields): return fields.signed() if (form := fields.number("B")) == 2 else [None, "unlimited"][form]
 def ceiling(fields): return fields.signed() if fields.number("B") else None
 def metadata(fields): return {string(fields): string(fields) for _ in range(fields.number("B"))}
 def present(fields, **readers): return {name: read(fields) for name, read in readers.items() if fields.number("B")}
-def open_account(f): return {"account": string(f), "floor": floor(f), "ceiling": ceiling(f), "metadata": metadata(f)}
+def open_account(f): return currency(f) | {"account": string(f), "floor": floor(f), "ceiling": ceiling(f), "metadata": metadata(f)}
 def change_account(f):
-    return {"account": string(f)} | present(f, floor=floor, ceiling=ceiling, state=lambda f: [
+    return currency(f) | {"account": string(f)} | present(f, floor=floor, ceiling=ceiling, state=lambda f: [
         "open", "frozen", "closed"][f.number("B")], metadata=metadata, expected_version=Fields.varint)
 def detailed_payment(f):
-    event = {"sender": string(f), "receiver": string(f), "minor_units": f.varint(),
+    event = {**currency(f), "sender": string(f), "receiver": string(f), "minor_units": f.varint(),
              "balancing": [None, "sender", "receiver", "both"][f.number("B")], "all": f.number("B") == 1}
     return event | present(f, reference=string) | {"metadata": metadata(f)}
+def member(mark): return {"member": mark - 1} if mark else {}
+def original(f, name): return {name: string(f)} | member(f.number("B"))
+def decimal(f): return f"{f.varint()}e{f.signed()}"
+def group(f):
+    members = [{"type": (kind := OPERATIONS[f.number("B")])[0]} | kind[1](f) for _ in range(f.number("B"))]
+    return {"operations": members} | present(f, reference=string) | {"metadata": metadata(f)}
+def expiry(f): return {"stamp": f.stamp(), "hold_sequence": (hold := f.varint()) >> 7} | member(hold & 127)
+OPERATIONS = {4: ("open_account", open_account), 12: ("change_account", change_account), 13: ("define_currency", currency),
+              14: ("payment", detailed_payment), 15: ("hold", lambda f: detailed_payment(f) | {"timeout_seconds": f.varint()}),
+              16: ("capture", lambda f: original(f, "hold") | present(f, amount=decimal) | {"final": f.number("B") == 1}),
+              17: ("void", lambda f: original(f, "hold")),
+              18: ("refund", lambda f: original(f, "payment") | present(f, amount=decimal, reference=string)), 19: ("group", group)}
 KINDS = {1: ("payment", payment), 2: ("clock_report", clock_report), 3: ("beacon", lambda f: {"stamp": f.stamp()}),
          5: ("members", membership), 6: ("policy", lambda f: {"stamp": f.stamp(), "key": f.number("H"), "value": f.signed()}),
          7: ("leadership", lambda f: {"stamp": f.stamp(), "target": f.number("H")}), 8: ("clock_measurement", lambda f: {
@@ -135,8 +150,7 @@ KINDS = {1: ("payment", payment), 2: ("clock_report", clock_report), 3: ("beacon
          9: ("log_progress", log_progress), 10: ("node_event", lambda f: {
              "stamp": f.stamp(), "topic": f.number("B"), "peer": f.varint(), "number": f.varint(),
              "transaction_id": f.text(f.number("B")), "word": f.text(f.number("B"))}),
-         11: ("access", access), 4: ("open_account", operation(open_account)), 12: ("change_account", operation(change_account)),
-         13: ("define_currency", operation(lambda f: {})), 14: ("payment", operation(detailed_payment))}
+         11: ("access", access), 20: ("expiry", expiry), **{n: (name, operation(read)) for n, (name, read) in OPERATIONS.items()}}
 class Tree:
     """The Merkle tree of RFC 6962 section 2.1, stored as its right edge."""
     def __init__(self): self.size, self.edge, self.tiles = 0, [], []

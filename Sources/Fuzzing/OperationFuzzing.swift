@@ -23,7 +23,10 @@ enum OperationFuzzing {
       "an operation has exactly one encoding")
     RecordFuzzing.requireAccepted(writer.bytes)
     // An answer has the amount that moved, so it cannot repeat a request for "all".
-    guard (operation.content as? PaymentOperation)?.isAll != true else { return }
+    let payments = operation.members.map {
+      ($0 as? HoldOperation)?.payment ?? $0 as? PaymentOperation
+    }
+    guard !payments.contains(where: { $0?.isAll == true }) else { return }
     precondition(
       self.operation(text(of: operation)) == operation,
       "an operation written as JSON is accepted as the same operation")

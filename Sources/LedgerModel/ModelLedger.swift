@@ -1,4 +1,5 @@
 package import Bytes
+package import HybridTime
 package import Ledger
 
 /// The reference model of the ledger: all rules, written plainly and slowly.
@@ -9,45 +10,56 @@ package struct ModelLedger {
   /// An entry with the sums after it, minor units.
   package struct Line: Hashable, Sendable {
     /// The event that made it.
-    package let sequence: UInt64
+    package internal(set) var sequence: UInt64 = 0
+    /// What its step did.
+    package internal(set) var type = StepType.payment
+    /// The member of a group that made it.
+    package internal(set) var member: Int?
     /// The signed change of the balance.
-    package let change: Int128
+    package internal(set) var change: Int128 = 0
     /// Sum of the credits.
-    package let received: Int128
+    package internal(set) var received: Int128 = 0
     /// Sum of the debits.
-    package let sent: Int128
+    package internal(set) var sent: Int128 = 0
+    /// What open holds have reserved for the account.
+    package internal(set) var heldIn: Int128 = 0
+    /// What open holds have reserved of its money.
+    package internal(set) var heldOut: Int128 = 0
 
     /// Received − sent.
     package var balance: Int128 { received - sent }
 
+    init() {}
+
     /// The same facts of the ledger's entry.
     package init(_ entry: Entry) {
-      self.init(entry.sequence.rawValue, entry.change, entry.sums.received, entry.sums.sent)
-    }
-
-    fileprivate init(_ sequence: UInt64, _ change: Int128, _ received: Int128, _ sent: Int128) {
-      (self.sequence, self.change, self.received, self.sent) = (sequence, change, received, sent)
+      (sequence, type, member) = (entry.sequence.rawValue, entry.type, entry.step?.member)
+      (change, received, sent) = (entry.change, entry.sums.received, entry.sums.sent)
+      (heldIn, heldOut) = (entry.sums.heldIn, entry.sums.heldOut)
     }
   }
 
   /// An account.
   package struct Account: Sendable {
     /// All its entries.
-    package fileprivate(set) var lines: [Line] = []
-    fileprivate var floor = AccountFloor.byRule
-    fileprivate var ceiling: Int64?
-    fileprivate var status = AccountStatus.open
-    fileprivate var version: UInt64 = 1
-    fileprivate var metadataSequence: UInt64 = 0
+    package internal(set) var lines: [Line] = []
+    var floor = AccountFloor.byRule
+    var ceiling: Int64?
+    var status = AccountStatus.open
+    var version: UInt64 = 1
+    var metadataSequence: UInt64 = 0
 
+    /// The sums after its last entry.
+    package var last: Line { lines.last ?? Line() }
     /// Minor units.
-    package var balance: Int128 { lines.last?.balance ?? 0 }
+    package var balance: Int128 { last.balance }
 
     /// Whether the ledger has the same facts.
     package func agrees(with state: AccountState) -> Bool {
       let (sums, terms) = (state.sums, state.terms)
       return (sums.balance, sums.received, Int(sums.entryCount))
-        == (balance, lines.last?.received ?? 0, lines.count)
+        == (balance, last.received, lines.count)
+        && (sums.heldIn, sums.heldOut) == (last.heldIn, last.heldOut)
         && (terms.floor, terms.ceiling, terms.status, terms.version)
           == (floor, ceiling, status, version)
         && terms.metadataSequence.rawValue == metadataSequence
@@ -59,25 +71,41 @@ package struct ModelLedger {
     /// What a client asked for; nil for other kinds of events.
     package let operation: ClientOperation?
     /// The outcome.
-    package fileprivate(set) var code: OutcomeCode
+    package internal(set) var code: OutcomeCode
     /// The account at fault, where the code does not say which.
-    package fileprivate(set) var party: PaymentParty?
+    package internal(set) var party: PaymentParty?
+    /// The member that a group was rejected for.
+    package internal(set) var member: Int?
     /// The entries that it made.
-    package fileprivate(set) var lines: [Line] = []
+    package internal(set) var lines: [Line] = []
   }
 
   /// All events; element 0 has sequence 1.
-  package private(set) var events: [Event] = []
+  package internal(set) var events: [Event] = []
   /// All accounts.
-  package private(set) var accounts: [AccountKey: Account] = [:]
+  package internal(set) var accounts: [AccountKey: Account] = [:]
   /// Number of payments that were applied.
-  package private(set) var appliedCount: UInt64 = 0
+  package internal(set) var appliedCount: UInt64 = 0
   /// Number of payments that repeated an earlier one.
-  package private(set) var duplicateCount: UInt64 = 0
-  private var firsts: [TransactionID: Int] = [:]
+  package internal(set) var duplicateCount: UInt64 = 0
+  var firsts: [TransactionID: Int] = [:]
   private var decimals: [String: Int] = [:]
   private var mayOverdraw = true
   private var paymentsOpenAccounts = true
+  /// All holds, payments and captures.
+  package internal(set) var steps: [StepID: Step] = [:]
+  /// The holds among them that are open.
+  package internal(set) var openHolds: Set<StepID> = []
+  var openHoldsMax = 10_000_000
+  private var voterCount: Int?
+  /// The stamp of the present batch, if timeouts may rest on it.
+  var clock: Stamp?
+  /// The member that is being applied.
+  var member: Int?
+  /// The changes of the present operation, for taking them back.
+  var undo: [Undo] = []
+  /// The entries of the present operation.
+  var lines: [Line] = []
 
   /// An empty ledger.
   package init() {}
@@ -93,28 +121,39 @@ package struct ModelLedger {
     firsts[id].map { (EventSequence(UInt64($0) + 1), events[$0]) }
   }
 
-  /// Applies the records of the next batch.
-  package mutating func apply(_ records: [UInt8]) throws(DecodeError) {
+  /// Applies the records of the next batch, which was closed at `stamp`.
+  package mutating func apply(_ records: [UInt8], stamp: Stamp) throws(DecodeError) {
     let span = records.span.bytes
     var cursor = RecordCursor(span)
     var changes: [PolicyChange] = []
+    let isGood = [.synchronized, .holdover].contains(stamp.reading.status)
+    clock = isGood && stamp.reading.reference != .local || voterCount == 1 ? stamp : nil
+    startTimeouts()
     while let record = try cursor.next(in: span) {
+      (undo, lines) = ([], [])
       if let client = try ClientRecord(record, in: span) {
         events.append(settle(client.operation(in: span)))
-      } else {
-        if record.kind == .policy { changes.append(try PolicyChange(record.body, in: span)) }
-        events.append(Event(operation: nil, code: .noted))
+        continue
       }
+      var code = OutcomeCode.noted
+      switch try LogEvent(record, in: span) {
+      case .policy(let change): changes.append(change)
+      case .membership(let change): voterCount = change.voters.count + change.outgoing.count
+      case .expiry(let expiry): code = expire(expiry.hold) ? .applied : .noted
+      case .payment, .clockReport, .beacon, .leadership, .access, .operation: break
+      }
+      events.append(Event(operation: nil, code: code, lines: lines))
     }
     // A rule holds from the next batch on.
     for change in changes {
       if change.key == .overdraft { mayOverdraw = change.value == 1 }
       if change.key == .accountsOpen { paymentsOpenAccounts = change.value == 1 }
+      if change.key == .openHoldsMax { openHoldsMax = Int(change.value) }
     }
   }
 
   /// The sequence of the event that is being applied.
-  private var sequence: UInt64 { UInt64(events.count) + 1 }
+  var sequence: UInt64 { UInt64(events.count) + 1 }
 
   private mutating func settle(_ operation: ClientOperation) -> Event {
     var event = Event(operation: operation, code: .applied)
@@ -126,15 +165,41 @@ package struct ModelLedger {
       return event
     }
     firsts[operation.id] = events.count
-    switch operation.content {
-    case let payment as PaymentOperation: pay(payment, &event)
-    case let opening as OpenAccount: event.code = open(opening)
-    case let change as ChangeAccount: event.code = self.change(change)
-    case let definition as DefineCurrency: event.code = define(definition.currency)
-    default: preconditionFailure("the model has no rule for \(operation.typeName)")
+    let decimalsBefore = decimals
+    if let (code, party) = apply(operation.content, of: operation) {
+      (event.code, event.party, event.member) = (code, party, member)
+      takeBack()
+      decimals = decimalsBefore
     }
+    (event.lines, member) = (lines, nil)
     if isPayment, event.code == .applied { appliedCount += 1 }
     return event
+  }
+
+  /// A code, and the account at fault.
+  typealias Fault = (OutcomeCode, PaymentParty?)
+
+  /// Applies an operation or a member. After a fault, some changes may have been made.
+  private mutating func apply(_ content: any OperationContent, of whole: ClientOperation) -> Fault?
+  {
+    func fault(_ code: OutcomeCode) -> Fault? { code == .applied ? nil : (code, nil) }
+    switch content {
+    case let payment as PaymentOperation: return pay(payment)
+    case let opening as OpenAccount: return fault(open(opening))
+    case let change as ChangeAccount: return fault(self.change(change))
+    case let definition as DefineCurrency: return fault(define(definition.currency))
+    case let hold as HoldOperation: return self.hold(hold)
+    case let capture as CaptureOperation: return self.capture(capture, whole.scope)
+    case let void as VoidOperation: return self.void(void.hold, whole.scope)
+    case let refund as RefundOperation: return self.refund(refund, whole.scope)
+    case let group as GroupOperation:
+      for (place, content) in group.members.enumerated() {
+        member = place
+        if let fault = apply(content, of: whole) { return fault }
+      }
+      return nil
+    default: preconditionFailure("the model has no rule for \(whole.typeName)")
+    }
   }
 
   private func hasOtherDecimals(_ currency: Currency) -> Bool {
@@ -152,6 +217,7 @@ package struct ModelLedger {
     if hasOtherDecimals(currency) { return .exponentMismatch }
     if accounts[opening.account] != nil { return .accountExists }
     decimals[currency.code] = currency.exponent
+    undo.append(.opening(opening.account))
     accounts[opening.account] = Account(
       floor: opening.floor, ceiling: opening.ceiling,
       metadataSequence: opening.metadata == nil ? 0 : sequence)
@@ -162,6 +228,9 @@ package struct ModelLedger {
     guard var account = accounts[change.account] else { return .unknownAccount }
     if let expected = change.expectedVersion, expected != account.version { return .versionDiffers }
     if change.status == .closed, account.balance != 0 { return .balanceNotZero }
+    let isHeld = { [steps] (id: StepID) in steps[id]?.accounts.contains(change.account) == true }
+    if change.status == .closed, openHolds.contains(where: isHeld) { return .holdsOpen }
+    undo.append(.account(change.account, account))
     account.floor = change.floor ?? account.floor
     if case .some(let ceiling) = change.ceiling { account.ceiling = ceiling }
     account.status = change.status ?? account.status
@@ -171,28 +240,38 @@ package struct ModelLedger {
     return .applied
   }
 
-  private mutating func pay(_ payment: PaymentOperation, _ event: inout Event) {
+  private mutating func pay(_ payment: PaymentOperation) -> Fault? {
     let amount = amount(of: payment)
-    if let (code, party) = fault(of: payment, amount) {
-      (event.code, event.party) = (code, party)
-      return
-    }
-    decimals[payment.sender.currency.code] = payment.sender.currency.exponent
-    for (key, sent, received) in [(payment.sender, amount, 0), (payment.receiver, 0, amount)] {
-      let last = accounts[key]?.lines.last
-      let line = Line(
-        sequence, received - sent, (last?.received ?? 0) + received, (last?.sent ?? 0) + sent)
+    if let fault = fault(from: payment.sender, to: payment.receiver, amount) { return fault }
+    post(.payment, payment.accounts, moved: amount)
+    set(present, Step(type: .payment, accounts: payment.accounts, amount: amount))
+    return nil
+  }
+
+  /// Makes the entries of a step from the first account to the second.
+  mutating func post(_ type: StepType, _ keys: [AccountKey], moved: Int128, held: Int128 = 0) {
+    decimals[keys[0].currency.code] = keys[0].currency.exponent
+    for (key, isSender) in zip(keys, [true, false]) {
+      undo.append(accounts[key] == nil ? .opening(key) : .line(key))
+      var line = accounts[key]?.last ?? Line()
+      (line.sequence, line.type, line.member) = (sequence, type, member)
+      if isSender {
+        (line.change, line.sent, line.heldOut) = (-moved, line.sent + moved, line.heldOut + held)
+      } else {
+        (line.change, line.received) = (moved, line.received + moved)
+        line.heldIn += held
+      }
       accounts[key, default: Account()].lines.append(line)
-      event.lines.append(line)
+      lines.append(line)
     }
   }
 
-  private func amount(of payment: PaymentOperation) -> Int128 {
+  func amount(of payment: PaymentOperation) -> Int128 {
     let sender = accounts[payment.sender] ?? Account()
     let receiver = accounts[payment.receiver] ?? Account()
-    var spare = sender.balance
+    var spare = sender.balance - sender.last.heldOut
     if case .amount(let floor) = sender.floor, floor > 0 { spare -= Int128(floor) }
-    let room = Int128(receiver.ceiling ?? 0) - receiver.balance
+    let room = Int128(receiver.ceiling ?? 0) - receiver.balance - receiver.last.heldIn
     let asked = Int128(payment.minorUnits)
     return switch payment.balancing {
     case nil: asked
@@ -202,12 +281,10 @@ package struct ModelLedger {
     }
   }
 
-  private func fault(
-    of payment: PaymentOperation, _ amount: Int128
-  ) -> (OutcomeCode, PaymentParty?)? {
-    if payment.sender == payment.receiver { return (.sameAccount, nil) }
-    if hasOtherDecimals(payment.sender.currency) { return (.exponentMismatch, nil) }
-    let parties = [(payment.sender, PaymentParty.sender), (payment.receiver, .receiver)]
+  func fault(from: AccountKey, to: AccountKey, _ amount: Int128) -> Fault? {
+    if from == to { return (.sameAccount, nil) }
+    if hasOtherDecimals(from.currency) { return (.exponentMismatch, nil) }
+    let parties = [(from, PaymentParty.sender), (to, .receiver)]
     for (key, party) in parties where accounts[key] == nil && !paymentsOpenAccounts {
       return (.unknownAccount, party)
     }
@@ -216,15 +293,15 @@ package struct ModelLedger {
       if accounts[key]?.status == .closed { return (.accountClosed, party) }
     }
     if amount == 0 { return nil }
-    let sender = accounts[payment.sender] ?? Account()
-    let left = sender.balance - amount
+    let sender = accounts[from] ?? Account()
+    let left = sender.balance - sender.last.heldOut - amount
     switch sender.floor {
     case .byRule: if !mayOverdraw, left < 0 { return (.insufficientFunds, nil) }
     case .amount(let floor): if left < floor { return (.insufficientFunds, nil) }
     case .unlimited: break
     }
-    if let receiver = accounts[payment.receiver], let ceiling = receiver.ceiling,
-      receiver.balance + amount > ceiling
+    if let receiver = accounts[to], let ceiling = receiver.ceiling,
+      receiver.balance + receiver.last.heldIn + amount > ceiling
     {
       return (.aboveCeiling, nil)
     }

@@ -44,4 +44,58 @@ package enum RandomOperations {
       return detailed
     }
   }
+
+  /// A hold, a capture, a void, a refund or a group. It refers to one of the `earlier` operations,
+  /// or to itself.
+  package static func referring(
+    to earlier: [ClientOperation], _ payment: PaymentDraft, using random: inout SeededGenerator
+  ) -> any OperationContent {
+    guard Int.random(in: 0..<4, using: &random) == 0 else {
+      return step(earlier, payment, using: &random)
+    }
+    var members: [any OperationContent] = []
+    for _ in 0..<Int.random(in: 1...4, using: &random) {
+      let itself = ClientOperation(id: payment.id, GroupOperation(members))
+      let member: any OperationContent =
+        switch Int.random(in: 0..<8, using: &random) {
+        case 0...2: PaymentOperation(payment)
+        case 3: other(than: payment, using: &random)
+        case 4 where !members.isEmpty: step([itself], payment, using: &random)
+        default: step(earlier, payment, using: &random)
+        }
+      members.append(member is DefineCurrency ? PaymentOperation(payment) : member)
+    }
+    return GroupOperation(members)
+  }
+
+  private static func step(
+    _ earlier: [ClientOperation], _ payment: PaymentDraft, using random: inout SeededGenerator
+  ) -> any OperationContent {
+    let roll = Int.random(in: 0..<10, using: &random)
+    let holds = earlier.filter { $0.members.contains { $0 is HoldOperation } }
+    guard roll >= 3,
+      let original = (roll < 7 ? holds.suffix(12) : earlier[...]).randomElement(using: &random)
+    else {
+      var reserved = PaymentOperation(payment)
+      if roll == 0 { reserved.balancing = Balancing.allCases.randomElement(using: &random) }
+      let seconds = UInt32.random(in: 0...3, using: &random)
+      return HoldOperation(reserved, timeoutSeconds: seconds == 0 ? nil : seconds)
+    }
+    let isWhole =
+      !(original.content is GroupOperation) || Int.random(in: 0..<3, using: &random) == 0
+    let name = StepName(
+      original.id, member: isWhole ? nil : original.members.indices.randomElement(using: &random))
+    let part = DecimalAmount(
+      minorUnits: payment.amountMinorUnits / 3 + 1, decimals: payment.currency.exponent)
+    let amount = Bool.random(using: &random) ? part : nil
+    if roll == 3 { return VoidOperation(name) }
+    if roll < 7 {
+      var capture = CaptureOperation(name)
+      (capture.amount, capture.isFinal) = (amount, Bool.random(using: &random))
+      return capture
+    }
+    var refund = RefundOperation(name)
+    refund.amount = amount
+    return refund
+  }
 }

@@ -212,7 +212,7 @@ extension Replica {
     }
   }
 
-  private var mayPropose: Bool {
+  var mayPropose: Bool {
     func distance(_ index: LogIndex) -> Int { Int(raft.last.index.rawValue - index.rawValue) }
     return raft.role == .leader && !raft.isTransferring
       && distance(raft.commit) < configuration.batchesInFlightMax

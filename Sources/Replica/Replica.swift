@@ -41,6 +41,8 @@ package struct Replica {
   /// The tick from which on this leader proposes the next bulk batch while clients send single
   /// payments; nil until the last one is applied here.
   var bulkReadyTick: Int? = 0
+  /// The last batch of expiries that this node has proposed.
+  var lastExpiries: EntryID?
   var searches = PendingSearches()
   /// Whether pending payments must be looked up when the ledger is back.
   var isAskingLater = false
@@ -279,6 +281,7 @@ package struct Replica {
     }
     continueChanges(reading: reading, into: &effects)
     writeFirstLevel(reading: reading, into: &effects)
+    proposeExpiries(reading: reading, into: &effects)
     closeBatches(reading: reading, into: &effects)
     carryOut(batches: [], firstIndex: .zero, reading: reading, into: &effects)
   }

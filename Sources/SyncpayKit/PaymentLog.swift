@@ -39,6 +39,11 @@ public struct LoggedPayment: Hashable, Sendable {
   /// Whether the payment is certainly committed: a majority of the nodes has it on disk.
   public let isCommitted: Bool
 
+  /// `payment`, `capture` or `refund`.
+  public internal(set) var type = StepType.payment.name
+  /// The position in its group of the member that made it, from 0; nil outside a group.
+  public internal(set) var member: Int?
+
   /// Whether money moved.
   public var isApplied: Bool { outcome == OutcomeCode.applied.name }
 }
@@ -57,24 +62,39 @@ public struct PaymentLog {
     }
   }
 
-  /// Calls `body` with each payment in log order, until it returns false. The memory used does not
+  /// Calls `body` with each payment in log order, until it returns false. Captures, refunds and
+  /// members of groups count as payments if they were applied. The memory used does not
   /// grow with the number of payments, except for the ledger that decides their outcomes.
   public func forEachPayment(_ body: (LoggedPayment) -> Bool) throws(SyncpayError) {
     try translated { () throws(AuditError) in
       let committed = log.committed
-      _ = try log.replay(through: log.lastIndex) { header, records, outcomes throws(AuditError) in
-        var cursor = RecordCursor(records)
+      _ = try log.replay(through: log.lastIndex, listsEntries: false) {
+        header, records, outcomes, ledger throws(AuditError) in
+        var (cursor, rest) = (RecordCursor(records), ledger.steppedMovements[...])
         do throws(DecodeError) {
           for (position, outcome) in outcomes.enumerated() {
             guard let record = try cursor.next(in: records) else { break }
-            guard record.isPayment, let client = try ClientRecord(record, in: records),
-              let draft = client.payment(moved: outcome.movedMinorUnits, in: records)
+            let sequence = header.firstSequence.rawValue + UInt64(position)
+            let movements = rest.prefix { $0.entry.sequence.rawValue == sequence }
+            rest.removeFirst(movements.count)
+            guard record.isPayment || !movements.isEmpty,
+              let client = try ClientRecord(record, in: records)
             else { continue }
-            let payment = Payment(draft: draft, stamp: client.stamp)
-            let logged = LoggedPayment(
-              payment, outcome, sequence: header.firstSequence.rawValue + UInt64(position),
-              isCommitted: header.index <= committed)
-            guard body(logged) else { return .stop }
+            func passes(_ draft: PaymentDraft, _ step: EntryStep?) -> Bool {
+              var logged = LoggedPayment(
+                Payment(draft: draft, stamp: client.stamp), outcome, sequence: sequence,
+                isCommitted: header.index <= committed)
+              if let step { (logged.type, logged.member) = (step.type.name, step.member) }
+              return body(logged)
+            }
+            if let draft = client.payment(moved: outcome.movedMinorUnits, in: records) {
+              guard passes(draft, nil) else { return .stop }
+              continue
+            }
+            let operation = client.operation(in: records)
+            for step in movements where !passes(operation.payment(of: step), step.entry.step) {
+              return .stop
+            }
           }
         } catch {
           throw .record(index: header.index, error)

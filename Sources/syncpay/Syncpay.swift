@@ -22,7 +22,9 @@ struct Syncpay: AsyncParsableCommand {
     version: CommandLineTool.version(of: "syncpay"),
     subcommands: [
       PayCommand.self, TransactionsCommand.self, ExportCommand.self, BalanceCommand.self,
-      AccountsCommand.self, CurrenciesCommand.self, ShowCommand.self, StatusCommand.self,
+      AccountsCommand.self, CurrenciesCommand.self, HoldCommand.self, CaptureCommand.self,
+      VoidCommand.self, HoldsCommand.self, RefundCommand.self, GroupCommand.self, ShowCommand.self,
+      StatusCommand.self,
       ClockCommand.self,
       MembersCommand.self, LeaderCommand.self, PolicyCommand.self, AccessCommand.self,
       KeysCommand.self, BackupCommand.self,

@@ -356,7 +356,7 @@ private final class Past: TransactionHistory {
   func `every old id is found in large files, and hardly any new one is searched for`(
     savedCount: Int
   ) throws {
-    let seed = UInt64.random(in: 0 ... .max)
+    let seed = UInt64(savedCount + 1)
     var random = SeededGenerator(seed: seed)
     let (past, ids) = (Past(), IDFilesInMemory())
     var ledger = LedgerState(seed: seed)

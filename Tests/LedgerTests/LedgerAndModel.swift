@@ -12,6 +12,8 @@ struct LedgerAndModel: ~Copyable {
   /// Takes the records, for a ledger that evicts ids.
   var log: LoggedRecords?
   let seed: UInt64
+  /// The stamp of the next batch.
+  var now = stamp()
 
   init(seed: UInt64, canary: LedgerCanary = []) {
     self.seed = seed
@@ -21,21 +23,23 @@ struct LedgerAndModel: ~Copyable {
   /// The first event of the batch on which they differ; nil if there is none.
   mutating func difference(_ bytes: [UInt8], startsSegment: Bool = false) throws -> String? {
     let first = model.events.count
-    try model.apply(bytes)
+    try model.apply(bytes, stamp: now)
     defer { log?.append(bytes) }
     let events = model.events[first...]
     var outcomes: [Outcome] = []
     ledger.listsEntries = true
     let batch = BatchContext(
       firstSequence: ledger.lastSequence.next, count: UInt64(events.count),
-      hash: Digest256Hasher.digest(bytes.span.bytes), stamp: stamp(), startsSegment: startsSegment)
+      hash: Digest256Hasher.digest(bytes.span.bytes), stamp: now, startsSegment: startsSegment)
     try ledger.apply(batch, records: bytes.span.bytes, outcomes: &outcomes)
     for (place, outcome) in zip(events.indices, outcomes) {
       let event = events[place]
       let isSame =
         outcome.code == event.code && outcome.party == event.party
-        && ledger.wasApplied(EventSequence(UInt64(place + 1))) == !event.lines.isEmpty
-        && outcome.movedMinorUnits.map { Int128($0) == event.lines.last?.change } ?? true
+        && ledger.wasApplied(EventSequence(UInt64(place + 1)))
+          == (event.operation?.content is PaymentOperation && !event.lines.isEmpty)
+        && (event.lines.first?.type.movesMoney != true
+          || outcome.movedMinorUnits.map { Int128($0) == event.lines[1].change } ?? true)
       if !isSame { return "seed \(seed), event \(place + 1): \(outcome) is not \(event)" }
     }
     let isSame = ledger.entries.map { ModelLedger.Line($0.entry) } == events.flatMap(\.lines)
@@ -45,6 +49,24 @@ struct LedgerAndModel: ~Copyable {
   mutating func apply(_ bytes: [UInt8], startsSegment: Bool = false) throws {
     let difference = try difference(bytes, startsSegment: startsSegment)
     try #require(difference == nil)
+  }
+
+  /// Sets the stamp of the next batch: mostly later, sometimes without proof. Returns expiries of
+  /// the holds that may be due, and of some that are not.
+  mutating func passTime(using random: inout SeededGenerator) -> [UInt8] {
+    now.reading.rawNanoseconds += .random(in: -100_000_000...500_000_000, using: &random)
+    now.reading.boundNanoseconds = .random(in: 1...200_000_000, using: &random)
+    now.reading.status = Int.random(in: 0..<5, using: &random) == 0 ? .disrupted : .synchronized
+    now.reading.reference = .cluster
+    let time = now.latestNanoseconds
+    let due = model.openHolds.compactMap { id in model.steps[id]?.deadline.map { ($0, id) } }
+      .filter { $0.0 <= time }.sorted { $0 < $1 }.prefix(5).map(\.1)
+    #expect(ledger.dueHolds(by: time, limit: 5) == due)
+    var writer = ByteWriter()
+    for hold in due + [model.openHolds.max()].compactMap(\.self) {
+      HoldExpiry(stamp: now, hold: hold).encode(into: &writer)
+    }
+    return writer.bytes
   }
 
   /// Compares all accounts, the counts, and what the ledger knows of ids.
@@ -57,7 +79,14 @@ struct LedgerAndModel: ~Copyable {
     }
     let (counts, totals) = (ledger.counts, ledger.totals())
     #expect((counts.applied, counts.duplicates) == (model.appliedCount, model.duplicateCount))
-    #expect(totals.allSatisfy { $0.sums.balance == 0 })
+    #expect(totals.allSatisfy { $0.sums.balance == 0 && $0.sums.heldIn == $0.sums.heldOut })
+    let open = ledger.openHolds(after: nil, limit: .max, visitedCountMax: .max) { _, _ in true }
+    #expect(open.holds.map(\.facts.id) == model.openHolds.sorted())
+    #expect(
+      open.holds.reduce(0) { $0 + Int128($1.facts.remainingUnits) }
+        == totals.reduce(0) { $0 + $1.sums.heldOut })
+    let movements = model.events.flatMap(\.lines).count { $0.type.movesMoney }
+    #expect(ledger.movementCount == movements / 2)
     for event in model.events {
       guard let id = event.operation?.id, let (sequence, first) = model.first(id),
         let fingerprint = first.operation?.fingerprint
@@ -91,7 +120,10 @@ final class LoggedRecords: TransactionHistory {
 struct RandomBatches {
   var random: SeededGenerator
   var accountCount = 12
+  /// Whether there are holds, groups and refunds. The ledger then needs a log.
+  var refers = false
   private var recent: [ClientOperation] = []
+  private var latest: [ClientOperation] = []
   private var count: UInt64 = 0
 
   init(seed: UInt64) { random = SeededGenerator(seed: seed) }
@@ -128,6 +160,15 @@ struct RandomBatches {
       operation = ClientOperation(
         id: payment.id, RandomOperations.other(than: payment, using: &random))
     }
+    if refers, Int.random(in: 0..<3, using: &random) == 0 {
+      let originals = roll % 10 == 1 ? recent : latest
+      operation = ClientOperation(
+        id: payment.id, RandomOperations.referring(to: originals, payment, using: &random))
+      if roll % 10 == 2 {
+        operation.scope = OperationScope(paying: [Array("a1".utf8)], capturing: [Array("a2".utf8)])
+      }
+    }
+    latest = latest.suffix(40) + [operation]
     if recent.count < 500 {
       recent.append(operation)
     } else if roll < 10 {

@@ -165,7 +165,7 @@ import Testing
   }
 
   @Test func `after a record of unknown kind the ledger refuses all batches`() throws {
-    for kind in [0, 15, 16, 99, 255] as [UInt8] {
+    for kind in [0, 63, 64, 99, 255] as [UInt8] {
       let bytes = records([try draft("p1", "1", "alice", "bob")]) + [0, 0, 0, kind]
       let (error, after) = try failure(bytes, count: 2)
       #expect(error == .unknownKind(kind, sequence: EventSequence(2)))

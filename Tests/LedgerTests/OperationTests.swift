@@ -86,10 +86,17 @@ func operation(
   func `random operations agree with the model`(seed: UInt64) throws {
     var pair = LedgerAndModel(seed: seed)
     var batches = RandomBatches(seed: seed)
-    while pair.model.events.count < 15_000 { try pair.apply(try batches.next()) }
+    let log = LoggedRecords()
+    pair.log = log
+    _ = pair.ledger.keep(newest: 100_000, past: log, ids: IDFilesInMemory())
+    while pair.model.events.count < 15_000 {
+      batches.refers = pair.model.events.count > 7_000
+      try pair.apply(try batches.next() + pair.passTime(using: &batches.random))
+    }
     try pair.compare()
     let missing = Set(OutcomeCode.allCases).subtracting(pair.model.events.map(\.code))
-    #expect(missing == [.balanceOverflow, .sameAccount, .exponentMismatch, .accountsFull])
+    let rare: Set<OutcomeCode> = [.exponentMismatch, .holdsFull, .holdsOpen, .amountTooPrecise]
+    #expect(missing.subtracting(rare) == [.balanceOverflow, .sameAccount, .accountsFull])
   }
 
   @Test func `the model finds a fast loop that ignores ceilings`() throws {
@@ -106,7 +113,7 @@ func operation(
     let requests = [Self.open("a", ",'floor':-1"), Self.pay("ab", "1"), Self.pay("ab", "1")]
     let operations = try requests.enumerated().map { try operation($1, id: "\($0)") }
     let balances = ledger.rehearse(operations).map { step -> [Int128]? in
-      if case .applied(let entries) = step { entries.map(\.sums.balance) } else { nil }
+      if case .applied(let entries) = step { entries.map(\.entry.sums.balance) } else { nil }
     }
     #expect(balances == [[], [-100, 100], nil])
     let counts = (ledger.accountCount, ledger.currencies.count)
@@ -135,7 +142,7 @@ func operation(
   }
 
   private static let refusals: [(String, String)] = [
-    ("'account':'a'", "type"), ("'type':'hold'", "type"), ("'type':'open_account'", "account"),
+    ("'account':'a'", "type"), ("'type':'loan'", "type"), ("'type':'open_account'", "account"),
     (open(" "), "account"), (open("a", ",'flor':1"), "nearest is floor"),
     (open("a", ",'floor':'none'"), "unlimited"), (open("a", ",'floor':'--1'"), "floor"),
     (open("a", ",'ceiling':0.001"), "too_precise"), (open("a", ",'floor':-1e30"), "too_large"),

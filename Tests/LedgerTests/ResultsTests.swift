@@ -13,7 +13,8 @@ import Testing
   ) throws {
     while pair.model.events.count < count {
       let starts = Int.random(in: 0..<segmentOdds, using: &batches.random) == 0
-      try pair.apply(try batches.next(countMax: batchCountMax), startsSegment: starts)
+      let expiries = batches.refers ? pair.passTime(using: &batches.random) : []
+      try pair.apply(try batches.next(countMax: batchCountMax) + expiries, startsSegment: starts)
     }
   }
 
@@ -45,6 +46,10 @@ import Testing
         let entry = try past?.lastEntry(by: .sequence(EventSequence(sequence)))
         let expected = lines.last { $0.sequence <= sequence }
         try #require(entry.map(ModelLedger.Line.init) == expected, "seed \(seed)")
+        let event = EventSequence(expected?.sequence ?? 0)
+        past = pair.ledger.history(of: key, at: [.sequence(event)])
+        let all = try past?.entries(of: event).map(ModelLedger.Line.init)
+        try #require(all == lines.filter { $0.sequence == event.rawValue }, "seed \(seed)")
       }
     }
     let sequences = model.events.indices.shuffled(using: &random).prefix(200).sorted()
@@ -54,7 +59,11 @@ import Testing
       let event = try #require(model[sequence])
       let isRejected = event.code.isRejection && event.code != .idReused
       let found = try rejections?.rejection(at: sequence)
-      try #require(found == (isRejected ? Rejection(event.code, of: event.party) : nil))
+      try #require(
+        found == (isRejected ? Rejection(event.code, of: event.party, member: event.member) : nil))
+      let steps = try rejections?.steps(at: sequence) ?? []
+      let made = event.operation?.content is PaymentOperation ? [] : event.lines
+      try #require(steps.flatMap { [$0.type, $0.type] } == made.map(\.type))
     }
   }
 
@@ -67,7 +76,7 @@ import Testing
     let (files, ids, log) = (IDFilesInMemory(), IDFilesInMemory(), LoggedRecords())
     var pair = pair(seed: seed, files)
     var batches = RandomBatches(seed: seed)
-    pair.log = log
+    (pair.log, batches.refers) = (log, true)
     var isKept = pair.ledger.keep(newest: 100, past: log, ids: ids)
     for step in 1...4 {
       try fill(
@@ -80,6 +89,8 @@ import Testing
     }
     try compareHistories(pair, &batches.random)
     try pair.compare()
+    let codes = Set(pair.model.events.map(\.code))
+    #expect(codes.isSuperset(of: [.holdCaptured, .holdVoided, .holdExpired, .aboveRefundable]))
     let oldCount = pair.ledger.oldTransactionCount
     #expect(isKept && oldCount > count / 2 && !files.ranges().isEmpty)
   }

@@ -27,7 +27,8 @@ import Testing
       let sequence = batch.header.lastSequence
       let before = files.byteCount
       let found = try TransactionScan.read(
-        TransactionScan.Window(first: sequence, last: sequence), filter: .init(), from: reader)
+        TransactionScan.Window(first: sequence, last: sequence), filter: .init(), from: reader
+      ).payments
       #expect(found.map(\.sequence) == [sequence])
       #expect(found.first?.index == batch.index)
       // Twice: to find the batch between two known positions, and to read it.
@@ -56,7 +57,7 @@ import Testing
         while scan.nextWindow() != nil {
           let step = try scan.step(from: reader)
           scan = step.scan
-          if let window = step.window { scan.take(step.found, of: window) }
+          if let window = step.window { scan.take(step.found.payments, of: window) }
         }
         pages.append(scan.records.map(\.sequence.rawValue))
         query.cursor = scan.nextCursor

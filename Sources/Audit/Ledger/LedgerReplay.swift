@@ -52,7 +52,7 @@ extension AgreedLog {
 
   /// The same, and `visit` also receives the ledger after the batch. `listsEntries`: that has the
   /// batch's entries.
-  func replay(
+  package func replay(
     through limit: LogIndex, isPartial: Bool = false, besides byteCount: Int = 0,
     listsEntries: Bool,
     _ visit: (BatchHeader, borrowing RawSpan, [Outcome], borrowing LedgerState) throws(AuditError)

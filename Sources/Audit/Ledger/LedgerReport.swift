@@ -98,10 +98,11 @@ extension AgreedLog {
       let stamp = try decoding(header.index) { () throws(DecodeError) in
         try record.stamp(in: records)
       }
-      let made = rest.prefix { $0.entry.sequence == sequence }
+      var made = rest.prefix { $0.entry.sequence == sequence }
       rest.removeFirst(made.count)
+      if made.first?.entry.step != nil { made.removeAll { !$0.entry.type.movesMoney } }
       past.see(stamp, isAppliedPayment: !made.isEmpty)
-      guard let moved = made.first?.entry.minorUnits else { continue }
+      guard !made.isEmpty else { continue }
       let moment = PaymentMoment(stamp, batchStamp: header.stamp)
       past.see(moment)
       let certainty = past.certainty(moment, sequence)
@@ -109,19 +110,29 @@ extension AgreedLog {
       let client = try decoding(header.index) { () throws(DecodeError) in
         try ClientRecord(record, in: records)
       }
-      if let account, past.moment == .end, client?.concerns(account, in: records) != true {
+      if let account, past.moment == .end, record.isPayment,
+        client?.concerns(account, in: records) != true
+      {
         continue
       }
-      guard let draft = client?.payment(moved: moved, in: records) else { continue }
-      let payment = UncertainPayment(sequence: sequence, draft: draft, stamp: stamp, moment: moment)
-      past.take(payment, certainty)
-      for (number, entry) in made {
-        let key = ledger.account(number: number)
-        past.take(entry, of: key, certainty)
-        guard key.name == account else { continue }
-        let balance = past.accounts[key]?.certain ?? 0
-        try writing { () throws(OutputError) in
-          try statement.take(entry, of: payment, certainty, balance: balance)
+      while let first = made.first?.entry {
+        defer { made.removeFirst(2) }
+        guard
+          let draft = ledger.named(first).flatMap({ client?.operation(in: records).payment(of: $0) }
+          )
+            ?? client?.payment(moved: first.minorUnits, in: records)
+        else { continue }
+        let payment = UncertainPayment(
+          sequence: sequence, draft: draft, stamp: stamp, moment: moment)
+        past.take(payment, certainty)
+        for (number, entry) in made.prefix(2) {
+          let key = ledger.account(number: number)
+          past.take(entry, of: key, certainty)
+          guard key.name == account else { continue }
+          let balance = past.accounts[key]?.certain ?? 0
+          try writing { () throws(OutputError) in
+            try statement.take(entry, of: payment, certainty, balance: balance)
+          }
         }
       }
     }
@@ -147,7 +158,7 @@ extension AgreedLog {
     }
     return BalanceSheet(
       rows: rows, account: options.account, past: past,
-      paymentCount: isEnd ? whole.state.counts.applied : past.certainCount,
+      paymentCount: isEnd ? whole.state.movementCount : past.certainCount,
       lastIndex: whole.index, lastSequence: whole.state.lastSequence,
       statement: statement,
       isWhole: options.includesUncommitted || tailCount == 0,

@@ -71,9 +71,10 @@ extension SealedTransactions {
     directory: String, in files: some LogFileSystem, _ ids: [SegmentID],
     through end: @escaping @Sendable () -> EventSequence
   ) {
-    let scanner = SegmentScanner(files, directory: directory)
+    let scanner = SegmentScanner(files, directory: directory, copiesUnsealed: true)
     // The readable segments with their first events, when they are first needed.
     let firsts = Mutex<[(id: SegmentID, first: EventSequence)]>([])
+    let unsealed = UnsealedBatches()
     self.init(through: end) { sequence throws(TransactionHistoryError) in
       let firsts = firsts.withLock { known in
         if known.isEmpty {
@@ -91,6 +92,7 @@ extension SealedTransactions {
           found = LoggedBatch(batch.header, records: batch.records, segment: id.firstIndex)
           return false
         }
+        if lookup == nil { found = try unsealed.batch(containing: sequence, of: id, scanner) }
       } catch {
         throw .segment(id.firstIndex)
       }

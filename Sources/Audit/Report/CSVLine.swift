@@ -73,6 +73,11 @@ extension CSVLine {
       for _ in 1...5 { field("") }
       return field(text: content.text)
     }
+    event(draft)
+  }
+
+  /// Appends a payment in the same way.
+  mutating func event(_ draft: PaymentDraft) {
     field("payment")
     field(text: draft.id.text)
     field(name: draft.sender)

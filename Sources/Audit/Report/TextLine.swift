@@ -74,14 +74,21 @@ extension TextLine {
         cell.append(contentsOf: " → ".utf8)
         ReportText.appendSafe(view.receiver, of: records, to: &cell)
       }
-    } else if let moved, let draft = try ClientRecord(record, in: records)?.payment(in: records) {
-      cell(width: 30) { $0 += draft.id.bytes }
-      payment(moved, draft.currency, partiesWidth) {
-        $0 += "\(ReportText.safe(draft.sender)) → \(ReportText.safe(draft.receiver))".utf8
-      }
+    } else if let moved,
+      let draft = try ClientRecord(record, in: records)?.payment(moved: moved, in: records)
+    {
+      event(draft, partiesWidth: partiesWidth)
     } else {
       let text = try record.content(in: records).text
       if partiesWidth == 0 { append(text) } else { cell(width: 30) { $0 += text.utf8 } }
+    }
+  }
+
+  /// Appends a payment in the same way.
+  mutating func event(_ draft: PaymentDraft, partiesWidth: Int) {
+    cell(width: 30) { $0 += draft.id.bytes }
+    payment(draft.amountMinorUnits, draft.currency, partiesWidth) {
+      $0 += "\(ReportText.safe(draft.sender)) → \(ReportText.safe(draft.receiver))".utf8
     }
   }
 

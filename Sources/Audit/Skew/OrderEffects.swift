@@ -57,6 +57,8 @@ private struct RecordedPayments {
   /// For each event the time that defines the order, nanoseconds; nil if it is not a payment.
   var times: [Int64?] = []
   var hybrids: [UInt32] = []
+  /// The stamp of each batch, and the number of events up to its end.
+  var batches: [(end: Int, stamp: Stamp)] = []
   /// Eras of hybrid time if the order is by hybrid time, otherwise 0.
   var eras: [UInt32] = []
 
@@ -69,6 +71,7 @@ private struct RecordedPayments {
     inOrder order: [Int], seed: UInt64
   ) throws(AuditError) -> (effects: [OrderEffects.Effect?], balances: [AccountBalance]) {
     var ledger = LedgerState(seed: seed)
+    ledger.readOriginals(from: Reordered(bytes: bytes, ranges: ranges, order: order))
     var effects = [OrderEffects.Effect?](repeating: nil, count: ranges.count)
     var outcomes: [Outcome] = []
     for (number, place) in order.enumerated() {
@@ -76,9 +79,7 @@ private struct RecordedPayments {
       let record = bytes.span.bytes.extracting(ranges[place])
       let batch = BatchContext(
         firstSequence: EventSequence(UInt64(number) + 1), count: 1, hash: .zero,
-        stamp: try decoding(.zero) { () throws(DecodeError) in
-          try Record(firstOf: record).stamp(in: record)
-        })
+        stamp: batches[partition(batches.count) { batches[$0].end <= number }].stamp)
       do throws(LedgerError) { try ledger.apply(batch, records: record, outcomes: &outcomes) } catch
       {
         throw .ledger(index: .zero, error)
@@ -104,6 +105,24 @@ private struct RecordedPayments {
     var order = Array(ranges.indices)
     for (place, payment) in zip(payments, sorted) { order[place] = payment }
     return order
+  }
+}
+
+/// Recorded events in some order, for the refunds among them.
+private final class Reordered: TransactionHistory {
+  private let bytes: [UInt8]
+  private let ranges: [Range<Int>]
+  private let order: [Int]
+
+  init(bytes: [UInt8], ranges: [Range<Int>], order: [Int]) {
+    (self.bytes, self.ranges, self.order) = (bytes, ranges, order)
+  }
+
+  var searchableThrough: EventSequence { .zero }
+
+  func find(_ id: TransactionID, at sequence: EventSequence) -> LoggedTransaction? {
+    let record = Array(bytes[ranges[order[Int(sequence.rawValue) - 1]]])
+    return try? LoggedTransaction(id, Record(firstOf: record.span.bytes), in: record.span.bytes)
   }
 }
 
@@ -137,6 +156,7 @@ extension AgreedLog {
           start = record.body.upperBound
         }
       }
+      recorded.batches.append((recorded.ranges.count, header.stamp))
       return .proceed
     }
     let other = recorded.orderByTime

@@ -15,6 +15,9 @@ struct HeldEvent: BitwiseCopyable, Sendable {
   var outcome: UInt8
   /// See ``Ledger/Outcome/movedMinorUnits``.
   var moved: Int64?
+  /// Where its batch has its movements.
+  var firstMovement: Int32 = 0
+  var movementCount: Int32 = 0
 }
 
 /// Records of batches that are kept while some of their events wait to be shown.
@@ -24,6 +27,8 @@ struct RetainedBatches {
     var index = LogIndex.zero
     var isCommitted = false
     var isJournal = false
+    /// See ``Ledger/LedgerState/steppedMovements``.
+    var movements: [NamedEntry] = []
     /// Number of events still waiting, plus one while the batch is being read.
     var useCount = 0
   }
@@ -32,7 +37,8 @@ struct RetainedBatches {
   private var free: [Int32] = []
 
   mutating func retain(
-    _ records: borrowing RawSpan, index: LogIndex, isCommitted: Bool, isJournal: Bool = false
+    _ records: borrowing RawSpan, index: LogIndex, isCommitted: Bool, isJournal: Bool = false,
+    movements: [NamedEntry] = []
   ) -> Int32 {
     let slot: Int32
     if let freed = free.popLast() {
@@ -47,6 +53,7 @@ struct RetainedBatches {
     batches[number].index = index
     batches[number].isCommitted = isCommitted
     batches[number].isJournal = isJournal
+    batches[number].movements = movements
     batches[number].useCount = 1
     return slot
   }
@@ -134,9 +141,12 @@ struct TimelinePass<Files: LogFileSystem> {
 
   /// Reads the next batch.
   mutating func take(
-    _ header: BatchHeader, _ records: borrowing RawSpan, _ outcomes: [Outcome], isCommitted: Bool
+    _ header: BatchHeader, _ records: borrowing RawSpan, _ outcomes: [Outcome], isCommitted: Bool,
+    movements: [NamedEntry] = []
   ) throws(AuditError) -> VisitAction {
-    let slot = retained.retain(records, index: header.index, isCommitted: isCommitted)
+    let slot = retained.retain(
+      records, index: header.index, isCommitted: isCommitted, movements: movements)
+    var rest = movements[...]
     if let change = MembershipChange(firstOf: records) {
       members = Set(change.voters + change.outgoing + change.learners)
       membersEver.formUnion(members)
@@ -148,7 +158,9 @@ struct TimelinePass<Files: LogFileSystem> {
       }
       guard let record = next else { break }
       let sequence = EventSequence(header.firstSequence.rawValue + UInt64(number))
-      try take(record, records, slot, sequence, outcome, header.index)
+      let moved = rest.prefix { $0.entry.sequence == sequence }
+      rest.removeFirst(moved.count)
+      try take(record, records, slot, sequence, outcome, header.index, moved)
     }
     retained.release(slot)
     if options.order != .log { try advance(header) }
@@ -157,10 +169,10 @@ struct TimelinePass<Files: LogFileSystem> {
 
   private mutating func take(
     _ record: Record, _ records: borrowing RawSpan, _ slot: Int32, _ sequence: EventSequence,
-    _ outcome: Outcome, _ index: LogIndex
+    _ outcome: Outcome, _ index: LogIndex, _ movements: ArraySlice<NamedEntry>
   ) throws(AuditError) {
     if record.kind == .beacon { try heed(record, records, index) }
-    guard record.isPayment || options.showsAll else { return }
+    guard record.isPayment || !movements.isEmpty || options.showsAll else { return }
     guard record.isFromClient || options.account == nil else { return }
     let stamp = try decoding(index) { () throws(DecodeError) in try record.stamp(in: records) }
     let time = stamp.time(options.order)
@@ -170,7 +182,7 @@ struct TimelinePass<Files: LogFileSystem> {
       let isParty = try decoding(index) { () throws(DecodeError) in
         try ClientRecord(record, in: records)?.concerns(account, in: records) == true
       }
-      guard isParty else { return }
+      guard isParty || movements.contains(where: { $0.concerns(account) }) else { return }
       concerningCount += 1
     }
     guard options.includes(time),
@@ -181,7 +193,8 @@ struct TimelinePass<Files: LogFileSystem> {
     let held = HeldEvent(
       slot: slot, bodyStart: Int32(record.body.lowerBound),
       bodyEnd: Int32(record.body.upperBound), kindNumber: record.kindNumber,
-      outcome: outcome.code.rawValue, moved: outcome.movedMinorUnits)
+      outcome: outcome.code.rawValue, moved: outcome.movedMinorUnits,
+      firstMovement: Int32(movements.startIndex), movementCount: Int32(movements.count))
     try hold(
       held, source: number,
       TimelineKey(
@@ -430,9 +443,11 @@ extension AgreedLog {
     let limit = options.showsUncommitted ? lastIndex : committed
     let committed = committed
     let isPartial = options.limit < .max
-    let ledger = try replay(through: limit, isPartial: isPartial) {
-      header, records, outcomes throws(AuditError) in
-      try pass.take(header, records, outcomes, isCommitted: header.index <= committed)
+    let ledger = try replay(through: limit, isPartial: isPartial, listsEntries: false) {
+      header, records, outcomes, ledger throws(AuditError) in
+      try pass.take(
+        header, records, outcomes, isCommitted: header.index <= committed,
+        movements: ledger.steppedMovements)
     }
     let known = pass.knownNodes
     if let node = options.node, pass.summary.shownCount == 0, !known.contains(node) {

@@ -22,6 +22,8 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
   case access = 9
   /// Open and change accounts in the rule's scope; without a prefix also define currencies.
   case accounts = 10
+  /// Capture and void the holds whose receiver is in the rule's scope.
+  case capture = 11
 
   /// Orders by number.
   public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
@@ -39,13 +41,14 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
     case .policy: "policy"
     case .access: "access"
     case .accounts: "accounts"
+    case .capture: "capture"
     }
   }
 
   /// Whether a rule with this role may be limited to accounts with a prefix.
   public var hasScope: Bool {
     switch self {
-    case .pay, .readBalances, .readEvents, .accounts: true
+    case .pay, .readBalances, .readEvents, .accounts, .capture: true
     case .audit, .backup, .operate, .member, .policy, .access: false
     }
   }

@@ -30,14 +30,18 @@ package struct AccountSums: Hashable, Sendable, BitwiseCopyable {
   package internal(set) var received: Int128 = 0
   /// Number of entries, and so the number of the last one.
   package internal(set) var entryCount: UInt64 = 0
+  /// What open holds have reserved for the account.
+  package internal(set) var heldIn: Int128 = 0
+  /// What open holds have reserved of the account's money.
+  package internal(set) var heldOut: Int128 = 0
 
   /// The sums of an account without entries.
   package init() {}
 
   /// Sum of the debits.
   package var sent: Int128 { received &- balance }
-  /// What limits count as the account's own. No operation reserves money, so it is the balance.
-  @inline(__always) package var available: Int128 { balance }
+  /// The balance without what is reserved.
+  @inline(__always) package var available: Int128 { balance &- heldOut }
 
   /// Adds an entry.
   @inline(__always)
@@ -51,11 +55,21 @@ package struct AccountSums: Hashable, Sendable, BitwiseCopyable {
     entryCount &+= 1
   }
 
+  /// Adds an entry of any step.
+  @inline(__always)
+  mutating func post(_ side: EntrySide, _ minorUnits: Int64, _ step: EntryStep?) {
+    post(side, minorUnits)
+    guard let change = step?.heldChange else { return }
+    if side == .credit { heldIn &+= Int128(change) } else { heldOut &+= Int128(change) }
+  }
+
   /// Adds the sums of another account.
   package mutating func add(_ other: AccountSums) {
     balance &+= other.balance
     received &+= other.received
     entryCount &+= other.entryCount
+    heldIn &+= other.heldIn
+    heldOut &+= other.heldOut
   }
 }
 
@@ -77,6 +91,15 @@ package struct Entry: Hashable, Sendable, BitwiseCopyable {
   package let minorUnits: Int64
   /// The direction.
   package let side: EntrySide
+  /// Nil if the step is a payment that is no member of a group.
+  package internal(set) var step: EntryStep?
+
+  /// What its step does.
+  package var type: StepType { step?.type ?? .payment }
+  /// The `amount` in answers about its step: what that moved, reserved or released, minor units.
+  package var statedUnits: Int64 {
+    type.movesMoney ? minorUnits : Int64(truncatingIfNeeded: step?.heldChange.magnitude ?? 0)
+  }
 
   /// An account numbers its entries 1, 2, 3, … without gaps.
   package var number: UInt64 { sums.entryCount }
@@ -90,6 +113,17 @@ package struct AccountState: Hashable, Sendable, BitwiseCopyable {
   package internal(set) var sums = AccountSums()
   /// Its limits and its status.
   package internal(set) var terms = AccountTerms()
+  /// Number of open holds from or to it. A hold may reserve nothing.
+  package internal(set) var openHoldCount: UInt32 = 0
+
+  /// Rejects an account that takes no part in payments.
+  func checkOpen(as party: PaymentParty) throws(Rejection) {
+    switch terms.status {
+    case .open: return
+    case .frozen: throw Rejection(.accountFrozen, of: party)
+    case .closed: throw Rejection(.accountClosed, of: party)
+    }
+  }
 
   /// Whether `amount` may leave. `needsFunds`: the rule of the cluster forbids overdrafts. Nothing
   /// is always allowed, also beyond the limit.
@@ -103,6 +137,6 @@ package struct AccountState: Hashable, Sendable, BitwiseCopyable {
   @inline(__always)
   func ceilingAllows(_ amount: Int64) -> Bool {
     guard let ceiling = terms.ceiling else { return true }
-    return sums.balance &+ Int128(amount) <= Int128(ceiling) || amount == 0
+    return sums.balance &+ sums.heldIn &+ Int128(amount) <= Int128(ceiling) || amount == 0
   }
 }

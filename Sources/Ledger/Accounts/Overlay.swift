@@ -8,7 +8,7 @@ package struct Overlay: Sendable {
   /// An account that an operation has asked for.
   struct Slot {
     let key: AccountKey
-    /// Its number in the ledger; nil if the ledger does not have it.
+    /// Its number in the ledger, or the one that it will get; nil while it does not exist.
     var number: Int?
     /// Its state with the changes; nil while it does not exist.
     var state: AccountState?
@@ -26,20 +26,55 @@ package struct Overlay: Sendable {
   private(set) var entries: [(slot: Int, entry: Entry)] = []
   /// The currencies whose decimals were fixed.
   private(set) var currencies: [Currency] = []
-  /// Number of accounts opened.
-  private var openedCount = 0
+  /// The slots of the accounts that were opened, in order.
+  fileprivate var opened: [Int] = []
+  /// The facts that were set, in order. An id may occur again.
+  private(set) var steps: [StepFacts] = []
+  /// The change of the number of open holds.
+  private var holdCountChange = 0
+  /// The states that slots had before each change.
+  private var earlierStates: [(slot: Int, state: AccountState?)] = []
+
+  /// The position of the present member in its group; nil outside a group.
+  var member: Int?
+  /// The accounts whose holds and payments the present operation may refer to; nil for all.
+  var scope: OperationScope?
+  /// The applied operations that the present one refers to.
+  var originals: [TransactionID: Original] = [:]
 
   /// No changes.
   package init() {}
 
   /// Drops all changes, and keeps the memory.
   mutating func reset(for sequence: EventSequence) {
-    self.sequence = sequence
+    (self.sequence, scope, holdCountChange) = (sequence, nil, 0)
     slots.removeAll(keepingCapacity: true)
     if !places.isEmpty { places = [:] }
+    if !originals.isEmpty { originals.removeAll(keepingCapacity: true) }
     entries.removeAll(keepingCapacity: true)
     currencies.removeAll(keepingCapacity: true)
-    openedCount = 0
+    opened.removeAll(keepingCapacity: true)
+    steps.removeAll(keepingCapacity: true)
+    earlierStates.removeAll(keepingCapacity: true)
+  }
+
+  /// Keeps the changes of `body` only if it rejects nothing.
+  mutating func allOrNothing(
+    _ body: (inout Overlay) throws(Rejection) -> Void
+  ) throws(Rejection) {
+    let (stateCount, entryCount, stepCount) = (earlierStates.count, entries.count, steps.count)
+    let (openedCount, currencyCount, holds) = (opened.count, currencies.count, holdCountChange)
+    do { try body(&self) } catch {
+      for (slot, state) in earlierStates[stateCount...].reversed() { slots[slot].state = state }
+      for slot in opened[openedCount...] { slots[slot].number = nil }
+      earlierStates.removeSubrange(stateCount...)
+      entries.removeSubrange(entryCount...)
+      steps.removeSubrange(stepCount...)
+      opened.removeSubrange(openedCount...)
+      currencies.removeSubrange(currencyCount...)
+      holdCountChange = holds
+      throw error
+    }
   }
 
   // MARK: Reading
@@ -60,6 +95,41 @@ package struct Overlay: Sendable {
     return slots.count - 1
   }
 
+  /// The position in ``slots`` of the account with a number.
+  mutating func slot(number: Int, over ledger: borrowing LedgerState) -> Int {
+    guard number < ledger.accounts.count else { return opened[number - ledger.accounts.count] }
+    return slots.prefix(Self.searchedCountMax).firstIndex { $0.number == number }
+      ?? slot(ledger.accounts.key(number), over: ledger)
+  }
+
+  /// The number of an account that exists.
+  func number(of slot: Int) -> Int {
+    guard let number = slots[slot].number else { preconditionFailure("the account is open") }
+    return number
+  }
+
+  /// The facts of a step, with the changes.
+  func facts(of id: StepID, over ledger: borrowing LedgerState) -> StepFacts? {
+    steps.last { $0.id == id } ?? ledger.steps[id]
+  }
+
+  /// The entries from a position on, with their accounts.
+  func namedEntries(from first: Int) -> [NamedEntry] {
+    (first..<entries.count).map { place in
+      let debit = place - Int(entries[place].entry.side.rawValue)
+      return NamedEntry(
+        entries[place].entry, sender: slots[entries[debit].slot].key,
+        receiver: slots[entries[debit + 1].slot].key)
+    }
+  }
+
+  /// Rejects a further open hold if the rule of the cluster allows none.
+  func checkRoomForHold(over ledger: borrowing LedgerState) throws(Rejection) {
+    guard ledger.steps.openHoldCount + holdCountChange < ledger.cluster.policy[.openHoldsMax] else {
+      throw Rejection(.holdsFull)
+    }
+  }
+
   /// The currency with this code, with the decimals that are fixed for it; nil if none are.
   func fixed(_ currency: Currency, over ledger: borrowing LedgerState) -> Currency? {
     ledger.fixed(currency) ?? currencies.first { $0.codeIndex == currency.codeIndex }
@@ -74,7 +144,7 @@ package struct Overlay: Sendable {
 
   /// Rejects `count` new accounts if the ledger has no room for them.
   func checkRoom(for count: Int, over ledger: borrowing LedgerState) throws(Rejection) {
-    guard ledger.accounts.count + openedCount + count <= AccountTable.countMax else {
+    guard ledger.accounts.count + opened.count + count <= AccountTable.countMax else {
       throw Rejection(.accountsFull)
     }
   }
@@ -89,20 +159,62 @@ package struct Overlay: Sendable {
   /// Opens an account, unless it exists.
   mutating func open(_ slot: Int, over ledger: borrowing LedgerState) {
     guard slots[slot].state == nil else { return }
-    slots[slot].state = AccountState()
-    openedCount += 1
+    earlierStates.append((slot, nil))
+    (slots[slot].state, slots[slot].number) = (AccountState(), ledger.accounts.count + opened.count)
+    opened.append(slot)
     fix(slots[slot].key.currency, over: ledger)
   }
 
-  /// Sets the terms of an account that exists.
-  mutating func set(_ terms: AccountTerms, of slot: Int) { slots[slot].state?.terms = terms }
+  private mutating func change(_ slot: Int, _ body: (inout AccountState) -> Void) {
+    guard var state = slots[slot].state else { preconditionFailure("the account is open") }
+    earlierStates.append((slot, state))
+    body(&state)
+    slots[slot].state = state
+  }
 
-  /// Makes an entry in an account that exists.
-  mutating func post(_ side: EntrySide, _ minorUnits: Int64, to slot: Int) {
-    slots[slot].state?.sums.post(side, minorUnits)
-    guard let sums = slots[slot].state?.sums else { preconditionFailure("the account is open") }
-    entries.append(
-      (slot, Entry(sums: sums, sequence: sequence, minorUnits: minorUnits, side: side)))
+  /// Sets the terms of an account that exists.
+  mutating func set(_ terms: AccountTerms, of slot: Int) { change(slot) { $0.terms = terms } }
+
+  /// Sets the facts of a step.
+  mutating func set(_ facts: StepFacts) { steps.append(facts) }
+
+  /// Makes the two entries of a step between accounts that exist. `holdCount`: 1 if it opens a
+  /// hold, −1 if it ends one.
+  mutating func post(
+    _ type: StepType, _ minorUnits: Int64, between parties: (sender: Int, receiver: Int),
+    heldChange: Int64 = 0, holdCount: Int = 0
+  ) {
+    let step =
+      type == .payment && member == nil
+      ? nil
+      : EntryStep(
+        type, member: member, sender: number(of: parties.sender),
+        receiver: number(of: parties.receiver), heldChange: heldChange)
+    func post(_ side: EntrySide, to slot: Int) {
+      var sums = AccountSums()
+      change(slot) { state in
+        state.sums.post(side, minorUnits, step)
+        state.openHoldCount &+= UInt32(truncatingIfNeeded: holdCount)
+        sums = state.sums
+      }
+      entries.append(
+        (
+          slot,
+          Entry(sums: sums, sequence: sequence, minorUnits: minorUnits, side: side, step: step)
+        ))
+    }
+    post(.debit, to: parties.sender)
+    post(.credit, to: parties.receiver)
+    holdCountChange += holdCount
+  }
+
+  /// New facts of the present operation or member.
+  func newFacts(
+    _ type: StepType, _ minorUnits: Int64, between parties: (sender: Int, receiver: Int)
+  ) -> StepFacts {
+    StepFacts(
+      type, id: StepID(sequence, member: member), sender: number(of: parties.sender),
+      receiver: number(of: parties.receiver), minorUnits: minorUnits)
   }
 }
 
@@ -114,21 +226,30 @@ extension LedgerState {
   }
 
   /// Takes the changes of an overlay.
-  mutating func commit(_ overlay: inout Overlay) {
+  mutating func commit(_ overlay: Overlay) {
     for currency in overlay.currencies {
       exponents[currency.codeIndex] = UInt8(currency.exponent + 1)
       currencies.append(currency)
     }
-    for place in overlay.slots.indices {
-      let slot = overlay.slots[place]
-      guard let state = slot.state else { continue }
-      let number = slot.number ?? accounts.open(slot.key)
-      accounts.accounts[number].state = state
-      overlay.slots[place].number = number
+    for slot in overlay.opened { _ = accounts.open(overlay.slots[slot].key) }
+    for slot in overlay.slots {
+      if let number = slot.number, let state = slot.state {
+        accounts.accounts[number].state = state
+      }
+    }
+    for facts in overlay.steps {
+      steps.set(facts)
+      if facts.state != .open { endedHoldCounts[facts.state, default: 0] += 1 }
     }
     if results.isKept { results.rows.reserve(keyCount: accounts.count + 1) }
     for (slot, entry) in overlay.entries {
-      if let number = overlay.slots[slot].number { emit(entry, of: number) }
+      emit(entry, of: overlay.number(of: slot))
+      guard entry.side == .credit, let step = entry.step else { continue }
+      if step.type.movesMoney {
+        steps.movementCount += 1
+        movements.append(entry)
+      }
+      if results.isKept { results.add(step, moved: entry.minorUnits, at: entry.sequence) }
     }
   }
 }

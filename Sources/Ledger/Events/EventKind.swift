@@ -32,6 +32,18 @@ public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
   case defineCurrency = 13
   /// A payment with balancing or metadata (``PaymentOperation``).
   case detailedPayment = 14
+  /// Reserves money (``HoldOperation``).
+  case hold = 15
+  /// Moves money that a hold has reserved (``CaptureOperation``).
+  case capture = 16
+  /// Releases what a hold has reserved (``VoidOperation``).
+  case void = 17
+  /// Moves money back (``RefundOperation``).
+  case refund = 18
+  /// Operations that take effect together or not at all (``GroupOperation``).
+  case group = 19
+  /// A hold's time is over (``HoldExpiry``).
+  case expiry = 20
 
   /// The type that holds an event of this kind.
   package var type: any EventContent.Type {
@@ -50,6 +62,12 @@ public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
     case .changeAccount: OperationEvent<ChangeAccount>.self
     case .defineCurrency: OperationEvent<DefineCurrency>.self
     case .detailedPayment: OperationEvent<PaymentOperation>.self
+    case .hold: OperationEvent<HoldOperation>.self
+    case .capture: OperationEvent<CaptureOperation>.self
+    case .void: OperationEvent<VoidOperation>.self
+    case .refund: OperationEvent<RefundOperation>.self
+    case .group: OperationEvent<GroupOperation>.self
+    case .expiry: HoldExpiry.self
     }
   }
 
@@ -71,22 +89,31 @@ public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
       .logProgress, .nodeEvent:
       FeatureLevel.first
     case .access: FeatureLevel.access
-    case .openAccount, .changeAccount, .defineCurrency, .detailedPayment: FeatureLevel.accounts
+    case .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .hold, .capture, .void,
+      .refund, .group, .expiry:
+      FeatureLevel.accounts
     }
   }
 
   /// Whether clients send events of this kind. Their records have flags and a transaction id.
   @inlinable public var isFromClient: Bool {
     switch self {
-    case .payment, .openAccount, .changeAccount, .defineCurrency, .detailedPayment: true
+    case .payment, .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .hold, .capture,
+      .void, .refund, .group:
+      true
     case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
-      .nodeEvent, .access:
+      .nodeEvent, .access, .expiry:
       false
     }
   }
 
   /// Whether events of this kind ask to move money from one account to another.
   @inlinable public var isPayment: Bool { self == .payment || self == .detailedPayment }
+
+  /// Whether events of this kind may move money in steps that only the ledger knows.
+  @inlinable public var movesMoneyInSteps: Bool {
+    self == .capture || self == .refund || self == .group
+  }
 }
 
 /// Who writes the events of a kind.

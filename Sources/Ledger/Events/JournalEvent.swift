@@ -33,7 +33,8 @@ package enum JournalEvent: Hashable, Sendable {
     case .clockMeasurement: self = .clockMeasurement(try ClockMeasurement(body, in: records))
     case .logProgress: self = .logProgress(try LogProgress(body, in: records))
     case .nodeEvent: self = .nodeEvent(try NodeEvent(body, in: records))
-    case .payment, .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .clockReport,
+    case .payment, .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .hold, .capture,
+      .void, .refund, .group, .expiry, .clockReport,
       .beacon, .membership, .policy, .leadership, .access, nil:
       return nil
     }

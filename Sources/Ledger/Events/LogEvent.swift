@@ -20,6 +20,8 @@ public enum LogEvent: Hashable, Sendable {
   case access(AccessChange)
   /// An operation that is not a plain payment.
   case operation(ClientOperation, Stamp)
+  /// A hold's time is over.
+  case expiry(HoldExpiry)
 
   /// The event as the protocol that all kinds share.
   package var content: any EventContent {
@@ -31,6 +33,7 @@ public enum LogEvent: Hashable, Sendable {
     case .policy(let event): event
     case .leadership(let event): event
     case .access(let event): event
+    case .expiry(let event): event
     case .operation(let operation, let stamp): operation.event(stamp: stamp)
     }
   }
@@ -65,8 +68,9 @@ public enum LogEvent: Hashable, Sendable {
     case .policy: self = .policy(try PolicyChange(body, in: records))
     case .leadership: self = .leadership(try LeadershipTransfer(body, in: records))
     case .access: self = .access(try AccessChange(body, in: records))
+    case .expiry: self = .expiry(try HoldExpiry(body, in: records))
     case .clockMeasurement, .logProgress, .nodeEvent, .openAccount, .changeAccount, .defineCurrency,
-      .detailedPayment, nil:
+      .detailedPayment, .hold, .capture, .void, .refund, .group, nil:
       throw .invalidField("record.kind", offset: body.lowerBound - 1)
     }
   }

@@ -28,11 +28,24 @@ public enum Amount {
   public static func minorUnits(
     of bytes: borrowing RawSpan, currency: Currency, limit: Int64
   ) throws(AmountProblem) -> Int64 {
+    try units(of: bytes, decimals: currency.exponent, limit: limit)
+  }
+
+  /// The decimals that a JSON number needs; below zero if it is a multiple of ten.
+  static func decimalCount(of bytes: borrowing RawSpan) throws(AmountProblem) -> Int {
+    -(try JSONNumber(bytes).scale)
+  }
+
+  /// Parses the digits of a JSON number as units of 10^−`decimals`, between 1 and `limit`.
+  @inline(__always)
+  static func units(
+    of bytes: borrowing RawSpan, decimals: Int, limit: Int64
+  ) throws(AmountProblem) -> Int64 {
     let number = try JSONNumber(bytes)
     guard number.significantCount > 0 else { throw .zero }
     guard !number.isNegative else { throw .negative }
-    let scale = number.scale + currency.exponent
-    guard scale >= 0 else { throw .tooManyDecimals(allowed: currency.exponent) }
+    let scale = number.scale + decimals
+    guard scale >= 0 else { throw .tooManyDecimals(allowed: decimals) }
     guard number.significantCount + scale <= digitCountMax else { throw .overLimit(limit: limit) }
     var value: UInt64 = 0
     for offset in number.firstSignificant...number.lastSignificant {

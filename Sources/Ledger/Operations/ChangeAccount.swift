@@ -72,6 +72,7 @@ extension ChangeAccount: OperationContent {
       throw Rejection(.versionDiffers)
     }
     guard status != .closed || state.sums.balance == 0 else { throw Rejection(.balanceNotZero) }
+    guard status != .closed || state.openHoldCount == 0 else { throw Rejection(.holdsOpen) }
 
     if let floor { terms.floor = floor }
     if let ceiling { terms.ceiling = ceiling }

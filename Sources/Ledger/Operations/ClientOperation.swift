@@ -8,14 +8,16 @@ package import JSONText
 ///
 /// | field | form |
 /// | --- | --- |
-/// | flags | u8: bit 0 text id, 5 principal; others zero |
+/// | flags | u8: bit 0 text id, 1 scope, 5 principal; others zero |
 /// | stamp | `Stamp` |
 /// | id | 16 bytes big-endian; or u8 length and 1–100 visible ASCII bytes |
 /// | principal | as in a payment; only where flagged |
+/// | scope | ``OperationScope``; only where flagged |
 /// | content | see each ``OperationContent`` |
 public struct ClientOperation: Hashable, Sendable {
   /// Most bytes of a record. The limits of the fields keep every record below it.
   package static let recordByteCountMax = 65_535
+  private static let flagScope: UInt8 = 2
 
   /// The idempotency key.
   package let id: TransactionID
@@ -24,6 +26,9 @@ public struct ClientOperation: Hashable, Sendable {
   /// The principal for whom the client acted; nil if it was not authenticated. A repetition by
   /// another principal is the same operation.
   package var principal: String?
+  /// The accounts whose holds and payments the client may refer to; nil for all. It is no part of
+  /// the fingerprint, and a plain payment has none.
+  package var scope: OperationScope?
 
   /// An operation from its parts.
   package init(id: TransactionID, _ content: any OperationContent, principal: String? = nil) {
@@ -36,11 +41,8 @@ public struct ClientOperation: Hashable, Sendable {
   package init(
     _ fields: OperationFields, rules: PaymentRules, makeID: () -> TransactionID
   ) throws(OperationProblem) {
-    guard let type = try fields.choice("type", of: EventKind.operationTypes, { $0.name }) else {
-      throw .missing("type")
-    }
-    try fields.requireOnly(type.fieldNames + ["transaction_id", "type"], of: type.name)
-    content = try type.init(fields, rules: rules)
+    content = try fields.content(
+      of: EventKind.operationTypes, besides: ["transaction_id"], rules: rules)
     let text = try fields.text("transaction_id")
     let given: TransactionID?
     do { given = try PaymentDraft.id(text) } catch { throw .payment(error) }
@@ -88,11 +90,12 @@ public struct ClientOperation: Hashable, Sendable {
     var writer = ByteWriter(capacity: 160)
     id.encode(into: &writer)
     if let principal { ClusterMember.encode(principal, into: &writer) }
+    scope?.encode(into: &writer)
     content.encode(into: &writer)
     assert(writer.count + 5 + Stamp.encodedByteCountMax <= Self.recordByteCountMax)
     let flags =
       (id.compactBits == nil ? TransferView.flagTextID : 0)
-      | (principal == nil ? 0 : TransferView.flagPrincipal)
+      | (principal == nil ? 0 : TransferView.flagPrincipal) | (scope == nil ? 0 : Self.flagScope)
     return (type(of: content).kind, flags, writer.bytes)
   }
 
@@ -120,7 +123,8 @@ public struct ClientOperation: Hashable, Sendable {
     in bytes: borrowing RawSpan
   ) throws(DecodeError) {
     var reader = payload
-    guard flags & ~(TransferView.flagTextID | TransferView.flagPrincipal) == 0 else {
+    guard flags & ~(TransferView.flagTextID | Self.flagScope | TransferView.flagPrincipal) == 0
+    else {
       throw .invalidField("operation.flags", offset: reader.offset)
     }
     if flags & TransferView.flagTextID == 0 {
@@ -135,8 +139,11 @@ public struct ClientOperation: Hashable, Sendable {
       try TransferView.skipPrincipal(&checked, in: bytes)
       principal = try ClusterMember.text(from: &reader, in: bytes)
     }
+    if flags & Self.flagScope != 0 { scope = try OperationScope(from: &reader, in: bytes) }
     content = try type.init(from: &reader, in: bytes)
-    guard reader.isAtEnd else { throw .invalidField("operation.end", offset: reader.offset) }
+    guard reader.isAtEnd, plain == nil else {
+      throw .invalidField("operation.end", offset: reader.offset)
+    }
   }
 
   /// The operation with a stamp, as an event.
@@ -147,14 +154,53 @@ public struct ClientOperation: Hashable, Sendable {
     return plain.map { Payment(draft: $0, stamp: stamp) } ?? event(content)
   }
 
-  /// Writes `transaction_id`, the fields, and `principal` if there is one.
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+  /// Writes `transaction_id`, the fields, and `principal` if there is one. `steps`: one entry of
+  /// each step, if they are known; otherwise `moved` may be the amount of the first.
+  package func write(
+    to json: inout JSONWriter, amounts: AmountStyle, moved: Int64? = nil, steps: [NamedEntry] = []
+  ) {
     json.key("transaction_id")
     json.string(utf8: id.bytes)
-    content.write(to: &json, amounts: amounts, moved: moved)
+    if steps.isEmpty {
+      content.write(to: &json, amounts: amounts, moved: moved)
+    } else {
+      content.write(to: &json, amounts: amounts, steps: steps)
+    }
     guard let principal else { return }
     json.key("principal")
     json.string(principal)
+  }
+
+  /// The name under which a segment's index has the operations whose records do not name their
+  /// accounts. No account has it.
+  package static let unnamedAccounts: [UInt8] = [0]
+
+  /// The names under which a segment's index has it.
+  var indexedNames: [[UInt8]] {
+    content.accounts.map(\.name) + (content.references.isEmpty ? [] : [Self.unnamedAccounts])
+  }
+
+  /// A step of it as a payment, for lists of payments. The amount may be 0.
+  package func payment(of step: NamedEntry) -> PaymentDraft {
+    var draft = PaymentDraft(
+      id: id, amountMinorUnits: step.entry.minorUnits, currency: step.sender.currency,
+      sender: step.sender.name, receiver: step.receiver.name,
+      reference: reference(member: step.entry.step?.member))
+    draft.principal = principal
+    return draft
+  }
+
+  /// The metadata that it gives an account.
+  package func metadata(of account: AccountKey) -> Metadata? {
+    members.last { $0.accounts == [account] && $0.metadata != nil }?.metadata
+  }
+
+  /// The members of a group; otherwise the operation's own content.
+  package var members: [any OperationContent] { (content as? GroupOperation)?.members ?? [content] }
+
+  /// The free text that the entries of a step show: that of its member, or else of the group.
+  package func reference(member: Int?) -> [UInt8]? {
+    member.flatMap { members.dropFirst($0).first?.reference } ?? content.reference
   }
 
   /// Whether both have the same record.
@@ -191,7 +237,10 @@ struct OperationEvent<Content: OperationContent>: EnvelopedEvent {
     let made = TransactionID(high: 0x0199_4f3a_7c00_0002, low: UInt64(kind.rawValue))
     return Content.samples.enumerated().map { number, content in
       let id = number == 0 ? nil : try? TransactionID(validating: "\(name)-\(number)")
-      let operation = ClientOperation(id: id ?? made, content, principal: id == nil ? nil : "shop")
+      var operation = ClientOperation(id: id ?? made, content, principal: id == nil ? nil : "shop")
+      if id != nil, !content.references.isEmpty {
+        operation.scope = OperationScope(paying: [Array("shop".utf8)], capturing: [[]])
+      }
       return OperationEvent(operation: operation, stamp: stamp)
     }
   }

@@ -16,8 +16,6 @@ extension DefineCurrency: OperationContent {
   package static var kind: EventKind { .defineCurrency }
   package static var name: String { "define_currency" }
   package static let fieldNames = ["currency", "decimals"]
-  package var accounts: [AccountKey] { [] }
-  package var metadata: Metadata? { nil }
   package var rights: [OperationRight] {
     [OperationRight(role: .accounts, account: nil, field: "currency")]
   }

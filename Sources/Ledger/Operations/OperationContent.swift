@@ -30,6 +30,10 @@ package protocol OperationContent: Hashable, Sendable {
   var rights: [OperationRight] { get }
   /// The metadata that it states; nil if it states none.
   var metadata: Metadata? { get }
+  /// The free text that its entries show.
+  var reference: [UInt8]? { get }
+  /// The operations that it names by their ids.
+  var references: [OperationReference] { get }
 
   /// Checks the rules in their order. Only if all hold, it makes the changes in `overlay`.
   func apply(to overlay: inout Overlay, over ledger: borrowing LedgerState) throws(Rejection)
@@ -38,11 +42,29 @@ package protocol OperationContent: Hashable, Sendable {
   var text: String { get }
   /// Writes the fields. `moved`: the minor units that the ledger moved, if they are known.
   func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?)
+  /// Writes the fields of an answer. `steps`: one entry of each step that it has made.
+  func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry])
 }
 
 extension OperationContent {
   /// The operation itself.
   package var asRequested: Self { self }
+
+  /// None.
+  package var accounts: [AccountKey] { [] }
+  /// None: the ledger checks the ``OperationScope``.
+  package var rights: [OperationRight] { [] }
+  /// None.
+  package var metadata: Metadata? { nil }
+  /// None.
+  package var reference: [UInt8]? { nil }
+  /// None.
+  package var references: [OperationReference] { [] }
+
+  /// Writes the fields with the amount of the first step.
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
+    write(to: &json, amounts: amounts, moved: steps.first?.entry.statedUnits)
+  }
 
   /// The encoding.
   var payload: [UInt8] {
@@ -87,6 +109,30 @@ extension JSONWriter {
     string(account.currency.appendCode)
   }
 
+  /// Writes `sender` and `receiver` if there is one step, and `amount` and `currency` if the steps
+  /// have one currency.
+  package mutating func members(ofSteps steps: [NamedEntry], as style: AmountStyle) {
+    guard let first = steps.first, case let currency = first.sender.currency else { return }
+    if steps.count == 1 {
+      key("sender")
+      string(utf8: first.sender.name)
+      key("receiver")
+      string(utf8: first.receiver.name)
+    }
+    guard steps.allSatisfy({ $0.sender.currency == currency }) else { return }
+    key("amount")
+    amount(steps.reduce(0) { $0 + Int128($1.entry.statedUnits) }, currency, as: style)
+    key("currency")
+    string(currency.appendCode)
+  }
+
+  /// Writes the member `reference`, if there is one.
+  package mutating func member(reference: [UInt8]?) {
+    guard let reference else { return }
+    key("reference")
+    string(utf8: reference)
+  }
+
   /// Writes the member `floor`.
   package mutating func member(floor: AccountFloor, _ currency: Currency, as style: AmountStyle) {
     key("floor")
@@ -128,6 +174,12 @@ extension ByteReader {
   ) throws(DecodeError) -> [UInt8] {
     let range = try TransferView.text(&self, "operation.text", scalarCountMax, in: bytes)
     return bytes.extracting(range).withUnsafeBytes { [UInt8]($0) }
+  }
+
+  /// Reads u8 0, or 1 and a reference.
+  mutating func reference(in bytes: borrowing RawSpan) throws(DecodeError) -> [UInt8]? {
+    guard try isPresent(in: bytes) else { return nil }
+    return try text(scalarCountMax: NameText.referenceScalarCountMax, in: bytes)
   }
 
   mutating func currency(in bytes: borrowing RawSpan) throws(DecodeError) -> Currency {

@@ -14,6 +14,8 @@ package enum OperationProblem: Error, Hashable, Sendable {
   case unknownField(String, sentence: String)
   /// A field is wrong in a way that all routes for payments know.
   case payment(PaymentProblem)
+  /// The member of a group at this position is wrong.
+  indirect case member(Int, OperationProblem)
 
   static func invalid(_ field: String, _ expected: String) -> OperationProblem {
     .field(field, fault: "invalid", sentence: "Field \(field) must be \(expected)")
@@ -25,7 +27,7 @@ package enum OperationProblem: Error, Hashable, Sendable {
 }
 
 /// The members of a request's JSON object, not checked yet.
-package struct OperationFields: Sendable {
+package struct OperationFields: Hashable, Sendable {
   /// The value of a member.
   enum Value: Hashable {
     case text([UInt8])
@@ -33,7 +35,15 @@ package struct OperationFields: Sendable {
     case null
     /// An object whose values are all strings.
     case pairs([Metadata.Pair])
+    case boolean(Bool)
+    /// An array of objects: one more than a group may have, at most.
+    case objects([OperationFields])
     case other
+  }
+
+  private struct Member: Hashable {
+    let name: String
+    let value: Value
   }
 
   /// A name has at most 100 characters; longer strings are read so that the error names the field.
@@ -41,7 +51,9 @@ package struct OperationFields: Sendable {
     depthMax: 16, stringByteCountMax: 4096, numberByteCountMax: 64)
   private static let memberCountMax = 64
 
-  private var members: [(name: String, value: Value)] = []
+  private var members: [Member] = []
+
+  private init() {}
 
   /// Reads a JSON object.
   package init(json bytes: borrowing RawSpan) throws(OperationProblem) {
@@ -49,7 +61,10 @@ package struct OperationFields: Sendable {
     let value: JSONValue
     do throws(JSONError) {
       value = try scanner.value(in: bytes)
-      if value == .object { try read(&scanner, bytes) }
+      if value == .object {
+        try read(&scanner, bytes)
+        try scanner.finish(in: bytes)
+      }
     } catch {
       throw .json(error)
     }
@@ -65,9 +80,8 @@ package struct OperationFields: Sendable {
       guard members.count < Self.memberCountMax else {
         throw JSONError(.tooManyMembers(limit: Self.memberCountMax), at: offset)
       }
-      members.append((name, try Self.value(&scanner, bytes)))
+      members.append(Member(name: name, value: try Self.value(&scanner, bytes)))
     }
-    try scanner.finish(in: bytes)
   }
 
   private static func value(
@@ -78,9 +92,21 @@ package struct OperationFields: Sendable {
     case .string(let text): return .text(text.utf8(in: bytes))
     case .number(let number): return .number(number.text(in: bytes))
     case .null: return .null
-    case .array, .boolean:
-      try scanner.skipRest(of: value, in: bytes)
-      return .other
+    case .boolean(let flag): return .boolean(flag)
+    case .array:
+      var objects: [OperationFields]? = []
+      while try scanner.element(in: bytes) {
+        let element = try scanner.value(in: bytes)
+        if element != .object { objects = nil }
+        guard let count = objects?.count, count <= GroupOperation.memberCountMax else {
+          try scanner.skipRest(of: element, in: bytes)
+          continue
+        }
+        var fields = OperationFields()
+        try fields.read(&scanner, bytes)
+        objects?.append(fields)
+      }
+      return objects.map(Value.objects) ?? .other
     case .object:
       var pairs: [Metadata.Pair]? = []
       while let key = try scanner.member(in: bytes) {
@@ -110,11 +136,21 @@ package struct OperationFields: Sendable {
         name, fault: "differs", sentence: "Field \(name) differs from \(place); give only one")
     }
     members.removeAll { $0.name == name }
-    members.append((name, .text(text)))
+    members.append(Member(name: name, value: .text(text)))
+  }
+
+  /// Checks the request for an operation of one of these types. `besides`: further fields that it
+  /// may have.
+  func content(
+    of types: [any OperationContent.Type], besides: [String], rules: PaymentRules
+  ) throws(OperationProblem) -> any OperationContent {
+    guard let type = try choice("type", of: types, { $0.name }) else { throw .missing("type") }
+    try requireOnly(type.fieldNames + besides + ["type"], of: type.name)
+    return try type.init(self, rules: rules)
   }
 
   /// Throws if a member has none of these names.
-  func requireOnly(_ names: [String], of type: String) throws(OperationProblem) {
+  private func requireOnly(_ names: [String], of type: String) throws(OperationProblem) {
     guard let member = members.first(where: { !names.contains($0.name) }) else { return }
     let name = String(member.name.prefix(100))
     let distances = names.map {
@@ -159,6 +195,37 @@ package struct OperationFields: Sendable {
       throw .invalid(name, "a whole number from \(range.lowerBound) \(end)")
     }
     return number
+  }
+
+  /// True or false; nil if it is absent or null.
+  func flag(_ name: String) throws(OperationProblem) -> Bool? {
+    guard let value = given(name) else { return nil }
+    guard case .boolean(let flag) = value else { throw .invalid(name, "true or false") }
+    return flag
+  }
+
+  /// The field `reference`; nil if it is absent, null or empty.
+  func reference() throws(OperationProblem) -> [UInt8]? {
+    let text = try text("reference")
+    do { return try PaymentDraft.reference(text) } catch { throw .payment(error) }
+  }
+
+  /// The field `amount` of an operation that names no currency; nil if it is absent or null.
+  func decimalAmount() throws(OperationProblem) -> DecimalAmount? {
+    guard let value = given("amount") else { return nil }
+    do { return try DecimalAmount(value.digits ?? []) } catch {
+      switch error {
+      case .notANumber: throw .payment(.amountNotANumber)
+      case .zero, .negative: throw .payment(.amountNotPositive)
+      case .tooManyDecimals:
+        throw .field(
+          "amount", fault: "too_precise",
+          sentence: "Field amount has more decimals than any currency")
+      case .overLimit:
+        throw .field(
+          "amount", fault: "too_large", sentence: "Field amount must be below 2^63 minor units")
+      }
+    }
   }
 
   /// The fields `account` and `currency`.
@@ -241,7 +308,7 @@ extension OperationFields.Value {
         rest.removeFirst()
       }
       return Array(sign + rest)
-    case .null, .pairs, .other: return nil
+    case .null, .pairs, .boolean, .objects, .other: return nil
     }
   }
 }

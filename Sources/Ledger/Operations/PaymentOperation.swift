@@ -108,12 +108,10 @@ extension PaymentOperation: OperationContent {
     minorUnits = Int64(truncatingIfNeeded: try reader.varint(in: bytes))
     balancing = Balancing(rawValue: try reader.choice(upTo: Balancing.both.rawValue, in: bytes))
     isAll = try reader.isPresent(in: bytes)
-    if try reader.isPresent(in: bytes) {
-      reference = try reader.text(scalarCountMax: NameText.referenceScalarCountMax, in: bytes)
-    }
+    reference = try reader.reference(in: bytes)
     let read = try Metadata(from: &reader, in: bytes)
     metadata = read.isEmpty ? nil : read
-    guard minorUnits >= 1, !isPlain, balancing != nil || !isAll else {
+    guard minorUnits >= 1, balancing != nil || !isAll else {
       throw .invalidField("operation.payment", offset: start)
     }
   }
@@ -131,6 +129,21 @@ extension PaymentOperation: OperationContent {
   package func apply(
     to overlay: inout Overlay, over ledger: borrowing LedgerState
   ) throws(Rejection) {
+    let (parties, amount) = try check(in: &overlay, over: ledger)
+
+    overlay.open(parties.sender, over: ledger)
+    overlay.open(parties.receiver, over: ledger)
+    overlay.post(.payment, amount, between: parties)
+    // A refund finds the others in their records.
+    guard balancing != nil || overlay.member != nil else { return }
+    overlay.set(overlay.newFacts(.payment, amount, between: parties))
+  }
+
+  /// Checks the rules in their order. Returns the slots of the accounts, and the minor units to
+  /// move.
+  func check(
+    in overlay: inout Overlay, over ledger: borrowing LedgerState
+  ) throws(Rejection) -> (parties: (sender: Int, receiver: Int), amount: Int64) {
     let slots = (overlay.slot(sender, over: ledger), overlay.slot(receiver, over: ledger))
     let found = (overlay.slots[slots.0].state, overlay.slots[slots.1].state)
     let (from, to) = (found.0 ?? AccountState(), found.1 ?? AccountState())
@@ -142,26 +155,14 @@ extension PaymentOperation: OperationContent {
       guard found.0 != nil else { throw Rejection(.unknownAccount, of: .sender) }
       guard found.1 != nil else { throw Rejection(.unknownAccount, of: .receiver) }
     }
-    try Self.checkOpen(from, .sender)
-    try Self.checkOpen(to, .receiver)
+    try from.checkOpen(as: .sender)
+    try to.checkOpen(as: .receiver)
     guard from.floorAllows(amount, needsFunds: ledger.cluster.needsFunds) else {
       throw Rejection(.insufficientFunds)
     }
     guard to.ceilingAllows(amount) else { throw Rejection(.aboveCeiling) }
     try overlay.checkRoom(for: (found.0 == nil ? 1 : 0) + (found.1 == nil ? 1 : 0), over: ledger)
-
-    overlay.open(slots.0, over: ledger)
-    overlay.open(slots.1, over: ledger)
-    overlay.post(.debit, amount, to: slots.0)
-    overlay.post(.credit, amount, to: slots.1)
-  }
-
-  private static func checkOpen(_ account: AccountState, _ party: PaymentParty) throws(Rejection) {
-    switch account.terms.status {
-    case .open: return
-    case .frozen: throw Rejection(.accountFrozen, of: party)
-    case .closed: throw Rejection(.accountClosed, of: party)
-    }
+    return (slots, amount)
   }
 
   /// The minor units to move between accounts in these states.
@@ -172,7 +173,7 @@ extension PaymentOperation: OperationContent {
       most = min(most, from.sums.available &- Int128(max(floor, 0)))
     }
     if balancing == .receiver || balancing == .both {
-      most = min(most, Int128(to.terms.ceiling ?? 0) &- to.sums.balance)
+      most = min(most, Int128(to.terms.ceiling ?? 0) &- to.sums.balance &- to.sums.heldIn)
     }
     return Int64(max(most, 0))
   }
@@ -199,10 +200,7 @@ extension PaymentOperation: OperationContent {
     json.amount(Int128(moved ?? minorUnits), sender.currency, as: amounts)
     json.key("currency")
     json.string(sender.currency.appendCode)
-    if let reference {
-      json.key("reference")
-      json.string(utf8: reference)
-    }
+    json.member(reference: reference)
     if let balancing {
       json.key("balancing")
       json.string(balancing.name)

@@ -140,7 +140,7 @@ public struct PaymentDraft: Hashable, Sendable {
     do { return try NameText.accountName(text) } catch { throw PaymentProblem(error, field) }
   }
 
-  private static func reference(_ text: [UInt8]?) throws(PaymentProblem) -> [UInt8]? {
+  static func reference(_ text: [UInt8]?) throws(PaymentProblem) -> [UInt8]? {
     guard let text else { return nil }
     do { return try NameText.reference(text) } catch { throw PaymentProblem(error, .reference) }
   }

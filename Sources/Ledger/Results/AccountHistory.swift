@@ -30,6 +30,17 @@ package struct AccountHistory: Sendable {
     return count > 0 ? entries[count - 1] : nil
   }
 
+  /// The entries that an event made, in order.
+  package mutating func entries(of sequence: EventSequence) throws(DerivedFileProblem) -> [Entry] {
+    var (entries, position) = ([Entry](), EntryPosition.sequence(sequence))
+    while let entry = try lastEntry(by: position), entry.sequence == sequence {
+      entries.append(entry)
+      guard entry.step != nil, entry.number > 1 else { break }
+      position = .number(entry.number - 1)
+    }
+    return entries.reversed()
+  }
+
   /// The sums after an event.
   package mutating func sums(
     after sequence: EventSequence
@@ -42,8 +53,9 @@ package struct AccountHistory: Sendable {
     guard let first = cached?.entries.first, let last = cached?.entries.last,
       position.includes(first)
     else { return false }
+    // An event with steps may have further entries in the next row.
     return !position.includes(last) || position == .number(last.number)
-      || position == .sequence(last.sequence)
+      || position == .sequence(last.sequence) && last.step == nil
   }
 
   private func row(
@@ -103,7 +115,8 @@ package struct AccountHistory: Sendable {
   }
 }
 
-/// The rejections of operations, as of one moment of the ledger. See ``AccountHistory``.
+/// The rejections and the steps of operations, as of one moment of the ledger. See
+/// ``AccountHistory``.
 package struct RejectionHistory: Sendable {
   fileprivate var history: AccountHistory
 
@@ -112,10 +125,15 @@ package struct RejectionHistory: Sendable {
     at sequence: EventSequence
   ) throws(DerivedFileProblem) -> Rejection? {
     guard let entry = try history.lastEntry(by: .sequence(sequence)), entry.sequence == sequence,
-      let code = OutcomeCode(rawValue: UInt8(truncatingIfNeeded: entry.minorUnits))
+      entry.step == nil
     else { return nil }
-    let party = PaymentParty(rawValue: UInt8(truncatingIfNeeded: entry.minorUnits >> 8))
-    return Rejection(code, of: party)
+    return Rejection(word: entry.minorUnits)
+  }
+
+  /// The steps of an event in order, each as its credit. The sums of these mean nothing. A payment
+  /// that is no member of a group has none.
+  package mutating func steps(at sequence: EventSequence) throws(DerivedFileProblem) -> [Entry] {
+    try history.entries(of: sequence).filter { $0.step != nil }
   }
 }
 

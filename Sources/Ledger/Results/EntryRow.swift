@@ -22,7 +22,9 @@ package enum EntryPosition: Hashable, Sendable {
 /// have the same rows (<doc:SegmentResults>).
 struct EntryRow: Sendable {
   /// Most bytes of what ``RowOutput/head(_:)`` writes.
-  static let headByteCountMax = 60
+  static let headByteCountMax = 100
+  /// Most bytes of an entry.
+  static let entryByteCountMax = 1 + EntryStep.byteCountMax + 20
 
   /// The event of the first entry.
   let first: EventSequence
@@ -33,9 +35,14 @@ struct EntryRow: Sendable {
   init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
     first = EventSequence(try reader.varint(in: bytes))
     var sums = AccountSums()
-    sums.entryCount = try reader.varint(in: bytes)
+    let countAndMark = try reader.varint(in: bytes)
+    sums.entryCount = countAndMark >> 1
     sums.received = try reader.wideVarint(in: bytes)
     sums.balance = sums.received &- (try reader.wideVarint(in: bytes))
+    if countAndMark & 1 == 1 {
+      sums.heldIn = try reader.wideVarint(in: bytes)
+      sums.heldOut = try reader.wideVarint(in: bytes)
+    }
     before = sums
   }
 
@@ -62,14 +69,19 @@ struct EntryRow: Sendable {
     after sequence: EventSequence, _ sums: AccountSums, _ reader: inout ByteReader,
     in bytes: borrowing RawSpan
   ) throws(DecodeError) -> Entry? {
-    guard case let step = try reader.varint(in: bytes), step > 0 else { return nil }
-    let side: EntrySide = (step - 1) & 1 == 0 ? .debit : .credit
+    var (lead, step) = (try reader.varint(in: bytes), EntryStep?.none)
+    guard lead > 0 else { return nil }
+    if lead == RowOutput.stepMark {
+      step = try EntryStep(from: &reader, in: bytes)
+      lead = try reader.varint(in: bytes)
+    }
+    let side: EntrySide = lead & 1 == 0 ? .debit : .credit
     let units = Int64(truncatingIfNeeded: try reader.varint(in: bytes))
     var sums = sums
-    sums.post(side, units)
+    sums.post(side, units, step)
     return Entry(
-      sums: sums, sequence: EventSequence(sequence.rawValue &+ (step - 1) >> 1), minorUnits: units,
-      side: side)
+      sums: sums, sequence: EventSequence(sequence.rawValue &+ (lead &- 2) >> 1), minorUnits: units,
+      side: side, step: step)
   }
 
   /// The entries of the row that begins `bytes`.
@@ -86,22 +98,25 @@ struct RowOutput {
 
   @inline(__always) init(_ start: UnsafeMutableRawPointer) { next = start }
 
-  /// The first integer of an entry, `distance` events after the entry before it. Never 0.
+  /// The integer before the ``EntryStep`` that precedes an entry.
+  static var stepMark: UInt64 { 1 }
+
+  /// The first integer of an entry, `distance` events after the entry before it. At least 2.
   @inline(__always)
-  static func step(_ distance: UInt64, _ side: EntrySide) -> UInt64 {
-    (distance << 1 | UInt64(side.rawValue)) &+ 1
+  static func lead(_ distance: UInt64, _ side: EntrySide) -> UInt64 {
+    (distance << 1 | UInt64(side.rawValue)) &+ 2
   }
 
-  /// Length of an entry.
+  /// Length of an entry without a step.
   @inline(__always)
-  static func byteCount(step: UInt64, _ entry: Entry) -> Int {
-    (70 &- step.leadingZeroBitCount) / 7 &+ (70 &- (entry.minorUnits | 1).leadingZeroBitCount) / 7
+  static func byteCount(lead: UInt64, _ entry: Entry) -> Int {
+    (70 &- lead.leadingZeroBitCount) / 7 &+ (70 &- (entry.minorUnits | 1).leadingZeroBitCount) / 7
   }
 
   /// An entry as a little-endian word; nil unless both integers are below 2^28. Its length does not
   /// decide any branch: the processor could not predict it.
   @inline(__always)
-  static func shortEntry(step: UInt64, _ entry: Entry) -> (word: UInt64, byteCount: Int)? {
+  static func shortEntry(lead: UInt64, _ entry: Entry) -> (word: UInt64, byteCount: Int)? {
     func varint(_ value: UInt64) -> (word: UInt64, byteCount: Int) {
       let byteCount = ((70 &- (value | 1).leadingZeroBitCount) &* 37) &>> 8
       let halves = value & 0x3fff | (value & 0xfff_c000) &<< 2
@@ -109,8 +124,8 @@ struct RowOutput {
       return (bytes | 0x80_8080 &>> (32 &- 8 &* byteCount), byteCount)
     }
     let units = UInt64(truncatingIfNeeded: entry.minorUnits)
-    guard (step | units) >> 28 == 0 else { return nil }
-    let (first, second) = (varint(step), varint(units))
+    guard (lead | units) >> 28 == 0 else { return nil }
+    let (first, second) = (varint(lead), varint(units))
     return (
       first.word | second.word &<< (8 &* first.byteCount), first.byteCount &+ second.byteCount
     )
@@ -130,21 +145,38 @@ struct RowOutput {
 
   /// Writes the head of a row that begins with this entry.
   mutating func head(_ entry: Entry) {
-    let (received, sent) =
-      entry.side == .credit
-      ? (entry.sums.received &- Int128(entry.minorUnits), entry.sums.sent)
-      : (entry.sums.received, entry.sums.sent &- Int128(entry.minorUnits))
+    var before = entry.sums
+    let (units, held) = (Int128(entry.minorUnits), Int128(entry.step?.heldChange ?? 0))
+    if entry.side == .credit {
+      before.received &-= units
+      before.balance &-= units
+      before.heldIn &-= held
+    } else {
+      before.balance &+= units
+      before.heldOut &-= held
+    }
+    let hasHeld = before.heldIn != 0 || before.heldOut != 0
     varint(entry.sequence.rawValue)
-    varint(entry.number &- 1)
-    varint(UInt64(truncatingIfNeeded: received))
-    varint(UInt64(truncatingIfNeeded: received >> 64))
-    varint(UInt64(truncatingIfNeeded: sent))
-    varint(UInt64(truncatingIfNeeded: sent >> 64))
+    varint((entry.number &- 1) << 1 | (hasHeld ? 1 : 0))
+    wideVarint(before.received)
+    wideVarint(before.sent)
+    guard hasHeld else { return }
+    wideVarint(before.heldIn)
+    wideVarint(before.heldOut)
+  }
+
+  private mutating func wideVarint(_ value: Int128) {
+    varint(UInt64(truncatingIfNeeded: value))
+    varint(UInt64(truncatingIfNeeded: value >> 64))
   }
 
   @inline(__always)
-  mutating func entry(step: UInt64, _ entry: Entry) {
-    varint(step)
+  mutating func entry(lead: UInt64, _ entry: Entry) {
+    if let step = entry.step {
+      varint(Self.stepMark)
+      for word in step.words { varint(word) }
+    }
+    varint(lead)
     varint(UInt64(truncatingIfNeeded: entry.minorUnits))
   }
 }

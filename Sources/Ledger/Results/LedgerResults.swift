@@ -4,7 +4,7 @@ import HybridTime
 /// The entries and rejections of all events: of the open segment in memory, and of each earlier one
 /// in a file (<doc:SegmentResults>).
 struct LedgerResults: ~Copyable {
-  /// The key of the rows with rejections. That of an account is its number + 1.
+  /// The key of the rows with rejections and steps. That of an account is its number + 1.
   static let rejectionsKey = 0
 
   /// Where the files are; nil if this ledger keeps no results.
@@ -44,23 +44,31 @@ struct LedgerResults: ~Copyable {
     RowChain(buffer: UnsafeRawBufferPointer(rows.bytes.elements), last: rows.lastRow(key))
   }
 
-  /// Notes a rejection as an entry whose amount is its code, with its party above eight bits.
+  /// Notes a rejection as an entry without a step, whose amount is ``Rejection/word``.
   mutating func add(_ rejection: Rejection, at sequence: EventSequence) {
-    let units = Int64(rejection.code.rawValue) | Int64(rejection.party?.rawValue ?? 0) << 8
-    rejectionSums.post(.credit, units)
+    add(nil, moved: rejection.word, at: sequence)
+  }
+
+  /// Notes a step, so that it is found by its event.
+  mutating func add(_ step: EntryStep?, moved units: Int64, at sequence: EventSequence) {
+    rejectionSums.post(.credit, units, step)
     rows.reserve(keyCount: Self.rejectionsKey + 1)
     rows.add(
-      Entry(sums: rejectionSums, sequence: sequence, minorUnits: units, side: .credit),
+      Entry(sums: rejectionSums, sequence: sequence, minorUnits: units, side: .credit, step: step),
       key: Self.rejectionsKey)
   }
 
-  /// Notes the times of a batch's operations. Precondition: its records have been decoded.
-  mutating func noteTimes(of batch: BatchContext, _ records: borrowing RawSpan) {
+  /// Notes the times of a batch's operations and expiries. Precondition: its records have been
+  /// decoded.
+  mutating func noteTimes(
+    of batch: BatchContext, _ records: borrowing RawSpan, _ expiries: [HoldExpiry]
+  ) {
     lastRuns = (try? StampRun.all(in: records)) ?? []
     guard batch.count > 0 else { return }
     let first = batch.firstSequence
     var stretch = TimeStretch(first...EventSequence(first.rawValue + batch.count - 1))
     for run in lastRuns { stretch.take(run.first, batchStamp: batch.stamp) }
+    for expiry in expiries { stretch.take(expiry.stamp, batchStamp: batch.stamp) }
     if let last = stretches.last,
       first.rawValue - last.events.lowerBound.rawValue < TimeStretch.eventCountMin
     {

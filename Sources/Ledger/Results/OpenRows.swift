@@ -46,17 +46,19 @@ struct OpenRows: ~Copyable {
   @inline(__always)
   mutating func add(_ entry: Entry, key: Int) {
     let tail = tails[key]
-    let step = RowOutput.step(entry.sequence.rawValue &- tail.sequence.rawValue, entry.side)
+    let lead = RowOutput.lead(entry.sequence.rawValue &- tail.sequence.rawValue, entry.side)
     let target = UnsafeMutableRawPointer(mutating: bytes.start) + tail.next
     let byteCount: Int
-    if tail.room > 8, let short = RowOutput.shortEntry(step: step, entry) {
+    if entry.step == nil, tail.room > 8, let short = RowOutput.shortEntry(lead: lead, entry) {
       target.storeBytes(of: short.word.littleEndian, as: UInt64.self)
       byteCount = short.byteCount
     } else {
-      byteCount = RowOutput.byteCount(step: step, entry)
-      guard byteCount < Int(tail.room) else { return beginRow(entry, key: key) }
+      let needed =
+        entry.step == nil ? RowOutput.byteCount(lead: lead, entry) : EntryRow.entryByteCountMax
+      guard needed < Int(tail.room) else { return beginRow(entry, key: key) }
       var output = RowOutput(target)
-      output.entry(step: step, entry)
+      output.entry(lead: lead, entry)
+      byteCount = output.next - target
     }
     tails[key].next = tail.next &+ byteCount
     tails[key].sequence = entry.sequence
@@ -67,8 +69,8 @@ struct OpenRows: ~Copyable {
   private mutating func beginRow(_ entry: Entry, key: Int) {
     var tail = tails[key]
     if tail.row == 0 { keys.append(key) }
-    let capacity = min(
-      max(2 * tail.capacity, Self.capacities.lowerBound), Self.capacities.upperBound)
+    let least = Self.capacities.lowerBound * (entry.step == nil ? 1 : 4)
+    let capacity = min(max(2 * tail.capacity, least), Self.capacities.upperBound)
     let start = bytes.count
     bytes.append(RowPlace.size + EntryRow.headByteCountMax + Int(capacity)) { target in
       target.storeBytes(of: tail.place, as: RowPlace.self)
@@ -76,7 +78,7 @@ struct OpenRows: ~Copyable {
       output.head(entry)
       let end = output.next + Int(capacity)
       output.next.initializeMemory(as: UInt8.self, repeating: 0, count: Int(capacity))
-      output.entry(step: RowOutput.step(0, entry.side), entry)
+      output.entry(lead: RowOutput.lead(0, entry.side), entry)
       tail = Tail(
         row: start + RowPlace.size, next: start + (output.next - target), sequence: entry.sequence,
         room: Int32(end - output.next), capacity: capacity)
@@ -152,7 +154,8 @@ struct RowChain {
     places.reversed().map { buffer[$0.start...$0.end] }
   }
 
-  /// Copies, for each position, the last row that begins by it. Rows and positions ascend.
+  /// Copies, for each position, the last row that begins by it; for an event also all others with
+  /// entries of that event. Rows and positions ascend.
   func rows(for positions: [EntryPosition]) -> [(head: EntryRow, bytes: [UInt8])] {
     var rest = positions[...]
     var rows: [(head: EntryRow, bytes: [UInt8])] = []
@@ -161,7 +164,9 @@ struct RowChain {
       let (head, _) = row(at: place)
       guard head.begins(by: position) else { continue }
       rows.append((head, Array(buffer[place.start...place.end])))
-      while let position = rest.last, head.begins(by: position) { rest.removeLast() }
+      while let position = rest.last, head.begins(by: position), position != .sequence(head.first) {
+        rest.removeLast()
+      }
     }
     return rows.reversed()
   }

@@ -18,7 +18,7 @@ struct ResultsFile {
   static let checkOffset = pageByteCount - 8
   /// "SPRESULT" as a little-endian word.
   private static let magic: UInt64 = 0x544c_5553_4552_5053
-  private static let version: UInt64 = 1
+  private static let version: UInt64 = 2
   private static let trailerByteCount = 5 * 8
 
   private let file: any DerivedFile
@@ -136,7 +136,7 @@ struct ResultsWriter: ~Copyable {
   /// Bytes that are written at once.
   private static let pieceByteCount = 256 << 10
   /// Room that an entry needs, with the end of its row.
-  private static let entryByteCountMax = 21
+  private static let entryByteCountMax = EntryRow.entryByteCountMax + 1
   /// Room that a new row needs: key, links, head, one entry and its end.
   private static let rowByteCountMax = 10 + 41 + EntryRow.headByteCountMax + entryByteCountMax
 
@@ -184,14 +184,14 @@ struct ResultsWriter: ~Copyable {
 
   @inline(__always)
   private mutating func add(_ entry: Entry, key: Int) {
-    var step = RowOutput.step(entry.sequence.rawValue &- lastSequence.rawValue, entry.side)
+    var lead = RowOutput.lead(entry.sequence.rawValue &- lastSequence.rawValue, entry.side)
     if key != lastKey || used + Self.entryByteCountMax > ResultsFile.checkOffset {
       beginRow(entry, key: key)
-      step = RowOutput.step(0, entry.side)
+      lead = RowOutput.lead(0, entry.side)
     }
     guard let start = page.baseAddress else { return }
     var output = RowOutput(start + used)
-    output.entry(step: step, entry)
+    output.entry(lead: lead, entry)
     (used, lastSequence) = (output.next - start, entry.sequence)
   }
 

@@ -50,7 +50,7 @@ final class UnwrittenResults: @unchecked Sendable {
   func row(key: Int, at position: EntryPosition) -> RowLookup {
     let place = partition(keys.count) { keys[$0].key < key }
     guard place < keys.count, keys[place].key == key else { return .absent }
-    guard let row = withExtendedLifetime(self, { rows(keys[place]).rows(for: [position]).first })
+    guard let row = withExtendedLifetime(self, { rows(keys[place]).rows(for: [position]).last })
     else { return .earlier(keys[place].links) }
     let bytes = row.bytes
     return .found((try? EntryRow.entries(bytes.span.bytes)) ?? [])

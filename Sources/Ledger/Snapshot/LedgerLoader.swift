@@ -11,6 +11,8 @@ package struct LedgerLoader: ~Copyable {
   private let byteCount: UInt64
   private var hasFacts = false
   private var hasResults = false
+  private var hasSteps = false
+  private var lastStep = StepID(rawValue: 0)
 
   /// A loader for pieces with a total size of `byteCount` bytes.
   package init(byteCount: UInt64) {
@@ -50,6 +52,8 @@ package struct LedgerLoader: ~Copyable {
     case .applied: try ledger.bitmap.load(itemCount, from: &reader, in: piece, head)
     case .transactions: try ledger.transactions.load(itemCount, from: &reader, in: piece, head)
     case .results: hasResults = try ledger.results.load(itemCount, from: &reader, in: piece, head)
+    case .steps:
+      hasSteps = try ledger.steps.load(itemCount, from: &reader, in: piece, head, after: &lastStep)
     }
     guard reader.isAtEnd else { throw .invalidField("ledger.piece.end", offset: reader.offset) }
   }
@@ -60,7 +64,8 @@ package struct LedgerLoader: ~Copyable {
     if ledger.accounts.count < Int(head.accountCount) { return .accounts }
     if ledger.bitmap.count < head.counts.events { return .applied }
     if ledger.transactions.count < Int(head.transactionCount) { return .transactions }
-    return hasResults ? nil : .results
+    if !hasResults { return .results }
+    return hasSteps ? nil : .steps
   }
 
   /// Returns the ledger. Throws if a piece is missing.

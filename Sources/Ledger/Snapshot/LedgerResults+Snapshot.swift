@@ -63,7 +63,7 @@ extension LedgerResults {
       guard key <= head.accountCount else { throw .invalidField("results.key", offset: 0) }
       return Int(key)
     }
-    for _ in 0..<itemCount {
+    for item in 1...itemCount {
       switch Item(rawValue: try reader.integer(UInt8.self, in: piece)) {
       case .segment:
         let times = try nextStretch(&reader, in: piece)
@@ -82,8 +82,8 @@ extension LedgerResults {
           rows.add(entry, key: key)
           if key == Self.rejectionsKey { rejectionSums = entry.sums }
         }
-      case .end: return true
-      case nil: throw .invalidField("results.item", offset: reader.offset - 1)
+      case .end where item == itemCount: return true
+      case .end, nil: throw .invalidField("results.item", offset: reader.offset - 1)
       }
     }
     return false

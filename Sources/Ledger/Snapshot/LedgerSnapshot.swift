@@ -4,7 +4,7 @@ import Bytes
 /// be checked and read separately.
 package enum LedgerSnapshot {
   /// The format version in the first piece.
-  static let version: UInt8 = 10
+  static let version: UInt8 = 11
   /// Most bytes of one piece.
   package static let pieceByteCountMax = 1 << 20
   /// Size of a piece's header: kind, zeros, and number of items.
@@ -25,6 +25,7 @@ package enum LedgerSnapshot {
     case applied = 4
     case transactions = 5
     case results = 6
+    case steps = 7
   }
 }
 

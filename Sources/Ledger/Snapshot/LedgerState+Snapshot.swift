@@ -19,6 +19,7 @@ extension LedgerState {
     try bitmap.write(to: &pieces, emit)
     try transactions.recent.write(to: &pieces, emit)
     try results.write(to: &pieces, emit)
+    try steps.write(to: &pieces, emit)
   }
 }
 
@@ -136,6 +137,10 @@ extension AccountState {
     writer.integer(terms.status.rawValue)
     writer.varint(terms.version)
     writer.varint(terms.metadataSequence.rawValue)
+    writer.varint(UInt64(openHoldCount))
+    guard openHoldCount > 0 else { return }
+    writer.wideVarint(sums.heldIn)
+    writer.wideVarint(sums.heldOut)
   }
 
   /// Reads what ``encode(into:)`` wrote.
@@ -147,6 +152,11 @@ extension AccountState {
     terms.status = try reader.status(in: bytes)
     terms.version = try reader.varint(in: bytes)
     terms.metadataSequence = EventSequence(try reader.varint(in: bytes))
+    openHoldCount = UInt32(truncatingIfNeeded: try reader.varint(in: bytes))
+    guard openHoldCount > 0 else { return }
+    (sums.heldIn, sums.heldOut) = (
+      try reader.wideVarint(in: bytes), try reader.wideVarint(in: bytes)
+    )
   }
 }
 

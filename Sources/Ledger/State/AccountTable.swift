@@ -6,7 +6,7 @@ struct AccountTable: ~Copyable {
   /// Most accounts a ledger can hold.
   static let countMax = 1 << 30
 
-  /// One account: two cache lines. What finding it reads comes first.
+  /// One account, in three cache lines. What finding it reads comes first.
   struct Account: BitwiseCopyable {
     var nameHead: NameHead
     var currency: Currency
@@ -85,6 +85,7 @@ struct AccountTable: ~Copyable {
   func prefetch(_ number: Int) {
     accounts.prefetch(number)
     accounts.prefetch(number, byteOffset: 64)
+    accounts.prefetch(number, byteOffset: 128)
   }
 
   /// The account's number, or the free slot for it.

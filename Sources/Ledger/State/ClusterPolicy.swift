@@ -23,6 +23,8 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
   case clockEra = 10
   /// The features that all nodes know (``FeatureLevel``). It never decreases.
   case featureLevel = 11
+  /// Most holds that may be open at once. Each takes memory.
+  case openHoldsMax = 12
 
   /// Orders by number.
   public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
@@ -41,6 +43,7 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
     case .overdraft: "accounts.overdraft"
     case .clockEra: "clock.era"
     case .featureLevel: "cluster.feature_level"
+    case .openHoldsMax: "holds.open_max"
     }
   }
 
@@ -55,6 +58,7 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
     case .clockToleranceMicroseconds: 0...3_600_000_000
     case .clockEra: 0...1_000_000
     case .featureLevel: 1...FeatureLevel.current
+    case .openHoldsMax: 0...1_000_000_000
     }
   }
 
@@ -64,7 +68,7 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
     case .clockPolicy: ["mark", "refuse"]
     case .accountsOpen, .overdraft: ["no", "yes"]
     case .segmentBytes, .compressionLevel, .indexBytes, .archiveAfterDays, .retainDays,
-      .clockToleranceMicroseconds, .clockEra, .featureLevel:
+      .clockToleranceMicroseconds, .clockEra, .featureLevel, .openHoldsMax:
       nil
     }
   }
@@ -117,6 +121,7 @@ public struct ClusterPolicy: Hashable, Sendable {
     case .archiveAfterDays, .retainDays: 0
     case .clockPolicy, .clockToleranceMicroseconds, .clockEra: 0
     case .accountsOpen, .overdraft, .featureLevel: 1
+    case .openHoldsMax: 10_000_000
     }
   }
 }

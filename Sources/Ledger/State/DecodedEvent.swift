@@ -14,6 +14,8 @@ struct DecodedEvent: BitwiseCopyable {
   var hasID: Bool
   /// Whether it has an envelope. ``amount`` is then its index in ``LedgerState/operations``.
   var isEnveloped = false
+  /// Whether it is an expiry. ``amount`` is then its index in ``LedgerState/expiries``.
+  var isExpiry = false
   /// For an evicted id: 1 + the index of its entry in ``LedgerState/pastAnswers``. 0 if there
   /// is none.
   var answer: Int32 = 0

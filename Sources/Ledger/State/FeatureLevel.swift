@@ -9,7 +9,7 @@
 /// | 1 | payments, members, rules |
 /// | 2 | principals, API keys |
 /// | 3 | every node checks records against the log's level, and takes requests to raise it |
-/// | 4 | addresses and principals of over 64 bytes; accounts, currencies, balancing, metadata |
+/// | 4 | addresses and principals of over 64 bytes; all operations but plain payments |
 public enum FeatureLevel {
   /// The level of this version.
   public static let current: Int64 = 4
@@ -22,7 +22,7 @@ public enum FeatureLevel {
   package static let levelRequests: Int64 = 3
   /// Long addresses and principals, and the longer changes of members that hold them.
   package static let longTexts: Int64 = 4
-  /// Operations on accounts and currencies, payments with details, and the role `accounts`.
+  /// All operations but plain payments, expiries, and their roles and rules.
   package static let accounts: Int64 = 4
 
   /// The limits of addresses, names and principals, ascending, each with the level that allows it.
@@ -64,6 +64,7 @@ extension PolicyKey: FeatureGated {
       .clockPolicy, .clockToleranceMicroseconds, .accountsOpen, .overdraft, .clockEra,
       .featureLevel:
       FeatureLevel.first
+    case .openHoldsMax: FeatureLevel.accounts
     }
   }
 }
@@ -73,7 +74,7 @@ extension AccessRole: FeatureGated {
     switch self {
     case .pay, .readBalances, .readEvents, .audit, .backup, .operate, .member, .policy, .access:
       FeatureLevel.access
-    case .accounts: FeatureLevel.accounts
+    case .accounts, .capture: FeatureLevel.accounts
     }
   }
 }

@@ -16,4 +16,10 @@ package struct LedgerCanary: OptionSet, Sendable {
   package static let searchesWrongFile = LedgerCanary(rawValue: 4)
   /// The fast loop for plain payments does not check ceilings.
   package static let ignoresCeilings = LedgerCanary(rawValue: 8)
+  /// A group goes on after a member that is rejected.
+  package static let appliesPartOfGroup = LedgerCanary(rawValue: 16)
+  /// An expiry takes effect if the time may be over, instead of when it certainly is.
+  package static let expiresEarly = LedgerCanary(rawValue: 32)
+  /// A refund does not count those before it.
+  package static let refundsAgain = LedgerCanary(rawValue: 64)
 }

@@ -11,6 +11,7 @@ extension LedgerState {
     names.removeAll()
     changes.removeAll()
     operations.removeAll()
+    expiries.removeAll()
     var offset = 0
     while offset < records.byteCount {
       let firstNames = names.count
@@ -83,7 +84,11 @@ extension LedgerState {
       }
       let event = try record.content(in: records)
       if kind.type.changesCluster { changes.append((decoded.count, event)) }
-      return .noted
+      guard let expiry = event as? HoldExpiry else { return .noted }
+      expiries.append(expiry)
+      var decoded = DecodedEvent.noted
+      (decoded.isExpiry, decoded.amount) = (true, Int64(expiries.count - 1))
+      return decoded
     }
     let transfer = try TransferView(record, in: records)
     let key = TransactionKey(transfer, in: records)

@@ -3,7 +3,7 @@ import Bytes
 extension LedgerState {
   /// The ledger as it is now, to be written on another thread while this one goes on.
   ///
-  /// Accounts are copied, 128 bytes and the name of each. Transactions and outcomes are shared. An
+  /// Accounts are copied, 176 bytes and the name of each. Transactions and outcomes are shared. An
   /// image finds no transaction by its id, and no account by its name.
   package func image() -> LedgerState { LedgerState(imageOf: self) }
 
@@ -44,6 +44,11 @@ extension LedgerState {
     precondition(recentCount > 0 && lastSequence == .zero && past == nil)
     self.recentCount = recentCount
     forgets = true
+  }
+
+  /// From now on, reads the payments that are refunded from `past`. All ids stay in memory.
+  package mutating func readOriginals(from past: any TransactionHistory) {
+    (self.past, recentCount) = (past, Int(UInt32.max))
   }
 
   /// From now on, writes files of `count` ids, and waits for one when the next one is due. So the

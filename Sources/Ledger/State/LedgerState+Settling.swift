@@ -92,12 +92,14 @@ extension LedgerState {
   ) -> Outcome {
     let event = decoded[index]
     var (outcome, isPayment) = (Outcome(.noted), false)
+    let sequence = EventSequence(lastSequence.next.rawValue + UInt64(index))
     if event.hasID {
       let kind = event.isEnveloped ? type(of: content(of: event, in: records)).kind : .payment
-      let sequence = EventSequence(lastSequence.next.rawValue + UInt64(index))
       outcome = settle(event, kind, sequence, in: records, &accumulator)
       operationCounts[kind, outcome.code] += 1
       isPayment = kind.isPayment
+    } else if event.isExpiry {
+      outcome = settle(expiries[Int(event.amount)], sequence, &accumulator)
     }
     if outcome.code != .applied { accumulator.mix(outcome) }
     bitmap.append(isPayment && outcome.code == .applied)
@@ -119,17 +121,18 @@ extension LedgerState {
     }
     var overlay = spareOverlay.take() ?? Overlay()
     overlay.reset(for: sequence)
+    if event.isEnveloped { introduce(operations[Int(event.amount)], to: &overlay, in: records) }
     var outcome = Outcome(.applied)
     do throws(Rejection) {
       try content(of: event, in: records).apply(to: &overlay, over: self)
-      commit(&overlay)
+      commit(overlay)
       if kind == .payment {
         accumulator.mix(
           appliedWithSender: overlay.entries[0].entry.sums.balance,
           receiver: overlay.entries[1].entry.sums.balance)
       } else {
         accumulator.mix(overlay, of: kind)
-        if let first = overlay.entries.first { outcome = Outcome(moved: first.entry.minorUnits) }
+        if let first = overlay.entries.first { outcome = Outcome(moved: first.entry.statedUnits) }
       }
     } catch {
       outcome = Outcome(error)
@@ -142,6 +145,40 @@ extension LedgerState {
         key: event.key, fingerprint: event.fingerprint, sequence: sequence, code: outcome.code),
       at: location)
     return outcome
+  }
+
+  /// Ends a hold, if it is open and its time is certainly over.
+  private mutating func settle(
+    _ expiry: HoldExpiry, _ sequence: EventSequence, _ accumulator: inout OutcomeAccumulator
+  ) -> Outcome {
+    var overlay = spareOverlay.take() ?? Overlay()
+    defer { spareOverlay = overlay }
+    overlay.reset(for: sequence)
+    guard expiry.apply(to: &overlay, over: self) else { return Outcome(.noted) }
+    commit(overlay)
+    accumulator.mix(overlay, of: .expiry)
+    return Outcome(moved: overlay.entries[0].entry.statedUnits)
+  }
+
+  /// Tells an overlay the scope and the originals of an operation of the batch.
+  private func introduce(
+    _ operation: ClientOperation, to overlay: inout Overlay, in records: borrowing RawSpan
+  ) {
+    overlay.scope = operation.scope
+    for id in operation.content.references.lazy.map(\.id) {
+      if id == operation.id {
+        overlay.originals[id] = Original(sequence: overlay.sequence)
+      } else if let found = originals[id] {
+        overlay.originals[id] = found
+      } else if let sequence = recentSequence(ofApplied: id) {
+        var original = Original(sequence: sequence)
+        if sequence > lastSequence {
+          let event = decoded[Int(sequence.rawValue - lastSequence.next.rawValue)]
+          original.payment = content(of: event, in: records) as? PaymentOperation
+        }
+        overlay.originals[id] = original
+      }
+    }
   }
 
   /// What an event with an id asks for.

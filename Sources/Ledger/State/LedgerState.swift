@@ -51,6 +51,17 @@ package struct LedgerState: ~Copyable, Sendable {
   var eventsToRest = 0
   var accounts: AccountTable
   var bitmap = AppliedBitmap()
+  var steps = StepTable()
+  /// Number of holds that have ended since this ledger was created or loaded.
+  var endedHoldCounts: [HoldState: UInt64] = [:]
+  /// The time of the current or last batch.
+  var batchTime = BatchTime()
+  /// The originals of the current or last batch that were read from files.
+  var originals: [TransactionID: Original] = [:]
+  /// The expiries of the current or last batch.
+  var expiries: [HoldExpiry] = []
+  /// See ``steppedMovements``.
+  var movements: [Entry] = []
   /// The entries and rejections of all events.
   var results = LedgerResults()
   /// Per currency code: 1 + the exponent that its first account or its definition fixed; else 0.
@@ -111,6 +122,7 @@ package struct LedgerState: ~Copyable, Sendable {
     old = other.old.image()
     accounts = other.accounts.copy()
     bitmap = other.bitmap
+    steps = other.steps.image()
     results = other.results.copy()
     exponents = other.exponents.copy()
     currencies = other.currencies
@@ -166,6 +178,7 @@ package struct LedgerState: ~Copyable, Sendable {
     }
     // If this fails, nothing has changed: the same batch can be applied later.
     try resolveOld(in: records, readsFiles: readsFiles)
+    try resolveOriginals(readsFiles: readsFiles)
     phase = .prepared(batch)
   }
 
@@ -180,9 +193,11 @@ package struct LedgerState: ~Copyable, Sendable {
         if waitsForFiles { results.finishWriting() }
         endSegment()
       }
-      results.noteTimes(of: batch, records)
+      results.noteTimes(of: batch, records, expiries)
       results.rows.reserve(keyCount: accounts.count + 1)
     }
+    takeTime(of: batch.stamp)
+    movements.removeAll(keepingCapacity: true)
     var accumulator = OutcomeAccumulator()
     if listsEntries { entries.removeAll(keepingCapacity: true) }
     let offset = outcomes.count
@@ -211,6 +226,7 @@ package struct LedgerState: ~Copyable, Sendable {
     digest = accumulator.digest(
       after: digest, batchHash: batch.hash, firstSequence: firstSequence, count: count)
     phase = .idle
+    steps.tidy()
     age(decoded.count)
   }
 

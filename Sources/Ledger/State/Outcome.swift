@@ -36,6 +36,26 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   case balanceNotZero = 28
   /// The ledger has fixed the decimals of the currency to define.
   case currencyExists = 29
+  /// No applied hold has the id, or the client may not use it.
+  case holdUnknown = 30
+  /// A capture has ended the hold.
+  case holdCaptured = 31
+  /// A void has ended the hold.
+  case holdVoided = 32
+  /// The hold has expired.
+  case holdExpired = 33
+  /// The amount has more decimals than the original's currency.
+  case amountTooPrecise = 34
+  /// The amount is more than remains of the hold.
+  case aboveHold = 35
+  /// No applied payment or capture has the id, or the client may not refund it.
+  case paymentUnknown = 36
+  /// The amount is more than remains to be refunded.
+  case aboveRefundable = 37
+  /// The ledger has as many open holds as its rule allows.
+  case holdsFull = 38
+  /// The account to close has open holds.
+  case holdsOpen = 39
 
   /// Whether the ledger rejected the payment.
   @inlinable public var isRejection: Bool { rawValue >= 16 }
@@ -60,6 +80,16 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case .versionDiffers: "version_differs"
     case .balanceNotZero: "balance_not_zero"
     case .currencyExists: "currency_exists"
+    case .holdUnknown: "hold_unknown"
+    case .holdCaptured: "hold_captured"
+    case .holdVoided: "hold_voided"
+    case .holdExpired: "hold_expired"
+    case .amountTooPrecise: "amount_too_precise"
+    case .aboveHold: "above_hold"
+    case .paymentUnknown: "payment_unknown"
+    case .aboveRefundable: "above_refundable"
+    case .holdsFull: "holds_full"
+    case .holdsOpen: "holds_open"
     }
   }
 }
@@ -92,7 +122,7 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
     party = rejection.party
   }
 
-  /// An applied payment whose amount the ledger chose.
+  /// An applied event whose amount the ledger chose.
   init(moved minorUnits: Int64) {
     self.init(.applied)
     (hasAmount, word) = (true, UInt64(minorUnits))
@@ -102,8 +132,8 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
   /// id; otherwise zero.
   public var original: EventSequence { EventSequence(hasAmount ? 0 : word) }
 
-  /// What an applied payment with details moved. Nil for all other events: an applied plain
-  /// payment moves what its record says.
+  /// The amount of an applied event's first step. Nil if it made none, and for a plain payment,
+  /// which moves what its record says.
   package var movedMinorUnits: Int64? { hasAmount ? Int64(word) : nil }
 
   /// Whether the payment has been applied, by this event or by the original that it repeats.

@@ -43,6 +43,11 @@ struct OutcomeAccumulator {
       state.encode(into: &writer)
       mix(HashMixer.hash(0..<writer.count, in: writer.bytes.span.bytes, seed: 0))
     }
+    for facts in overlay.steps {
+      var writer = ByteWriter(capacity: 64)
+      facts.encode(into: &writer)
+      mix(HashMixer.hash(0..<writer.count, in: writer.bytes.span.bytes, seed: 0))
+    }
   }
 
   /// Adds the next event, which changed nothing: its outcome, and the earlier event with its id if

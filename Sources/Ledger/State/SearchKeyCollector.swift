@@ -149,11 +149,9 @@ extension LedgerState {
 
   @inline(never)
   private mutating func noteNames(of operation: ClientOperation, _ event: UInt32) {
-    let accounts = operation.content.accounts
-    collector.reserve(paymentCount: accounts.count + Self.roundEventCount)
-    for account in accounts {
-      collector.noteName(collector.keys.hash.hash(whole: account.name), event)
-    }
+    let names = operation.indexedNames
+    collector.reserve(paymentCount: names.count + Self.roundEventCount)
+    for name in names { collector.noteName(collector.keys.hash.hash(whole: name), event) }
   }
 
   @inline(never)
@@ -205,9 +203,7 @@ extension LookupKeys {
           noteName(transfer.receiver, in: records, event: event)
         } else if let operation = try ClientRecord(record, in: records)?.operation(in: records) {
           noteID(hash.hash(whole: operation.id.indexedBytes), event: event)
-          for account in operation.content.accounts {
-            noteName(hash.hash(whole: account.name), event: event)
-          }
+          for name in operation.indexedNames { noteName(hash.hash(whole: name), event: event) }
         }
         event &+= 1
       }

@@ -4,6 +4,8 @@ package import Bytes
 package struct LoggedTransaction: Hashable, Sendable {
   /// 64-bit fingerprint of the payload, as the ledger compares it.
   let fingerprint: UInt64
+  /// What it asked for, if it is a payment.
+  let payment: PaymentOperation?
 }
 
 /// Why old transactions cannot be searched.
@@ -18,7 +20,7 @@ package enum TransactionHistoryError: Error, Hashable, Sendable {
 /// Reads transactions that a ledger no longer holds in memory. It must read the log that the ledger
 /// was built from.
 package protocol TransactionHistory: AnyObject, Sendable {
-  /// The last event that can be read. The ledger must keep later transactions in memory.
+  /// The last event of the sealed segments. The ledger keeps the ids of later ones in memory.
   var searchableThrough: EventSequence { get }
   /// The payment with the id at event `sequence`; nil if that event is not a payment with the id.
   /// Throws if the log cannot be read; never returns nil in that case.
@@ -36,5 +38,6 @@ extension LoggedTransaction {
       return nil
     }
     fingerprint = client.fingerprint(in: records)
+    payment = client.operation(in: records).content as? PaymentOperation
   }
 }

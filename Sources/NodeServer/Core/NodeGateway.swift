@@ -145,7 +145,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
   func transactions(_ query: TransactionQuery) async throws(ReadProblem) -> TransactionPage {
     let bounds: (last: EventSequence, total: UInt64)
     do {
-      bounds = try await core.withLedger { ($0.lastSequence, $0.counts.applied) }
+      bounds = try await core.withLedger { ($0.lastSequence, $0.movementCount) }
     } catch { throw .stopping }
     let nodes = query.node.map { identity.names.nodes(named: $0) }
     if let name = query.node, nodes?.isEmpty ?? false {
@@ -153,7 +153,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
     }
     var scan = TransactionScan(query: query, nodes: nodes, last: bounds.last)
     while scan.nextWindow() != nil {
-      let found: [PaymentRecord]
+      let found: TransactionScan.Found
       let window: TransactionScan.Window
       do {
         let step = try await environment.scans.runBelowPayments { [environment, scan] in
@@ -166,12 +166,13 @@ final class NodeGateway: PaymentResource, LedgerResource {
         environment.scrub.met(error)
         throw .unreadable(reason: "\(error)")
       } catch { throw .stopping }
-      let sequences = found.map(\.sequence)
+      let sequences = found.payments.map(\.sequence)
       let applied: [Bool]
       do {
         applied = try await core.withLedger { ledger in sequences.map { ledger.wasApplied($0) } }
       } catch { throw .stopping }
-      scan.take(zip(found, applied).filter(\.1).map(\.0), of: window)
+      let steps = try await steps(at: found.stepped.map(\.logged.sequence))
+      scan.take(found.rows(applied: applied, steps: steps, account: query.account), of: window)
     }
     return TransactionPage(
       records: scan.records, nextCursor: scan.nextCursor, totalCount: bounds.total)
@@ -183,7 +184,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
         try TransactionScan.read(
           TransactionScan.Window(first: sequence, last: sequence), filter: .init(),
           from: environment.reader
-        ).first
+        ).payments.first
       }
     } catch {
       if let error = error as? LogError { environment.scrub.met(error) }
@@ -199,7 +200,7 @@ extension NodeGateway: MetricsResource {
       counters: environment.counters, disk: environment.disk.current,
       scrub: environment.scrub.progress, segments: try? await segments(),
       ledger: try? await core.withLedger(isLong: true) {
-        ($0.totals(), $0.operationsByOutcome, $0.openResultsByteCount)
+        ($0.totals(), $0.operationsByOutcome, $0.openResultsByteCount, $0.holdCounts)
       },
       identity: identity,
       monotonicNanoseconds: environment.hostTime().monotonicNanoseconds)

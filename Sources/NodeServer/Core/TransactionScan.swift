@@ -39,6 +39,10 @@ struct TransactionScan {
   /// Next event to read, in the order of the scan. 0 or above `last` at the end.
   private var next: UInt64
   private var scanned: UInt64 = 0
+  /// Number of rows of the event ``next`` that a page has taken.
+  private var takenRowCount: UInt64 = 0
+  /// A cursor in the middle of an event has that number above so many bits of the event.
+  private static let rowShift: UInt64 = 50
 
   init(query: TransactionQuery, nodes: Set<NodeID>?, last: EventSequence) {
     filter = Filter(
@@ -52,6 +56,9 @@ struct TransactionScan {
       newestFirst
       ? min((cursor ?? UInt64.max) &- 1, last.rawValue) : (cursor ?? 0) &+ 1
     if cursor == 0 && newestFirst { next = 0 }
+    if let cursor, (1...4096).contains(cursor >> Self.rowShift) {
+      (next, takenRowCount) = (cursor & (1 << Self.rowShift - 1), cursor >> Self.rowShift)
+    }
   }
 
   private var isAtEnd: Bool { next == 0 || next > last }
@@ -59,16 +66,21 @@ struct TransactionScan {
   /// Moves to the next event that may concern the requested account, using the indexes of the
   /// sealed segments. Skipped events are not read. Stops early at ``scannedEventsMax``.
   mutating func skip<FileSystem: LogFileSystem>(with reader: LogReader<FileSystem>) throws {
-    guard let account = filter.account else { return }
+    guard let account = filter.account, takenRowCount == 0 else { return }
     while !isAtEnd, scanned < Self.scannedEventsMax {
       // An unsealed segment has no index, so it is read.
       guard let segment = reader.events(ofSegmentWith: EventSequence(next)),
         segment.first.rawValue <= next,
-        let stretches = try reader.stretches(of: .account(account), in: segment.id)
+        let named = try reader.stretches(of: .account(account), in: segment.id),
+        let unnamed = try reader.stretches(
+          of: .account(ClientOperation.unnamedAccounts), in: segment.id)
       else { break }
+      let stretches = (named + unnamed).sorted { $0.lowerBound < $1.lowerBound }
       scanned += Self.indexSearchEvents
-      if newestFirst, let found = stretches.last(where: { $0.lowerBound.rawValue <= next }) {
-        next = min(next, found.upperBound.rawValue)
+      if newestFirst,
+        let end = stretches.filter({ $0.lowerBound.rawValue <= next }).map(\.upperBound).max()
+      {
+        next = min(next, end.rawValue)
         break
       }
       if !newestFirst, let found = stretches.first(where: { $0.upperBound.rawValue >= next }) {
@@ -81,7 +93,9 @@ struct TransactionScan {
 
   /// The event after which the next page begins, in the order of the scan; nil at the end.
   var nextCursor: EventSequence? {
-    isAtEnd ? nil : EventSequence(newestFirst ? next + 1 : next - 1)
+    if isAtEnd { return nil }
+    if takenRowCount > 0 { return EventSequence(takenRowCount << Self.rowShift | next) }
+    return EventSequence(newestFirst ? next + 1 : next - 1)
   }
 
   /// The next window to read; nil when the page is complete.
@@ -99,14 +113,42 @@ struct TransactionScan {
   struct Step: Sendable {
     let scan: TransactionScan
     let window: Window?
-    let found: [PaymentRecord]
+    let found: Found
+  }
+
+  /// What a window has that may be on the page, in the order of the log.
+  struct Found: Sendable {
+    var payments: [PaymentRecord] = []
+    /// The captures, refunds and groups. Only the ledger knows their rows.
+    var stepped: [(logged: LoggedOperation, term: Term)] = []
+
+    /// The rows of the applied payments, and of the steps that moved money of `account`.
+    func rows(applied: [Bool], steps: [[NamedEntry]], account: [UInt8]?) -> [PaymentRecord] {
+      var rows = zip(payments, applied).filter(\.1).map(\.0)
+      for ((logged, term), steps) in zip(stepped, steps) {
+        for (place, step) in steps.enumerated()
+        where step.entry.type.movesMoney && account.map(step.concerns) ?? true {
+          var row = PaymentRecord(
+            logged.operation.payment(of: step), stamp: logged.stamp, sequence: logged.sequence,
+            index: logged.index, term: term)
+          (row.step, row.stepPlace) = (step.entry.step, place)
+          rows.append(row)
+        }
+      }
+      guard !stepped.isEmpty else { return rows }
+      return rows.indices.sorted { (rows[$0].sequence, $0) < (rows[$1].sequence, $1) }.map {
+        rows[$0]
+      }
+    }
   }
 
   /// Skips events of other accounts, and reads the next window.
   func step<FileSystem: LogFileSystem>(from reader: LogReader<FileSystem>) throws -> Step {
     var scan = self
     try scan.skip(with: reader)
-    guard let window = scan.nextWindow() else { return Step(scan: scan, window: nil, found: []) }
+    guard let window = scan.nextWindow() else {
+      return Step(scan: scan, window: nil, found: Found())
+    }
     return Step(
       scan: scan, window: window, found: try Self.read(window, filter: filter, from: reader))
   }
@@ -114,23 +156,30 @@ struct TransactionScan {
   /// Adds the applied payments of a window to the page. `found` is in the order of the log.
   mutating func take(_ found: [PaymentRecord], of window: Window) {
     scanned += window.last.rawValue - window.first.rawValue + 1
-    next = newestFirst ? window.first.rawValue - 1 : window.last.rawValue + 1
     let ordered = newestFirst ? found.reversed() : found
-    let room = limit - records.count
-    records.append(contentsOf: ordered.prefix(room))
-    if ordered.count > room, let taken = records.last?.sequence.rawValue {
-      next = newestFirst ? taken - 1 : taken + 1
+    let skipped = ordered.prefix(Int(takenRowCount)).prefix { $0.sequence.rawValue == next }.count
+    let end = skipped + limit - records.count
+    records.append(contentsOf: ordered.prefix(end).dropFirst(skipped))
+    next = newestFirst ? window.first.rawValue - 1 : window.last.rawValue + 1
+    takenRowCount = 0
+    guard ordered.count > end, let taken = records.last?.sequence else { return }
+    if ordered[end].sequence == taken {
+      (next, takenRowCount) = (
+        taken.rawValue, UInt64(ordered[..<end].count { $0.sequence == taken })
+      )
+    } else {
+      next = newestFirst ? taken.rawValue - 1 : taken.rawValue + 1
     }
   }
 
   /// Reads the payments in a window that match a filter, in the order of the log.
   static func read<FileSystem: LogFileSystem>(
     _ window: Window, filter: Filter, from reader: LogReader<FileSystem>
-  ) throws -> [PaymentRecord] {
-    guard var index = try reader.index(containing: window.first) else { return [] }
+  ) throws -> Found {
+    guard var index = try reader.index(containing: window.first) else { return Found() }
     // Nil if the window ends after the log.
     let last = window.last == window.first ? index : try reader.index(containing: window.last)
-    var records: [PaymentRecord] = []
+    var records = Found()
     while true {
       let batches = try reader.batches(
         from: index, byteLimit: index == last ? 1 : readByteCount, through: last)
@@ -144,7 +193,7 @@ struct TransactionScan {
   private static let readByteCount = 256 << 10
 
   private static func read(
-    _ batch: Batch, _ window: Window, _ filter: Filter, into records: inout [PaymentRecord]
+    _ batch: Batch, _ window: Window, _ filter: Filter, into records: inout Found
   ) throws {
     let header = batch.header
     if let from = filter.fromNanoseconds, header.correctedMax < from { return }
@@ -155,24 +204,33 @@ struct TransactionScan {
     var sequence = header.firstSequence
     while let record = try cursor.next(in: span) {
       defer { sequence = sequence.next }
-      guard record.isPayment, sequence >= window.first, sequence <= window.last,
-        let client = try ClientRecord(record, in: span), filter.passes(client, in: span),
+      guard record.isPayment || record.kind?.movesMoneyInSteps == true, sequence >= window.first,
+        sequence <= window.last, let client = try ClientRecord(record, in: span),
+        filter.passes(client.stamp)
+      else { continue }
+      guard record.isPayment else {
+        let logged = LoggedOperation(
+          operation: client.operation(in: span), sequence: sequence, index: header.index,
+          stamp: client.stamp)
+        records.stepped.append((logged, header.term))
+        continue
+      }
+      guard filter.account.map({ client.concerns($0, in: span) }) ?? true,
         let draft = client.payment(in: span)
       else { continue }
       var payment = PaymentRecord(
         draft, stamp: client.stamp, sequence: sequence, index: header.index, term: header.term)
       payment.isAmountStated = record.kind == .payment
-      records.append(payment)
+      records.payments.append(payment)
     }
   }
 }
 
 extension TransactionScan.Filter {
-  func passes(_ payment: ClientRecord, in bytes: borrowing RawSpan) -> Bool {
-    let time = payment.stamp.correctedNanoseconds
+  func passes(_ stamp: Stamp) -> Bool {
+    let time = stamp.correctedNanoseconds
     if let fromNanoseconds, time < fromNanoseconds { return false }
     if let toNanoseconds, time >= toNanoseconds { return false }
-    if let nodes, !nodes.contains(payment.stamp.node) { return false }
-    return account.map { payment.concerns($0, in: bytes) } ?? true
+    return nodes?.contains(stamp.node) ?? true
   }
 }

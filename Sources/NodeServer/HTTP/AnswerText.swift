@@ -133,6 +133,11 @@ struct AnswerText {
       json.key("reference")
       json.string(utf8: reference)
     }
+    if let (step, place) = record.step.map({ ($0, record.stepPlace) }) {
+      step.write(to: &json)
+      json.key("step")
+      json.integer(place)
+    }
     if let principal = record.principal {
       json.key("principal")
       json.string(principal)

@@ -23,6 +23,8 @@ package struct HTTPProblem: Error, Hashable {
   var closes = false
   /// The currencies that the name of an unknown account has.
   var currencies: [String]?
+  /// The position of the member of a group that is at fault.
+  var member: Int?
 
   init(
     _ status: Int, _ code: String, _ sentence: String, field: String? = nil,
@@ -55,6 +57,10 @@ extension HTTPProblem {
     if let field {
       json.key("field")
       json.string(field)
+    }
+    if let member {
+      json.key("member")
+      json.integer(member)
     }
     if let consistency { json.consistency(consistency) }
     if let currencies {

@@ -85,7 +85,7 @@ extension AnswerText {
     switch key {
     case .segmentBytes, .compressionLevel: policy.isSet(key) ? policy[key] : nil
     case .indexBytes, .archiveAfterDays, .retainDays, .clockPolicy, .clockToleranceMicroseconds,
-      .accountsOpen, .overdraft, .clockEra, .featureLevel:
+      .accountsOpen, .overdraft, .clockEra, .featureLevel, .openHoldsMax:
       policy[key]
     }
   }

@@ -23,7 +23,7 @@ struct Scrape: Sendable {
   let ledger:
     (
       totals: [AccountTotal], operations: [(type: String, code: OutcomeCode, count: UInt64)],
-      openResultsByteCount: Int
+      openResultsByteCount: Int, holds: HoldCounts
     )?
   let identity: NodeIdentity
   /// Monotonic clock at this instant, nanoseconds.
@@ -186,6 +186,26 @@ package enum NodeMetrics {
       .gauge, "ledger_open_results_bytes", unit: "bytes",
       "Memory of the entries in the segment that is still open"
     ) { $0.ledger.map { [Sample($0.openResultsByteCount)] } ?? [] },
+    NodeMetric(.gauge, "ledger_open_holds", "Holds that reserve money") {
+      $0.ledger.map { [Sample($0.holds.openCount)] } ?? []
+    },
+    NodeMetric(
+      .gauge, "ledger_oldest_hold_age_seconds", unit: "seconds",
+      "Age of the oldest open hold; 0 if there is none"
+    ) { scrape in
+      let now = scrape.clock.correctedNanoseconds
+      return scrape.ledger.map {
+        [Sample(max(now - ($0.holds.oldestNanoseconds ?? now), 0) / 1_000_000_000)]
+      } ?? []
+    },
+    NodeMetric(
+      .counter, "ledger_ended_holds_total", "Holds that have ended",
+      by: [Metric.Label("result", "captured, voided or expired", atMost: 3)]
+    ) { scrape in
+      HoldState.allCases.filter { $0 != .open }.compactMap { state in
+        scrape.ledger.map { Sample($0.holds.endedCounts[state] ?? 0, labels: [state.name]) }
+      }
+    },
     NodeMetric(
       .counter, "ledger_operations_total", "Logged operations that the ledger has decided",
       by: [

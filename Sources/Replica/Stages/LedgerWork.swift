@@ -32,6 +32,10 @@ package struct AppliedFacts: Sendable {
   package fileprivate(set) var oldTransactions: OldTransactionFiles?
   /// The last change of members; nil if there was none.
   fileprivate(set) var members: MembersReference?
+  /// The earliest deadline of an open hold, nanoseconds since 1970.
+  fileprivate(set) var nextDeadline: Int64?
+  /// The first holds that were due at the time of the last batch.
+  fileprivate(set) var dueHolds: (time: Int64, holds: [StepID])?
 
   init(_ state: borrowing AppliedState) {
     last = state.last
@@ -42,6 +46,10 @@ package struct AppliedFacts: Sendable {
     time = state.time
     oldTransactions = state.ledger.oldTransactions
     members = state.members
+    nextDeadline = state.ledger.nextDeadline
+    if let time = state.ledger.provenNanoseconds, nextDeadline ?? .max <= time {
+      dueHolds = (time, state.ledger.dueHolds(by: time, limit: Replica.expiryCountMax))
+    }
   }
 }
 

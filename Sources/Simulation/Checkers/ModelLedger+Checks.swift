@@ -13,7 +13,7 @@ extension ModelLedger {
         "sequences have no gap",
         "batch \(batch.index.rawValue) does not start with event \(events.count + 1)")
     }
-    do { try apply(batch.records) } catch {
+    do { try apply(batch.records, stamp: batch.header.stamp) } catch {
       throw Violation("committed records decode", "batch \(batch.index.rawValue): \(error)")
     }
     guard events.count == Int(batch.header.lastSequence.rawValue) else {

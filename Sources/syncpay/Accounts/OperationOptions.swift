@@ -66,10 +66,15 @@ extension NodeOptions {
         + (answer["duplicate"]?.bool == true ? "; it was recorded before" : "")).printable)
     let shown = ["transaction_id", "type", "status", "code", "duplicate", "event", "entries"]
     let fields = (answer.members ?? []).filter {
-      !shown.contains($0.name) && !["error", "field"].contains($0.name)
+      !shown.contains($0.name) && !["error", "field", "operations"].contains($0.name)
     }
-    Terminal.line(
-      "  " + fields.map { "\($0.name) \($0.value.cell)" }.joined(separator: ", ").printable)
+    func words(_ fields: [JSONDocument.Member]) -> String {
+      fields.map { "\($0.name) \($0.value.cell)" }.joined(separator: ", ").printable
+    }
+    if !fields.isEmpty { Terminal.line("  " + words(fields)) }
+    for (place, member) in (answer["operations"]?.elements ?? []).enumerated() {
+      Terminal.line("  \(place): " + words(member.members ?? []))
+    }
     if let error = answer["error"]?.text {
       Terminal.line("  \(error) (\(text("code")))".printable)
     }
@@ -86,7 +91,7 @@ extension NodeOptions {
     }
     let numbers = [
       "number", "sequence", "amount", "balance", "available", "received", "sent", "floor",
-      "ceiling", "accounts", "decimals", "entry_count", "version",
+      "ceiling", "accounts", "decimals", "entry_count", "version", "captured", "remaining",
     ]
     var table = TextTable(columns.map { .init($0, numbers.contains($0) ? .right : .left) })
     for row in rows { table.add(columns.map { (row[$0]?.cell ?? "-").printable }) }

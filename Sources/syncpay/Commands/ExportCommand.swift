@@ -1,5 +1,7 @@
 import ArgumentParser
+import Bytes
 import CommandKit
+import Ledger
 import PaymentFiles
 import PlainText
 import Synchronization
@@ -77,7 +79,7 @@ struct ExportCommand: OperatorCommand {
         let moving = page.transactions.filter {
           $0["amount"]?.text?.contains { $0 != "0" && $0 != "." } ?? true
         }
-        for transaction in moving { Terminal.data(line(transaction, columns)) }
+        for transaction in moving { Terminal.data(line(distinct(transaction), columns)) }
         count += moving.count
         Terminal.progress("\(count) payments")
         next = try page.cursor(after: next)
@@ -85,6 +87,18 @@ struct ExportCommand: OperatorCommand {
       } while next != nil
     }
     Terminal.note("\(count) payment\(count == 1 ? "" : "s").")
+  }
+
+  /// A row with an id of its own. One operation may have several rows: `ID/1` is its second step.
+  private func distinct(_ row: JSONDocument) -> JSONDocument {
+    guard let step = row["step"]?.text, step != "0" || row["member"] != nil,
+      var id = row["transaction_id"]?.text
+    else { return row }
+    if id.utf8.count + 1 + step.utf8.count > TransactionID.textByteCountMax {
+      let bytes = Array(id.utf8)
+      id = id.prefix(60) + "~" + Digest256Hasher.digest(bytes.span.bytes).hexadecimal.prefix(32)
+    }
+    return row.setting(["transaction_id"], to: .string("\(id)/\(step)"))
   }
 
   private func line(_ transaction: JSONDocument, _ columns: [String]) -> String {

@@ -140,10 +140,17 @@ extension NodeResources {
     _ consistency: ReadConsistency
   ) async throws(HTTPProblem) {
     guard party.isLimited else { return }
-    let accounts = try? await readFiles(isLong: false) {
-      try $0.operation(at: sequence).logged.operation.content.accounts
+    let operation = try? await readFiles(isLong: false) {
+      try $0.operation(at: sequence).logged.operation
     }
-    guard accounts?.contains(where: { party.covers($0.name) }) == true else {
+    if let operation {
+      // A rejected capture, void or refund has no accounts.
+      let isOwn = !operation.content.references.isEmpty && operation.principal == party.principal
+      if isOwn || operation.content.accounts.contains(where: { party.covers($0.name) }) { return }
+    }
+    let steps = (try? await self.accounts.steps(at: [sequence]))?.first ?? []
+    guard steps.contains(where: { party.covers($0.sender.name) || party.covers($0.receiver.name) })
+    else {
       throw .transactionUnknown(id.text, consistency)
     }
   }

@@ -57,6 +57,19 @@ struct RequestParty: Sendable {
     try party.require(right.account, field: right.field)
   }
 
+  /// The accounts whose holds and payments the party may refer to; nil for all. Throws if it has no
+  /// role for that. `mayCapture`: the role `capture` is one.
+  func scope(mayCapture: Bool) throws(HTTPProblem) -> OperationScope? {
+    func prefixes(_ role: AccessRole) -> [[UInt8]] { with(role).map { $0.prefixes ?? [[]] } ?? [] }
+    let scope = OperationScope(paying: prefixes(.pay), capturing: prefixes(.capture))
+    guard !scope.paying.isEmpty || mayCapture && !scope.capturing.isEmpty else {
+      throw HTTPProblem(
+        403, "role_missing",
+        "\(principal ?? "") needs the role pay" + (mayCapture ? " or capture" : ""))
+    }
+    return scope.paying == [[]] ? nil : scope
+  }
+
   /// The prefixes of the accounts that begin with `prefix` and that the rules cover: ascending, and
   /// none begins another.
   func prefixes(within prefix: [UInt8]) -> [[UInt8]] {

@@ -34,7 +34,7 @@ extension Endpoint {
     let (key, state) = try await node.account(named: request)
     if let sequence { return try await node.sums(of: key, after: sequence) }
     if let time { return try await node.balance(of: key, at: time) }
-    let metadata = try await node.metadata(of: [state], isLong: false)
+    let metadata = try await node.metadata(of: [(key, state)], isLong: false)
     var json = JSONWriter(capacity: 512)
     json.account(key, state, metadata[0])
     return HTTPAnswer(200, json.bytes)
@@ -60,7 +60,7 @@ extension Endpoint {
       let page = try await node.withLedger(isLong: true) { ledger in
         ledger.accounts(prefixes: prefixes, currency: currency, after: cursor, limit: limit)
       }
-      let metadata = try await node.metadata(of: page.accounts.map(\.state), isLong: true)
+      let metadata = try await node.metadata(of: page.accounts, isLong: true)
       return {
         var json = JSONWriter(capacity: 320 * page.accounts.count)
         json.beginObject()
@@ -130,7 +130,7 @@ extension NodeResources {
   }
 
   /// The parameter `currency`; USD if it is absent.
-  fileprivate func currency(_ query: QueryText) async throws(HTTPProblem) -> Currency {
+  func currency(_ query: QueryText) async throws(HTTPProblem) -> Currency {
     if let currency = rules.currency(query["currency"]) { return currency }
     try await confirm(query)
     var rules = rules
@@ -172,17 +172,17 @@ extension NodeResources {
 
   /// The metadata of accounts, from the log.
   fileprivate func metadata(
-    of states: [AccountState], isLong: Bool
+    of accounts: [(key: AccountKey, state: AccountState)], isLong: Bool
   ) async throws(HTTPProblem) -> [Metadata] {
-    let sequences = states.map(\.terms.metadataSequence)
+    let sequences = accounts.map(\.state.terms.metadataSequence)
     let wanted = Set(sequences).subtracting([.zero]).sorted()
     guard !wanted.isEmpty else { return sequences.map { _ in Metadata() } }
     return try await readFiles(isLong: isLong) { reader in
-      var found: [EventSequence: Metadata] = [:]
+      var found: [EventSequence: ClientOperation] = [:]
       for sequence in wanted {
-        found[sequence] = try reader.operation(at: sequence).logged.operation.content.metadata
+        found[sequence] = try reader.operation(at: sequence).logged.operation
       }
-      return sequences.map { found[$0] ?? Metadata() }
+      return zip(accounts, sequences).map { found[$1]?.metadata(of: $0.key) ?? Metadata() }
     }
   }
 }

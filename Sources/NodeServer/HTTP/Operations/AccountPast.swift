@@ -39,16 +39,16 @@ struct EntriesQuery: Sendable {
 
   var isFiltered: Bool { from != nil || to != nil || reference != nil }
 
-  func passes(_ logged: LoggedOperation) -> Bool {
+  func passes(_ logged: LoggedOperation, member: Int?) -> Bool {
     let time = logged.stamp.correctedNanoseconds
     return time >= from ?? .min && time < to ?? .max
-      && (reference == nil || logged.operation.reference == reference)
+      && (reference == nil || logged.operation.reference(member: member) == reference)
   }
 }
 
 /// An entry with the operation that made it.
 private struct LoggedEntry: Sendable {
-  let entry: Entry
+  let named: NamedEntry
   let logged: LoggedOperation
   let moment: PaymentMoment
 }
@@ -67,7 +67,7 @@ extension Endpoint {
         let numbers = query.isNewestFirst ? rest.suffix(count) : rest.prefix(count)
         let found = try await node.entries(numbers, of: key)
         for next in query.isNewestFirst ? found.reversed() : found where page.count < query.limit {
-          if query.passes(next.logged) { page.append(next) }
+          if query.passes(next.logged, member: next.named.entry.step?.member) { page.append(next) }
           rest = query.isNewestFirst ? rest.dropLast() : rest.dropFirst()
         }
         readCount += found.count
@@ -91,7 +91,7 @@ extension JSONWriter {
   fileprivate mutating func entries(_ list: [LoggedEntry]) {
     key("entries")
     beginArray()
-    for item in list { entry(item.entry, of: item.logged.operation, stamp: item.logged.stamp) }
+    for item in list { entry(item.named, of: item.logged.operation, stamp: item.logged.stamp) }
     endArray()
   }
 }
@@ -175,12 +175,23 @@ extension NodeResources {
   fileprivate func entries(
     _ numbers: Range<UInt64>, of key: AccountKey
   ) async throws(HTTPProblem) -> [LoggedEntry] {
-    try await read(key, at: numbers.map { .number($0) }) { entries, reader in
+    let found = try await read(key, at: numbers.map { .number($0) }) { entries, reader in
       try zip(numbers, entries).map { number, entry in
         guard let entry, entry.number == number else { throw DerivedFileProblem.damaged }
-        let (logged, moment) = try reader.operation(at: entry.sequence)
-        return LoggedEntry(entry: entry, logged: logged, moment: moment)
+        return (entry: entry, record: try reader.operation(at: entry.sequence))
       }
+    }
+    var stepped: [NamedEntry?] = found.map { _ in nil }
+    if found.contains(where: { $0.entry.step != nil }) {
+      stepped = try await withLedger(isLong: true) { ledger in found.map { ledger.named($0.entry) }
+      }
+    }
+    return zip(found, stepped).map { found, stepped in
+      let accounts = found.record.logged.operation.content.accounts
+      let named =
+        stepped
+        ?? NamedEntry(found.entry, sender: accounts.first ?? key, receiver: accounts.last ?? key)
+      return LoggedEntry(named: named, logged: found.record.logged, moment: found.record.moment)
     }
   }
 
@@ -265,7 +276,7 @@ extension NodeResources {
         let found = try await entries(numbers.prefix(4096), of: key)
         numbers = numbers.dropFirst(found.count)
         for item in found {
-          let (certainty, change) = (item.moment.certainty(at: time), item.entry.change)
+          let (certainty, change) = (item.moment.certainty(at: time), item.named.entry.change)
           balance.add(.init(sent: max(-change, 0), received: max(change, 0), count: 1), certainty)
           if certainty == .astride, balance.listed.count < BalanceAtTime.listedCountMax {
             balance.listed.append(item)

@@ -37,7 +37,8 @@ struct OperationReader {
 
   init(batch: @escaping (EventSequence) throws -> Batch?) { self.batch = batch }
 
-  /// The operation of an event, and when it was made. Throws if the event is none.
+  /// The operation of an event, and when it was made; of an expiry, that of its hold. Throws if the
+  /// event is neither.
   mutating func operation(
     at sequence: EventSequence
   ) throws -> (logged: LoggedOperation, moment: PaymentMoment) {
@@ -51,13 +52,39 @@ struct OperationReader {
       last = (batch.header, bytes, records)
     }
     guard let (header, bytes, records) = last,
-      let record = records.dropFirst(Int(sequence.rawValue - header.firstSequence.rawValue)).first,
-      let client = try ClientRecord(record, in: bytes.span.bytes)
+      let record = records.dropFirst(Int(sequence.rawValue - header.firstSequence.rawValue)).first
     else { throw LogError.failed }
+    let (operation, stamp): (ClientOperation, Stamp)
+    if let client = try ClientRecord(record, in: bytes.span.bytes) {
+      (operation, stamp) = (client.operation(in: bytes.span.bytes), client.stamp)
+    } else if case .expiry(let expiry) = try LogEvent(record, in: bytes.span.bytes),
+      expiry.hold.sequence < sequence
+    {
+      (operation, stamp) = (
+        try self.operation(at: expiry.hold.sequence).logged.operation, expiry.stamp
+      )
+    } else {
+      throw LogError.failed
+    }
     let logged = LoggedOperation(
-      operation: client.operation(in: bytes.span.bytes), sequence: sequence, index: header.index,
-      stamp: client.stamp)
-    return (logged, PaymentMoment(client.stamp, batchStamp: header.stamp))
+      operation: operation, sequence: sequence, index: header.index, stamp: stamp)
+    return (logged, PaymentMoment(stamp, batchStamp: header.stamp))
+  }
+}
+
+extension AccountResource {
+  /// The steps of these events, which ascend, each as its credit. The sums of these mean nothing.
+  func steps(at sequences: [EventSequence]) async throws(ReadProblem) -> [[NamedEntry]] {
+    guard !sequences.isEmpty else { return [] }
+    let isLong = sequences.count > 64
+    let made = try await withLedger(isLong: isLong) { $0.rejections(at: sequences) }
+    let steps = try await readFiles(isLong: false) { _ in
+      var history = made
+      return Array(try sequences.reversed().map { try history?.steps(at: $0) ?? [] }.reversed())
+    }
+    return try await withLedger(isLong: isLong) { ledger in
+      steps.map { $0.compactMap { ledger.named($0) } }
+    }
   }
 }
 
@@ -123,6 +150,9 @@ extension HTTPProblem {
     case .unknownField(let name, let sentence):
       self.init(400, "field_unknown", sentence, field: name)
     case .payment(let problem): self.init(problem)
+    case .member(let place, let problem):
+      self.init(problem)
+      (member, sentence) = (place, "In member \(place) of operations: \(sentence)")
     }
   }
 }

@@ -11,7 +11,8 @@ extension Endpoint {
   /// Endpoints that make operations, and the one that looks them up.
   static let operations = [
     Endpoint(
-      "POST", "/v1/operations", for: [.pay, .accounts], "makes up to 8,192 operations of any type",
+      "POST", "/v1/operations", for: [.pay, .accounts, .capture],
+      "makes up to 8,192 operations of any type",
       parameters: [dryRun], contents: [.json, .jsonLines], operateList),
     Endpoint(
       "GET", "/v1/operations/{id}", for: [.readEvents], "reports an operation with its entries",
@@ -29,6 +30,17 @@ extension Endpoint {
     { request, node async throws(HTTPProblem) in
       try await operate(DefineCurrency.self, request, node)
     },
+    Endpoint(
+      "POST", "/v1/payments/{payment}/refund", for: [.pay], "moves money back", parameters: [dryRun]
+    ) { request, node async throws(HTTPProblem) in
+      try await operate(RefundOperation.self, variable: "payment", request, node)
+    },
+    Endpoint(
+      "POST", "/v1/groups", for: [.pay, .accounts, .capture],
+      "makes up to 64 operations together, or none", parameters: [dryRun]
+    ) { request, node async throws(HTTPProblem) in
+      try await operate(GroupOperation.self, request, node)
+    },
   ]
 
   /// Makes one operation. `variable`: the field that the path gives.
@@ -43,11 +55,17 @@ extension Endpoint {
       given.append(("transaction_id", id, "the header Idempotency-Key"))
     }
     let operation = try await node.parsing { rules throws(HTTPProblem) in
-      try request.read { body throws(HTTPProblem) in
+      func parse(_ body: borrowing RawSpan) throws(HTTPProblem) -> ClientOperation {
         try request.party.operation(body, rules: rules, makeID: node.makeTransactionID) {
           fields throws(OperationProblem) in
           for (name, text, place) in given { try fields.add(name, text, from: place) }
         }
+      }
+      return try request.read { body throws(HTTPProblem) in
+        // The path may say everything.
+        let none = Array("{}".utf8)
+        let isEmpty = body.byteCount == 0 && (variable == "hold" || variable == "payment")
+        return isEmpty ? try parse(none.span.bytes) : try parse(body)
       }
     }
     let settled = try await node.operate([operation], isDry: isDry)[0].get()
@@ -176,6 +194,9 @@ extension RequestParty {
     }
     for right in operation.content.rights { try require(right) }
     operation.principal = principal
+    if let referring = operation.members.first(where: { !$0.references.isEmpty }) {
+      operation.scope = try scope(mayCapture: !(referring is RefundOperation))
+    }
     return operation
   }
 }
@@ -191,6 +212,7 @@ extension NodeResources {
     json.beginObject()
     for settled in try await settled([decided]) {
       text.members(of: settled, for: party.with(.readBalances), into: &json)
+      try await writeRefunded(of: settled, to: &json)
     }
     json.endObject()
     return HTTPAnswer(200, json.bytes)
@@ -201,7 +223,13 @@ extension NodeResources {
   fileprivate func operate(
     _ operations: [ClientOperation], isDry: Bool
   ) async throws(HTTPProblem) -> [Result<SettledOperation, HTTPProblem>] {
-    guard !isDry else { return try await rehearse(operations) }
+    let results = isDry ? try await rehearse(operations) : try await record(operations)
+    return zip(operations, results).map { request, result in result.map { $0.seen(by: request) } }
+  }
+
+  private func record(
+    _ operations: [ClientOperation]
+  ) async throws(HTTPProblem) -> [Result<SettledOperation, HTTPProblem>] {
     var submissions: [SubmittedRecords] = operations.count == 1 ? [operations[0].unstamped] : []
     if submissions.isEmpty { for operation in operations { submissions.append(operation) } }
     let decided = zip(operations, try await submit(submissions)).map { decision($0, $1) }
@@ -239,12 +267,26 @@ extension NodeResources {
     }
   }
 
+  /// The originals of operations that only files describe.
+  private func originals(
+    of operations: [ClientOperation]
+  ) async throws(HTTPProblem) -> [TransactionID: Original] {
+    guard operations.contains(where: { !$0.content.references.isEmpty }) else { return [:] }
+    let searches = try await withLedger(isLong: operations.count > 64) {
+      $0.originalSearches(for: operations)
+    }
+    return try await readFiles(isLong: false) { _ in try OriginalSearch.run(searches) }
+  }
+
   /// What the operations would do now. Those with a known id get the answer of a repetition.
   private func rehearse(
     _ operations: [ClientOperation]
   ) async throws(HTTPProblem) -> [Result<SettledOperation, HTTPProblem>] {
     try await confirm(.linearizable)
-    let steps = try await withLedger(isLong: operations.count > 64) { $0.rehearse(operations) }
+    let originals = try await originals(of: operations)
+    let steps = try await withLedger(isLong: operations.count > 64) {
+      $0.rehearse(operations, originals: originals)
+    }
     let isOld = steps.contains { if case .search = $0 { true } else { false } }
     var known = steps.map { if case .known(let known) = $0 { known } else { Precheck.new } }
     var last = steps
@@ -256,7 +298,9 @@ extension NodeResources {
           return try search.precheck(fingerprint: operation.fingerprint)
         }
       }
-      last = try await withLedger(isLong: true) { [known] in $0.rehearse(operations, known: known) }
+      last = try await withLedger(isLong: true) { [known] in
+        $0.rehearse(operations, known: known, originals: originals)
+      }
     }
     let repeated = try await settled(
       known.compactMap { known -> DecidedOperation? in

@@ -10,10 +10,33 @@ struct SettledOperation: Sendable {
   var logged: LoggedOperation?
   /// Nil if it was applied.
   var rejection: Rejection?
-  /// The sender's, then the receiver's.
-  var entries: [Entry] = []
+  /// Of each step the sender's, then the receiver's.
+  var entries: [NamedEntry] = []
   /// Whether the request repeated it.
   var isDuplicate = false
+
+  /// One entry of each step.
+  var steps: [NamedEntry] { entries.filter { $0.entry.side == .credit } }
+
+  /// The answer for a client that sent `request`. If that repeats an operation on a hold or a
+  /// payment that this client may not use, it learns nothing of it.
+  func seen(by request: ClientOperation) -> SettledOperation {
+    guard isDuplicate, let scope = request.scope, request.principal != operation.principal,
+      let place = request.members.firstIndex(where: { !$0.references.isEmpty })
+    else { return self }
+    let isAllowed = steps.allSatisfy { step in
+      switch step.entry.type {
+      case .capture, .void: scope.mayEndHold(from: step.sender.name, to: step.receiver.name)
+      case .refund: scope.mayPay(from: step.sender.name)
+      case .payment, .hold, .expiry: true
+      }
+    }
+    if isAllowed, rejection == nil { return self }
+    let code: OutcomeCode =
+      request.members[place] is RefundOperation ? .paymentUnknown : .holdUnknown
+    let member = request.content is GroupOperation ? place : nil
+    return SettledOperation(operation: request, rejection: Rejection(code, member: member))
+  }
 }
 
 /// An operation that the ledger has decided.
@@ -42,9 +65,10 @@ extension NodeResources {
       }
     }
     let logged = records.compactMap(\.self)
+    let moves = try await moves(of: logged, applied: order.filter { decided[$0].code == .applied })
     var positions: [AccountKey: [EntryPosition]] = [:]
-    for place in order where decided[place].code == .applied {
-      for account in logged[place].operation.movedAccounts {
+    for place in order {
+      for account in Set(moves[place].flatMap { [$0.sender, $0.receiver] }) {
         positions[account, default: []].append(.sequence(logged[place].sequence))
       }
     }
@@ -67,15 +91,46 @@ extension NodeResources {
           all[place].rejection = try rejections?.rejection(at: sequence) ?? Rejection(code)
           continue
         }
-        for account in all[place].operation.movedAccounts {
-          guard let entry = try histories[account]?.lastEntry(by: .sequence(sequence)),
-            entry.sequence == sequence
-          else { throw DerivedFileProblem.damaged }
-          all[place].entries.append(entry)
+        // By account, the entries that no step has taken yet.
+        var made: [AccountKey: ArraySlice<Entry>] = [:]
+        for (sender, receiver) in moves[place] {
+          for account in [sender, receiver] {
+            if made[account] == nil {
+              made[account] = try histories[account]?.entries(of: sequence)[...]
+            }
+            guard let entry = made[account]?.popFirst() else { throw DerivedFileProblem.damaged }
+            all[place].entries.append(NamedEntry(entry, sender: sender, receiver: receiver))
+          }
         }
       }
       return all
     }
+  }
+
+  /// The accounts of the steps of each operation. `applied`: the places of those that have any, in
+  /// the order of the log.
+  private func moves(
+    of logged: [LoggedOperation], applied: [Int]
+  ) async throws(HTTPProblem) -> [[(sender: AccountKey, receiver: AccountKey)]] {
+    var moves = [[(sender: AccountKey, receiver: AccountKey)]](repeating: [], count: logged.count)
+    var unnamed: [Int] = []
+    for place in applied {
+      let operation = logged[place].operation
+      guard operation.content.references.isEmpty else {
+        unnamed.append(place)
+        continue
+      }
+      moves[place] = operation.members.map(\.accounts).filter { $0.count == 2 }.map {
+        ($0[0], $0[1])
+      }
+    }
+    do throws(ReadProblem) {
+      let steps = try await accounts.steps(at: unnamed.map { logged[$0].sequence })
+      for (place, steps) in zip(unnamed, steps) {
+        moves[place] = steps.map { ($0.sender, $0.receiver) }
+      }
+    } catch { throw HTTPProblem(error) }
+    return moves
   }
 
   /// Gives payments with balancing the amounts that they moved. Precondition: they were applied.
@@ -85,15 +140,10 @@ extension NodeResources {
     let found = try await settled(
       places.map { DecidedOperation(sequence: records[$0].sequence, code: .applied) })
     for (place, settled) in zip(places, found) {
-      records[place].amountMinorUnits = settled.entries.first?.minorUnits ?? 0
+      records[place].amountMinorUnits = settled.entries.first?.entry.minorUnits ?? 0
     }
     return records
   }
-}
-
-extension ClientOperation {
-  /// The accounts in which it makes entries if it is applied, in the order of the entries.
-  var movedAccounts: [AccountKey] { content is PaymentOperation ? content.accounts : [] }
 }
 
 extension AnswerText {
@@ -111,13 +161,18 @@ extension AnswerText {
     json.boolean(settled.isDuplicate)
     if let rejection = settled.rejection {
       json.key("error")
-      json.string("The operation is rejected: \(rejection.reason)")
+      let place = rejection.member.map { " at member \($0)" } ?? ""
+      json.string("The operation is rejected\(place): \(rejection.reason)")
       if let field = rejection.field ?? (rejection.code == .unknownAccount ? "account" : nil) {
         json.key("field")
         json.string(field)
       }
+      if let member = rejection.member {
+        json.key("member")
+        json.integer(member)
+      }
     }
-    operation.write(to: &json, amounts: .text, moved: settled.entries.first?.minorUnits)
+    operation.write(to: &json, amounts: .text, steps: settled.steps)
     if let logged = settled.logged {
       json.key("event")
       json.beginObject()
@@ -131,8 +186,7 @@ extension AnswerText {
     }
     json.key("entries")
     json.beginArray()
-    for (account, entry) in zip(operation.movedAccounts, settled.entries)
-    where reader?.covers(account.name) == true {
+    for entry in settled.entries where reader?.covers(entry.account.name) == true {
       json.entry(entry, of: operation, stamp: settled.logged?.stamp)
     }
     json.endArray()
@@ -141,10 +195,8 @@ extension AnswerText {
 
 extension JSONWriter {
   /// Writes an entry that an operation made. Without a stamp it is that of a dry run.
-  mutating func entry(_ entry: Entry, of operation: ClientOperation, stamp: Stamp?) {
-    let accounts =
-      entry.side == .debit ? operation.movedAccounts : operation.movedAccounts.reversed()
-    guard let account = accounts.first, let other = accounts.last else { return null() }
+  mutating func entry(_ named: NamedEntry, of operation: ClientOperation, stamp: Stamp?) {
+    let (entry, account, other) = (named.entry, named.account, named.otherAccount)
     beginObject()
     members(of: account)
     key("number")
@@ -156,15 +208,16 @@ extension JSONWriter {
     key("transaction_id")
     string(utf8: operation.id.bytes)
     key("type")
-    string(operation.typeName)
+    string(entry.type.name)
+    if let member = entry.step?.member {
+      key("member")
+      integer(member)
+    }
     key("other_account")
     string(utf8: other.name)
     member("amount", entry.change, account.currency)
     members(of: entry.sums, account.currency)
-    if let reference = operation.reference {
-      key("reference")
-      string(utf8: reference)
-    }
+    member(reference: operation.reference(member: entry.step?.member))
     if let stamp {
       key("time")
       string { TimeText.append(nanoseconds: stamp.correctedNanoseconds, decimals: 6, to: &$0) }
@@ -178,18 +231,13 @@ extension JSONWriter {
     amount(minorUnits, currency, as: .text)
   }
 
-  /// Writes the six sums. No operation reserves money, so nothing is held.
+  /// Writes the six sums.
   mutating func members(of sums: AccountSums, _ currency: Currency) {
     member("balance", sums.balance, currency)
     member("available", sums.available, currency)
     member("received", sums.received, currency)
     member("sent", sums.sent, currency)
-    member("held_in", 0, currency)
-    member("held_out", 0, currency)
+    member("held_in", sums.heldIn, currency)
+    member("held_out", sums.heldOut, currency)
   }
-}
-
-extension ClientOperation {
-  /// The free text that its entries show.
-  var reference: [UInt8]? { (content as? PaymentOperation)?.reference }
 }

@@ -1,0 +1,139 @@
+package import Bytes
+package import JSONText
+import PlainText
+
+/// Applies all of its members or none. Each sees the effects of those before it.
+///
+/// Record: u8 count; each member as u8 kind and its content; u8 1 and the reference, or u8 0;
+/// metadata.
+package struct GroupOperation {
+  /// Most members.
+  package static let memberCountMax = 64
+  /// Most bytes of the content. The envelope fits in what a record has beyond it.
+  static let byteCountMax = 60_000
+  /// The types that a member may have.
+  static let memberTypes = EventKind.operationTypes.filter {
+    $0.kind != .group && $0.kind != .defineCurrency
+  }
+
+  /// 1 to ``memberCountMax`` operations of ``memberTypes``.
+  package private(set) var members: [any OperationContent]
+  /// Free text; never empty.
+  package var reference: [UInt8]?
+  /// Never empty.
+  package var metadata: Metadata?
+
+  /// A group of these members.
+  package init(_ members: [any OperationContent]) { self.members = members }
+}
+
+extension GroupOperation: OperationContent {
+  package static var kind: EventKind { .group }
+  package static var name: String { "group" }
+  package static let fieldNames = ["operations", "reference", "metadata"]
+  package var accounts: [AccountKey] { members.flatMap(\.accounts) }
+  package var rights: [OperationRight] { members.flatMap(\.rights) }
+  package var references: [OperationReference] { members.flatMap(\.references) }
+
+  package var asRequested: GroupOperation {
+    var requested = self
+    requested.members = members.map { $0.asRequested }
+    return requested
+  }
+
+  package static func == (left: Self, right: Self) -> Bool { left.payload == right.payload }
+  package func hash(into hasher: inout Hasher) { hasher.combine(payload) }
+
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+    guard let value = fields.given("operations") else { throw .missing("operations") }
+    guard case .objects(let objects) = value, (1...Self.memberCountMax).contains(objects.count)
+    else { throw .invalid("operations", "an array of 1 to \(Self.memberCountMax) objects") }
+    members = try objects.enumerated().map { place, member throws(OperationProblem) in
+      do throws(OperationProblem) {
+        return try member.content(of: Self.memberTypes, besides: [], rules: rules)
+      } catch { throw .member(place, error) }
+    }
+    reference = try fields.reference()
+    metadata = try fields.metadata().flatMap { $0.isEmpty ? nil : $0 }
+    guard payload.count <= Self.byteCountMax else {
+      throw .field(
+        "operations", fault: "too_large",
+        sentence: "A group may take \(Self.byteCountMax) bytes in the log; shorten its texts")
+    }
+  }
+
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    let (start, count) = (
+      reader.offset, try reader.choice(upTo: UInt8(Self.memberCountMax), in: bytes)
+    )
+    members = try (0..<count).map { _ throws(DecodeError) in
+      let number = try reader.integer(UInt8.self, in: bytes)
+      guard let type = Self.memberTypes.first(where: { $0.kind.rawValue == number }) else {
+        throw .invalidField("operation.member", offset: reader.offset - 1)
+      }
+      return try type.init(from: &reader, in: bytes)
+    }
+    reference = try reader.reference(in: bytes)
+    let read = try Metadata(from: &reader, in: bytes)
+    metadata = read.isEmpty ? nil : read
+    guard count > 0, reader.offset - start <= Self.byteCountMax else {
+      throw .invalidField("operation.group", offset: start)
+    }
+  }
+
+  package func encode(into writer: inout ByteWriter) {
+    writer.integer(UInt8(members.count))
+    for member in members {
+      writer.integer(type(of: member).kind.rawValue)
+      member.encode(into: &writer)
+    }
+    writer.optional(reference) { $0.text($1) }
+    (metadata ?? Metadata()).encode(into: &writer)
+  }
+
+  package func apply(
+    to overlay: inout Overlay, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    defer { overlay.member = nil }
+    try overlay.allOrNothing { overlay throws(Rejection) in
+      for (place, member) in members.enumerated() {
+        overlay.member = place
+        do throws(Rejection) { try member.apply(to: &overlay, over: ledger) } catch {
+          if place > 0, ledger.canary.contains(.appliesPartOfGroup) { continue }
+          throw Rejection(error.code, of: error.party, member: place)
+        }
+      }
+    }
+  }
+
+  package var text: String { "group: " + members.map(\.text).joined(separator: "; ") }
+
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+    write(to: &json, amounts: amounts, steps: [])
+  }
+
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
+    json.key("operations")
+    json.beginArray()
+    for (place, member) in members.enumerated() {
+      json.beginObject()
+      json.key("type")
+      json.string(type(of: member).name)
+      member.write(
+        to: &json, amounts: amounts, steps: steps.filter { $0.entry.step?.member == place })
+      json.endObject()
+    }
+    json.endArray()
+    json.member(reference: reference)
+    metadata?.write(to: &json)
+  }
+
+  package static var samples: [GroupOperation] {
+    func samples<Content: OperationContent>(_: Content.Type) -> [any OperationContent] {
+      Content.samples
+    }
+    var all = GroupOperation(memberTypes.flatMap { samples($0) })
+    (all.reference, all.metadata) = (Array("order".utf8), Metadata.sample)
+    return [GroupOperation([PaymentOperation.samples[0]]), all]
+  }
+}

@@ -1,0 +1,50 @@
+package import Bytes
+package import JSONText
+
+/// Ends a hold, and releases all that remains of it, also between frozen accounts.
+///
+/// Record: the hold's name.
+package struct VoidOperation {
+  /// The hold.
+  package let hold: StepName
+
+  /// Voids this hold.
+  package init(_ hold: StepName) { self.hold = hold }
+}
+
+extension VoidOperation: OperationContent {
+  package static var kind: EventKind { .void }
+  package static var name: String { StepType.void.name }
+  package static let fieldNames = ["hold", "member"]
+  package var references: [OperationReference] { [.init(id: hold.id, mayBePayment: false)] }
+
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+    hold = try StepName("hold", of: fields)
+  }
+
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    hold = try StepName(from: &reader, in: bytes)
+  }
+
+  package func encode(into writer: inout ByteWriter) { hold.encode(into: &writer) }
+
+  package func apply(
+    to overlay: inout Overlay, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    let open = try overlay.openHold(hold, over: ledger)
+    overlay.release(open.hold, as: .voided, over: ledger)
+  }
+
+  package var text: String { "void \(hold.text)" }
+
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+    hold.write("hold", to: &json)
+  }
+
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
+    hold.write("hold", to: &json)
+    json.members(ofSteps: steps, as: amounts)
+  }
+
+  package static var samples: [VoidOperation] { StepName.samples.map { VoidOperation($0) } }
+}

@@ -1,0 +1,101 @@
+import Bytes
+
+/// Whether a hold still reserves money, or how it ended. The raw value is its number in snapshots.
+package enum HoldState: UInt8, Sendable, CaseIterable, BitwiseCopyable {
+  /// It reserves money.
+  case open
+  /// A capture ended it.
+  case captured
+  /// A void ended it.
+  case voided
+  /// An expiry ended it.
+  case expired
+
+  /// Its name in answers.
+  package var name: String {
+    switch self {
+    case .open: "open"
+    case .captured: "captured"
+    case .voided: "voided"
+    case .expired: "expired"
+    }
+  }
+}
+
+/// What later operations need to know of a hold, or of a payment or capture that may be refunded.
+package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
+  /// The operation, or the member of a group.
+  package let id: StepID
+  /// What it reserved or moved, minor units.
+  package let minorUnits: Int64
+  /// What was captured of a hold, or refunded of another step. Invariant: at most ``minorUnits``.
+  package internal(set) var usedUnits: Int64 = 0
+  /// Of a hold: the corrected time of its batch, nanoseconds since 1970.
+  package internal(set) var madeNanoseconds: Int64 = 0
+  private var deadline = Int64.max
+  private let senderNumber, receiverNumber: UInt32
+  /// Of a hold; 0 if it never expires.
+  package internal(set) var timeoutSeconds: UInt32 = 0
+  /// Hold, payment or capture.
+  package let type: StepType
+  /// Of a hold.
+  package internal(set) var state = HoldState.open
+
+  init(_ type: StepType, id: StepID, sender: Int, receiver: Int, minorUnits: Int64) {
+    (self.type, self.id, self.minorUnits) = (type, id, minorUnits)
+    (senderNumber, receiverNumber) = (UInt32(sender), UInt32(receiver))
+  }
+
+  /// The number of the account that pays.
+  package var sender: Int { Int(senderNumber) }
+  /// The number of the account that is paid.
+  package var receiver: Int { Int(receiverNumber) }
+  /// Whether it is a hold that has not ended.
+  package var isOpenHold: Bool { type == .hold && state == .open }
+  /// What can still be captured or refunded, minor units.
+  package var remainingUnits: Int64 { state == .open ? minorUnits - usedUnits : 0 }
+  /// When a hold's time is over, nanoseconds since 1970; nil until its timeout has started.
+  package var deadlineNanoseconds: Int64? { deadline == .max ? nil : deadline }
+
+  /// Starts the timeout of a hold, if it has one. `latest`: the latest that it can be now.
+  mutating func startTimeout(at latest: Int64) {
+    guard timeoutSeconds > 0 else { return }
+    deadline = Int64(clamping: Int128(latest) + Int128(timeoutSeconds) * 1_000_000_000)
+  }
+
+  /// Appends all facts. HAZARD: the ledger's digest covers these bytes.
+  func encode(into writer: inout ByteWriter) {
+    writer.integer(type.rawValue)
+    for word in [id.rawValue, UInt64(sender), UInt64(receiver), UInt64(minorUnits)] {
+      writer.varint(word)
+    }
+    writer.varint(UInt64(usedUnits))
+    guard type == .hold else { return }
+    writer.integer(state.rawValue)
+    writer.integer(timeoutSeconds)
+    writer.integer(madeNanoseconds)
+    writer.integer(deadline)
+  }
+
+  /// Reads what ``encode(into:)`` wrote, in a ledger with `accountCount` accounts.
+  init(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, accountCount: UInt64
+  ) throws(DecodeError) {
+    let number = try reader.choice(upTo: StepType.capture.rawValue, in: bytes)
+    let id = StepID(rawValue: try reader.varint(in: bytes))
+    let (sender, receiver) = (try reader.varint(in: bytes), try reader.varint(in: bytes))
+    let (units, used) = (try reader.varint(in: bytes), try reader.varint(in: bytes))
+    guard max(sender, receiver) < accountCount, used <= units, units <= UInt64(Int64.max),
+      id.member ?? 0 < GroupOperation.memberCountMax
+    else { throw .invalidField("ledger.step", offset: reader.offset) }
+    self.init(
+      StepType.allCases[Int(number)], id: id, sender: Int(sender), receiver: Int(receiver),
+      minorUnits: Int64(units))
+    usedUnits = Int64(used)
+    guard type == .hold else { return }
+    state = HoldState.allCases[Int(try reader.choice(upTo: HoldState.expired.rawValue, in: bytes))]
+    timeoutSeconds = try reader.integer(UInt32.self, in: bytes)
+    madeNanoseconds = try reader.integer(Int64.self, in: bytes)
+    deadline = try reader.integer(Int64.self, in: bytes)
+  }
+}

@@ -1,0 +1,146 @@
+import Bytes
+
+/// The facts of all holds and captures, of the payments whose records do not state them, and of
+/// those that were refunded.
+struct StepTable: Sendable {
+  /// The facts of 4,096 successive events. An image of the ledger shares it until it changes.
+  private struct Chunk {
+    let number: UInt64
+    /// Ascending by id.
+    var facts: [StepFacts] = []
+    var openHoldCount = 0
+
+    static func number(of id: StepID) -> UInt64 { id.sequence.rawValue >> 12 }
+
+    func place(of id: StepID) -> Int { partition(facts.count) { facts[$0].id < id } }
+  }
+
+  /// Ascending by number.
+  private var chunks: [Chunk] = []
+  /// The deadlines of the open holds, and of some that have ended.
+  private var deadlines = DeadlineQueue()
+  /// The holds whose timeouts wait for a stamp that proves the time.
+  private var unstarted: [StepID] = []
+  /// No earlier chunk has an open hold.
+  private var firstOpenChunk: UInt64 = 0
+  private(set) var openHoldCount = 0
+  /// Number of the steps with an ``EntryStep`` that moved money.
+  var movementCount: UInt64 = 0
+
+  /// The same facts, to be listed only.
+  func image() -> StepTable {
+    var image = StepTable()
+    (image.chunks, image.movementCount) = (chunks, movementCount)
+    return image
+  }
+
+  private func chunkPlace(_ number: UInt64) -> Int {
+    partition(chunks.count) { chunks[$0].number < number }
+  }
+
+  /// The first facts from `id` on, if they are in its chunk.
+  private func first(from id: StepID) -> StepFacts? {
+    let place = chunkPlace(Chunk.number(of: id))
+    guard place < chunks.count else { return nil }
+    let inner = chunks[place].place(of: id)
+    return inner < chunks[place].facts.count ? chunks[place].facts[inner] : nil
+  }
+
+  subscript(id: StepID) -> StepFacts? { first(from: id).flatMap { $0.id == id ? $0 : nil } }
+
+  /// Whether there are facts of an event, or of a member of it.
+  func has(_ sequence: EventSequence) -> Bool {
+    first(from: StepID(sequence, member: nil))?.id.sequence == sequence
+  }
+
+  /// All facts in the order of their ids, in parts.
+  var parts: [[StepFacts]] { chunks.map(\.facts) }
+
+  /// Adds facts, or replaces those with their id.
+  mutating func set(_ facts: StepFacts) {
+    let number = Chunk.number(of: facts.id)
+    let place = chunkPlace(number)
+    if place == chunks.count || chunks[place].number != number {
+      chunks.insert(Chunk(number: number), at: place)
+    }
+    let inner = chunks[place].place(of: facts.id)
+    var old: StepFacts?
+    if inner < chunks[place].facts.count, chunks[place].facts[inner].id == facts.id {
+      old = chunks[place].facts[inner]
+      chunks[place].facts[inner] = facts
+    } else {
+      chunks[place].facts.insert(facts, at: inner)
+    }
+    let change = (facts.isOpenHold ? 1 : 0) - (old?.isOpenHold == true ? 1 : 0)
+    chunks[place].openHoldCount += change
+    openHoldCount += change
+    guard facts.isOpenHold else { return }
+    if openHoldCount == 1 { firstOpenChunk = number }
+    guard facts.timeoutSeconds > 0 else { return }
+    if let deadline = facts.deadlineNanoseconds {
+      if old?.deadlineNanoseconds == nil { deadlines.insert(.init(deadline, facts.id)) }
+    } else if old == nil {
+      unstarted.append(facts.id)
+    }
+  }
+
+  /// The open holds after `id` among about `visitedCountMax` facts, until `visit` returns false.
+  /// Returns the last id that it has passed; nil if there are no further facts.
+  func visitOpenHolds(
+    after id: StepID, visitedCountMax: Int, _ visit: (StepFacts) -> Bool
+  ) -> StepID? {
+    var (last, visitedCount) = (id, 0)
+    for chunk in chunks[chunkPlace(max(Chunk.number(of: id), firstOpenChunk))...]
+    where chunk.openHoldCount > 0 {
+      guard visitedCount < visitedCountMax else { return last }
+      for facts in chunk.facts[chunk.place(of: id)...] where facts.id > id {
+        if facts.isOpenHold, !visit(facts) { return last }
+        (last, visitedCount) = (facts.id, visitedCount + 1)
+      }
+    }
+    return nil
+  }
+
+  // MARK: Timeouts
+
+  /// Starts the timeouts that wait. `latest`: the latest that it can be now.
+  mutating func startTimeouts(at latest: Int64) {
+    guard !unstarted.isEmpty else { return }
+    for id in unstarted {
+      guard var facts = self[id], facts.isOpenHold else { continue }
+      facts.startTimeout(at: latest)
+      set(facts)
+    }
+    unstarted = []
+  }
+
+  /// The earliest deadline of an open hold, after ``tidy()``.
+  var nextDeadline: Int64? { deadlines.first?.nanoseconds }
+
+  /// Forgets the deadlines of ended holds: the earliest ones, and all if they are many.
+  mutating func tidy() {
+    if deadlines.count > 2 * openHoldCount + 1024 {
+      deadlines = DeadlineQueue(deadlines.all.filter { self[$0.hold]?.isOpenHold == true })
+    }
+    while let first = deadlines.first, self[first.hold]?.isOpenHold != true {
+      deadlines.removeFirst()
+    }
+    if unstarted.count > 2 * openHoldCount + 1024 {
+      unstarted = unstarted.filter { self[$0]?.isOpenHold == true }
+    }
+    guard openHoldCount > 0 else { return }
+    let first = chunks[chunkPlace(firstOpenChunk)...].first { $0.openHoldCount > 0 }
+    firstOpenChunk = first?.number ?? 0
+  }
+
+  /// Up to `limit` open holds whose deadlines are at or before `time`, the earliest first.
+  func due(by time: Int64, limit: Int) -> [StepID] {
+    var due: [StepID] = []
+    deadlines.visitInOrder { next in
+      guard next.nanoseconds <= time, due.count < limit else { return false }
+      if self[next.hold]?.isOpenHold == true { due.append(next.hold) }
+      return true
+    }
+    return due
+  }
+}

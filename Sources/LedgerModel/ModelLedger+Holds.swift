@@ -1,0 +1,173 @@
+import Bytes
+import HybridTime
+package import Ledger
+
+/// The model's rules for holds and refunds.
+extension ModelLedger {
+  /// A hold, a payment or a capture.
+  package struct Step: Sendable {
+    /// Which of them it is.
+    package let type: StepType
+    /// The sender and the receiver.
+    package let accounts: [AccountKey]
+    /// What it reserved or moved, minor units.
+    package let amount: Int128
+    /// What was captured or refunded of it.
+    package var used: Int128 = 0
+    /// Of a hold.
+    package var state = HoldState.open
+    /// Of a hold that expires.
+    package var timeoutSeconds: Int64?
+    /// Nanoseconds since 1970, once the timeout has started.
+    package var deadline: Int64?
+  }
+
+  /// What was there before a change.
+  enum Undo {
+    case opening(AccountKey)
+    case line(AccountKey)
+    case account(AccountKey, Account)
+    case step(StepID, Step?)
+  }
+
+  /// The operation or member that is being applied.
+  var present: StepID { StepID(EventSequence(sequence), member: member) }
+
+  mutating func set(_ id: StepID, _ step: Step?) {
+    undo.append(.step(id, steps[id]))
+    steps[id] = step
+    if step?.type == .hold, step?.state == .open {
+      openHolds.insert(id)
+    } else {
+      openHolds.remove(id)
+    }
+  }
+
+  /// Takes back the changes of the present operation.
+  mutating func takeBack() {
+    for change in undo.reversed() {
+      switch change {
+      case .opening(let key): accounts[key] = nil
+      case .line(let key): accounts[key]?.lines.removeLast()
+      case .account(let key, let account): accounts[key] = account
+      case .step(let id, let step): set(id, step)
+      }
+    }
+    lines = []
+  }
+
+  mutating func startTimeouts() {
+    guard let clock else { return }
+    for id in openHolds where steps[id]?.deadline == nil {
+      guard let seconds = steps[id]?.timeoutSeconds else { continue }
+      steps[id]?.deadline = clock.latestNanoseconds + seconds * 1_000_000_000
+    }
+  }
+
+  mutating func hold(_ hold: HoldOperation) -> Fault? {
+    let (keys, amount) = (hold.accounts, amount(of: hold.payment))
+    if let fault = fault(from: keys[0], to: keys[1], amount) { return fault }
+    if openHolds.count >= openHoldsMax { return (.holdsFull, nil) }
+    post(.hold, keys, moved: 0, held: amount)
+    var step = Step(type: .hold, accounts: keys, amount: amount)
+    step.timeoutSeconds = hold.timeoutSeconds.map { Int64($0) }
+    if let clock, let seconds = step.timeoutSeconds {
+      step.deadline = clock.latestNanoseconds + seconds * 1_000_000_000
+    }
+    set(present, step)
+    return nil
+  }
+
+  /// The step with this name. A rejected operation has left none.
+  private func find(_ name: StepName) -> (id: StepID, step: Step)? {
+    guard let first = firsts[name.id] else { return nil }
+    let id = StepID(EventSequence(UInt64(first) + 1), member: name.member)
+    return steps[id].map { (id, $0) }
+  }
+
+  private func covers(_ prefixes: [[UInt8]]?, _ key: AccountKey) -> Bool {
+    prefixes?.contains { key.name.starts(with: $0) } ?? true
+  }
+
+  /// Why a hold cannot be captured or voided.
+  private func fault(of hold: Step?, _ scope: OperationScope?) -> Fault? {
+    guard let hold, hold.type == .hold,
+      covers(scope?.paying, hold.accounts[0]) || covers(scope?.capturing, hold.accounts[1])
+    else { return (.holdUnknown, nil) }
+    let codes: [HoldState: OutcomeCode] = [
+      .captured: .holdCaptured, .voided: .holdVoided, .expired: .holdExpired,
+    ]
+    return codes[hold.state].map { ($0, nil) }
+  }
+
+  /// The minor units that are asked of a step; nil if they have too many decimals.
+  private func asked(_ amount: DecimalAmount?, of step: Step) -> Int128? {
+    guard let text = amount?.text else { return step.amount - step.used }
+    let decimals = step.accounts[0].currency.exponent
+    guard text.drop(while: { $0 != "." }).count <= decimals + 1 else { return nil }
+    return Amount.units(of: text, decimals: decimals) ?? .max
+  }
+
+  mutating func capture(_ capture: CaptureOperation, _ scope: OperationScope?) -> Fault? {
+    if let fault = fault(of: find(capture.hold)?.step, scope) { return fault }
+    guard var (id, hold) = find(capture.hold), let moved = asked(capture.amount, of: hold) else {
+      return (.amountTooPrecise, nil)
+    }
+    let left = hold.amount - hold.used - moved
+    if left < 0 { return (.aboveHold, nil) }
+    if accounts[hold.accounts[0]]?.status == .frozen { return (.accountFrozen, .sender) }
+    if accounts[hold.accounts[1]]?.status == .frozen { return (.accountFrozen, .receiver) }
+    hold.used += moved
+    if capture.isFinal || left == 0 { hold.state = .captured }
+    post(.capture, hold.accounts, moved: moved, held: -moved - (capture.isFinal ? left : 0))
+    set(id, hold)
+    id = present
+    set(id, Step(type: .capture, accounts: hold.accounts, amount: moved))
+    return nil
+  }
+
+  mutating func void(_ name: StepName, _ scope: OperationScope?) -> Fault? {
+    if let fault = fault(of: find(name)?.step, scope) { return fault }
+    if let id = find(name)?.id { end(id, .void, .voided) }
+    return nil
+  }
+
+  /// Returns whether the hold has expired.
+  mutating func expire(_ id: StepID) -> Bool {
+    guard openHolds.contains(id), let deadline = steps[id]?.deadline, let clock,
+      clock.earliestNanoseconds >= deadline
+    else { return false }
+    end(id, .expiry, .expired)
+    return true
+  }
+
+  private mutating func end(_ id: StepID, _ type: StepType, _ state: HoldState) {
+    guard var hold = steps[id] else { return }
+    post(type, hold.accounts, moved: 0, held: hold.used - hold.amount)
+    hold.state = state
+    set(id, hold)
+  }
+
+  mutating func refund(_ refund: RefundOperation, _ scope: OperationScope?) -> Fault? {
+    var names = [refund.payment]
+    if refund.payment.member == nil, refund.amount == nil {
+      names += (0..<64).reversed().map { StepName(refund.payment.id, member: $0) }
+    }
+    let originals = names.compactMap(find).filter { $0.step.type != .hold }
+    guard !originals.isEmpty, originals.allSatisfy({ covers(scope?.paying, $0.step.accounts[1]) })
+    else { return (.paymentUnknown, nil) }
+    var total: Int128 = 0
+    for (id, original) in originals {
+      var step = original
+      guard let amount = asked(refund.amount, of: step) else { return (.amountTooPrecise, nil) }
+      if amount > step.amount - step.used { return (.aboveRefundable, nil) }
+      if amount == 0 { continue }
+      if let fault = fault(from: step.accounts[1], to: step.accounts[0], amount) { return fault }
+      post(.refund, step.accounts.reversed(), moved: amount)
+      step.used += amount
+      total += amount
+      set(id, step)
+    }
+    return total == 0 ? (.aboveRefundable, nil) : nil
+  }
+}

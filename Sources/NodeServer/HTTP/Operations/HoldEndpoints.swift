@@ -1,0 +1,174 @@
+import Bytes
+import HybridTime
+import JSONText
+import Ledger
+
+extension Endpoint {
+  /// Endpoints that make, end and read holds. Those with a suffix come first: an id may contain
+  /// slashes.
+  static let holds = [
+    Endpoint("POST", "/v1/holds", for: [.pay], "reserves money", parameters: [dryRun]) {
+      request, node async throws(HTTPProblem) in
+      try await operate(HoldOperation.self, request, node)
+    },
+    Endpoint(
+      "POST", "/v1/holds/{hold}/capture", for: [.pay, .capture], "moves reserved money",
+      parameters: [dryRun]
+    ) { request, node async throws(HTTPProblem) in
+      try await operate(CaptureOperation.self, variable: "hold", request, node)
+    },
+    Endpoint(
+      "POST", "/v1/holds/{hold}/void", for: [.pay, .capture], "releases reserved money",
+      parameters: [dryRun]
+    ) { request, node async throws(HTTPProblem) in
+      try await operate(VoidOperation.self, variable: "hold", request, node)
+    },
+    Endpoint(
+      "GET", "/v1/holds/{hold}", for: [.readBalances, .readEvents], "reports a hold",
+      parameters: ["member", ReadConsistency.parameter], hold),
+    Endpoint(
+      "GET", "/v1/holds", for: [.readBalances, .readEvents], "lists the open holds",
+      parameters: ["account", "currency", "limit", "cursor", ReadConsistency.parameter], openHolds),
+  ]
+
+  @Sendable private static func hold(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    let (id, member) = (try TransactionID(given: request.name), try request.query.member)
+    try await node.confirm(request.query)
+    guard let known = try await node.lookup(id, for: request.party)?.known else {
+      throw .operationInDoubt(id)
+    }
+    guard case .applied(let sequence) = known,
+      let hold = try await node.withLedger({ $0.facts(of: StepID(sequence, member: member)) }),
+      hold.facts.type == .hold,
+      request.party.covers(hold.sender.name) || request.party.covers(hold.receiver.name)
+    else {
+      throw HTTPProblem(
+        404, OutcomeCode.holdUnknown.name,
+        "There is no hold \(StepName(id, member: member).text); in a group, name its member too")
+    }
+    var json = JSONWriter(capacity: 512)
+    json.hold(hold, of: try await node.operations(of: [hold])[0])
+    return HTTPAnswer(200, json.bytes)
+  }
+
+  @Sendable private static func openHolds(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    let (query, party) = (request.query, request.party)
+    let limit = try query.limit(default: 100, max: 1000)
+    let account = query["account"].map { (try? NameText.accountName($0)) ?? $0 }
+    if let account { try party.require(account, field: "account") }
+    let currency = query["currency"] == nil ? nil : try await node.currency(query)
+    var filters = TransactionQuery()
+    filters.account = (account ?? []) + [0] + (currency?.code ?? "").utf8
+    let (mark, cursor) = (filters.filterMark, query["cursor"].map(CursorText.position))
+    if let cursor, cursor?.1 != mark { throw cursor == nil ? .badCursor : .otherList }
+    let after = cursor?.map { StepID(rawValue: $0.0.rawValue) }
+    try await node.confirm(query)
+    return try await node.page { () async throws(HTTPProblem) in
+      let page = try await node.withLedger(isLong: true) { ledger in
+        ledger.openHolds(after: after, limit: limit) { name, found in
+          currency ?? found == found
+            && (account?.elementsEqual(name) ?? (!party.isLimited || party.covers(Array(name))))
+        }
+      }
+      let operations = try await node.operations(of: page.holds)
+      return {
+        var json = JSONWriter(capacity: 320 * page.holds.count)
+        json.beginObject()
+        json.key("holds")
+        json.beginArray()
+        for (hold, operation) in zip(page.holds, operations) { json.hold(hold, of: operation) }
+        json.endArray()
+        json.key("next_cursor")
+        json.optional(page.next) { $0.string(CursorText.text(EventSequence($1.rawValue), mark)) }
+        json.endObject()
+        return json.bytes
+      }
+    }
+  }
+}
+
+extension QueryText {
+  /// The parameter `member`.
+  fileprivate var member: Int? {
+    get throws(HTTPProblem) {
+      guard let text = self["member"] else { return nil }
+      guard let member = Int(String(decoding: text, as: UTF8.self)),
+        (0..<GroupOperation.memberCountMax).contains(member)
+      else {
+        throw HTTPProblem(
+          400, "parameter_invalid",
+          "member must be a whole number from 0 to \(GroupOperation.memberCountMax - 1)",
+          field: "member")
+      }
+      return member
+    }
+  }
+}
+
+extension NodeResources {
+  /// The operations that made holds, from the log.
+  fileprivate func operations(of holds: [NamedFacts]) async throws(HTTPProblem) -> [ClientOperation]
+  {
+    try await readFiles(isLong: holds.count > 1) { reader in
+      try holds.map { try reader.operation(at: $0.facts.id.sequence).logged.operation }
+    }
+  }
+
+  /// Writes what was refunded: `refunded` for a payment or a capture, and `refunded_members` for a
+  /// group that has some of these.
+  func writeRefunded(of settled: SettledOperation, to json: inout JSONWriter)
+    async throws(HTTPProblem)
+  {
+    let steps = settled.steps.filter { $0.entry.type == .payment || $0.entry.type == .capture }
+    guard let first = steps.first else { return }
+    let refunded = try await withLedger { ledger in
+      steps.map { ledger.facts(of: StepID($0.entry.sequence, member: $0.entry.step?.member)) }
+    }.map { Int128($0?.facts.usedUnits ?? 0) }
+    guard first.entry.step?.member != nil else {
+      return json.member("refunded", refunded[0], first.sender.currency)
+    }
+    json.key("refunded_members")
+    json.beginArray()
+    for (step, units) in zip(steps, refunded) {
+      json.beginObject()
+      json.key("member")
+      json.integer(step.entry.step?.member ?? 0)
+      json.member("refunded", units, step.sender.currency)
+      json.endObject()
+    }
+    json.endArray()
+  }
+}
+
+extension JSONWriter {
+  fileprivate mutating func hold(_ hold: NamedFacts, of operation: ClientOperation) {
+    let (facts, currency) = (hold.facts, hold.sender.currency)
+    beginObject()
+    StepName(operation.id, member: facts.id.member).write("hold", to: &self)
+    key("transaction_id")
+    string(utf8: operation.id.bytes)
+    key("state")
+    string(facts.state.name)
+    key("sender")
+    string(utf8: hold.sender.name)
+    key("receiver")
+    string(utf8: hold.receiver.name)
+    key("currency")
+    string(currency.code)
+    member("amount", Int128(facts.minorUnits), currency)
+    member("captured", Int128(facts.usedUnits), currency)
+    member("remaining", Int128(facts.remainingUnits), currency)
+    key("expires")
+    optional(facts.deadlineNanoseconds) { $0.string(TimeText.text(nanoseconds: $1, decimals: 6)) }
+    key("timeout_seconds")
+    optional(facts.timeoutSeconds == 0 ? nil : facts.timeoutSeconds) { $0.integer($1) }
+    member(reference: operation.reference(member: facts.id.member))
+    key("sequence")
+    integer(facts.id.sequence.rawValue)
+    endObject()
+  }
+}

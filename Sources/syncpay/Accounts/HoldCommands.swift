@@ -1,0 +1,170 @@
+import ArgumentParser
+import CommandKit
+import PlainText
+
+/// `syncpay hold`.
+struct HoldCommand: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "hold", abstract: "Reserve money for a later capture.",
+    discussion: OperationOptions.discussion)
+
+  @Option(name: .customLong("from"), help: "The account that will pay.")
+  var sender: String
+
+  @Option(name: .customLong("to"), help: "The account that will be paid.")
+  var receiver: String
+
+  @Option(help: "The amount to reserve; with --balancing the most, or 'all'.")
+  var amount: String
+
+  @Option(help: "The currency; default: USD.", transform: { $0.uppercased() })
+  var currency: String?
+
+  @Option(help: "Seconds after which the hold expires; default: never.")
+  var timeoutSeconds: UInt32?
+
+  @Option(help: "Free text.")
+  var reference: String?
+
+  @Option(help: "Whose limit lowers the amount: sender, receiver or both.")
+  var balancing: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "A pair of texts. Repeatable. It can never be erased.", valueName: "key=value"))
+  var metadata: [String] = []
+
+  @OptionGroup var operation: OperationOptions
+
+  func perform() async throws {
+    let texts = [
+      ("sender", sender), ("receiver", receiver), ("amount", amount), ("currency", currency),
+      ("reference", reference), ("balancing", balancing),
+    ]
+    try await operation.make(
+      "POST", "/v1/holds",
+      texts.map { ($0, $1.map(JSONDocument.string)) } + [
+        ("timeout_seconds", timeoutSeconds.map { .number(String($0)) }),
+        ("metadata", try JSONDocument(metadata: metadata)),
+      ])
+  }
+}
+
+/// The hold or the payment that a command concerns.
+struct OriginalName: ParsableArguments {
+  @Argument(help: ArgumentHelp("Its transaction id, or that of its group.", valueName: "original"))
+  var original: String
+
+  @Option(help: "Its position in that group, from 0.")
+  var member: UInt8?
+
+  func validate() throws {
+    guard !original.isEmpty else { throw ValidationError("give a transaction id.") }
+  }
+
+  var field: (String, JSONDocument?) { ("member", member.map { .number(String($0)) }) }
+}
+
+/// `syncpay capture`.
+struct CaptureCommand: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "capture", abstract: "Move money that a hold has reserved.",
+    discussion: OperationOptions.discussion)
+
+  @OptionGroup var hold: OriginalName
+
+  @Option(help: "The amount to move; default: all that remains.")
+  var amount: String?
+
+  @Flag(help: "Keep the rest reserved for further captures, instead of releasing it.")
+  var notFinal = false
+
+  @OptionGroup var operation: OperationOptions
+
+  func perform() async throws {
+    try await operation.make(
+      "POST", "/v1/holds/\(hold.original.queryEncoded)/capture",
+      [hold.field, ("amount", amount.map { .string($0) }), ("final", .bool(!notFinal))])
+  }
+}
+
+/// `syncpay void`.
+struct VoidCommand: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "void", abstract: "Release what a hold has reserved.",
+    discussion: OperationOptions.discussion)
+
+  @OptionGroup var hold: OriginalName
+  @OptionGroup var operation: OperationOptions
+
+  func perform() async throws {
+    try await operation.make("POST", "/v1/holds/\(hold.original.queryEncoded)/void", [hold.field])
+  }
+}
+
+/// `syncpay refund`.
+struct RefundCommand: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "refund", abstract: "Move money back along a payment, a capture or a group.",
+    discussion: OperationOptions.discussion)
+
+  @OptionGroup var payment: OriginalName
+
+  @Option(help: "The amount to move back; default: all that remains.")
+  var amount: String?
+
+  @Option(help: "Free text.")
+  var reference: String?
+
+  @OptionGroup var operation: OperationOptions
+
+  func perform() async throws {
+    try await operation.make(
+      "POST", "/v1/payments/\(payment.original.queryEncoded)/refund",
+      [
+        payment.field, ("amount", amount.map { .string($0) }),
+        ("reference", reference.map { .string($0) }),
+      ])
+  }
+}
+
+/// `syncpay holds`.
+struct HoldsCommand: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "holds", abstract: "List the open holds, or show one hold.",
+    discussion: "With --format json: one object per hold, each on its own line.")
+  private static let columns = [
+    "hold", "member", "state", "sender", "receiver", "amount", "captured", "remaining", "currency",
+    "expires",
+  ]
+
+  @Argument(help: "Show the hold with this transaction id, also if it has ended.")
+  var hold: String?
+
+  @Option(help: "The position of that hold in its group, from 0.")
+  var member: UInt8?
+
+  @Option(help: "Only holds from or to this account.")
+  var account: String?
+
+  @Option(help: "Most holds to show.")
+  var limit = 1000
+
+  @OptionGroup var reading: ReadOptions
+
+  func validate() throws {
+    guard hold == nil ? member == nil : account == nil else {
+      throw ValidationError("--member needs the id of a hold, and --account is for the list.")
+    }
+  }
+
+  func perform() async throws {
+    guard let hold else {
+      return try await reading.list(
+        "holds", "/v1/holds", [("account", account)], limit: limit, columns: Self.columns)
+    }
+    let found = try await reading.get(
+      "/v1/holds/" + hold.queryEncoded, [("member", member.map { String($0) })])
+    reading.nodes.show([found], columns: Self.columns)
+  }
+}

@@ -1,0 +1,224 @@
+import Bytes
+import HybridTime
+import Ledger
+import LedgerModel
+import Testing
+
+@Suite struct HoldTests {
+  private static func move(_ type: String, _ names: String, _ amount: String, _ rest: String)
+    -> String
+  {
+    "'type':'\(type)','sender':'\(names.prefix(1))','receiver':'\(names.suffix(1))',"
+      + "'amount':'\(amount)'\(rest)"
+  }
+
+  private static func pay(_ names: String, _ amount: String, _ rest: String = "") -> String {
+    move("payment", names, amount, rest)
+  }
+
+  private static func hold(_ names: String, _ amount: String, _ rest: String = "") -> String {
+    move("hold", names, amount, rest)
+  }
+
+  private static func capture(_ id: Int, _ rest: String = "") -> String {
+    "'type':'capture','hold':'\(id)'\(rest)"
+  }
+
+  private static func void(_ id: Int, _ rest: String = "") -> String {
+    "'type':'void','hold':'\(id)'\(rest)"
+  }
+
+  private static func refund(_ id: Int, _ rest: String = "") -> String {
+    "'type':'refund','payment':'\(id)'\(rest)"
+  }
+
+  private static func set(_ name: String, _ rest: String) -> String {
+    "'type':'change_account','account':'\(name)',\(rest)"
+  }
+
+  private static func group(_ members: String...) -> String {
+    "'type':'group','operations':[{" + members.joined(separator: "},{") + "}]"
+  }
+
+  /// Requests with the ids 2, 3, …, each with its code and with the balance and the available
+  /// amount of `a` after it. Before them `a` got 100 by the id 0, and a floor of 0.
+  private static let stories: [String: [(String, OutcomeCode, Int, Int)]] = [
+    "holds count against limits": [
+      (hold("ab", "60"), .applied, 100, 40), (hold("ab", "41"), .insufficientFunds, 100, 40),
+      (pay("ab", "41"), .insufficientFunds, 100, 40), (capture(3), .holdUnknown, 100, 40),
+      (set("b", "'ceiling':70"), .applied, 100, 40), (pay("cb", "11"), .aboveCeiling, 100, 40),
+      (hold("ab", "all", ",'balancing':'both'"), .applied, 100, 30),
+      (set("b", "'ceiling':0"), .applied, 100, 30), (capture(2), .applied, 40, 30),
+      (void(8), .applied, 40, 40), (capture(0), .holdUnknown, 40, 40),
+    ],
+    "a hold ends once": [
+      (hold("ab", "60"), .applied, 100, 40), (capture(2, ",'amount':61"), .aboveHold, 100, 40),
+      (capture(2, ",'amount':'1.005'"), .amountTooPrecise, 100, 40),
+      (capture(2, ",'amount':9e18"), .aboveHold, 100, 40),
+      (capture(2, ",'amount':10,'final':false"), .applied, 90, 40),
+      (capture(2, ",'amount':'20.000'"), .applied, 70, 70), (void(2), .holdCaptured, 70, 70),
+      (hold("ab", "5"), .applied, 70, 65), (void(9), .applied, 70, 70),
+      (void(9), .holdVoided, 70, 70), (capture(9), .holdVoided, 70, 70),
+      (hold("ab", "5"), .applied, 70, 65), (capture(13, ",'final':false"), .applied, 65, 65),
+      (capture(13), .holdCaptured, 65, 65),
+    ],
+    "states": [
+      (hold("ab", "60"), .applied, 100, 40), (set("b", "'state':'closed'"), .holdsOpen, 100, 40),
+      (set("b", "'state':'frozen'"), .applied, 100, 40), (capture(2), .accountFrozen, 100, 40),
+      (void(2), .applied, 100, 100), (set("b", "'state':'closed'"), .applied, 100, 100),
+      (hold("cd", "9", ",'balancing':'sender'"), .applied, 100, 100),
+      (set("d", "'state':'closed'"), .holdsOpen, 100, 100),
+    ],
+    "refunds": [
+      (pay("ab", "30"), .applied, 70, 70), (refund(2, ",'amount':31"), .aboveRefundable, 70, 70),
+      (refund(2, ",'amount':10"), .applied, 80, 80), (refund(4), .paymentUnknown, 80, 80),
+      (refund(2), .applied, 100, 100), (refund(2), .aboveRefundable, 100, 100),
+      (hold("ab", "50"), .applied, 100, 50), (refund(8), .paymentUnknown, 100, 50),
+      (refund(0), .insufficientFunds, 100, 50), (capture(8, ",'amount':7"), .applied, 93, 93),
+      (refund(11), .applied, 100, 100), (refund(1), .paymentUnknown, 100, 100),
+      (refund(0, ",'member':0"), .paymentUnknown, 100, 100), (refund(0), .applied, 0, 0),
+    ],
+    "groups": [
+      (group(pay("ax", "60"), pay("ay", "41")), .insufficientFunds, 100, 100),
+      (set("x", "'floor':0"), .unknownAccount, 100, 100),
+      (group(pay("ab", "60"), pay("bc", "5"), hold("ab", "9")), .applied, 40, 31),
+      (void(4), .holdUnknown, 40, 31), (refund(4, ",'amount':1"), .paymentUnknown, 40, 31),
+      (group(void(4, ",'member':2"), hold("ab", "40")), .applied, 40, 0),
+      (refund(4, ",'member':0,'amount':10"), .applied, 50, 10),
+      (set("b", "'floor':0"), .applied, 50, 10), (refund(4), .applied, 100, 60),
+      (refund(4), .aboveRefundable, 100, 60),
+      (
+        group(hold("ad", "9"), capture(12, ",'member':0"), refund(12, ",'member':1,'amount':2")),
+        .applied, 93, 53
+      ),
+      (group(refund(12), pay("ab", "99")), .insufficientFunds, 93, 53),
+      (refund(12), .applied, 100, 60),
+    ],
+  ]
+
+  private static let a = AccountKey(name: Array("a".utf8), currency: .usd)
+
+  private func pair(canary: LedgerCanary = []) throws -> LedgerAndModel {
+    var pair = LedgerAndModel(seed: 1, canary: canary)
+    let log = LoggedRecords()
+    pair.log = log
+    _ = pair.ledger.keep(newest: 100, past: log, ids: IDFilesInMemory())
+    pair.now.reading.status = .synchronized
+    pair.now.reading.reference = .cluster
+    try pair.apply(try bytes([Self.pay("za", "100"), Self.set("a", "'floor':0")], from: 0))
+    return pair
+  }
+
+  private func operations(_ requests: [String], from first: Int) throws -> [ClientOperation] {
+    try requests.enumerated().map { try operation($1, id: "\(first + $0)") }
+  }
+
+  private func bytes(_ requests: [String], from first: Int) throws -> [UInt8] {
+    var writer = ByteWriter()
+    for made in try operations(requests, from: first) { made.encode(stamp: stamp(), into: &writer) }
+    return writer.bytes
+  }
+
+  @Test(arguments: stories.keys.sorted())
+  func `the rules decide as the table says`(story: String) throws {
+    var pair = try pair()
+    for (place, (request, code, balance, available)) in try #require(Self.stories[story])
+      .enumerated()
+    {
+      try pair.apply(try bytes([request], from: place + 2))
+      let sums = pair.ledger.state(of: Self.a)?.sums
+      #expect(pair.model.events.last?.code == code, "\(place + 2): \(request)")
+      #expect([sums?.balance, sums?.available] == [balance, available].map { Int128($0 * 100) })
+    }
+    try pair.compare()
+  }
+
+  @Test(arguments: stories.keys.sorted())
+  func `a dry run and one batch decide the same`(story: String) throws {
+    var pair = try pair()
+    let rows = try #require(Self.stories[story])
+    let all = try operations(rows.map(\.0), from: 2)
+    let originals = try OriginalSearch.run(pair.ledger.originalSearches(for: all))
+    let rehearsed = pair.ledger.rehearse(all, originals: originals)
+    try pair.apply(try bytes(rows.map(\.0), from: 2))
+    #expect(pair.model.events.dropFirst(2).map(\.code) == rows.map(\.1))
+    for (step, event) in zip(rehearsed, pair.model.events.dropFirst(2)) {
+      if case .applied(let entries) = step {
+        #expect(entries.map { ModelLedger.Line($0.entry) } == event.lines && event.code == .applied)
+      } else if case .rejected(let rejection) = step {
+        #expect(rejection == Rejection(event.code, of: event.party, member: event.member))
+      } else {
+        Issue.record("\(step)")
+      }
+    }
+  }
+
+  @Test(
+    arguments: [(.appliesPartOfGroup, "groups"), (.refundsAgain, "refunds")]
+      as [(LedgerCanary, String)])
+  func `a canary differs from the model`(canary: LedgerCanary, story: String) throws {
+    var pair = try pair(canary: canary)
+    #expect(try pair.difference(try bytes(Self.stories[story]?.map(\.0) ?? [], from: 2)) != nil)
+  }
+
+  @Test func `a hold expires only when its time is certainly over`() throws {
+    var pair = try pair()
+    func expires(at seconds: Double, _ status: ClockStatus = .synchronized) throws -> Bool {
+      pair.now.reading.rawNanoseconds = Int64(seconds * 1e9)
+      (pair.now.reading.correctionNanoseconds, pair.now.reading.status) = (0, status)
+      pair.now.reading.boundNanoseconds = 1_000_000_000
+      var writer = ByteWriter()
+      HoldExpiry(stamp: pair.now, hold: StepID(EventSequence(3), member: nil)).encode(into: &writer)
+      try pair.apply(writer.bytes)
+      return pair.model.events.last?.code == .applied
+    }
+    pair.now.reading.status = .unsynchronized
+    try pair.apply(try bytes([Self.hold("ab", "5", ",'timeout_seconds':10")], from: 2))
+    #expect(try !expires(at: 2_000, .disrupted) && !expires(at: 100))
+    pair.ledger = try LedgerState(pieces: pair.ledger.image().pieces())
+    let deadline = pair.ledger.nextDeadline
+    #expect(deadline == 111_000_000_000)
+    #expect(try !expires(at: 111.5) && !expires(at: 500, .unsynchronized))
+    #expect(try expires(at: 112, .holdover) && !expires(at: 113))
+    try pair.apply(try bytes([Self.capture(2)], from: 3))
+    let counts = pair.ledger.holdCounts
+    #expect(pair.model.events.last?.code == .holdExpired)
+    #expect(counts.openCount == 0 && counts.endedCounts == [.expired: 1])
+  }
+
+  @Test func `the rule of the cluster bounds the open holds`() throws {
+    var pair = try pair()
+    var writer = ByteWriter()
+    PolicyChange(stamp: stamp(), key: .openHoldsMax, value: 1).encode(into: &writer)
+    try pair.apply(writer.bytes)
+    let hold = Self.hold("ab", "1")
+    try pair.apply(
+      try bytes([Self.group(hold, hold), hold, hold, Self.group(Self.void(3), hold)], from: 2))
+    #expect(
+      pair.model.events.suffix(4).map(\.code) == [.holdsFull, .applied, .holdsFull, .applied])
+  }
+
+  @Test func `the scope and the spelling of an amount are no part of the fingerprint`() throws {
+    var first = try operation(Self.capture(1, ",'amount':'012.50'"))
+    first.scope = OperationScope(paying: [[]], capturing: [])
+    #expect(try first.fingerprint == operation(Self.capture(1, ",'amount':1.25e1")).fingerprint)
+    #expect(try first.fingerprint != operation(Self.capture(1, ",'amount':125")).fingerprint)
+  }
+
+  @Test(arguments: [
+    hold("ab", "1", ",'timeout_seconds':0"), hold("ab", "1", ",'timeout_seconds':31536001"),
+    capture(1, ",'amount':0"), capture(1, ",'amount':1e-19"), capture(1, ",'final':'no'"),
+    void(1, ",'member':64"), void(1, ",'amount':1"), refund(1, ",'currency':'USD'"),
+    "'type':'group','operations':[]", "'type':'group','operations':[1]", group(group(void(1))),
+    group(void(1, ",'transaction_id':'t'")), group("'type':'define_currency'"),
+    group(Array(repeating: void(1), count: 65).joined(separator: "},{")),
+    group(
+      Array(
+        repeating: pay("ab", "1", ",'metadata':{'k':'\(String(repeating: "x", count: 1000))'}"),
+        count: 64
+      ).joined(separator: "},{")),
+  ])
+  func `a wrong request is refused`(request: String) {
+    #expect(throws: OperationProblem.self) { try operation(request) }
+  }
+}
