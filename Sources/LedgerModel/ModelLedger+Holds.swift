@@ -1,5 +1,5 @@
 import Bytes
-import HybridTime
+package import HybridTime
 package import Ledger
 
 /// The model's rules for holds and refunds.
@@ -18,8 +18,14 @@ extension ModelLedger {
     package var state = HoldState.open
     /// Of a hold that expires.
     package var timeoutSeconds: Int64?
+    /// The stamp with which its timeout has started.
+    package var start: Stamp?
+
     /// Nanoseconds since 1970, once the timeout has started.
-    package var deadline: Int64?
+    package var deadline: Int64? {
+      guard let start, let timeoutSeconds else { return nil }
+      return start.latestNanoseconds + timeoutSeconds * 1_000_000_000
+    }
   }
 
   /// What was there before a change.
@@ -57,11 +63,7 @@ extension ModelLedger {
   }
 
   mutating func startTimeouts() {
-    guard let clock else { return }
-    for id in openHolds where steps[id]?.deadline == nil {
-      guard let seconds = steps[id]?.timeoutSeconds else { continue }
-      steps[id]?.deadline = clock.latestNanoseconds + seconds * 1_000_000_000
-    }
+    for id in openHolds where steps[id]?.start == nil { steps[id]?.start = clock }
   }
 
   mutating func hold(_ hold: HoldOperation) -> Fault? {
@@ -71,9 +73,7 @@ extension ModelLedger {
     post(.hold, keys, moved: 0, held: amount)
     var step = Step(type: .hold, accounts: keys, amount: amount)
     step.timeoutSeconds = hold.timeoutSeconds.map { Int64($0) }
-    if let clock, let seconds = step.timeoutSeconds {
-      step.deadline = clock.latestNanoseconds + seconds * 1_000_000_000
-    }
+    step.start = clock
     set(present, step)
     return nil
   }

@@ -13,14 +13,16 @@ extension Replica {
   /// On the leader: proposes expiries for the holds whose time is certainly over.
   mutating func proposeExpiries(reading: ClockReading, into effects: inout [ReplicaEffect]) {
     let now = Stamp(reading, of: id)
-    guard let deadline = state.nextDeadline, deadline <= now.earliestNanoseconds, mayPropose,
+    let isHasty = configuration.ledgerCanary.contains(.expiresEarly)
+    let time = isHasty ? now.latestNanoseconds : now.earliestNanoseconds
+    guard let deadline = state.nextDeadline, deadline <= time, mayPropose,
       sequencer.building == nil, state.cluster.trustsTime(of: now), state.last.term == raft.term,
       lastExpiries.map({ $0.term < raft.term || $0.index <= state.last.index }) ?? true
     else { return }
     var due: [StepID] = []
     if !isLedgerAway {
-      due = ledger.state.ledger.dueHolds(by: now.earliestNanoseconds, limit: Self.expiryCountMax)
-    } else if let known = state.dueHolds, known.time <= now.earliestNanoseconds {
+      due = ledger.state.ledger.dueHolds(by: time, limit: Self.expiryCountMax)
+    } else if let known = state.dueHolds, known.time <= time {
       due = known.holds
     }
     guard !due.isEmpty else { return }

@@ -36,7 +36,8 @@ struct SyncpayBench: AsyncParsableCommand {
       """,
     version: CommandLineTool.version(of: "syncpay-bench"),
     subcommands: [
-      HTTPCommand.self, BatchesCommand.self, HistoryCommand.self, StatementsCommand.self,
+      HTTPCommand.self, BatchesCommand.self, OperationsCommand.self, HistoryCommand.self,
+      StatementsCommand.self,
       ReadsCommand.self, FailoverCommand.self, RedundancyCommand.self, RestartCommand.self,
       AppendCommand.self, BudgetCommand.self, ReplayCommand.self,
       VerifyCommand.self, AuditCommand.self, LookupCommand.self,

@@ -211,7 +211,8 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     let timeline = try check(page, ["timeline"]) {
       _ = try log.writeTimeline(timelineOptions, to: $0)
     }
-    #expect(timeline == ["provenance.made_at"])
+    // The test of holds with real nodes has rows with the first two.
+    #expect(timeline == ["member", "operation_type", "provenance.made_at"])
     let id = try #require(SearchSubject(id: "with-reference"))
     let find = try check(page, ["find"]) {
       for subject in [id, .sequence(EventSequence(1))] {

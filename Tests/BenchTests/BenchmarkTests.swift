@@ -36,6 +36,15 @@ import Testing
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
+  func `holds and groups are compared with payments`() async throws {
+    var settings = OperationsSettings.toy
+    settings.daemon = Self.daemon
+    let json = try await printed(try await OperationsBenchmark(settings).run())
+    #expect(json.results.compactMap { $0["kind"] as? String } == ["payments", "holds", "groups"])
+    for row in json.results { #expect(try row.number("steps_per_second") > 0) }
+  }
+
+  @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `reads of the past are timed for a quiet and a busy account`() async throws {
     var settings = StatementsSettings.toy
     settings.daemon = Self.daemon

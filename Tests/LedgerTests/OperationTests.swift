@@ -95,7 +95,9 @@ func operation(
     }
     try pair.compare()
     let missing = Set(OutcomeCode.allCases).subtracting(pair.model.events.map(\.code))
-    let rare: Set<OutcomeCode> = [.exponentMismatch, .holdsFull, .holdsOpen, .amountTooPrecise]
+    let rare: Set<OutcomeCode> = [
+      .exponentMismatch, .accountClosed, .holdsFull, .holdsOpen, .amountTooPrecise,
+    ]
     #expect(missing.subtracting(rare) == [.balanceOverflow, .sameAccount, .accountsFull])
   }
 

@@ -115,8 +115,8 @@ private func balances(_ query: String) -> Result<BalanceQuery, HTTPProblem> {
   @Test func `every endpoint is found by its method and path, with the name and the query`() throws
   {
     for endpoint in EndpointTable.all {
-      let target = endpoint.path.replacing("{id}", with: "txn%5F1/2").replacing("{name}", with: "x")
-        .replacing("{account}", with: "x")
+      let target = endpoint.path.replacing("{id}", with: "txn%5F1/2").replacing(
+        #/\{\w+\}/#, with: "x")
       for method in endpoint.methods {
         let found = try EndpointTable.find(method: method, target: target + "?a=1&b")
         #expect(found.endpoint.path == endpoint.path && found.endpoint.method == endpoint.method)

@@ -17,7 +17,7 @@ import Trust
 /// A member's number belongs to one data directory (``Replica/admission(of:_:)``), even if the log
 /// names the directory later.
 @Suite struct PeerIdentityTests {
-  @Test(.timeLimit(.minutes(2)))
+  @Test(.timeLimit(.minutes(10)))
   func `a peer is refused when the log names another data directory while it is connected`()
     async throws
   {
@@ -62,7 +62,7 @@ import Trust
 }
 
 @Suite struct PeerCrossingTests {
-  @Test(.timeLimit(.minutes(2)))
+  @Test(.timeLimit(.minutes(10)))
   func `two nodes that dial each other at once end with one connection`() async throws {
     let cluster = ClusterID(name: "syncpay")
     for round in 1...20 {

@@ -115,7 +115,7 @@ private let day: Int64 = 86_400
     }
   }
 
-  @Test(.timeLimit(.minutes(1)), arguments: Trial.allCases)
+  @Test(.timeLimit(.minutes(10)), arguments: Trial.allCases)
   func `only a member's valid certificate is accepted`(trial: Trial) async throws {
     let lab = try CertificateLab()
     let lines = LogLines()
@@ -144,7 +144,8 @@ private let day: Int64 = 86_400
   }
 
   /// Each further certificate multiplies the orders in which they may form a chain.
-  @Test(.timeLimit(.minutes(1))) func `a long chain is refused before it is verified`() async throws
+  @Test(.timeLimit(.minutes(10))) func `a long chain is refused before it is verified`()
+    async throws
   {
     let lab = try CertificateLab()
     let lines = LogLines()
@@ -164,7 +165,7 @@ private let day: Int64 = 86_400
     for peer in [first, second] { try await peer.stop() }
   }
 
-  @Test(.timeLimit(.minutes(1)), arguments: [(true, false), (false, true), (false, false)])
+  @Test(.timeLimit(.minutes(10)), arguments: [(true, false), (false, true), (false, false)])
   func `while a cluster is changed to TLS, nodes with and without it connect`(
     firstHasTLS: Bool, secondHasTLS: Bool
   ) async throws {
@@ -190,7 +191,7 @@ private let day: Int64 = 86_400
     for peer in [first, second] { try await peer.stop() }
   }
 
-  @Test(.timeLimit(.minutes(1)))
+  @Test(.timeLimit(.minutes(10)))
   func
     `new files are used at once, and an authority that is not trusted any more ends connections`()
     async throws

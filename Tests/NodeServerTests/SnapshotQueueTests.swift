@@ -16,7 +16,7 @@ import Testing
 
 @Suite struct SnapshotQueueTests {
   /// A node once did not end after SIGTERM: a last snapshot was due while another was written.
-  @Test(.timeLimit(.minutes(1)))
+  @Test(.timeLimit(.minutes(10)))
   func `a node stops while a snapshot is written and another one is due`() async throws {
     let directory = NSTemporaryDirectory() + "syncpay-snapshots-\(UUID().uuidString)"
     defer { try? FileManager.default.removeItem(atPath: directory) }

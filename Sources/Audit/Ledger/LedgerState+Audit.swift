@@ -51,6 +51,8 @@ extension LedgerState {
         past: past, ids: TemporaryIDFiles(files), filterByteCountMax: Self.filterByteCountMax,
         expectedCount: isPartial ? 0 : eventCount)
       precondition(isKept, "an empty ledger needs no files")
+    } else {
+      readOriginals(from: past)
     }
     if !isPartial { reserve(eventCount) }
   }

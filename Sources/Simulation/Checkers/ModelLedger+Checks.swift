@@ -27,7 +27,37 @@ extension ModelLedger {
   /// first entry is 0 with sequence 0.
   func balances(of name: [UInt8], _ currency: Currency) -> [(sequence: Int, balance: Int128)] {
     let lines = accounts[AccountKey(name: name, currency: currency)]?.lines ?? []
-    return [(0, 0)] + lines.map { (Int($0.sequence), $0.balance) }
+    // Nobody may see what a group does on its way.
+    let lasts = lines.indices.filter {
+      $0 + 1 == lines.count || lines[$0 + 1].sequence != lines[$0].sequence
+    }
+    return [(0, 0)] + lasts.map { lines[$0] }.map { (Int($0.sequence), $0.balance) }
+  }
+
+  /// The first promise about holds and refunds that a ledger breaks, which has applied the same
+  /// batches; nil if it keeps all.
+  func violation(in ledger: borrowing LedgerState, of node: String) -> Violation? {
+    let open = ledger.openHolds(after: nil, limit: .max) { _, _ in true }.holds
+    for total in ledger.totals() {
+      let remaining = open.filter { $0.sender.currency == total.currency }
+        .reduce(Int128(0)) { $0 + Int128($1.facts.remainingUnits) }
+      guard total.sums.heldIn == remaining, total.sums.heldOut == remaining else {
+        return Violation("held sums are what open holds have", "\(node), \(total.currency.code)")
+      }
+    }
+    for (id, step) in steps.sorted(by: { $0.key < $1.key }) {
+      let facts = ledger.facts(of: id)?.facts
+      guard step.used <= step.amount, Int128(facts?.usedUnits ?? 0) == step.used,
+        facts?.state ?? .open == step.state
+      else {
+        return Violation(
+          "holds and refunds match the model", "\(node), event \(id.sequence.rawValue)")
+      }
+    }
+    for (key, account) in accounts where ledger.state(of: key).map(account.agrees) != true {
+      return Violation("accounts match the model", "\(node): an account differs")
+    }
+    return nil
   }
 
   /// Compares a ledger that has applied the same batches with this model: all balances and counts

@@ -3,6 +3,7 @@ import Ledger
 import Raft
 import Replica
 import SegmentLog
+import Synchronization
 
 /// The ledger digest after every committed batch, from one replay of the log from its start. A node
 /// that started from a snapshot must reach the same digests.
@@ -10,7 +11,33 @@ package struct ReferenceLedger {
   /// Copies of the checker share this object, because ledger tables cannot be copied. Only one of
   /// the copies may be used.
   private final class Replay {
-    var state = AppliedState(ledger: LedgerState(seed: 1))
+    let past = Past()
+    var state: AppliedState
+
+    init() {
+      var ledger = LedgerState(seed: 1)
+      ledger.readOriginals(from: past)
+      state = AppliedState(ledger: ledger)
+    }
+  }
+
+  /// The records of the replayed events, for refunds.
+  private final class Past: TransactionHistory {
+    let batches = Mutex<[Batch]>([])
+
+    var searchableThrough: EventSequence { .zero }
+
+    func find(_ id: TransactionID, at sequence: EventSequence) -> LoggedTransaction? {
+      let found = batches.withLock { $0.last { $0.header.firstSequence <= sequence } }
+      guard let found, case let bytes = found.records else { return nil }
+      var cursor = RecordCursor(bytes.span.bytes)
+      for _ in found.header.firstSequence.rawValue..<sequence.rawValue {
+        _ = try? cursor.next(in: bytes.span.bytes)
+      }
+      return try? cursor.next(in: bytes.span.bytes).flatMap {
+        try LoggedTransaction(id, $0, in: bytes.span.bytes)
+      }
+    }
   }
 
   private let replay = Replay()
@@ -34,6 +61,7 @@ package struct ReferenceLedger {
       do throws(LedgerError) { _ = try replay.state.apply(batch) } catch {
         throw Violation("committed records can be applied", "\(error)")
       }
+      replay.past.batches.withLock { $0.append(batch) }
       digests.append(replay.state.ledger.digest)
     }
     guard digests[Int(index.rawValue) - 1] == ledger else {

@@ -18,6 +18,12 @@ package enum Canary: String, Sendable, CaseIterable {
   case wrongFileSearched = "wrong-file-searched"
   /// The ledger's fast loop for plain payments does not check ceilings.
   case ceilingUnchecked = "ceiling-unchecked"
+  /// The ledger goes on with a group after a member that it rejects.
+  case groupAppliedInPart = "group-applied-in-part"
+  /// A hold expires when its time may be over, instead of when it certainly is.
+  case expiredEarly = "expired-early"
+  /// A refund does not count those before it.
+  case refundedAgain = "refunded-again"
   /// A damaged log is truncated at the damage, as if the later batches had never existed.
   case damageTakenForAbsence = "damage-taken-for-absence"
   /// Peers accept a node that lost its disk under its old number.
@@ -301,6 +307,10 @@ package struct SimulationOptions: Sendable {
       faults.partitionMean = 0
       faults.crashMean = 0
     case .fsyncSkipped: faults.crashMean = 2 * Span.second
+    case .expiredEarly:
+      (workload.otherPermille, clock.serverCount) = (600, 3)
+      clock.serverErrorNanoseconds = 20 * Span.millisecond
+    case .groupAppliedInPart, .refundedAgain: workload.otherPermille = 600
     case .ceilingUnchecked: (workload.otherPermille, workload.accountCount) = (300, 5)
     case .deduplicationOff: workload.twicePermille = 300
     case .oldIDsForgotten, .wrongFileSearched:

@@ -78,7 +78,12 @@ struct Workload {
     let draft = nextDraft(client, isPlain)
     var request = ClientOperation(draft)
     if !isPlain, random.chance(options.otherPermille) {
-      request = ClientOperation(id: draft.id, RandomOperations.other(than: draft, using: &random))
+      let earlier = operations.suffix(40).map(\.request)
+      request = ClientOperation(
+        id: draft.id,
+        random.chance(400)
+          ? RandomOperations.other(than: draft, using: &random)
+          : RandomOperations.referring(to: earlier, draft, using: &random))
     }
     operations.append(Operation(client: client, draft: draft, request: request, isExtra: isExtra))
     return operations.count - 1

@@ -214,7 +214,8 @@ extension World {
     case .rejected(let rejected, let reason): (sequence, code) = (rejected, reason)
     }
     let first = checks.ledger.first(draft.id)
-    let entry = first?.event.operation?.content.accounts.first.flatMap { account in
+    let named = first?.event.operation?.content is GroupOperation ? nil : first?.event.operation
+    let entry = named?.content.accounts.first.flatMap { account in
       var history = readLedger(of: process) { $0.history(of: account, at: [.sequence(sequence)]) }
       return try? history?.lastEntry(by: .sequence(sequence))
     }

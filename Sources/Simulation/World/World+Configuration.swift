@@ -26,6 +26,9 @@ extension World {
     }
     if options.canary == .deduplicationOff { configuration.ledgerCanary = .appliesAgain }
     if options.canary == .ceilingUnchecked { configuration.ledgerCanary = .ignoresCeilings }
+    if options.canary == .groupAppliedInPart { configuration.ledgerCanary = .appliesPartOfGroup }
+    if options.canary == .expiredEarly { configuration.ledgerCanary = .expiresEarly }
+    if options.canary == .refundedAgain { configuration.ledgerCanary = .refundsAgain }
     if options.canary == .oldIDsForgotten { configuration.ledgerCanary = .forgetsOldIDs }
     if options.canary == .wrongFileSearched { configuration.ledgerCanary = .searchesWrongFile }
     configuration.appliesUncommitted = options.canary == .answeredBeforeCommit

@@ -115,6 +115,10 @@ extension World {
       guard let process = host.process else { continue }
       let (balances, counts) = readLedger(of: process) { ($0.balances(), $0.counts) }
       try checks.ledger.check("node \(host.id.rawValue)", balances: balances, counts: counts)
+      let (model, name) = (checks.ledger, "node \(host.id.rawValue)")
+      if let violation = readLedger(of: process, { model.violation(in: $0, of: name) }) {
+        throw violation
+      }
     }
     try checkRefused()
     try checkHistory()

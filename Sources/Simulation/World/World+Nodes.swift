@@ -100,6 +100,7 @@ extension World {
             + "\(entry.batch.header.count) events is committed at node \(host.id.rawValue)")
         statistics.committedBatches += 1
         try checks.ledger.apply(entry.batch)
+        try checkExpiries(in: entry.batch)
         if let change = entry.batch.membershipChange {
           statistics.memberChangeCount += change.membership == membershipHistory.current ? 0 : 1
           membershipHistory.commit(change, at: entry.batch.index)

@@ -148,7 +148,8 @@ struct BatchRequests {
     }
   }
 
-  private static func count(of text: StaticString, in body: [UInt8]) -> Int {
+  /// How often a text occurs in a body.
+  static func count(of text: StaticString, in body: [UInt8]) -> Int {
     let first = Int32(text.utf8Start.pointee)
     return body.withUnsafeBytes { body in
       var (count, start) = (0, 0)

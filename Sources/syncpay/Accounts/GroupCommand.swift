@@ -12,7 +12,7 @@ struct GroupCommand: OperatorCommand {
 
       \(OperationOptions.discussion)
       """)
-  /// The most that a node takes in a request by default.
+  /// The most that any node takes in one request.
   private static let fileByteCountMax = 1 << 20
 
   @Option(

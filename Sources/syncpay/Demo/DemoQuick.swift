@@ -81,6 +81,7 @@ struct DemoQuick: OperatorCommand {
     try await startNodes(stage, narrator)
     try await payThroughEveryNode(stage, narrator)
     try await retrySixTimes(stage, narrator)
+    try await stage.useWallet(narrator)
     let (report, plan, killed) = try await killLeaderUnderLoad(stage, narrator)
 
     narrator.begin("Nothing acknowledged was lost: the survivors list every acknowledged id once.")

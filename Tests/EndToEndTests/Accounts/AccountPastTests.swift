@@ -61,7 +61,8 @@ extension EndToEnd {
         #expect(failed.json["code"].string == "results_unreadable", "\(failed)")
         node.kill()
         try cluster.restart(node)
-        #expect(try node.send("GET /v1/operations/p7").json == answers[6])
+        #expect(
+          try node.send("GET /v1/operations/p7").json.without("refunded") == answers[6].members)
         #expect(try entries("limit=1000") == expected)
         for (path, bytes) in stored { #expect(try Data(contentsOf: URL(filePath: path)) == bytes) }
       }

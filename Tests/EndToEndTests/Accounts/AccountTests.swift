@@ -74,7 +74,9 @@ extension EndToEnd {
           let again = try second.send("POST /v1/payments", body)
           #expect(again.status == answer.status && again.json["duplicate"].bool == true)
           #expect(again.json.without("duplicate") == answer.json.without("duplicate"))
-          #expect(try second.send("GET /v1/operations/\(id)").json == answer.json)
+          #expect(
+            try second.send("GET /v1/operations/\(id)").json.without("refunded")
+              == answer.json.members)
         }
         #expect(try second.send("POST /v1/payments", payment("o", "a", "b", "1")).status == 422)
         #expect(try second.send("GET /transactions/o").json["status"].string == "applied")

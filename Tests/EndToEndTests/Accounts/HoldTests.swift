@@ -119,7 +119,7 @@ extension EndToEnd {
         #expect(metrics.contains("syncpay_ledger_open_holds 1"))
         #expect(metrics.contains(#"syncpay_ledger_ended_holds_total{result="expired"} 1"#))
         node.kill()
-        try node.start()
+        try cluster.restart(node)
         try eventually("the node reads") { try node.send("GET /v1/holds/long").status == 200 }
         #expect(
           try node.all("holds", "/v1/holds?account=shop").map { $0.words("hold") } == ["long"])
