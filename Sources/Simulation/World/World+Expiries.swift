@@ -25,7 +25,7 @@ extension World {
       guard now - sent >= seconds * Span.second else {
         throw Violation(
           "no hold expires early",
-          "the hold of event \(id.sequence.rawValue) had \(seconds) s, and expired after \(now - sent) ns"
+          "the hold of event \(id.sequence.rawValue) expired after \(now - sent) ns"
         )
       }
     }

@@ -85,11 +85,13 @@ extension EndToEnd {
           try audit("timeline", "--order", "log").map {
             $0.words("transaction_id", "member", "sender")
           } == rows)
+        let types = try audit("timeline", "--account", "fees").map { $0.words("operation_type") }
+        #expect(types == ["payment", "refund"])
         let postings = try audit("ledger", "--account", "shop").filter {
           $0["other_party"] != .null
         }
         #expect(postings.map { $0.words("balance") } == ["30.00", "28.00", "30.00", "0.00"])
-        #expect(try !audit("verify").isEmpty && !audit("skew", "--effects").isEmpty)
+        #expect(try !audit("verify").isEmpty && !audit("skew", "--effects", "raw").isEmpty)
         guard SecondReader.python != nil else { return }
         let second = try SecondReader.read(copies[0])
         #expect(second.status == 0 && second.output.contains(#""amount": "3e1""#), "\(second)")
@@ -127,7 +129,7 @@ extension EndToEnd {
           try node.send("POST /v1/holds/short/capture", Self.id("c")).json.words("code")
             == "hold_expired"
         }
-        #expect(try node.send("POST /v1/payments/p/refund").json.words("amount") == "5.00")
+        #expect(try node.send("POST /v1/payments/p/refund", "").json.words("amount") == "5.00")
       }
     }
 
