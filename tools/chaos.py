@@ -9,7 +9,7 @@ certificates, authorities and evidence keys that are replaced while the nodes ru
 
 This script records which payments were acknowledged, independently of the nodes. At the end each of
 them must be in the log files exactly once, and `syncpay-audit verify` must find no fault and no
-difference between the nodes.
+difference between the nodes. Four more clients make all other operations (chaos_operations.py).
 
 Needs root, iproute2 and libfaketime. Exit status: 0 all promises were kept; 1 one was broken;
 3 this machine does not permit the test.
@@ -29,6 +29,8 @@ import subprocess
 import sys
 import threading
 import time
+
+import chaos_operations
 
 FIRST = 3  # Number of voters that start the cluster.
 LAST = 9  # Highest number that a new member can get.
@@ -291,6 +293,8 @@ def fill(path):
 
 
 class Chaos:
+    customers = []
+
     def __init__(self, options):
         self.bin, self.directory = options.bin, options.directory
         self.random = random.Random(options.seed)
@@ -514,15 +518,23 @@ class Chaos:
         self.say(verified.stdout.strip().splitlines()[-1] if verified.stdout.strip() else verified.stderr.strip())
         if verified.returncode != 0:
             self.fail(f"syncpay-audit verify ended with {verified.returncode}")
-        applied = {}
+        applied, rows = {}, []
         timeline = subprocess.Popen(
             [f"{self.bin}/syncpay-audit", "timeline", "--format", "json", *data], stdout=subprocess.PIPE, text=True)
         for line in timeline.stdout:
             event = json.loads(line)
             if event.get("kind") == "payment" and event.get("outcome") == "applied":
+                if event["transaction_id"].startswith(chaos_operations.PREFIX):
+                    rows.append(event)
+                    continue
                 applied[event["transaction_id"]] = applied.get(event["transaction_id"], 0) + 1
         if timeline.wait() != 0:
             self.fail(f"syncpay-audit timeline ended with {timeline.returncode}")
+        if differing := chaos_operations.differences(self.customers, rows):
+            self.fail(f"{len(differing)} movements are only in the log, or not there: {differing[:5]}")
+        if self.customers:
+            outcomes = sum((one.outcomes for one in self.customers[1:]), self.customers[0].outcomes)
+            self.say("operations: " + ", ".join(f"{kind} {count}" for kind, count in sorted(outcomes.items())))
         lost = [name for name in self.acknowledged if name not in applied]
         twice = [name for name, count in applied.items() if count > 1]
         unknown = [name for name in applied if name not in self.acknowledged and name not in self.doubtful]
@@ -542,7 +554,13 @@ class Chaos:
             return
         clients = [threading.Thread(target=self.pay, args=(client,), daemon=True) for client in range(8)]
         self.lastAnswer = time.monotonic()
-        for client in clients:
+        self.customers = [
+            chaos_operations.Customer(number, lambda: (self.network.address(random.choice(self.members()).n), HTTP))
+            for number in range(4)]
+        buyers = [
+            threading.Thread(target=one.run, args=(lambda: self.isPaying, self.fail), daemon=True)
+            for one in self.customers]
+        for client in clients + buyers:
             client.start()
         while time.monotonic() < self.deadline and not self.failures:
             time.sleep(self.random.uniform(0.2, 4))
@@ -551,6 +569,8 @@ class Chaos:
         for client in clients:
             client.join()
         self.settle()
+        for buyer in buyers:
+            buyer.join()
         for node in self.members():
             node.end(signal.SIGTERM)
         self.judge()

@@ -1,0 +1,140 @@
+"""The clients of chaos.py that make holds, captures, voids, groups and refunds.
+
+Each client has accounts of its own and makes one operation at a time, so it knows every answer
+in advance, except whether a hold has expired. It keeps its own list of what moved.
+"""
+
+import http.client
+import json
+import random
+import time
+from collections import Counter
+from collections.abc import Callable
+from decimal import Decimal
+from typing import Any
+
+# The ids of these clients begin with it.
+PREFIX = "op-"
+Body = dict[str, Any]
+# Id, sender, receiver and amount.
+Movement = tuple[str, str, str, int]
+
+
+class StoryError(Exception):
+    """An answer is not the expected one, or there is none."""
+
+
+class Customer:
+    """One client. `address` draws the host and the port of a node."""
+
+    def __init__(self, number: int, address: Callable[[], tuple[str, int]]) -> None:
+        self.name = f"{PREFIX}{number}"
+        self.address = address
+        self.random = random.Random(number)
+        self.wallet, self.shop, self.fees = (f"{self.name}/{n}" for n in ("wallet", "shop", "fees"))
+        self.moved: list[Movement] = []
+        self.outcomes: Counter[str] = Counter()
+
+    def send(self, method: str, path: str, body: str | None = None) -> Any:
+        """Sends a request to any node until one answers it."""
+        end = time.monotonic() + 240
+        while time.monotonic() < end:
+            connection = http.client.HTTPConnection(*self.address(), timeout=6)
+            try:
+                connection.request(method, path, body, {"Content-Type": "application/json"})
+                response = connection.getresponse()
+                answer = json.loads(response.read())
+                item = answer[0] if isinstance(answer, list) else answer
+                if item.get("http_status", response.status) not in (503, 507):
+                    return item
+            except (OSError, http.client.HTTPException):
+                pass
+            finally:
+                connection.close()
+            time.sleep(0.05)
+        raise StoryError(f"no answer to {method} {path} {body}")
+
+    def make(self, body: Body, *codes: str) -> str | None:
+        """Makes an operation that must have one of the codes. Returns its id if it was applied."""
+        name = f"{self.name}-{self.outcomes.total()}"
+        answer = self.send("POST", "/v1/operations", json.dumps([body | {"transaction_id": name}]))
+        if answer["code"] not in (codes or ("applied",)):
+            raise StoryError(f"{name}: {body} was answered {answer}")
+        self.outcomes[f"{body['type']} {answer['code']}"] += 1
+        return name if answer["code"] == "applied" else None
+
+    def note(self, name: str | None, sender: str, receiver: str, amount: int) -> None:
+        """Notes what an applied operation has moved."""
+        self.moved.append((name or "", sender, receiver, amount))
+
+    def open(self) -> None:
+        """Opens the wallet."""
+        self.make({"type": "open_account", "account": self.wallet, "floor": 0})
+
+    def buy(self) -> None:
+        """Tops up, reserves, ends the hold in some way, and refunds."""
+        amount = self.random.randrange(10, 100)
+        parties = {"sender": self.wallet, "receiver": self.shop}
+        top_up = self.make(payment("bank", self.wallet, amount))
+        self.note(top_up, "bank", self.wallet, amount)
+        timeout, start = self.random.choice([None, None, 1, 2]), time.monotonic()
+        hold = self.make({"type": "hold", **parties, "amount": amount, "timeout_seconds": timeout})
+        self.make(payment(self.wallet, self.shop, 1), "insufficient_funds")
+        if timeout and self.random.random() < 0.3:
+            time.sleep(timeout + self.random.uniform(-0.05, 0.05))
+        ends = ("applied", "hold_expired") if timeout else ("applied",)
+        if self.random.random() < 0.3:
+            ended = self.make({"type": "void", "hold": hold}, *ends)
+            last = "hold_voided"
+        else:
+            members = [{"type": "capture", "hold": hold, "amount": amount - 3}]
+            members.append(payment(self.shop, self.fees, 2))
+            ended = self.make({"type": "group", "operations": members}, *ends)
+            last = "hold_captured"
+            if ended:
+                self.refund(ended, amount - 3)
+        # Cluster time may run a little faster than this machine's.
+        if not ended and time.monotonic() - start < 0.95 * (timeout or 0):
+            raise StoryError(f"{hold} has expired early")
+        self.make({"type": "capture", "hold": hold}, last if ended else "hold_expired")
+        back = self.make({"type": "refund", "payment": top_up})
+        self.note(back, self.wallet, "bank", amount)
+
+    def refund(self, sale: str, amount: int) -> None:
+        """Refunds a part of a capture, and then all of its group."""
+        self.note(sale, self.wallet, self.shop, amount)
+        self.note(sale, self.shop, self.fees, 2)
+        part = {"type": "refund", "payment": sale, "member": 0}
+        self.note(self.make(part | {"amount": 4}), self.shop, self.wallet, 4)
+        self.make(part | {"amount": amount - 3}, "above_refundable")
+        rest = self.make({"type": "refund", "payment": sale})
+        self.note(rest, self.fees, self.shop, 2)
+        self.note(rest, self.shop, self.wallet, amount - 4)
+
+    def check_totals(self) -> None:
+        """Everything has gone back to the bank, and nothing is reserved."""
+        for total in self.send("GET", f"/v1/totals?prefix={self.name}/")["totals"]:
+            if any(Decimal(total[name]) for name in ("balance", "held_in", "held_out")):
+                raise StoryError(f"{self.name} has {total}")
+
+    def run(self, goes_on: Callable[[], bool], fail: Callable[[str], None]) -> None:
+        """Buys until `goes_on` is false."""
+        try:
+            self.open()
+            while goes_on():
+                self.buy()
+            self.check_totals()
+        except StoryError as error:
+            fail(str(error))
+
+
+def payment(sender: str, receiver: str, amount: int) -> Body:
+    """The body of a payment."""
+    return {"type": "payment", "sender": sender, "receiver": receiver, "amount": amount}
+
+
+def differences(customers: list[Customer], rows: list[Body]) -> list[Movement]:
+    """The movements that only the clients have, or only the applied rows of the timeline."""
+    noted = Counter(movement for customer in customers for movement in customer.moved)
+    logged = Counter((r["transaction_id"], r["sender"], r["receiver"], r["amount"]) for r in rows)
+    return sorted((noted - logged) + (logged - noted))
