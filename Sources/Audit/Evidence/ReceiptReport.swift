@@ -125,6 +125,8 @@ extension ReceiptReport: Report {
         ("amount", .money(Int128(draft.amountMinorUnits), draft.currency)),
         ("currency", .text(draft.currency.code)),
       ]
+    } else if let operation = event.operation {
+      cells.append(("transaction_id", .text(operation.id.text)))
     }
     cells += [
       ("node", .number(stamp.node.rawValue)), ("time", .time(stamp.correctedNanoseconds)),

@@ -44,6 +44,7 @@ package struct SegmentSearch<Files: LogFileSystem> {
   package private(set) var lastBatch: (index: LogIndex, hash: Digest256)?
   /// A batch that the current search has read, and that has an event of an unknown kind.
   private var newerBatch: LogIndex?
+  private var trail = AccountTrail()
 
   /// Creates a search in the log at `path`: a node's data directory or a directory of segments.
   package init(_ path: String, in files: Files) throws(AuditError) {
@@ -70,10 +71,16 @@ package struct SegmentSearch<Files: LogFileSystem> {
   package mutating func find(
     _ subject: SearchSubject, limit: Int, newestFirst: Bool = false
   ) throws(AuditError) -> [FoundEvent] {
-    let found: [FoundEvent]
-    newerBatch = nil
+    var found: [FoundEvent]
+    (newerBatch, trail) = (nil, AccountTrail())
+    let counts = (segmentCount, unsealedCount)
     do throws(LogError) {
       found = try search(subject, limit: limit, newestFirst: newestFirst)
+      if newestFirst, trail.hasReferences {
+        // Originals come before what refers to them, so only a search from the beginning finds all.
+        (trail, segmentCount, unsealedCount) = (AccountTrail(), counts.0, counts.1)
+        found = try search(subject, limit: .max, newestFirst: false).suffix(limit).reversed()
+      }
     } catch {
       throw AuditError(error, directory: directory)
     }
@@ -150,7 +157,7 @@ package struct SegmentSearch<Files: LogFileSystem> {
     for stretch in stretches where found.count < limit {
       var part: [FoundEvent] = []
       try lookup.visit(stretch) { batch in
-        batch.append(subject, id, stretch, to: &part)
+        batch.append(subject, id, stretch, &trail, to: &part)
         note(batch.header, batch.records)
         return newestFirst || found.count + part.count < limit
       }
@@ -174,9 +181,24 @@ package struct SegmentSearch<Files: LogFileSystem> {
   ) throws(LogError) -> [ClosedRange<EventSequence>] {
     switch subject {
     case .id(let id): try lookup.stretches(of: .id(id.indexedBytes))
-    case .account(let name): try lookup.stretches(of: .account(name))
+    case .account(let name):
+      Self.united(
+        try lookup.stretches(of: .account(name))
+          + lookup.stretches(of: .account(ClientOperation.unnamedAccounts)))
     case .sequence(let sequence): [sequence...sequence]
     case .time(let time): try lookup.stretch(atOrAfter: time).map { [$0] } ?? []
+    }
+  }
+
+  /// The same events in ascending stretches that do not overlap.
+  private static func united(_ stretches: [ClosedRange<EventSequence>]) -> [ClosedRange<
+    EventSequence
+  >] {
+    stretches.sorted { $0.lowerBound < $1.lowerBound }.reduce(into: []) { united, next in
+      guard let last = united.last, next.lowerBound <= last.upperBound else {
+        return united.append(next)
+      }
+      united[united.count - 1] = last.lowerBound...max(last.upperBound, next.upperBound)
     }
   }
 
@@ -191,7 +213,7 @@ package struct SegmentSearch<Files: LogFileSystem> {
     var found: [FoundEvent] = []
     while newestFirst || found.count < limit, let header = try iterator.next(into: &records) {
       let all = header.firstSequence...EventSequence(.max)
-      FoundEvent.append(header, records.span.bytes, subject, id, all, to: &found)
+      FoundEvent.append(header, records.span.bytes, subject, id, all, &trail, to: &found)
       note(header, records)
     }
     if newestFirst { found.reverse() }
@@ -216,7 +238,8 @@ extension SearchSubject {
 
   /// Whether an event matches.
   fileprivate func matches(
-    _ record: Record, _ sequence: EventSequence, in records: borrowing RawSpan
+    _ record: Record, _ sequence: EventSequence, _ trail: inout AccountTrail,
+    in records: borrowing RawSpan
   ) -> Bool {
     switch self {
     case .sequence(let wanted): return sequence == wanted
@@ -226,7 +249,8 @@ extension SearchSubject {
     case .id(let id):
       return (try? ClientRecord(record, in: records))?.has(id, in: records) ?? false
     case .account(let name):
-      return (try? ClientRecord(record, in: records))?.concerns(name, in: records) ?? false
+      guard let client = try? ClientRecord(record, in: records) else { return false }
+      return trail.follows(client, record, of: name, in: records)
     }
   }
 }
@@ -235,23 +259,24 @@ extension Batch {
   /// Appends the matching events of a stretch.
   fileprivate func append(
     _ subject: SearchSubject, _ segment: SegmentID, _ stretch: ClosedRange<EventSequence>,
-    to found: inout [FoundEvent]
+    _ trail: inout AccountTrail, to found: inout [FoundEvent]
   ) {
     let bytes = records
-    FoundEvent.append(header, bytes.span.bytes, subject, segment, stretch, to: &found)
+    FoundEvent.append(header, bytes.span.bytes, subject, segment, stretch, &trail, to: &found)
   }
 }
 
 extension FoundEvent {
   fileprivate static func append(
     _ header: BatchHeader, _ records: borrowing RawSpan, _ subject: SearchSubject,
-    _ segment: SegmentID, _ stretch: ClosedRange<EventSequence>, to found: inout [FoundEvent]
+    _ segment: SegmentID, _ stretch: ClosedRange<EventSequence>, _ trail: inout AccountTrail,
+    to found: inout [FoundEvent]
   ) {
     var cursor = RecordCursor(records)
     var sequence = header.firstSequence
     while let record = try? cursor.next(in: records) {
       defer { sequence = sequence.next }
-      guard stretch.contains(sequence), subject.matches(record, sequence, in: records),
+      guard stretch.contains(sequence), subject.matches(record, sequence, &trail, in: records),
         let stamp = try? record.stamp(in: records)
       else { continue }
       let bytes = records.extracting(record.bytes).withUnsafeBytes { [UInt8]($0) }

@@ -87,6 +87,13 @@ extension EndToEnd {
           } == rows)
         let types = try audit("timeline", "--account", "fees").map { $0.words("operation_type") }
         #expect(types == ["payment", "refund"])
+        func found(_ options: String...) throws -> [String] {
+          try run("syncpay-audit", ["find", copies[0], "--format", "json"] + options).output
+            .split(separator: "\n").compactMap { try JSON(String($0))["transaction_id"].string }
+        }
+        #expect(try found("--account", "bank") == ["in", "r"])
+        #expect(
+          try found("--account", "ann", "--newest-first", "--limit", "4") == ["x", "v", "s", "r"])
         let postings = try audit("ledger", "--account", "shop").filter {
           $0["other_party"] != .null
         }
