@@ -27,7 +27,9 @@ struct LedgerAndModel: ~Copyable {
     defer { log?.append(bytes) }
     let events = model.events[first...]
     var outcomes: [Outcome] = []
-    ledger.listsEntries = true
+    // The fast loop keeps its entries in another way while they are listed.
+    let listsEntries = first % 3 > 0 || first < 100
+    ledger.listsEntries = listsEntries
     let batch = BatchContext(
       firstSequence: ledger.lastSequence.next, count: UInt64(events.count),
       hash: Digest256Hasher.digest(bytes.span.bytes), stamp: now, startsSegment: startsSegment)
@@ -42,7 +44,8 @@ struct LedgerAndModel: ~Copyable {
           || outcome.movedMinorUnits.map { Int128($0) == event.lines[1].change } ?? true)
       if !isSame { return "seed \(seed), event \(place + 1): \(outcome) is not \(event)" }
     }
-    let isSame = ledger.entries.map { ModelLedger.Line($0.entry) } == events.flatMap(\.lines)
+    let isSame =
+      !listsEntries || ledger.entries.map { ModelLedger.Line($0.entry) } == events.flatMap(\.lines)
     return isSame ? nil : "seed \(seed): the entries from event \(first + 1) on differ"
   }
 

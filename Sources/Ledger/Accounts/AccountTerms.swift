@@ -31,7 +31,7 @@ package enum AccountStatus: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 
 /// What `open_account` and `change_account` set. An account that a payment opened has the defaults.
 package struct AccountTerms: Hashable, Sendable, BitwiseCopyable {
-  // The limits are stored in parts, so that an account takes little memory.
+  // The limits are stored in parts, so that an account fits two cache lines.
   private var floorUnits: Int64 = 0
   private var ceilingUnits: Int64 = 0
   /// 1 after opening; each applied change adds 1.

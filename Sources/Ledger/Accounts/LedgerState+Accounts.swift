@@ -14,7 +14,7 @@ package struct AccountTotal: Hashable, Sendable {
 extension LedgerState {
   /// The state of an account; nil if it does not exist.
   package func state(of key: AccountKey) -> AccountState? {
-    accounts.find(key.name, key.currency).map { accounts.accounts[$0].state }
+    accounts.find(key.name, key.currency).map { accounts.state($0) }
   }
 
   /// The account with a number of ``entries``.
@@ -61,7 +61,7 @@ extension LedgerState {
           next = accounts.key(last)
           return false
         }
-        if isWanted { page.append((accounts.key(number), account.state)) }
+        if isWanted { page.append((accounts.key(number), accounts.state(number))) }
         (visitedCount, last) = (visitedCount + 1, number)
         return true
       }
@@ -79,7 +79,7 @@ extension LedgerState {
       let place = partition(totals.count) { totals[$0].currency < currency }
       guard place < totals.count else { continue }
       totals[place].accountCount += 1
-      totals[place].sums.add(accounts.accounts[number].state.sums)
+      totals[place].sums.add(accounts.state(number).sums)
     }
     return totals.filter { $0.accountCount > 0 }
   }

@@ -90,7 +90,7 @@ package struct Overlay: Sendable {
     }
     let number = ledger.accounts.find(key.name, key.currency)
     var slot = Slot(key: key, number: number)
-    if let number { slot.state = ledger.accounts.accounts[number].state }
+    if let number { slot.state = ledger.accounts.state(number) }
     slots.append(slot)
     return slots.count - 1
   }
@@ -234,7 +234,7 @@ extension LedgerState {
     for slot in overlay.opened { _ = accounts.open(overlay.slots[slot].key) }
     for slot in overlay.slots {
       if let number = slot.number, let state = slot.state {
-        accounts.accounts[number].state = state
+        accounts.set(state, of: number)
       }
     }
     for facts in overlay.steps {

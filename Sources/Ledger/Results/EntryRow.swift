@@ -116,14 +116,14 @@ struct RowOutput {
   /// An entry as a little-endian word; nil unless both integers are below 2^28. Its length does not
   /// decide any branch: the processor could not predict it.
   @inline(__always)
-  static func shortEntry(lead: UInt64, _ entry: Entry) -> (word: UInt64, byteCount: Int)? {
+  static func shortEntry(lead: UInt64, _ minorUnits: Int64) -> (word: UInt64, byteCount: Int)? {
     func varint(_ value: UInt64) -> (word: UInt64, byteCount: Int) {
       let byteCount = ((70 &- (value | 1).leadingZeroBitCount) &* 37) &>> 8
       let halves = value & 0x3fff | (value & 0xfff_c000) &<< 2
       let bytes = halves & 0x7f_007f | (halves & 0x3f80_3f80) &<< 1
       return (bytes | 0x80_8080 &>> (32 &- 8 &* byteCount), byteCount)
     }
-    let units = UInt64(truncatingIfNeeded: entry.minorUnits)
+    let units = UInt64(truncatingIfNeeded: minorUnits)
     guard (lead | units) >> 28 == 0 else { return nil }
     let (first, second) = (varint(lead), varint(units))
     return (

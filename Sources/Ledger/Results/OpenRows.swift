@@ -42,26 +42,42 @@ struct OpenRows: ~Copyable {
   @inline(__always)
   func prefetchEnd(key: Int) { bytes.prefetch(tails[key].next) }
 
-  /// Adds an entry after all others with its key.
+  /// Adds the entry of a usual payment after all others with its key. Returns false, and adds
+  /// nothing, if it is long or needs a new row.
   @inline(__always)
+  mutating func addShort(
+    _ side: EntrySide, _ minorUnits: Int64, at sequence: EventSequence, key: Int
+  ) -> Bool {
+    let tail = tails[key]
+    let lead = RowOutput.lead(sequence.rawValue &- tail.sequence.rawValue, side)
+    guard tail.room > 8, let short = RowOutput.shortEntry(lead: lead, minorUnits) else {
+      return false
+    }
+    let target = UnsafeMutableRawPointer(mutating: bytes.start) + tail.next
+    target.storeBytes(of: short.word.littleEndian, as: UInt64.self)
+    advance(tail, by: short.byteCount, to: sequence, key: key)
+    return true
+  }
+
+  /// Adds any entry after all others with its key.
   mutating func add(_ entry: Entry, key: Int) {
     let tail = tails[key]
     let lead = RowOutput.lead(entry.sequence.rawValue &- tail.sequence.rawValue, entry.side)
+    let needed =
+      entry.step == nil ? RowOutput.byteCount(lead: lead, entry) : EntryRow.entryByteCountMax
+    guard needed < Int(tail.room) else { return beginRow(entry, key: key) }
     let target = UnsafeMutableRawPointer(mutating: bytes.start) + tail.next
-    let byteCount: Int
-    if entry.step == nil, tail.room > 8, let short = RowOutput.shortEntry(lead: lead, entry) {
-      target.storeBytes(of: short.word.littleEndian, as: UInt64.self)
-      byteCount = short.byteCount
-    } else {
-      let needed =
-        entry.step == nil ? RowOutput.byteCount(lead: lead, entry) : EntryRow.entryByteCountMax
-      guard needed < Int(tail.room) else { return beginRow(entry, key: key) }
-      var output = RowOutput(target)
-      output.entry(lead: lead, entry)
-      byteCount = output.next - target
-    }
+    var output = RowOutput(target)
+    output.entry(lead: lead, entry)
+    advance(tail, by: output.next - target, to: entry.sequence, key: key)
+  }
+
+  @inline(__always)
+  private mutating func advance(
+    _ tail: Tail, by byteCount: Int, to sequence: EventSequence, key: Int
+  ) {
     tails[key].next = tail.next &+ byteCount
-    tails[key].sequence = entry.sequence
+    tails[key].sequence = sequence
     tails[key].room = tail.room &- Int32(truncatingIfNeeded: byteCount)
   }
 

@@ -115,11 +115,11 @@ extension AccountTable {
     for number in 0..<count {
       let account = accounts[number]
       writer.bytes.removeAll(keepingCapacity: true)
-      writer.integer(account.state.sums.balance)
+      writer.integer(account.balance)
       writer.integer(account.currency.packed)
       writer.integer(UInt16(account.nameByteCount))
       writer.append(contentsOf: name(number))
-      account.state.encode(into: &writer)
+      state(number).encode(into: &writer)
       try pieces.append(writer.bytes, emit)
     }
     try pieces.finish(emit)

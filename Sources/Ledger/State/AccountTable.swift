@@ -6,7 +6,7 @@ struct AccountTable: ~Copyable {
   /// Most accounts a ledger can hold.
   static let countMax = 1 << 30
 
-  /// One account, in three cache lines. What finding it reads comes first.
+  /// One account without its held sums: two cache lines. What finding it reads comes first.
   struct Account: BitwiseCopyable {
     var nameHead: NameHead
     var currency: Currency
@@ -19,10 +19,21 @@ struct AccountTable: ~Copyable {
     var nameOffset: Int
     /// The name's hash in that collection.
     var nameKey: UInt64 = 0
-    var state: AccountState
+    var balance: Int128 = 0
+    var received: Int128 = 0
+    var entryCount: UInt64 = 0
+    var terms = AccountTerms()
+    var openHoldCount: UInt32 = 0
+  }
+
+  private struct HeldSums: BitwiseCopyable {
+    var incoming: Int128 = 0
+    var outgoing: Int128 = 0
   }
 
   var accounts: FlatStorage<Account>
+  /// By number. Only those of accounts with open holds count; later ones may be missing.
+  private var held = FlatStorage<HeldSums>()
   var names: FlatStorage<UInt8>
   /// Hash table: hash in the high half, account number + 1 in the low half. Zero marks an empty
   /// slot.
@@ -44,6 +55,7 @@ struct AccountTable: ~Copyable {
   func copy() -> AccountTable {
     var copy = AccountTable(hasher)
     copy.accounts = accounts.copy()
+    copy.held = held.copy()
     copy.names = names.copy()
     return copy
   }
@@ -85,7 +97,6 @@ struct AccountTable: ~Copyable {
   func prefetch(_ number: Int) {
     accounts.prefetch(number)
     accounts.prefetch(number, byteOffset: 64)
-    accounts.prefetch(number, byteOffset: 128)
   }
 
   /// The account's number, or the free slot for it.
@@ -135,7 +146,8 @@ struct AccountTable: ~Copyable {
     accounts.append(
       Account(
         nameHead: NameHead(name, in: bytes), currency: currency,
-        nameByteCount: UInt32(name.count), nameOffset: names.count, state: state))
+        nameByteCount: UInt32(name.count), nameOffset: names.count))
+    set(state, of: accounts.count - 1)
     names.append(name, of: bytes)
   }
 
@@ -176,7 +188,37 @@ struct AccountTable: ~Copyable {
   }
 
   @inline(__always)
-  func balance(_ number: Int) -> Int128 { accounts[number].state.sums.balance }
+  func balance(_ number: Int) -> Int128 { accounts[number].balance }
+
+  @inline(__always)
+  func state(_ number: Int) -> AccountState {
+    let account = accounts[number]
+    var state = AccountState()
+    (state.sums.balance, state.sums.received) = (account.balance, account.received)
+    (state.sums.entryCount, state.terms) = (account.entryCount, account.terms)
+    state.openHoldCount = account.openHoldCount
+    if account.openHoldCount > 0 {
+      (state.sums.heldIn, state.sums.heldOut) = (held[number].incoming, held[number].outgoing)
+    }
+    return state
+  }
+
+  mutating func set(_ state: AccountState, of number: Int) {
+    set(state.sums, of: number)
+    accounts[number].terms = state.terms
+    accounts[number].openHoldCount = state.openHoldCount
+    guard state.openHoldCount > 0 else { return }
+    while held.count <= number { held.append(HeldSums()) }
+    held[number] = HeldSums(incoming: state.sums.heldIn, outgoing: state.sums.heldOut)
+  }
+
+  /// Sets the sums that a payment changes.
+  @inline(__always)
+  mutating func set(_ sums: AccountSums, of number: Int) {
+    accounts[number].balance = sums.balance
+    accounts[number].received = sums.received
+    accounts[number].entryCount = sums.entryCount
+  }
 
   /// The bytes of the account's name. Valid until the next account is opened.
   func name(_ number: Int) -> UnsafeBufferPointer<UInt8> {

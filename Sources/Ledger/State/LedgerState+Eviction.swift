@@ -3,8 +3,8 @@ import Bytes
 extension LedgerState {
   /// The ledger as it is now, to be written on another thread while this one goes on.
   ///
-  /// Accounts are copied, 176 bytes and the name of each. Transactions and outcomes are shared. An
-  /// image finds no transaction by its id, and no account by its name.
+  /// Accounts are copied, 128 to 160 bytes and the name of each. Transactions and outcomes are
+  /// shared. An image finds no transaction by its id, and no account by its name.
   package func image() -> LedgerState { LedgerState(imageOf: self) }
 
   /// Transactions that may be removed from memory per applied event, so that no batch has to wait.

@@ -22,10 +22,10 @@ extension LedgerState {
       if event < prefetchEnd { prefetchAccounts(after: event) }
       let amount = event.pointee.amount
       let location = transactions.locate(event.pointee.key, at: event.pointee.position)
-      guard location.entry.isEmpty, accounts.accounts[sender].state.terms.status == .open,
-        accounts.accounts[receiver].state.terms.status == .open,
-        accounts.accounts[sender].state.floorAllows(amount, needsFunds: needsFunds),
-        accounts.accounts[receiver].state.ceilingAllows(amount) || ignoresCeilings
+      guard location.entry.isEmpty, accounts.accounts[sender].terms.status == .open,
+        accounts.accounts[receiver].terms.status == .open,
+        accounts.state(sender).floorAllows(amount, needsFunds: needsFunds),
+        accounts.state(receiver).ceilingAllows(amount) || ignoresCeilings
       else { break }
       let debited = post(.debit, amount, to: sender, sequence)
       let credited = post(.credit, amount, to: receiver, sequence)
@@ -72,10 +72,24 @@ extension LedgerState {
   private mutating func post(
     _ side: EntrySide, _ minorUnits: Int64, to account: Int, _ sequence: EventSequence
   ) -> Int128 {
-    accounts.accounts[account].state.sums.post(side, minorUnits)
-    let sums = accounts.accounts[account].state.sums
-    emit(Entry(sums: sums, sequence: sequence, minorUnits: minorUnits, side: side), of: account)
+    var sums = accounts.state(account).sums
+    sums.post(side, minorUnits)
+    accounts.set(sums, of: account)
+    if listsEntries
+      || results.isKept && !results.rows.addShort(side, minorUnits, at: sequence, key: account + 1)
+    {
+      emitLast(side, minorUnits, of: account, sequence)
+    }
     return sums.balance
+  }
+
+  /// Emits the entry of a payment that an account's sums have just taken.
+  @inline(never)
+  private mutating func emitLast(
+    _ side: EntrySide, _ minorUnits: Int64, of account: Int, _ sequence: EventSequence
+  ) {
+    let sums = accounts.state(account).sums
+    emit(Entry(sums: sums, sequence: sequence, minorUnits: minorUnits, side: side), of: account)
   }
 
   /// Hands an entry to those who keep them.
