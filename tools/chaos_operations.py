@@ -79,8 +79,9 @@ class Customer:
         self.note(top_up, "bank", self.wallet, amount)
         timeout, start = self.random.choice([None, None, 1, 2]), time.monotonic()
         hold = self.make({"type": "hold", **parties, "amount": amount, "timeout_seconds": timeout})
-        self.make(payment(self.wallet, self.shop, 1), "insufficient_funds")
-        if timeout and self.random.random() < 0.3:
+        if not timeout:
+            self.make(payment(self.wallet, self.shop, 1), "insufficient_funds")
+        elif self.random.random() < 0.3:
             time.sleep(timeout + self.random.uniform(-0.05, 0.05))
         ends = ("applied", "hold_expired") if timeout else ("applied",)
         if self.random.random() < 0.3:
