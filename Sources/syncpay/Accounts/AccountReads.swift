@@ -110,7 +110,8 @@ struct AccountsEntries: OperatorCommand {
     commandName: "entries", abstract: "List the entries of an account with its balances.",
     discussion: "With --format json: one object per entry, each on its own line.")
   static let columns = [
-    "number", "time", "transaction_id", "other_account", "amount", "balance", "reference",
+    "number", "time", "transaction_id", "type", "other_account", "amount", "balance", "available",
+    "reference",
   ]
 
   @OptionGroup var name: AccountName

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandKit
 import Foundation
+import JSONText
 import PlainText
 
 /// `syncpay group`.
@@ -86,6 +87,10 @@ struct GroupCommand: OperatorCommand {
       CommandFailure(.refused, "\(path.printable) \(reason); nothing was sent.")
     }
     var bytes: [UInt8] = []
+    func failure(_ error: JSONError, in part: ArraySlice<UInt8>) -> CommandFailure {
+      let line = bytes.prefix(part.startIndex + error.offset).count { $0 == 0x0a } + 1
+      return failure("is not JSON in line \(line): \(error.explanation)")
+    }
     do {
       let handle =
         path == "-" ? .standardInput : try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
@@ -97,15 +102,22 @@ struct GroupCommand: OperatorCommand {
     } catch { throw failure("cannot be read") }
     guard bytes.count <= Self.fileByteCountMax else { throw failure("has more than 1 MiB") }
     if bytes.starts(with: [0xef, 0xbb, 0xbf]) { bytes.removeFirst(3) }
-    do {
+    do throws(JSONError) {
       let whole = try JSONDocument(parsing: bytes)
       if whole["operations"] != nil { return whole }
       return ["operations": .array(whole.elements ?? [whole])]
     } catch {
       let lines = bytes.split { $0 == 0x0a || $0 == 0x0d }.filter { $0.contains { $0 > 0x20 } }
-      let objects = lines.compactMap { try? JSONDocument(parsing: Array($0)) }
-      guard objects.count == lines.count, !lines.isEmpty else {
-        throw failure("is not JSON in UTF-8 (\(error))")
+      // If the first line is a whole object, each line must be one.
+      guard let first = lines.first, (try? JSONDocument(parsing: Array(first)))?.members != nil
+      else {
+        throw failure(error, in: bytes[...])
+      }
+      var objects: [JSONDocument] = []
+      for line in lines {
+        do throws(JSONError) { objects.append(try JSONDocument(parsing: Array(line))) } catch {
+          throw failure(error, in: line)
+        }
       }
       return ["operations": .array(objects)]
     }

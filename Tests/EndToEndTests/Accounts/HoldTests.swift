@@ -32,6 +32,8 @@ extension EndToEnd {
         for (path, body) in requests {
           let dry = try other.send("POST \(path)?dry_run=true", body).json
           let first = try node.send("POST \(path)", body).json
+          // Otherwise that node may log the repetition, and the reports would list it.
+          try cluster.waitForAgreement()
           let again = try other.send("POST \(path)", body).json
           #expect(
             again["duplicate"].bool == true
@@ -137,6 +139,16 @@ extension EndToEnd {
             == "hold_expired"
         }
         #expect(try node.send("POST /v1/payments/p/refund", "").json.words("amount") == "5.00")
+      }
+    }
+
+    @Test func `a group from a file that is not JSON names the line, and sends nothing`() throws {
+      let path = NSTemporaryDirectory() + "syncpay-group-\(UUID().uuidString)"
+      defer { try? FileManager.default.removeItem(atPath: path) }
+      for text in ["{\"a\":1}\r\n\r\n{\"a\":1,}", "[\n\n{\"a\":1},]"] {
+        try text.write(toFile: path, atomically: true, encoding: .utf8)
+        let result = try run("syncpay", ["group", "--file", path])
+        #expect(result.status == 1 && "\(result)".contains("is not JSON in line 3"), "\(result)")
       }
     }
 
