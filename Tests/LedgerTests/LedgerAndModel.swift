@@ -14,6 +14,8 @@ struct LedgerAndModel: ~Copyable {
   let seed: UInt64
   /// The stamp of the next batch.
   var now = stamp()
+  /// Whether the next batch's entries are listed and compared. A node does not list them.
+  var listsEntries = true
 
   init(seed: UInt64, canary: LedgerCanary = []) {
     self.seed = seed
@@ -27,8 +29,6 @@ struct LedgerAndModel: ~Copyable {
     defer { log?.append(bytes) }
     let events = model.events[first...]
     var outcomes: [Outcome] = []
-    // The fast loop keeps its entries in another way while they are listed.
-    let listsEntries = first % 3 > 0 || first < 100
     ledger.listsEntries = listsEntries
     let batch = BatchContext(
       firstSequence: ledger.lastSequence.next, count: UInt64(events.count),

@@ -86,19 +86,37 @@ func operation(
   func `random operations agree with the model`(seed: UInt64) throws {
     var pair = LedgerAndModel(seed: seed)
     var batches = RandomBatches(seed: seed)
+    while pair.model.events.count < 15_000 { try pair.apply(try batches.next()) }
+    try pair.compare()
+    let missing = Set(OutcomeCode.allCases).subtracting(pair.model.events.map(\.code))
+    #expect(
+      missing
+        == Self.referringCodes.union([
+          .balanceOverflow, .sameAccount, .exponentMismatch, .accountsFull,
+        ]))
+  }
+
+  /// The outcomes that need a hold or a refund.
+  private static let referringCodes: Set<OutcomeCode> = [
+    .holdUnknown, .holdCaptured, .holdVoided, .holdExpired, .amountTooPrecise, .aboveHold,
+    .paymentUnknown, .aboveRefundable, .holdsFull, .holdsOpen,
+  ]
+
+  @Test(arguments: [1, 2, 3] as [UInt64])
+  func `random holds, groups and refunds agree with the model`(seed: UInt64) throws {
+    var pair = LedgerAndModel(seed: seed)
+    var batches = RandomBatches(seed: seed)
     let log = LoggedRecords()
     pair.log = log
-    _ = pair.ledger.keep(newest: 100_000, past: log, ids: IDFilesInMemory())
+    pair.ledger.readOriginals(from: log)
     while pair.model.events.count < 15_000 {
       batches.refers = pair.model.events.count > 7_000
       try pair.apply(try batches.next() + pair.passTime(using: &batches.random))
     }
     try pair.compare()
-    let missing = Set(OutcomeCode.allCases).subtracting(pair.model.events.map(\.code))
-    let rare: Set<OutcomeCode> = [
-      .exponentMismatch, .accountClosed, .holdsFull, .holdsOpen, .amountTooPrecise,
-    ]
-    #expect(missing.subtracting(rare) == [.balanceOverflow, .sameAccount, .accountsFull])
+    // The tables of `HoldTests` have these three.
+    let missing = Self.referringCodes.subtracting(pair.model.events.map(\.code))
+    #expect(missing.isSubset(of: [.holdsFull, .holdsOpen, .amountTooPrecise]))
   }
 
   @Test func `the model finds a fast loop that ignores ceilings`() throws {

@@ -13,6 +13,8 @@ import Testing
   ) throws {
     while pair.model.events.count < count {
       let starts = Int.random(in: 0..<segmentOdds, using: &batches.random) == 0
+      // The fast loop writes its rows in another way while it lists no entries.
+      pair.listsEntries = pair.model.events.count % 3 > 0
       let expiries = batches.refers ? pair.passTime(using: &batches.random) : []
       try pair.apply(try batches.next(countMax: batchCountMax) + expiries, startsSegment: starts)
     }

@@ -174,7 +174,7 @@ extension LedgerState {
     return Outcome(moved: overlay.entries[0].entry.statedUnits)
   }
 
-  /// Tells an overlay the scope and the originals of an operation of the batch.
+  /// Sets an overlay's scope and originals to those of an operation of the batch.
   private func introduce(
     _ operation: ClientOperation, to overlay: inout Overlay, in records: borrowing RawSpan
   ) {

@@ -133,10 +133,10 @@ struct AnswerText {
       json.key("reference")
       json.string(utf8: reference)
     }
-    if let (step, place) = record.step.map({ ($0, record.stepPlace) }) {
+    if let step = record.step {
       step.write(to: &json)
       json.key("step")
-      json.integer(place)
+      json.integer(record.stepPlace)
     }
     if let principal = record.principal {
       json.key("principal")
