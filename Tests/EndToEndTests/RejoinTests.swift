@@ -152,6 +152,8 @@ extension EndToEnd {
               .json["committed", "index"].integer == last
           }
         }
+        // Otherwise the last two may elect a leader, and the earlier hard state has too low a term.
+        for node in cluster.nodes { try node.pause() }
         for node in cluster.nodes { node.kill() }
         // The intact node has the last batch, and does not know that it is committed.
         try earlier.write(to: hardState)
