@@ -133,6 +133,67 @@ import Testing
     try pair.compare()
   }
 
+  /// A ledger that keeps few ids, and has these results.
+  private func forgetfulPair(_ results: IDFilesInMemory) throws -> LedgerAndModel {
+    var pair = LedgerAndModel(seed: 1)
+    let log = LoggedRecords()
+    pair.log = log
+    _ = pair.ledger.keepResults(in: results)
+    _ = pair.ledger.keep(newest: 1, past: log, ids: IDFilesInMemory())
+    try pair.apply(try bytes([Self.pay("za", "100"), Self.set("a", "'floor':0")], from: 0))
+    return pair
+  }
+
+  /// Applies other payments until nothing that has ended is in memory.
+  private func forget(_ pair: inout LedgerAndModel) throws {
+    for _ in 0..<4 {
+      let others = Array(repeating: Self.pay("uv", "1"), count: 20)
+      try pair.apply(try bytes(others, from: 1000 + pair.model.events.count), startsSegment: true)
+    }
+    let (count, openCount) = (pair.ledger.recentStepCount, pair.model.openHolds.count)
+    try #require(count == openCount)
+  }
+
+  @Test(arguments: stories.keys.sorted())
+  func `the rules decide the same when ended steps have left memory`(story: String) throws {
+    var pair = try forgetfulPair(IDFilesInMemory())
+    for (place, (request, code, _, _)) in try #require(Self.stories[story]).enumerated() {
+      try pair.apply(try bytes([request], from: place + 2))
+      #expect(pair.model.events.last?.code == code, "\(place + 2): \(request)")
+      try forget(&pair)
+    }
+    try pair.compare()
+  }
+
+  @Test func `a payment that was refunded in a hundred segments takes few reads`() throws {
+    let results = IDFilesInMemory()
+    var pair = try forgetfulPair(results)
+    for number in 2..<103 {
+      let before = results.readCount
+      try pair.apply(try bytes([Self.refund(0, ",'amount':1")], from: number))
+      #expect(pair.model.events.last?.code == (number < 102 ? .applied : .aboveRefundable))
+      #expect(results.readCount - before < 50)
+      try forget(&pair)
+    }
+  }
+
+  @Test(arguments: [true, false])
+  func `damaged or missing results stop the ledger, and decide nothing`(isMissing: Bool) throws {
+    let results = IDFilesInMemory()
+    var pair = try forgetfulPair(results)
+    try pair.apply(try bytes([Self.hold("ab", "5"), Self.void(2)], from: 2))
+    try forget(&pair)
+    let first = try #require(results.ranges().min { $0.lowerBound < $1.lowerBound })
+    if isMissing { results.remove(first) } else { results.change(first) { $0[4096 + 9] ^= 1 } }
+    let (again, last) = (try bytes([Self.void(2)], from: 4), pair.ledger.lastSequence)
+    let batch = BatchContext(firstSequence: last.next, count: 1, hash: .zero, stamp: pair.now)
+    var failure: LedgerError?
+    for _ in 0..<20 where failure != .idFileUnreadable {
+      do { try pair.ledger.prepare(batch, records: again.span.bytes) } catch { failure = error }
+    }
+    #expect(failure == .idFileUnreadable)
+  }
+
   @Test(arguments: stories.keys.sorted())
   func `a dry run and one batch decide the same`(story: String) throws {
     var pair = try pair()

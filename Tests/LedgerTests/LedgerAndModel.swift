@@ -88,6 +88,12 @@ struct LedgerAndModel: ~Copyable {
     #expect(
       open.holds.reduce(0) { $0 + Int128($1.facts.remainingUnits) }
         == totals.reduce(0) { $0 + $1.sums.heldOut })
+    let archive = ledger.stepArchive
+    for (id, step) in model.steps {
+      let facts = try archive.facts(of: id.sequence).first { $0.id == id }
+      try #require(Int128(facts?.usedUnits ?? 0) == step.used, "seed \(seed), \(id.sequence)")
+      try #require(facts?.state ?? .open == step.state, "seed \(seed), \(id.sequence)")
+    }
     let movements = model.events.flatMap(\.lines).count { $0.type.movesMoney }
     #expect(ledger.movementCount == movements / 2)
     for event in model.events {

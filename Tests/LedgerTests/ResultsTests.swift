@@ -94,6 +94,8 @@ import Testing
     let codes = Set(pair.model.events.map(\.code))
     #expect(codes.isSuperset(of: [.holdCaptured, .holdVoided, .holdExpired, .aboveRefundable]))
     let oldCount = pair.ledger.oldTransactionCount
+    let stepCount = pair.ledger.recentStepCount - pair.model.openHolds.count
+    #expect(segmentOdds > 3 || stepCount < 200)
     #expect(isKept && oldCount > count / 2 && !files.ranges().isEmpty)
   }
 
@@ -125,15 +127,19 @@ import Testing
     }
   }
 
-  @Test func `the files are equal under any table seed, and after a snapshot`() throws {
+  @Test func `the files are equal under any table seed and memory, and after a snapshot`() throws {
     let all = try [(1, false), (2, true)].map { (seed: UInt64, restarts: Bool) in
       let files = IDFilesInMemory()
       var pair = pair(seed: seed, files)
       var batches = RandomBatches(seed: 7)
+      let (log, ids) = (LoggedRecords(), IDFilesInMemory())
+      (pair.log, batches.refers) = (log, true)
+      _ = pair.ledger.keep(newest: restarts ? 50 : 10_000, past: log, ids: ids)
       try fill(&pair, &batches, to: 3_000, segmentOdds: 40)
       if restarts {
         pair.ledger = try LedgerState(pieces: pair.ledger.pieces())
         _ = pair.ledger.keepResults(in: files)
+        _ = pair.ledger.keep(newest: 50, past: log, ids: ids)
       }
       try fill(&pair, &batches, to: 6_000, segmentOdds: 40)
       return contents(files)

@@ -75,7 +75,7 @@ struct LedgerCheck: ~Copyable {
     self.state = state
     self.results = results
     (self.directory, self.marking, self.complete) = (directory, marking, complete)
-    if let results { _ = self.state.keepResults(in: results) }
+    if let results { _ = self.state.keepResults(in: results, isReadable: false) }
   }
 
   /// The ledger's digest.
@@ -152,7 +152,7 @@ struct LedgerCheck: ~Copyable {
   /// fails.
   private mutating func rebuildWithAllIDs() throws(LogError) -> LogFault? {
     state = complete()
-    if let results { _ = state.keepResults(in: results) }
+    if let results { _ = state.keepResults(in: results, isReadable: false) }
     membersReference = nil
     var part = ReadPart()
     for (segment, last) in applied {

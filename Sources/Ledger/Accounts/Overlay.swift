@@ -108,9 +108,11 @@ package struct Overlay: Sendable {
     return number
   }
 
-  /// The facts of a step, with the changes.
-  func facts(of id: StepID, over ledger: borrowing LedgerState) -> StepFacts? {
-    steps.last { $0.id == id } ?? ledger.steps[id]
+  /// The facts of an original or of its member, with the changes.
+  func facts(of original: Original, member: Int?, over ledger: borrowing LedgerState) -> StepFacts?
+  {
+    let id = StepID(original.sequence, member: member)
+    return steps.last { $0.id == id } ?? ledger.steps[id] ?? original.steps.first { $0.id == id }
   }
 
   /// The entries from a position on, with their accounts.
@@ -237,10 +239,7 @@ extension LedgerState {
         accounts.set(state, of: number)
       }
     }
-    for facts in overlay.steps {
-      steps.set(facts)
-      if facts.state != .open { endedHoldCounts[facts.state, default: 0] += 1 }
-    }
+    if !overlay.steps.isEmpty { commit(overlay.steps, of: overlay.sequence) }
     if results.isKept { results.rows.reserve(keyCount: accounts.count + 1) }
     for (slot, entry) in overlay.entries {
       emit(entry, of: overlay.number(of: slot))

@@ -39,13 +39,25 @@ package struct OldTransactionFiles: Sendable {
       let candidate = step == 0 ? first : step <= first ? step - 1 : step
       for event in try events(in: files[candidate], at: position) where event.sequence <= through {
         // The file has only a part of the id.
-        guard let found = try history.find(id, at: event.sequence) else { continue }
+        guard event.code != .noted, let found = try history.find(id, at: event.sequence) else {
+          continue
+        }
         place = candidate
         return TransactionEntry(
           key: key, fingerprint: found.fingerprint, sequence: event.sequence, code: event.code)
       }
     }
     return .empty
+  }
+
+  /// The events that may have added the key of a step.
+  func events(of key: TransactionKey) throws(TransactionHistoryError) -> [EventSequence] {
+    let position = key.position(seed: seed)
+    guard IDFilterView(filter).contains(position) else { return [] }
+    let found = try files.map { file throws(TransactionHistoryError) in
+      try events(in: file, at: position)
+    }
+    return found.joined().filter { $0.code == .noted }.map(\.sequence)
   }
 
   private func events(

@@ -86,8 +86,8 @@ extension Overlay {
   mutating func openHold(
     _ name: StepName, over ledger: borrowing LedgerState
   ) throws(Rejection) -> (hold: StepFacts, parties: (sender: Int, receiver: Int)) {
-    guard let sequence = originals[name.id]?.sequence,
-      let hold = facts(of: StepID(sequence, member: name.member), over: ledger), hold.type == .hold
+    guard let original = originals[name.id],
+      let hold = facts(of: original, member: name.member, over: ledger), hold.type == .hold
     else { throw Rejection(.holdUnknown) }
     let parties = parties(of: hold, over: ledger)
     let names = (slots[parties.sender].key.name, slots[parties.receiver].key.name)

@@ -62,7 +62,9 @@ extension RefundOperation: OperationContent {
   {
     guard let original = overlay.originals[payment.id] else { return [] }
     let id = StepID(original.sequence, member: payment.member)
-    if let facts = overlay.facts(of: id, over: ledger) { return facts.type == .hold ? [] : [facts] }
+    if let facts = overlay.facts(of: original, member: id.member, over: ledger) {
+      return facts.type == .hold ? [] : [facts]
+    }
     guard payment.member == nil else { return [] }
     if let stated = original.payment {
       let slots = stated.accounts.map { overlay.slot($0, over: ledger) }
@@ -74,7 +76,7 @@ extension RefundOperation: OperationContent {
     }
     guard amount == nil else { return [] }
     return (0..<GroupOperation.memberCountMax)
-      .compactMap { overlay.facts(of: StepID(original.sequence, member: $0), over: ledger) }
+      .compactMap { overlay.facts(of: original, member: $0, over: ledger) }
       .filter { $0.type != .hold }
   }
 

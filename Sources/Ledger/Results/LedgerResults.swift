@@ -37,6 +37,11 @@ struct LedgerResults: ~Copyable {
     return copy
   }
 
+  /// Number of the first segments that are all in files.
+  var writtenCount: Int {
+    unwritten.first { !$0.isWritten }.map { $0.facts.number - 1 } ?? sealed.count
+  }
+
   func links(of key: Int) -> SegmentLinks { key < links.count ? links[key] : SegmentLinks() }
 
   /// The rows of the open segment with a key. Valid until the next change.
@@ -79,7 +84,7 @@ struct LedgerResults: ~Copyable {
   }
 
   /// Ends the open segment, and begins to write its file. `digest`: the ledger's digest now.
-  mutating func endSegment(digest: Digest256) {
+  mutating func endSegment(digest: Digest256, steps: StepTable) {
     guard let storage, var times = stretches.first else { return }
     for stretch in stretches { times.join(stretch) }
     let number = sealed.count + 1
@@ -94,7 +99,9 @@ struct LedgerResults: ~Copyable {
     }
     let segment = SealedResults(
       SegmentFacts(number: number, times: times, digest: digest),
-      unwritten: UnwrittenResults(rows.takeBytes(), keys: keys, stretches: stretches))
+      unwritten: UnwrittenResults(
+        rows.takeBytes(), keys: keys, stretches: stretches,
+        steps: steps.parts(changedFrom: UInt32(number))))
     (stretches, rejectionSums) = ([], AccountSums())
     sealed.append(segment)
     unwritten.removeAll(where: \.isWritten)
@@ -115,21 +122,24 @@ struct LedgerResults: ~Copyable {
 }
 
 extension LedgerState {
-  /// From now on, keeps the results of every segment in `storage`.
+  /// From now on, keeps the results of every segment in `storage`. `isReadable`: whether that
+  /// returns what was written; otherwise ended steps stay in memory.
   ///
   /// Returns false if this ledger has events without results, or if files are missing. Then it must
   /// not be used: a replay makes them.
-  package mutating func keepResults(in storage: any DerivedFileStorage) -> Bool {
+  package mutating func keepResults(in storage: any DerivedFileStorage, isReadable: Bool = true)
+    -> Bool
+  {
     let (present, last) = (Set(storage.ranges()), results.stretches.last?.events.upperBound)
     guard last ?? results.sealed.last?.events.upperBound ?? .zero == lastSequence,
       results.sealed.allSatisfy({ present.contains($0.events) })
     else { return false }
-    results.storage = storage
+    (results.storage, evictsSteps) = (storage, isReadable)
     return true
   }
 
   /// Ends the results of the open segment, which the next batch would do by itself.
-  package mutating func endSegment() { results.endSegment(digest: digest) }
+  package mutating func endSegment() { results.endSegment(digest: digest, steps: steps) }
 
   /// The runs of stamps in the batch that was applied last; nil if this ledger keeps no results.
   package var lastStampRuns: [StampRun]? { results.isKept ? results.lastRuns : nil }

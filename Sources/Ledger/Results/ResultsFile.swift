@@ -18,12 +18,13 @@ struct ResultsFile {
   static let checkOffset = pageByteCount - 8
   /// "SPRESULT" as a little-endian word.
   private static let magic: UInt64 = 0x544c_5553_4552_5053
-  private static let version: UInt64 = 2
-  private static let trailerByteCount = 5 * 8
+  private static let version: UInt64 = 3
+  private static let trailerByteCount = 6 * 8
 
   private let file: any DerivedFile
   private let segment: SegmentFacts
-  private let pageCount: UInt64
+  /// The pages with steps. Those before them have rows.
+  private let stepPages: Range<UInt64>
   private let stretchCount: Int
 
   /// Opens the results of a segment. Throws if the file has others.
@@ -32,20 +33,20 @@ struct ResultsFile {
     let size = try file.size()
     guard size >= Self.trailerByteCount else { throw .damaged }
     let trailer = try file.bytes(at: size - UInt64(Self.trailerByteCount), Self.trailerByteCount)
-    let counts = trailer.withUnsafeBytes {
-      (
-        $0.loadUnaligned(fromByteOffset: 16, as: UInt64.self),
-        $0.loadUnaligned(fromByteOffset: 24, as: UInt32.self)
-      )
+    func word(_ number: Int) -> UInt64 {
+      UInt64(trailer.span.bytes.unsafeLoadUnaligned(fromByteOffset: 8 * number, as: UInt32.self))
     }
-    (pageCount, stretchCount) = (counts.0, Int(counts.1))
-    guard trailer == Self.trailer(of: segment, pageCount: pageCount, stretchCount: stretchCount)
+    (stepPages, stretchCount) = (word(2)..<word(2) + word(3), Int(word(4)))
+    guard trailer == Self.trailer(of: segment, stepPages: stepPages, stretchCount: stretchCount)
     else { throw .damaged }
   }
 
-  static func trailer(of segment: SegmentFacts, pageCount: UInt64, stretchCount: Int) -> [UInt8] {
+  static func trailer(
+    of segment: SegmentFacts, stepPages: Range<UInt64>, stretchCount: Int
+  ) -> [UInt8] {
     var writer = ByteWriter()
-    for word in [magic, version, pageCount, UInt64(stretchCount)] { writer.integer(word) }
+    let counts = [stepPages.lowerBound, UInt64(stepPages.count), UInt64(stretchCount)]
+    for word in [magic, version] + counts { writer.integer(word) }
     let check = segment.check(writer.bytes.span.bytes, part: .max)
     writer.integer(check)
     return writer.bytes
@@ -62,13 +63,13 @@ struct ResultsFile {
 
   /// Checks every part.
   func checkAll() throws(DerivedFileProblem) {
-    for page in 0..<pageCount { _ = try checked(part: page, count: Self.checkOffset) }
+    for page in 0..<stepPages.upperBound { _ = try checked(part: page, count: Self.checkOffset) }
     _ = try stretches()
   }
 
   /// The segment's stretches, in order.
   func stretches() throws(DerivedFileProblem) -> [TimeStretch] {
-    let bytes = try checked(part: pageCount, count: stretchCount * TimeStretch.byteCount)
+    let bytes = try checked(part: stepPages.upperBound, count: stretchCount * TimeStretch.byteCount)
     var (reader, stretches) = (ByteReader(0..<bytes.count), [TimeStretch]())
     do throws(DecodeError) {
       for _ in 0..<stretchCount {
@@ -81,6 +82,7 @@ struct ResultsFile {
   /// Finds a row by bisection over the pages.
   func row(key: Int, at position: EntryPosition) throws(DerivedFileProblem) -> RowLookup {
     // The number of pages whose first row is at or before the place that is searched.
+    let pageCount = stepPages.lowerBound
     var pages = 0..<pageCount
     while !pages.isEmpty {
       let middle = pages.lowerBound + UInt64(pages.count / 2)
@@ -106,6 +108,37 @@ struct ResultsFile {
       }
     }
     return result
+  }
+
+  /// The facts of an event's steps, found by bisection over their pages.
+  func steps(
+    of sequence: EventSequence, accountCount: Int
+  ) throws(DerivedFileProblem) -> [StepFacts] {
+    func steps(page: UInt64, countMax: Int = .max) throws(DerivedFileProblem) -> [StepFacts] {
+      let bytes = try checked(part: page, count: Self.checkOffset)
+      var (reader, steps) = (ByteReader(0..<Self.checkOffset), [StepFacts]())
+      do throws(DecodeError) {
+        while steps.count < countMax, try reader.isPresent(in: bytes.span.bytes) {
+          steps.append(
+            try StepFacts(from: &reader, in: bytes.span.bytes, accountCount: UInt64(accountCount)))
+        }
+      } catch { throw .damaged }
+      return steps
+    }
+    // The first page that begins with this event or a later one.
+    var pages = stepPages
+    while !pages.isEmpty {
+      let middle = pages.lowerBound + UInt64(pages.count / 2)
+      let isBefore = try steps(page: middle, countMax: 1).contains { $0.id.sequence < sequence }
+      pages = isBefore ? middle + 1..<pages.upperBound : pages.lowerBound..<middle
+    }
+    var found: [StepFacts] = []
+    for page in max(pages.lowerBound, stepPages.lowerBound + 1) - 1..<stepPages.upperBound {
+      let all = try steps(page: page)
+      found += all.filter { $0.id.sequence == sequence }
+      if all.last?.id.sequence ?? .zero > sequence { break }
+    }
+    return found
   }
 
   /// Calls `visit` with the key, the links, the head and the entries of each row of a page, until
@@ -237,15 +270,28 @@ struct ResultsWriter: ~Copyable {
     piece.bytes.removeAll(keepingCapacity: true)
   }
 
-  /// Writes the stretches and the trailer, and makes the file durable.
-  consuming func finish(_ stretches: [TimeStretch]) throws(DerivedFileProblem) {
+  /// Writes the steps, the stretches and the trailer, and makes the file durable.
+  consuming func finish(
+    _ steps: some Sequence<StepFacts>, _ stretches: [TimeStretch]
+  ) throws(DerivedFileProblem) {
     if lastKey >= 0 { finishPage() }
+    let rowPageCount = pageCount
+    var item = ByteWriter()
+    for facts in steps {
+      item.bytes.removeAll(keepingCapacity: true)
+      facts.store(into: &item)
+      // A zero ends the page.
+      if used + item.count >= ResultsFile.checkOffset { finishPage() }
+      UnsafeMutableRawBufferPointer(rebasing: page[used...]).copyBytes(from: item.bytes)
+      used += item.count
+    }
+    if used > 0 { finishPage() }
     var times = ByteWriter()
     for stretch in stretches { stretch.encode(into: &times) }
     times.bytes.withUnsafeBytes { append($0) }
     piece.append(
       contentsOf: ResultsFile.trailer(
-        of: segment, pageCount: pageCount, stretchCount: stretches.count))
+        of: segment, stepPages: rowPageCount..<pageCount, stretchCount: stretches.count))
     flush()
     if let failure { throw failure }
     try file.sync()

@@ -36,8 +36,14 @@ final class UnwrittenResults: @unchecked Sendable {
   /// Ascending.
   private let keys: [Key]
   let stretches: [TimeStretch]
+  /// The steps that changed in the segment, among others; ascending.
+  private let steps: [[StepFacts]]
 
-  init(_ bytes: consuming FlatStorage<UInt8>, keys: [Key], stretches: [TimeStretch]) {
+  init(
+    _ bytes: consuming FlatStorage<UInt8>, keys: [Key], stretches: [TimeStretch],
+    steps: [[StepFacts]]
+  ) {
+    self.steps = steps
     self.bytes = bytes
     self.keys = keys
     self.stretches = stretches
@@ -59,7 +65,7 @@ final class UnwrittenResults: @unchecked Sendable {
   func write(to file: any DerivedFile, of segment: SegmentFacts) throws(DerivedFileProblem) {
     var writer = ResultsWriter(file, of: segment)
     for key in keys { writer.write(key: key.key, key.links, rows(key)) }
-    try writer.finish(stretches)
+    try writer.finish(steps.joined().lazy.filter { $0.segment == segment.number }, stretches)
   }
 }
 
@@ -70,6 +76,7 @@ final class SealedResults: Sendable {
   private let unwritten: Mutex<UnwrittenResults?>
   /// Locked while the file is written.
   private let writing = Mutex(())
+  private let failureCount = Atomic(0)
 
   init(_ facts: SegmentFacts, unwritten: UnwrittenResults? = nil) {
     self.facts = facts
@@ -112,12 +119,28 @@ final class SealedResults: Sendable {
     return try read(storage) { file throws(DerivedFileProblem) in try file.stretches() }
   }
 
+  /// The facts of an event's steps at the end of this segment, if they changed in it.
+  /// Precondition: ``isWritten``.
+  func steps(
+    of sequence: EventSequence, accountCount: Int, in storage: any DerivedFileStorage
+  ) throws(DerivedFileProblem) -> [StepFacts] {
+    try read(storage) { file throws(DerivedFileProblem) in
+      try file.steps(of: sequence, accountCount: accountCount)
+    }
+  }
+
+  /// Whether so many reads in a row have failed that the file counts as damaged.
+  var isLost: Bool { failureCount.load(ordering: .relaxed) > 8 }
+
   private func read<Value>(
     _ storage: any DerivedFileStorage, _ body: (ResultsFile) throws(DerivedFileProblem) -> Value
   ) throws(DerivedFileProblem) -> Value {
     do throws(DerivedFileProblem) {
-      return try body(ResultsFile(storage.open(events), of: facts))
+      let value = try body(ResultsFile(storage.open(events), of: facts))
+      failureCount.store(0, ordering: .relaxed)
+      return value
     } catch {
+      failureCount.add(1, ordering: .relaxed)
       // Without the file, the next start replays the segment and writes it again.
       if error == .damaged { storage.remove(events) }
       throw error

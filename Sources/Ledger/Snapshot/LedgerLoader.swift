@@ -158,8 +158,13 @@ extension TransactionTable {
       }
       let entry = TransactionEntry(at: offset, in: piece)
       let location = locate(entry.key, at: position(entry.key))
-      guard entry.isStorable, entry.sequence > last, entry.sequence <= head.lastSequence,
-        location.entry.isEmpty
+      // The keys of steps follow the id of their event.
+      let isKey = entry.codeNumber == OutcomeCode.noted.rawValue
+      guard
+        isKey
+          ? entry.sequence >= max(last, head.evictedThrough.next)
+          : entry.isStorable && entry.sequence > last,
+        entry.sequence <= head.lastSequence, location.entry.isEmpty
       else { throw .invalidField("ledger.entry", offset: offset) }
       insert(entry, at: location)
       last = entry.sequence

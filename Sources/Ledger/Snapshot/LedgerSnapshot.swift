@@ -4,7 +4,7 @@ import Bytes
 /// be checked and read separately.
 package enum LedgerSnapshot {
   /// The format version in the first piece.
-  static let version: UInt8 = 11
+  static let version: UInt8 = 12
   /// Most bytes of one piece.
   package static let pieceByteCountMax = 1 << 20
   /// Size of a piece's header: kind, zeros, and number of items.
@@ -121,7 +121,7 @@ extension LedgerSnapshotHead {
     guard accountCount <= UInt64(AccountTable.countMax),
       accountCount <= byteCount / UInt64(LedgerSnapshot.accountByteCountMin)
     else { throw .invalidField("ledger.accountCount", offset: 96) }
-    guard transactionCount <= counts.events,
+    guard transactionCount / UInt64(1 + StepArchive.keyCountMax) <= counts.events,
       transactionCount <= byteCount / UInt64(MemoryLayout<TransactionEntry>.stride)
     else { throw .invalidField("ledger.transactionCount", offset: 104) }
     guard evictedThrough <= lastSequence else {

@@ -8,7 +8,7 @@ extension StepTable {
     var writer = ByteWriter()
     pieces.start(.steps)
     for facts in parts.joined() {
-      writer.optional(facts) { $1.encode(into: &$0) }
+      facts.store(into: &writer)
       try pieces.append(writer.bytes, emit)
       writer.bytes.removeAll(keepingCapacity: true)
     }

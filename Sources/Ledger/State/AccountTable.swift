@@ -26,7 +26,7 @@ struct AccountTable: ~Copyable {
     var openHoldCount: UInt32 = 0
   }
 
-  private struct HeldSums: BitwiseCopyable {
+  struct HeldSums: BitwiseCopyable {
     var incoming: Int128 = 0
     var outgoing: Int128 = 0
   }

@@ -113,14 +113,17 @@ extension LedgerState {
       transactions.recent.count(through: past.searchableThrough), transactions.count - recentCount,
       first + (reportFileCount ?? Self.fileTransactionCountMax))
     guard last - first >= minimumForFile else { return }
-    old.write(transactions.recent, first..<last, seed: transactions.seed)
+    let end = transactions.recent.count(through: transactions.recent.entry(at: last - 1).sequence)
+    old.write(transactions.recent, first..<end, seed: transactions.seed)
   }
 
-  /// Removes up to `countMax` of the oldest transactions from memory, none after event `last`.
+  /// Removes about `countMax` of the oldest transactions from memory, none after event `last`. All
+  /// entries of one event go together.
   private mutating func evict(_ countMax: Int, through last: EventSequence) {
     var (left, ids) = (countMax, old.evictedIDs)
-    while left > 0 {
-      let evicted = transactions.recent.oldest.prefix(left).prefix { $0.sequence <= last }
+    while true {
+      let (oldest, end) = (transactions.recent.oldest, left > 0 ? last : old.evictedThrough)
+      let evicted = oldest.prefix(max(left, 1)).prefix { $0.sequence <= end }
       guard let newest = evicted.last else { break }
       for entry in evicted { ids.insert(entry.key) }
       old.evictedThrough = newest.sequence

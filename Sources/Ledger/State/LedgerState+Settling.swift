@@ -139,7 +139,6 @@ extension LedgerState {
     var outcome = Outcome(.applied)
     do throws(Rejection) {
       try content(of: event, in: records).apply(to: &overlay, over: self)
-      commit(overlay)
       if kind == .payment {
         accumulator.mix(
           appliedWithSender: overlay.entries[0].entry.sums.balance,
@@ -152,12 +151,15 @@ extension LedgerState {
       outcome = Outcome(error)
       if results.isKept { results.add(error, at: sequence) }
     }
+    if earlier.isEmpty {
+      transactions.insert(
+        TransactionEntry(
+          key: event.key, fingerprint: event.fingerprint, sequence: sequence, code: outcome.code),
+        at: location)
+    }
+    // After the id, because it may add keys.
+    if outcome.code == .applied { commit(overlay) }
     spareOverlay = overlay
-    guard earlier.isEmpty else { return outcome }
-    transactions.insert(
-      TransactionEntry(
-        key: event.key, fingerprint: event.fingerprint, sequence: sequence, code: outcome.code),
-      at: location)
     return outcome
   }
 

@@ -52,6 +52,8 @@ package struct LedgerState: ~Copyable, Sendable {
   var accounts: AccountTable
   var bitmap = AppliedBitmap()
   var steps = StepTable()
+  /// Whether ended steps leave ``steps`` when their results and keys are in files.
+  var evictsSteps = false
   /// Number of holds that have ended since this ledger was created or loaded.
   var endedHoldCounts: [HoldState: UInt64] = [:]
   /// The time of the current or last batch.
@@ -228,6 +230,7 @@ package struct LedgerState: ~Copyable, Sendable {
     phase = .idle
     steps.tidy()
     age(decoded.count)
+    ageSteps(decoded.count)
   }
 
   /// Requests the places of the ids of the round of events from `first` on.

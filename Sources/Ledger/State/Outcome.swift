@@ -161,8 +161,8 @@ public enum LedgerError: Error, Hashable, Sendable {
   /// changed: the batch can be applied on another thread. Or the ledger has no such files: see
   /// `LedgerState.keep(onlyNewest:)`.
   case mustReadFiles
-  /// A file of old transaction ids is damaged. The next start of the node writes it again. Nothing
-  /// was changed.
+  /// A file of old ids or of results is damaged. The next start of the node writes it again.
+  /// Nothing was changed.
   case idFileUnreadable
   /// An earlier batch failed midway; rebuild this ledger from the log.
   case broken

@@ -38,13 +38,11 @@ package struct HoldCounts: Sendable {
 
 /// Reading holds and refunded totals.
 extension LedgerState {
-  private func named(_ facts: StepFacts) -> NamedFacts {
+  /// Adds the accounts to the facts of a step.
+  package func named(_ facts: StepFacts) -> NamedFacts {
     NamedFacts(
       facts: facts, sender: accounts.key(facts.sender), receiver: accounts.key(facts.receiver))
   }
-
-  /// The facts of a step. Nil also for a payment whose record states it, until it is refunded.
-  package func facts(of id: StepID) -> NamedFacts? { steps[id].map { named($0) } }
 
   /// Up to `limit` open holds after `cursor` whose sender or receiver passes `filter`, the oldest
   /// first. `next` is the cursor for the rest; nil at the end. A page may be short.

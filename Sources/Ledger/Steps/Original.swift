@@ -6,6 +6,8 @@ package struct Original: Sendable {
   let sequence: EventSequence
   /// Its record, if that is a payment and was read.
   var payment: PaymentOperation?
+  /// Its facts and those of its members, if some may have left the ledger's memory.
+  var steps: [StepFacts] = []
 }
 
 /// The id of an operation that another one refers to.
@@ -20,10 +22,11 @@ package struct OperationReference: Hashable, Sendable {
 package struct OriginalSearch: Sendable {
   fileprivate enum Place {
     case known(EventSequence)
-    case old(OldTransactionFiles?)
+    case old(OldTransactionFiles?, StepArchive)
   }
 
-  fileprivate let id: TransactionID
+  /// The id of the original.
+  package let id: TransactionID
   fileprivate let place: Place
   fileprivate let past: (any TransactionHistory)?
 
@@ -37,15 +40,17 @@ package struct OriginalSearch: Sendable {
   }
 
   private func run() throws(TransactionHistoryError) -> Original? {
-    let sequence: EventSequence
+    var original: Original
     switch place {
-    case .known(let known): sequence = known
-    case .old(let files):
+    case .known(let sequence): original = Original(sequence: sequence)
+    case .old(let files, let archive):
       guard case .applied(let found)? = try files?.search(for: id)?.lookup() else { return nil }
-      sequence = found
+      original = Original(sequence: found, steps: try archive.facts(of: found))
     }
-    guard let logged = try past?.find(id, at: sequence) else { throw .segment(.zero) }
-    return Original(sequence: sequence, payment: logged.payment)
+    guard original.steps.isEmpty else { return original }
+    guard let logged = try past?.find(id, at: original.sequence) else { throw .segment(.zero) }
+    original.payment = logged.payment
+    return original
   }
 }
 
@@ -61,7 +66,7 @@ extension LedgerState {
         if entry.isEmpty {
           guard old.evictedThrough > .zero, old.mayContain(key, at: position) else { continue }
           searches.append(
-            OriginalSearch(id: reference.id, place: .old(oldTransactions), past: past))
+            OriginalSearch(id: reference.id, place: .old(oldTransactions, stepArchive), past: past))
         } else if entry.code == .applied, reference.mayBePayment, !steps.has(entry.sequence) {
           searches.append(
             OriginalSearch(id: reference.id, place: .known(entry.sequence), past: past))

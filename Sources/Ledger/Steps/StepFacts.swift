@@ -40,6 +40,11 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
   package let type: StepType
   /// Of a hold.
   package internal(set) var state = HoldState.open
+  /// The number of the segment with its last change; 0 in a ledger without results, and for a
+  /// payment that only its record describes.
+  var segment: UInt32 = 0
+  /// In how many segments it has changed after that of its event (<doc:EndedSteps>).
+  var revision: UInt32 = 0
 
   init(_ type: StepType, id: StepID, sender: Int, receiver: Int, minorUnits: Int64) {
     (self.type, self.id, self.minorUnits) = (type, id, minorUnits)
@@ -63,7 +68,7 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
     deadline = Int64(clamping: Int128(latest) + Int128(timeoutSeconds) * 1_000_000_000)
   }
 
-  /// Appends all facts. HAZARD: the ledger's digest covers these bytes.
+  /// Appends all but ``segment`` and ``revision``. HAZARD: the ledger's digest covers these bytes.
   func encode(into writer: inout ByteWriter) {
     writer.integer(type.rawValue)
     for word in [id.rawValue, UInt64(sender), UInt64(receiver), UInt64(minorUnits)] {
@@ -77,21 +82,31 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
     writer.integer(deadline)
   }
 
-  /// Reads what ``encode(into:)`` wrote, in a ledger with `accountCount` accounts.
+  /// Appends it as in snapshots and results: u8 1, segment, revision, and ``encode(into:)``.
+  func store(into writer: inout ByteWriter) {
+    writer.integer(UInt8(1))
+    writer.varint(UInt64(segment))
+    writer.varint(UInt64(revision))
+    encode(into: &writer)
+  }
+
+  /// Reads what ``store(into:)`` wrote after its first byte, in a ledger with `accountCount`
+  /// accounts.
   init(
     from reader: inout ByteReader, in bytes: borrowing RawSpan, accountCount: UInt64
   ) throws(DecodeError) {
+    let (segment, revision) = (try reader.varint(in: bytes), try reader.varint(in: bytes))
     let number = try reader.choice(upTo: StepType.capture.rawValue, in: bytes)
     let id = StepID(rawValue: try reader.varint(in: bytes))
     let (sender, receiver) = (try reader.varint(in: bytes), try reader.varint(in: bytes))
     let (units, used) = (try reader.varint(in: bytes), try reader.varint(in: bytes))
     guard max(sender, receiver) < accountCount, used <= units, units <= UInt64(Int64.max),
-      id.member ?? 0 < GroupOperation.memberCountMax
+      id.member ?? 0 < GroupOperation.memberCountMax, max(segment, revision) <= UInt32.max
     else { throw .invalidField("ledger.step", offset: reader.offset) }
     self.init(
       StepType.allCases[Int(number)], id: id, sender: Int(sender), receiver: Int(receiver),
       minorUnits: Int64(units))
-    usedUnits = Int64(used)
+    (usedUnits, self.segment, self.revision) = (Int64(used), UInt32(segment), UInt32(revision))
     guard type == .hold else { return }
     state = HoldState.allCases[Int(try reader.choice(upTo: HoldState.expired.rawValue, in: bytes))]
     timeoutSeconds = try reader.integer(UInt32.self, in: bytes)

@@ -1,7 +1,7 @@
 import Bytes
 
-/// The facts of all holds and captures, of the payments whose records do not state them, and of
-/// those that were refunded.
+/// The facts of holds and captures, of the payments whose records do not state them, and of those
+/// that were refunded. A node keeps only those of open holds, and those that changed recently.
 struct StepTable: Sendable {
   /// The facts of 4,096 successive events. An image of the ledger shares it until it changes.
   private struct Chunk {
@@ -9,6 +9,10 @@ struct StepTable: Sendable {
     /// Ascending by id.
     var facts: [StepFacts] = []
     var openHoldCount = 0
+    /// At most the least ``StepFacts/segment`` of the facts that are no open holds.
+    var endedSegmentMin = UInt32.max
+    /// At least the greatest ``StepFacts/segment``.
+    var segmentMax: UInt32 = 0
 
     static func number(of id: StepID) -> UInt64 { id.sequence.rawValue >> 12 }
 
@@ -24,6 +28,8 @@ struct StepTable: Sendable {
   /// No earlier chunk has an open hold.
   private var firstOpenChunk: UInt64 = 0
   private(set) var openHoldCount = 0
+  /// All that ended up to this segment has been evicted.
+  private var evictedSegment: UInt32 = 0
   /// Number of the steps with an ``EntryStep`` that moved money.
   var movementCount: UInt64 = 0
 
@@ -53,8 +59,43 @@ struct StepTable: Sendable {
     first(from: StepID(sequence, member: nil))?.id.sequence == sequence
   }
 
+  /// The facts of an event and of its members, in order.
+  func all(of sequence: EventSequence) -> ArraySlice<StepFacts> {
+    let id = StepID(sequence, member: nil)
+    let place = chunkPlace(Chunk.number(of: id))
+    guard place < chunks.count else { return [] }
+    return chunks[place].facts[chunks[place].place(of: id)...].prefix { $0.id.sequence == sequence }
+  }
+
+  var isEmpty: Bool { chunks.isEmpty }
+
+  /// Number of facts.
+  var count: Int { chunks.reduce(0) { $0 + $1.facts.count } }
+
   /// All facts in the order of their ids, in parts.
   var parts: [[StepFacts]] { chunks.map(\.facts) }
+
+  /// The parts that have the facts which changed in a segment or later.
+  func parts(changedFrom segment: UInt32) -> [[StepFacts]] {
+    chunks.filter { $0.segmentMax >= segment }.map(\.facts)
+  }
+
+  /// Removes the facts that have not changed after a segment, except those of open holds. Stops
+  /// after `chunkCountMax` chunks; the next call goes on.
+  mutating func evict(through segment: UInt32, chunkCountMax: Int) {
+    guard segment > evictedSegment else { return }
+    let places = chunks.indices.filter { chunks[$0].endedSegmentMin <= segment }.prefix(
+      chunkCountMax)
+    for place in places.reversed() {
+      let kept = chunks[place].facts.filter { $0.isOpenHold || $0.segment > segment }
+      // A copy has no unused capacity.
+      chunks[place].facts = kept.map(\.self)
+      chunks[place].endedSegmentMin =
+        kept.lazy.filter { !$0.isOpenHold }.map(\.segment).min() ?? .max
+      if kept.isEmpty { chunks.remove(at: place) }
+    }
+    if places.count < chunkCountMax { evictedSegment = segment }
+  }
 
   /// Adds facts, or replaces those with their id.
   mutating func set(_ facts: StepFacts) {
@@ -74,7 +115,11 @@ struct StepTable: Sendable {
     let change = (facts.isOpenHold ? 1 : 0) - (old?.isOpenHold == true ? 1 : 0)
     chunks[place].openHoldCount += change
     openHoldCount += change
-    guard facts.isOpenHold else { return }
+    chunks[place].segmentMax = max(chunks[place].segmentMax, facts.segment)
+    guard facts.isOpenHold else {
+      chunks[place].endedSegmentMin = min(chunks[place].endedSegmentMin, facts.segment)
+      return
+    }
     if openHoldCount == 1 { firstOpenChunk = number }
     guard facts.timeoutSeconds > 0 else { return }
     if let deadline = facts.deadlineNanoseconds {

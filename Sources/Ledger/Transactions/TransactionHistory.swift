@@ -13,7 +13,7 @@ package enum TransactionHistoryError: Error, Hashable, Sendable {
   /// The segment of the log that begins at this index is damaged; zero if a read failed that may
   /// succeed later.
   case segment(LogIndex)
-  /// A file of old transaction ids is damaged. The next start of the node writes it again.
+  /// A file of old ids or of results is damaged. The next start of the node writes it again.
   case idFile(DerivedFileProblem)
 }
 

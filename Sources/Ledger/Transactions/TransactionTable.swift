@@ -47,7 +47,7 @@ struct TransactionKey: Equatable, BitwiseCopyable {
     self.isText = isText
   }
 
-  private init(text: borrowing RawSpan) {
+  init(text: borrowing RawSpan) {
     let digest = Digest256Hasher.digest(text)
     (high, low) = digest.withBytes {
       (

@@ -45,8 +45,11 @@ extension ModelLedger {
         return Violation("held sums are what open holds have", "\(node), \(total.currency.code)")
       }
     }
+    let archive = ledger.stepArchive
     for (id, step) in steps.sorted(by: { $0.key < $1.key }) {
-      let facts = ledger.facts(of: id)?.facts
+      // An unreadable file is the simulated disk's fault.
+      guard let all = try? archive.facts(of: id.sequence) else { continue }
+      let facts = all.first { $0.id == id }
       guard step.used <= step.amount, Int128(facts?.usedUnits ?? 0) == step.used,
         facts?.state ?? .open == step.state
       else {

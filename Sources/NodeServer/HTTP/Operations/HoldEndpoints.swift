@@ -40,8 +40,8 @@ extension Endpoint {
       throw .operationInDoubt(id)
     }
     guard case .applied(let sequence) = known,
-      let hold = try await node.withLedger({ $0.facts(of: StepID(sequence, member: member)) }),
-      hold.facts.type == .hold,
+      let facts = try await node.facts(of: sequence).first(where: { $0.id.member == member }),
+      facts.type == .hold, case let hold = try await node.withLedger({ $0.named(facts) }),
       request.party.covers(hold.sender.name) || request.party.covers(hold.receiver.name)
     else {
       throw HTTPProblem(
@@ -110,6 +110,12 @@ extension QueryText {
 }
 
 extension NodeResources {
+  /// See `StepArchive.facts(of:)`.
+  fileprivate func facts(of sequence: EventSequence) async throws(HTTPProblem) -> [StepFacts] {
+    let archive = try await withLedger { $0.stepArchive }
+    return try await readFiles(isLong: false) { _ in try archive.facts(of: sequence) }
+  }
+
   /// The operations that made holds, from the log.
   fileprivate func operations(of holds: [NamedFacts]) async throws(HTTPProblem) -> [ClientOperation]
   {
@@ -125,9 +131,10 @@ extension NodeResources {
   {
     let steps = settled.steps.filter { $0.entry.type == .payment || $0.entry.type == .capture }
     guard let first = steps.first else { return }
-    let refunded = try await withLedger { ledger in
-      steps.map { ledger.facts(of: StepID($0.entry.sequence, member: $0.entry.step?.member)) }
-    }.map { Int128($0?.facts.usedUnits ?? 0) }
+    let facts = try await facts(of: first.entry.sequence)
+    let refunded = steps.map { step in
+      Int128(facts.first { $0.id.member == step.entry.step?.member }?.usedUnits ?? 0)
+    }
     guard first.entry.step?.member != nil else {
       return json.member("refunded", refunded[0], first.sender.currency)
     }

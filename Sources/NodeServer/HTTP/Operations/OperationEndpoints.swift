@@ -267,15 +267,23 @@ extension NodeResources {
     }
   }
 
-  /// The originals of operations that only files describe.
-  private func originals(
-    of operations: [ClientOperation]
-  ) async throws(HTTPProblem) -> [TransactionID: Original] {
-    guard operations.contains(where: { !$0.content.references.isEmpty }) else { return [:] }
-    let searches = try await withLedger(isLong: operations.count > 64) {
-      $0.originalSearches(for: operations)
+  /// Rehearses operations, after reading the originals that only files describe. More may leave
+  /// memory meanwhile.
+  private func rehearsals(
+    of operations: [ClientOperation], known: [Precheck]? = nil
+  ) async throws(HTTPProblem) -> [Rehearsal] {
+    var (searched, originals) = (Set<TransactionID>(), [TransactionID: Original]())
+    while true {
+      let (searches, steps) = try await withLedger(isLong: operations.count > 64) {
+        [searched, originals] ledger in
+        let searches = ledger.originalSearches(for: operations).filter { !searched.contains($0.id) }
+        return (searches, ledger.rehearse(operations, known: known, originals: originals))
+      }
+      guard !searches.isEmpty else { return steps }
+      searched.formUnion(searches.map(\.id))
+      let found = try await readFiles(isLong: false) { _ in try OriginalSearch.run(searches) }
+      originals.merge(found) { $1 }
     }
-    return try await readFiles(isLong: false) { _ in try OriginalSearch.run(searches) }
   }
 
   /// What the operations would do now. Those with a known id get the answer of a repetition.
@@ -283,10 +291,7 @@ extension NodeResources {
     _ operations: [ClientOperation]
   ) async throws(HTTPProblem) -> [Result<SettledOperation, HTTPProblem>] {
     try await confirm(.linearizable)
-    let originals = try await originals(of: operations)
-    let steps = try await withLedger(isLong: operations.count > 64) {
-      $0.rehearse(operations, originals: originals)
-    }
+    let steps = try await rehearsals(of: operations)
     let isOld = steps.contains { if case .search = $0 { true } else { false } }
     var known = steps.map { if case .known(let known) = $0 { known } else { Precheck.new } }
     var last = steps
@@ -298,9 +303,7 @@ extension NodeResources {
           return try search.precheck(fingerprint: operation.fingerprint)
         }
       }
-      last = try await withLedger(isLong: true) { [known] in
-        $0.rehearse(operations, known: known, originals: originals)
-      }
+      last = try await rehearsals(of: operations, known: known)
     }
     let repeated = try await settled(
       known.compactMap { known -> DecidedOperation? in
