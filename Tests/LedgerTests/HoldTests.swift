@@ -62,6 +62,14 @@ import Testing
       (hold("ab", "5"), .applied, 70, 65), (capture(13, ",'final':false"), .applied, 65, 65),
       (capture(13), .holdCaptured, 65, 65),
     ],
+    "a tip above the hold, and a void after a part": [
+      (hold("ab", "60"), .applied, 100, 40),
+      (group(capture(2), pay("ab", "41")), .insufficientFunds, 100, 40),
+      (group(capture(2), pay("ab", "9")), .applied, 31, 31), (hold("ab", "30"), .applied, 31, 1),
+      (capture(5, ",'amount':10,'final':false"), .applied, 21, 1), (void(5), .applied, 21, 21),
+      (group(pay("ab", "22"), pay("ba", "22")), .insufficientFunds, 21, 21),
+      (group(pay("ba", "22"), pay("ab", "43"), pay("ba", "1")), .applied, 1, 1),
+    ],
     "states": [
       (hold("ab", "60"), .applied, 100, 40), (set("b", "'state':'closed'"), .holdsOpen, 100, 40),
       (set("b", "'state':'frozen'"), .applied, 100, 40), (capture(2), .accountFrozen, 100, 40),

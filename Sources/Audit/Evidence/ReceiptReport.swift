@@ -126,7 +126,9 @@ extension ReceiptReport: Report {
         ("currency", .text(draft.currency.code)),
       ]
     } else if let operation = event.operation {
-      cells.append(("transaction_id", .text(operation.id.text)))
+      cells += [
+        ("transaction_id", .text(operation.id.text)), ("request", .text(operation.content.text)),
+      ]
     }
     cells += [
       ("node", .number(stamp.node.rawValue)), ("time", .time(stamp.correctedNanoseconds)),
@@ -155,10 +157,12 @@ extension ReceiptReport: Report {
       ] + (provenance.map { ["provenance": $0] } ?? [:])
   }
 
-  /// The fields of a payment, or the id of another operation.
+  /// The fields of a payment, or a description of another operation.
   private var payment: JSONMembers {
     guard let draft = event.operation?.payment() else {
-      return event.operation.map { ["transaction_id": $0.id.text] } ?? [:]
+      return event.operation.map {
+        ["transaction_id": $0.id.text, "type": $0.typeName, "request": $0.content.text]
+      } ?? [:]
     }
     let stamp = event.stamp
     let amount = Amount.formatted(

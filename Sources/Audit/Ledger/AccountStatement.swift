@@ -59,6 +59,10 @@ struct AccountStatement {
       }
       let range = row.range
       try writer.line("Balance: \(money(range.certain)) \(currency.code)")
+      if range.hasHeld {
+        try writer.line(
+          "  held by open holds: \(money(range.heldOut)) out, \(money(range.heldIn)) in")
+      }
       if range.least != range.greatest {
         try writer.line(
           "  including the payments astride: at least \(money(range.least)), at most "

@@ -21,6 +21,10 @@ struct BalanceSheet {
     var positive: Int128 = 0
     /// Sum of all balances, in minor units. Zero in double entry.
     var sum: Int128 = 0
+    /// Sums of `held_in` and of `held_out`, in minor units. They are equal.
+    var held: (in: Int128, out: Int128) = (0, 0)
+
+    var isBalanced: Bool { sum == 0 && held.in == held.out }
   }
 
   /// The rows shown: those of all accounts, or of the requested one.
@@ -63,6 +67,7 @@ struct BalanceSheet {
       total.accountCount += 1
       total.positive += max(0, row.range.certain)
       total.sum += row.range.certain
+      total.held = (total.held.in + row.range.heldIn, total.held.out + row.range.heldOut)
       byCurrency[currency] = total
     }
     totals = byCurrency.values.sorted { $0.currency < $1.currency }
@@ -74,7 +79,7 @@ struct BalanceSheet {
     summary.paymentCount = paymentCount
     summary.astrideCount = past.astride.count
     summary.undatableCount = past.undatable.count
-    summary.isBalanced = totals.allSatisfy { $0.sum == 0 }
+    summary.isBalanced = totals.allSatisfy(\.isBalanced)
     return summary
   }
 
@@ -115,20 +120,25 @@ struct BalanceSheet {
   private var balances: ReportTable {
     let hasRange = past.astride.count > 0
     let hasUndatable = past.undatable.count > 0
+    let held = rows.contains(where: \.range.hasHeld) ? ["held in", "held out"] : []
+    let first: [(String, TextTable.Alignment)] =
+      [("account", .left), ("balance", .right), ("", .left)] + held.map { ($0, .right) }
+    let names = ["account", "balance", "currency"] + held
     var table = ReportTable(
-      [("account", .left), ("balance", .right), ("", .left)]
+      first
         + (hasRange ? [("least", .right), ("greatest", .right)] : [])
         + (hasUndatable
           ? [("least, time unknown too", .right), ("greatest, time unknown too", .right)] : []),
-      names: ["account", "balance", "currency"] + (hasRange ? ["least", "greatest"] : [])
+      names: names + (hasRange ? ["least", "greatest"] : [])
         + (hasUndatable ? ["least, time unknown too", "greatest, time unknown too"] : []),
       rows.map { row in
         func money(_ minorUnits: Int128) -> ReportCell { .money(minorUnits, row.key.currency) }
         let range = row.range
-        return [
-          .text(ReportText.safe(row.key.name)), money(range.certain),
-          .text(row.key.currency.code),
-        ] + (hasRange ? [money(range.least), money(range.greatest)] : [])
+        var cells = [
+          .text(ReportText.safe(row.key.name)), money(range.certain), .text(row.key.currency.code),
+        ]
+        if !held.isEmpty { cells += [money(range.heldIn), money(range.heldOut)] }
+        return cells + (hasRange ? [money(range.least), money(range.greatest)] : [])
           + (hasUndatable
             ? [money(range.leastWithUndatable), money(range.greatestWithUndatable)] : [])
       })
@@ -146,7 +156,7 @@ struct BalanceSheet {
         [
           .text(total.currency.code), .count(total.accountCount),
           .money(total.positive, total.currency), .money(total.sum, total.currency),
-          total.sum == 0 ? "balanced" : "NOT BALANCED",
+          total.isBalanced ? "balanced" : "NOT BALANCED",
         ]
       })
   }

@@ -27,7 +27,12 @@ struct AccountRange: Hashable, Sendable {
   var astride = PossibleChange()
   /// From the payments whose time no stamp proves.
   var undatable = PossibleChange()
+  /// What open holds have reserved for the account, and of its money. Zero at a time: a hold and
+  /// its end may lie on either side of that independently.
+  var heldIn: Int128 = 0
+  var heldOut: Int128 = 0
 
+  var hasHeld: Bool { heldIn != 0 || heldOut != 0 }
   /// The smallest possible balance, without the undatable payments.
   var least: Int128 { certain + astride.negative }
   /// The largest possible balance, without the undatable payments.
@@ -111,6 +116,14 @@ struct BalancesAtTime: Sendable {
     case .undatable: accounts[key, default: AccountRange()].undatable.take(entry.change)
     case .after: break
     }
+  }
+
+  /// Takes the held sums after an entry of any type, if the moment is an event that is not before
+  /// it.
+  mutating func takeHeld(after entry: Entry, of key: AccountKey) {
+    guard case .sequence(let last) = moment, entry.sequence <= last else { return }
+    accounts[key, default: AccountRange()].heldIn = entry.sums.heldIn
+    accounts[key, default: AccountRange()].heldOut = entry.sums.heldOut
   }
 
   /// Counts a payment that the whole log applied.
@@ -219,7 +232,7 @@ extension AccountRange {
       ExactNumber(minorUnits, decimals: currency.exponent)
     }
     let balance: JSONMembers = ["balance": money(certain)]
-    guard isTime else { return balance }
+    guard isTime else { return balance + ["held_in": money(heldIn), "held_out": money(heldOut)] }
     return balance
       + [
         "least": money(least), "greatest": money(greatest),

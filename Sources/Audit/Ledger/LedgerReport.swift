@@ -100,7 +100,12 @@ extension AgreedLog {
       }
       var made = rest.prefix { $0.entry.sequence == sequence }
       rest.removeFirst(made.count)
-      if made.first?.entry.step != nil { made.removeAll { !$0.entry.type.movesMoney } }
+      if made.first?.entry.step != nil {
+        for (number, entry) in made {
+          past.takeHeld(after: entry, of: ledger.account(number: number))
+        }
+        made.removeAll { !$0.entry.type.movesMoney }
+      }
       past.see(stamp, isAppliedPayment: !made.isEmpty)
       guard !made.isEmpty else { continue }
       let moment = PaymentMoment(stamp, batchStamp: header.stamp)
@@ -145,9 +150,11 @@ extension AgreedLog {
     let rows =
       isEnd
       ? whole.state.balances().map { balance in
-        BalanceSheet.Row(
-          key: AccountKey(name: balance.name, currency: balance.currency),
-          range: AccountRange(certain: balance.minorUnits))
+        let key = AccountKey(name: balance.name, currency: balance.currency)
+        let sums = whole.state.state(of: key)?.sums ?? AccountSums()
+        return BalanceSheet.Row(
+          key: key,
+          range: AccountRange(certain: sums.balance, heldIn: sums.heldIn, heldOut: sums.heldOut))
       } : past.sorted.map { BalanceSheet.Row(key: $0.key, range: $0.range) }
     let statement = statement(isPendingShown: options.includesUncommitted, of: options.account)
     let absence = options.account.flatMap { account -> String? in

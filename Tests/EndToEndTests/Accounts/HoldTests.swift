@@ -100,6 +100,11 @@ extension EndToEnd {
           $0["other_party"] != .null
         }
         #expect(postings.map { $0.words("balance") } == ["30.00", "28.00", "30.00", "0.00"])
+        let reserved = hold.words("sequence")
+        #expect(
+          try audit("ledger", "--at", "event:" + reserved)[0]["accounts"].array.map {
+            $0.words("account", "held_in", "held_out")
+          } == ["ann 0.00 40.00", "bank 0.00 0.00", "shop 40.00 0.00"])
         #expect(try !audit("verify").isEmpty && !audit("skew", "--effects", "raw").isEmpty)
         guard SecondReader.python != nil else { return }
         let second = try SecondReader.read(copies[0])
@@ -221,6 +226,19 @@ extension EndToEnd {
         #expect(try node.send("GET /v1/operations/v", key: rival).status == 200)
         #expect(try code("POST /v1/payments/c/refund", "r", payer) == "payment_unknown -")
         #expect(try code("POST /v1/payments/c/refund", "q", shop) == "role_missing -")
+
+        try node.send("POST /v1/holds", payment("i", "w/1", "s/1", "5"), key: payer)
+        func group(_ id: String, _ key: String, _ members: String...) throws -> String {
+          let body = Self.id(id, ",'operations':[\(members.joined(separator: ","))]")
+          return try node.send("POST /v1/groups", body, key: key).json.words("code", "member")
+        }
+        let (own, capture) = (Self.pay("r/1", "r/2", 1), "{'type':'capture','hold':'i'}")
+        #expect(try group("g1", rival, own, capture) == "hold_unknown 1")
+        #expect(try group("g2", rival, own, Self.pay("w/1", "r/1", 1)) == "account_not_allowed -")
+        #expect(try group("g3", shop, capture, Self.pay("s/1", "r/1", 1)) == "role_missing -")
+        #expect(
+          try group("g4", shop, capture, "{'type':'refund','payment':'c'}") == "payment_unknown 1")
+        #expect(try group("g5", shop, capture) == "applied -")
       }
     }
   }
