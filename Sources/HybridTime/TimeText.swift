@@ -125,12 +125,13 @@ package enum TimeText {
 
   /// Appends the last `width` digits of a number that is not negative.
   private static func appendDigits(_ value: Int, _ width: Int, to text: inout [UInt8]) {
-    var rest = value
-    let start = text.count
-    text.append(contentsOf: repeatElement(UInt8(ascii: "0"), count: width))
-    for position in stride(from: start + width - 1, through: start, by: -1) {
-      text[position] += UInt8(truncatingIfNeeded: rest % 10)
-      rest /= 10
+    text.append(addingCapacity: width) { digits in
+      var rest = value
+      digits.append(repeating: UInt8(ascii: "0"), count: width)
+      for position in (0..<width).reversed() {
+        digits[position] += UInt8(truncatingIfNeeded: rest % 10)
+        rest /= 10
+      }
     }
   }
 }

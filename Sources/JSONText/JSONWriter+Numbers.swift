@@ -1,8 +1,8 @@
 extension JSONWriter {
   /// Writes a whole number.
+  @inlinable
   public mutating func integer(_ value: some FixedWidthInteger) {
-    let wide = Int128(value)
-    number { appendDecimal(wide, decimals: 0, to: &$0) }
+    decimal(Int128(value), decimals: 0)
   }
 
   /// Writes `units` × 10^−`decimals` with all decimals: 15075 and 2 give 150.75, 30 and 2 give
@@ -10,7 +10,17 @@ extension JSONWriter {
   ///
   /// Precondition: `decimals` is 0 to 38.
   public mutating func decimal(_ units: Int128, decimals: Int) {
-    number { appendDecimal(units, decimals: decimals, to: &$0) }
+    write(atMost: TextOutput.decimalByteCountMax) { $0.decimal(units, decimals: decimals) }
+  }
+
+  /// Writes the same as ``decimal(_:decimals:)`` as a string, after `key` unless that is nil.
+  package mutating func quoted(_ units: Int128, decimals: Int, key: StaticString? = nil) {
+    write(atMost: TextOutput.decimalByteCountMax + 5 + (key?.utf8CodeUnitCount ?? 0)) { output in
+      if let key { output.key(key) }
+      output.put("\"")
+      output.decimal(units, decimals: decimals)
+      output.put("\"")
+    }
   }
 
   /// Writes nanoseconds as seconds, truncated toward zero to `decimals` decimals:
@@ -32,31 +42,5 @@ extension JSONWriter {
 ///
 /// Zero has no sign. Precondition: `decimals` is 0 to 38.
 public func appendDecimal(_ units: Int128, decimals: Int, to text: inout [UInt8]) {
-  precondition((0...38).contains(decimals))
-  if units < 0 { text.append(UInt8(ascii: "-")) }
-  withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 41) { digits in
-    var next = digits.count
-    func put(_ byte: UInt8) {
-      next -= 1
-      digits[next] = byte
-    }
-    var written = 0
-    func putDigit(_ digit: UInt8) {
-      if written == decimals && decimals > 0 { put(UInt8(ascii: ".")) }
-      put(UInt8(ascii: "0") + digit)
-      written += 1
-    }
-    var wide = units.magnitude
-    while wide > UInt128(UInt64.max) {
-      let (quotient, remainder) = wide.quotientAndRemainder(dividingBy: 10)
-      putDigit(UInt8(remainder))
-      wide = quotient
-    }
-    var rest = UInt64(wide)
-    while rest > 0 || written <= decimals {
-      putDigit(UInt8(rest % 10))
-      rest /= 10
-    }
-    text.append(contentsOf: digits[next...])
-  }
+  text.append(atMost: TextOutput.decimalByteCountMax) { $0.decimal(units, decimals: decimals) }
 }

@@ -38,11 +38,7 @@ public struct JSONWriter: Sendable {
 
   /// Writes a constant key. Precondition: plain ASCII without characters that need escapes.
   public mutating func key(_ name: StaticString) {
-    separate()
-    bytes.append(UInt8(ascii: "\""))
-    name.withUTF8Buffer { bytes.append(contentsOf: $0) }
-    bytes.append(UInt8(ascii: "\""))
-    bytes.append(UInt8(ascii: ":"))
+    write(atMost: name.utf8CodeUnitCount + 3) { $0.key(name) }
     needsComma = false
   }
 
@@ -56,23 +52,15 @@ public struct JSONWriter: Sendable {
   /// Writes a string.
   public mutating func string(_ text: String) {
     var text = text
-    separate()
     text.withUTF8 { quote(UnsafeRawBufferPointer($0).bytes) }
-    needsComma = true
   }
 
   /// Writes a string from UTF-8. Each byte that is not valid UTF-8 is written as U+FFFD.
-  public mutating func string(utf8 text: [UInt8]) {
-    separate()
-    quote(text.span.bytes)
-    needsComma = true
-  }
+  public mutating func string(utf8 text: [UInt8]) { quote(text.span.bytes) }
 
   /// Writes a string from the UTF-8 at `range` of `bytes`. Invalid bytes are written as U+FFFD.
   public mutating func string(utf8 range: Range<Int>, in bytes: borrowing RawSpan) {
-    separate()
     quote(bytes.extracting(range))
-    needsComma = true
   }
 
   /// Writes a string that `append` produces. Precondition: plain ASCII without characters that need
@@ -98,11 +86,15 @@ public struct JSONWriter: Sendable {
     needsComma = true
   }
 
-  /// Writes a number whose text `append` produces.
-  mutating func number(_ append: (inout [UInt8]) -> Void) {
-    separate()
-    append(&bytes)
-    needsComma = true
+  /// Writes a value, or a whole member, of at most `byteCount` bytes.
+  @inline(__always)
+  mutating func write(atMost byteCount: Int, _ fill: (inout TextOutput) -> Void) {
+    let needsComma = needsComma
+    bytes.append(atMost: byteCount + 1) { output in
+      if needsComma { output.put(",") }
+      fill(&output)
+    }
+    self.needsComma = true
   }
 
   private mutating func separate() {
@@ -131,10 +123,15 @@ public struct JSONWriter: Sendable {
 
 extension JSONWriter {
   private mutating func quote(_ text: borrowing RawSpan) {
-    bytes.append(UInt8(ascii: "\""))
     let end = text.byteCount
-    var offset = 0
-    var plain = 0
+    var (offset, plain) = (0, 0)
+    while offset < end, plainLength(at: offset, end: end, in: text) == 1 { offset += 1 }
+    guard offset < end else {
+      return text.withUnsafeBytes { text in write(atMost: end + 2) { $0.quoted(text) } }
+    }
+    separate()
+    needsComma = true
+    bytes.append(UInt8(ascii: "\""))
     while offset < end {
       let length = plainLength(at: offset, end: end, in: text)
       if length > 0 {

@@ -67,7 +67,8 @@ public struct ClientOperation: Hashable, Sendable {
 
   /// The payment whose record it has; nil unless it is a plain payment.
   private var plain: PaymentDraft? {
-    (content as? PaymentOperation)?.isPlain == true ? payment() : nil
+    guard type(of: content) == PaymentOperation.self else { return nil }
+    return (content as? PaymentOperation)?.isPlain == true ? payment() : nil
   }
 
   /// Two operations with one id ask for the same only if their fingerprints are equal.
@@ -196,11 +197,11 @@ public struct ClientOperation: Hashable, Sendable {
   }
 
   /// The members of a group; otherwise the operation's own content.
-  package var members: [any OperationContent] { (content as? GroupOperation)?.members ?? [content] }
+  package var members: [any OperationContent] { content.members }
 
   /// The free text that the entries of a step show: that of its member, or else of the group.
   package func reference(member: Int?) -> [UInt8]? {
-    member.flatMap { members.dropFirst($0).first?.reference } ?? content.reference
+    member.flatMap { content.members.dropFirst($0).first?.reference } ?? content.reference
   }
 
   /// Whether both have the same record.

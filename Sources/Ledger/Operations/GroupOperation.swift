@@ -16,6 +16,10 @@ package struct GroupOperation {
     $0.kind != .group && $0.kind != .defineCurrency
   }
 
+  private static let typesByKind = (0...UInt8.max).map { number in
+    memberTypes.first { $0.kind.rawValue == number }
+  }
+
   /// 1 to ``memberCountMax`` operations of ``memberTypes``.
   package private(set) var members: [any OperationContent]
   /// Free text; never empty.
@@ -68,7 +72,7 @@ extension GroupOperation: OperationContent {
     )
     members = try (0..<count).map { _ throws(DecodeError) in
       let number = try reader.integer(UInt8.self, in: bytes)
-      guard let type = Self.memberTypes.first(where: { $0.kind.rawValue == number }) else {
+      guard let type = Self.typesByKind[Int(number)] else {
         throw .invalidField("operation.member", offset: reader.offset - 1)
       }
       return try type.init(from: &reader, in: bytes)

@@ -34,6 +34,8 @@ package protocol OperationContent: Hashable, Sendable {
   var reference: [UInt8]? { get }
   /// The operations that it names by their ids.
   var references: [OperationReference] { get }
+  /// The members of a group; otherwise the operation itself.
+  var members: [any OperationContent] { get }
 
   /// Checks the rules in their order. Only if all hold, it makes the changes in `overlay`.
   func apply(to overlay: inout Overlay, over ledger: borrowing LedgerState) throws(Rejection)
@@ -60,6 +62,8 @@ extension OperationContent {
   package var reference: [UInt8]? { nil }
   /// None.
   package var references: [OperationReference] { [] }
+  /// The operation itself.
+  package var members: [any OperationContent] { [self] }
 
   /// Writes the fields with the amount of the first step.
   package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
@@ -97,7 +101,7 @@ extension JSONWriter {
   package mutating func amount(_ minorUnits: Int128, _ currency: Currency, as style: AmountStyle) {
     switch style {
     case .number: decimal(minorUnits, decimals: currency.exponent)
-    case .text: string { appendDecimal(minorUnits, decimals: currency.exponent, to: &$0) }
+    case .text: quoted(minorUnits, decimals: currency.exponent)
     }
   }
 

@@ -174,7 +174,7 @@ struct RowOutput {
   mutating func entry(lead: UInt64, _ entry: Entry) {
     if let step = entry.step {
       varint(Self.stepMark)
-      for word in step.words { varint(word) }
+      step.write(to: &self)
     }
     varint(lead)
     varint(UInt64(truncatingIfNeeded: entry.minorUnits))

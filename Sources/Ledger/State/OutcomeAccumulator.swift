@@ -36,15 +36,16 @@ struct OutcomeAccumulator {
   mutating func mix(_ overlay: borrowing Overlay, of kind: EventKind) {
     mix(UInt64(OutcomeCode.applied.rawValue) | UInt64(kind.rawValue) << 24)
     for currency in overlay.currencies { mix(UInt64(currency.packed)) }
+    var writer = ByteWriter(capacity: 128)
     for slot in overlay.slots {
       guard let state = slot.state else { continue }
-      var writer = ByteWriter(capacity: 64)
+      writer.bytes.removeAll(keepingCapacity: true)
       writer.wideVarint(state.sums.balance)
       state.encode(into: &writer)
       mix(HashMixer.hash(0..<writer.count, in: writer.bytes.span.bytes, seed: 0))
     }
     for facts in overlay.steps {
-      var writer = ByteWriter(capacity: 64)
+      writer.bytes.removeAll(keepingCapacity: true)
       facts.encode(into: &writer)
       mix(HashMixer.hash(0..<writer.count, in: writer.bytes.span.bytes, seed: 0))
     }

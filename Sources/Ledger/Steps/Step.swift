@@ -89,16 +89,19 @@ package struct EntryStep: Hashable, Sendable, BitwiseCopyable {
     json.integer(member)
   }
 
-  /// Five varints: type, 0 or 1 + member, sender, receiver, and the held change (zigzag).
-  var words: [UInt64] {
-    let zigzag = UInt64(bitPattern: heldChange << 1 ^ heldChange >> 63)
-    return [UInt64(type.rawValue), UInt64(memberMark), UInt64(sender), UInt64(receiver), zigzag]
+  /// Writes five varints: type, 0 or 1 + member, sender, receiver, and the held change (zigzag).
+  func write(to output: inout RowOutput) {
+    output.varint(UInt64(type.rawValue))
+    output.varint(UInt64(memberMark))
+    output.varint(UInt64(sender))
+    output.varint(UInt64(receiver))
+    output.varint(UInt64(bitPattern: heldChange << 1 ^ heldChange >> 63))
   }
 
-  /// Reads ``words``.
+  /// Reads the five varints of a row.
   init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
     let number = try reader.choice(upTo: StepType.refund.rawValue, in: bytes)
-    type = StepType.allCases[Int(number)]
+    type = StepType(rawValue: number) ?? .payment
     memberMark = try reader.choice(upTo: UInt8(GroupOperation.memberCountMax), in: bytes)
     let (sender, receiver) = (try reader.varint(in: bytes), try reader.varint(in: bytes))
     guard max(sender, receiver) < UInt64(AccountTable.countMax) else {

@@ -239,12 +239,7 @@ struct AnswerText {
 
 extension JSONWriter {
   /// Writes nanoseconds as a string of digits: binary floating point cannot hold 64 bits exactly.
-  mutating func nanoseconds(_ value: Int64) {
-    var digits: [UInt8] = []
-    digits.reserveCapacity(20)
-    appendDecimal(Int128(value), decimals: 0, to: &digits)
-    string(utf8: digits)
-  }
+  mutating func nanoseconds(_ value: Int64) { quoted(Int128(value), decimals: 0) }
 
   /// Writes the consistency of the answer.
   mutating func consistency(_ consistency: ReadConsistency) {

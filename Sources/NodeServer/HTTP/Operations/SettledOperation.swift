@@ -227,8 +227,7 @@ extension JSONWriter {
 
   /// Writes an amount as a string.
   mutating func member(_ name: StaticString, _ minorUnits: Int128, _ currency: Currency) {
-    key(name)
-    amount(minorUnits, currency, as: .text)
+    quoted(minorUnits, decimals: currency.exponent, key: name)
   }
 
   /// Writes the six sums.

@@ -69,7 +69,7 @@ final class RequestHandler: ChannelDuplexHandler {
   /// The present request; nil between requests.
   private var exchange: Exchange?
   /// The part of the answer that the client has no room for yet.
-  private var unwritten = ByteBuffer()
+  private var unwritten: ArraySlice<UInt8> = []
   /// Whether the answer goes on when the client has room for it.
   private var isWaitingForRoom = false
   /// Whether the connection is closed after the present answer.
@@ -362,7 +362,7 @@ extension RequestHandler {
       head.headers.add(name: "Connection", value: "keep-alive")
     }
     context.write(wrapOutboundOut(.head(head)), promise: nil)
-    if !isHead { unwritten = ByteBuffer(bytes: answer.body) }
+    if !isHead { unwritten = answer.body[...] }
     exchange?.step = .answer
     writeBody()
   }
@@ -370,16 +370,16 @@ extension RequestHandler {
   private func writeBody() {
     guard let context else { return }
     isWaitingForRoom = false
-    while unwritten.readableBytes > 0 {
+    while !unwritten.isEmpty {
       guard context.channel.isWritable else {
         isWaitingForRoom = true
         return context.flush()
       }
-      let length = min(unwritten.readableBytes, Self.pieceByteCountMax)
-      guard let piece = unwritten.readSlice(length: length) else { break }
+      let piece = ByteBuffer(bytes: unwritten.prefix(Self.pieceByteCountMax))
+      unwritten = unwritten.dropFirst(piece.readableBytes)
       context.write(wrapOutboundOut(.body(.byteBuffer(piece))), promise: nil)
     }
-    unwritten = ByteBuffer()
+    unwritten = []
     // The next request arrives while the end is written.
     let isRead = exchange?.isRead ?? true
     if isRead { exchange = nil } else { exchange?.step = .rest }
