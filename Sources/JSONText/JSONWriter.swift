@@ -24,6 +24,9 @@ public struct JSONWriter: Sendable {
     needsComma = false
   }
 
+  /// Writes text that is no JSON, at the start of a line.
+  package mutating func prefix(_ text: String) { bytes.append(contentsOf: text.utf8) }
+
   /// Opens an object.
   public mutating func beginObject() { open(UInt8(ascii: "{")) }
 

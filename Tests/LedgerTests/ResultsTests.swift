@@ -64,9 +64,23 @@ import Testing
       try #require(
         found == (isRejected ? Rejection(event.code, of: event.party, member: event.member) : nil))
       let steps = try rejections?.steps(at: sequence) ?? []
-      let made = event.operation?.content is PaymentOperation ? [] : event.lines
+      let isPlain = event.operation?.event(stamp: stamp()) is Payment
+      let made = isPlain ? [] : event.lines
       try #require(steps.flatMap { [$0.type, $0.type] } == made.map(\.type))
     }
+    let all = model.events.indices.suffix(3_000).map { EventSequence(UInt64($0 + 1)) }
+    rejections = pair.ledger.rejections(at: all)
+    let decisions = try rejections?.decisions(in: all[0]...all[all.count - 1]) ?? []
+    let expected = all.compactMap { sequence -> [Int]? in
+      guard let event = model[sequence], ![.noted, .duplicate, .idReused].contains(event.code),
+        event.code != .applied || !(event.operation?.event(stamp: stamp()) is Payment)
+      else { return nil }
+      return [Int(sequence.rawValue), Int(event.code.rawValue), event.lines.count / 2]
+    }
+    let found = decisions.map {
+      [Int($0.sequence.rawValue), Int(($0.rejection?.code ?? .applied).rawValue), $0.steps.count]
+    }
+    try #require(found == expected, "seed \(seed)")
   }
 
   /// `SYNCPAY_OPERATIONS` sets the number of operations.

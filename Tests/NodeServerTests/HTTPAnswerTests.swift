@@ -23,7 +23,7 @@ private let stamp = Stamp(
 
 /// A node with fixed answers.
 struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, AdministrationResource,
-  EvidenceResource, LogResource, MetricsResource, AccountResource
+  EvidenceResource, LogResource, MetricsResource, FeedResource
 {
   var identity = NodeIdentity(
     id: NodeID(1), clusterName: "loopback", rules: PaymentRules(), names: MemberNames())

@@ -16,6 +16,10 @@ extension ScriptedNode {
 
   func arrangeAccounts() async {}
 
+  func publishedEnd() -> AppliedEnd { AppliedEnd() }
+  func appliedEnd() async -> AppliedEnd { AppliedEnd() }
+  func batches(after: EventSequence, through end: AppliedEnd, byteCount: Int) -> [Batch] { [] }
+
   func readFiles<Value: Sendable>(
     isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
   ) async throws(ReadProblem) -> Value {

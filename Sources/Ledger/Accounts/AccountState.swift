@@ -101,6 +101,28 @@ package struct Entry: Hashable, Sendable, BitwiseCopyable {
     type.movesMoney ? minorUnits : Int64(truncatingIfNeeded: step?.heldChange.magnitude ?? 0)
   }
 
+  /// The account's sums before it.
+  package var sumsBefore: AccountSums {
+    var before = sums
+    before.post(side, 0 &- minorUnits)
+    before.entryCount = sums.entryCount &- 1
+    let held = Int128(step?.heldChange ?? 0)
+    if side == .credit { before.heldIn &-= held } else { before.heldOut &-= held }
+    return before
+  }
+
+  /// The entry that its step makes on one side, in an account with the sums `before`.
+  package func repeated(on side: EntrySide, after before: AccountSums) -> Entry {
+    var sums = before
+    sums.post(side, minorUnits, step)
+    return Entry(sums: sums, sequence: sequence, minorUnits: minorUnits, side: side, step: step)
+  }
+
+  /// The credit of a plain payment, with sums that mean nothing.
+  package static func credit(_ minorUnits: Int64, at sequence: EventSequence) -> Entry {
+    Entry(sums: AccountSums(), sequence: sequence, minorUnits: minorUnits, side: .credit)
+  }
+
   /// An account numbers its entries 1, 2, 3, … without gaps.
   package var number: UInt64 { sums.entryCount }
   /// The signed change of the balance, minor units.

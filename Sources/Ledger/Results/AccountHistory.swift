@@ -62,7 +62,8 @@ package struct AccountHistory: Sendable {
     for position: EntryPosition
   ) throws(DerivedFileProblem) -> (entries: [Entry], segment: Int)? {
     let openCount = partition(openRows.count) { openRows[$0].head.begins(by: position) }
-    if openCount > 0 {
+    // The rows with rejections begin their numbers anew in each segment.
+    if openCount > 0, guess(position) == nil {
       let bytes = openRows[openCount - 1].bytes
       return ((try? EntryRow.entries(bytes.span.bytes)) ?? [], 0)
     }
@@ -127,11 +128,27 @@ package struct RejectionHistory: Sendable {
     guard let entry = try history.lastEntry(by: .sequence(sequence)), entry.sequence == sequence,
       entry.step == nil
     else { return nil }
-    return Rejection(word: entry.minorUnits)
+    return Rejection(word: entry.minorUnits).flatMap { $0.code == .applied ? nil : $0 }
   }
 
-  /// The steps of an event in order, each as its credit. The sums of these mean nothing. A payment
-  /// that is no member of a group has none.
+  /// What was decided in a range of events, in order: each rejection, each expiry that took effect,
+  /// and each applied operation but plain payments. See ``steps(at:)``.
+  package mutating func decisions(
+    in events: ClosedRange<EventSequence>
+  ) throws(DerivedFileProblem) -> [(sequence: EventSequence, rejection: Rejection?, steps: [Entry])]
+  {
+    var found: [(sequence: EventSequence, rejection: Rejection?, steps: [Entry])] = []
+    var last = events.upperBound
+    while let entry = try history.lastEntry(by: .sequence(last)), events.contains(entry.sequence) {
+      let sequence = entry.sequence
+      found.append((sequence, try rejection(at: sequence), try steps(at: sequence)))
+      last = EventSequence(sequence.rawValue - 1)
+    }
+    return found.reversed()
+  }
+
+  /// The steps of an event in order, each as its credit. The sums of these mean nothing. A plain
+  /// payment has none.
   package mutating func steps(at sequence: EventSequence) throws(DerivedFileProblem) -> [Entry] {
     try history.entries(of: sequence).filter { $0.step != nil }
   }

@@ -145,16 +145,7 @@ struct RowOutput {
 
   /// Writes the head of a row that begins with this entry.
   mutating func head(_ entry: Entry) {
-    var before = entry.sums
-    let (units, held) = (Int128(entry.minorUnits), Int128(entry.step?.heldChange ?? 0))
-    if entry.side == .credit {
-      before.received &-= units
-      before.balance &-= units
-      before.heldIn &-= held
-    } else {
-      before.balance &+= units
-      before.heldOut &-= held
-    }
+    let before = entry.sumsBefore
     let hasHeld = before.heldIn != 0 || before.heldOut != 0
     varint(entry.sequence.rawValue)
     varint((entry.number &- 1) << 1 | (hasHeld ? 1 : 0))

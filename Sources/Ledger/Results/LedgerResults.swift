@@ -54,6 +54,19 @@ struct LedgerResults: ~Copyable {
     add(nil, moved: rejection.word, at: sequence)
   }
 
+  /// Notes an applied operation with an envelope whose entries have no step: a payment as a step,
+  /// and one without entries like a rejection with the code `applied`.
+  mutating func addApplied(_ overlay: borrowing Overlay) {
+    guard let (slot, credit) = overlay.entries.last else {
+      return add(Rejection(.applied), at: overlay.sequence)
+    }
+    guard credit.step == nil else { return }
+    let step = EntryStep(
+      .payment, member: nil, sender: overlay.number(of: overlay.entries[0].slot),
+      receiver: overlay.number(of: slot), heldChange: 0)
+    add(step, moved: credit.minorUnits, at: overlay.sequence)
+  }
+
   /// Notes a step, so that it is found by its event.
   mutating func add(_ step: EntryStep?, moved units: Int64, at sequence: EventSequence) {
     rejectionSums.post(.credit, units, step)

@@ -158,7 +158,10 @@ extension LedgerState {
         at: location)
     }
     // After the id, because it may add keys.
-    if outcome.code == .applied { commit(overlay) }
+    if outcome.code == .applied {
+      commit(overlay)
+      if results.isKept, event.isEnveloped { results.addApplied(overlay) }
+    }
     spareOverlay = overlay
     return outcome
   }

@@ -68,6 +68,7 @@ extension NodeSettings {
     var identity = NodeIdentity(id: id, clusterName: clusterName, rules: rules, names: names)
     identity.settings = text.bytes
     identity.peerProtection = peerProtection
+    identity.feedReadersMax = self[.httpFeedReadersMax]
     identity.requestPaymentsMax = self[.httpBatchEventsMax]
     return identity
   }

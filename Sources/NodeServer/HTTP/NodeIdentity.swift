@@ -11,6 +11,8 @@ package struct NodeIdentity: Sendable {
   package var rules: PaymentRules
   /// Most payments in one request.
   package var requestPaymentsMax = SubmittedRecords.countMax
+  /// Most requests to the feed at a time.
+  package var feedReadersMax = 256
   /// The node's settings, as JSON.
   package var settings = Array("{}".utf8)
   /// How connections with the other nodes are protected.

@@ -55,6 +55,11 @@ final class NodeCounters: Sendable {
   /// Time of each flush of the log.
   let syncSeconds = Histogram()
 
+  /// Requests to the feed in progress, with their streams.
+  let feedReaderCount = Atomic(0)
+  /// Streams that were ended because their readers took nothing.
+  let slowReaderCount = Atomic(0)
+
   /// Turns of the node's event loop.
   let loopTurns = LoopTurns()
 

@@ -186,6 +186,12 @@ package enum NodeMetrics {
       .gauge, "ledger_open_results_bytes", unit: "bytes",
       "Memory of the entries in the segment that is still open"
     ) { $0.ledger.map { [Sample($0.openResultsByteCount)] } ?? [] },
+    NodeMetric(.gauge, "feed_readers", "Requests to the feed in progress, with their streams") {
+      [Sample($0.counters.feedReaderCount.load(ordering: .relaxed))]
+    },
+    NodeMetric(.counter, "feed_slow_readers_total", "Streams that were ended for a slow reader") {
+      [Sample($0.counters.slowReaderCount.load(ordering: .relaxed))]
+    },
     NodeMetric(.gauge, "ledger_open_holds", "Holds that reserve money") {
       $0.ledger.map { [Sample($0.holds.openCount)] } ?? []
     },

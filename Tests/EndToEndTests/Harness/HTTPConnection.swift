@@ -130,6 +130,12 @@ final class HTTPConnection {
     return HTTPReply(status: status, headers: headers, bytes: body)
   }
 
+  /// Everything that the node sends until it closes the connection.
+  func rest() throws(ConnectionProblem) -> String {
+    try waitForClose()
+    return String(decoding: unread, as: UTF8.self)
+  }
+
   /// Waits until the node closes the connection.
   func waitForClose() throws(ConnectionProblem) {
     while true {

@@ -64,6 +64,15 @@ final class Endpoint: Sendable {
   var methods: [String] { method == "GET" ? ["GET", "HEAD"] : [method] }
 }
 
+/// The header fields that the feed reads.
+struct RequestHeaders: Sendable {
+  static let eventsType = "text/event-stream"
+
+  /// Whether `Accept` names server-sent events.
+  var acceptsEvents = false
+  var lastEventID: String?
+}
+
 /// A request after routing.
 struct EndpointRequest: Sendable {
   /// Value of the variable in the path; empty if the endpoint has none.
@@ -78,6 +87,7 @@ struct EndpointRequest: Sendable {
   var content = BodyContent.json
   /// The id of payments that have none.
   var idempotencyKey = IdempotencyKey()
+  var headers = RequestHeaders()
 
   /// Parses the body with `read`.
   func read<Value>(

@@ -16,6 +16,8 @@ struct HTTPAnswer: Hashable {
   var isIdempotencyHit = false
   /// Whether the server closes the connection after the answer.
   var closes = false
+  /// What follows the body; nil if that is complete.
+  var stream: EventStream?
 
   init(_ status: Int, _ body: [UInt8]) {
     self.status = status
@@ -35,6 +37,12 @@ struct HTTPAnswer: Hashable {
   init(bytes: [UInt8]) {
     self.init(200, bytes)
     contentType = "application/octet-stream"
+  }
+
+  /// Server-sent events. The connection serves no further request.
+  init(events first: [UInt8], _ stream: EventStream) {
+    self.init(200, first)
+    (contentType, self.stream, closes) = (RequestHeaders.eventsType, stream, true)
   }
 
   init(_ problem: HTTPProblem) {

@@ -21,6 +21,7 @@ final class NodeResources: Sendable {
   let payments: any PaymentResource
   let ledger: any LedgerResource
   let accounts: any AccountResource
+  let feed: Feed
   let status: any StatusResource
   let administration: any AdministrationResource
   let evidence: any EvidenceResource
@@ -37,7 +38,7 @@ final class NodeResources: Sendable {
 
   /// Takes all resources from `node`, except `payments`.
   init(
-    _ node: some LedgerResource & AccountResource & StatusResource & AdministrationResource
+    _ node: some LedgerResource & FeedResource & StatusResource & AdministrationResource
       & EvidenceResource
       & LogResource & MetricsResource, payments: any PaymentResource, identity: NodeIdentity,
     counters: NodeCounters, wallNanoseconds: @escaping @Sendable () -> Int64
@@ -46,6 +47,7 @@ final class NodeResources: Sendable {
     self.payments = payments
     ledger = node
     accounts = node
+    feed = Feed(node, readerCountMax: identity.feedReadersMax)
     status = node
     administration = node
     evidence = node
@@ -71,20 +73,21 @@ extension NodeResources {
   /// Answers a request after its body was read.
   func answer(
     _ target: EndpointTarget, from party: RequestParty = .anyone, body: ByteBuffer = ByteBuffer(),
-    content: BodyContent = .json, key: IdempotencyKey = IdempotencyKey()
+    content: BodyContent = .json, key: IdempotencyKey = IdempotencyKey(),
+    headers: RequestHeaders = RequestHeaders()
   ) async -> HTTPAnswer {
     let endpoint = target.endpoint
     guard endpoint.isShort else {
       return await withTaskExecutorPreference(globalConcurrentExecutor) {
-        await answer(target, party, body, content, key)
+        await answer(target, party, body, content, key, headers)
       }
     }
-    return await answer(target, party, body, content, key)
+    return await answer(target, party, body, content, key, headers)
   }
 
   private func answer(
     _ target: EndpointTarget, _ party: RequestParty, _ body: ByteBuffer, _ content: BodyContent,
-    _ key: IdempotencyKey
+    _ key: IdempotencyKey, _ headers: RequestHeaders
   ) async -> HTTPAnswer {
     let endpoint = target.endpoint
     do throws(HTTPProblem) {
@@ -96,7 +99,7 @@ extension NodeResources {
       return try await endpoint.answer(
         EndpointRequest(
           name: target.name, query: query, party: party, body: body, content: content,
-          idempotencyKey: key), self)
+          idempotencyKey: key, headers: headers), self)
     } catch {
       return HTTPAnswer(error)
     }

@@ -14,6 +14,8 @@ struct SettledOperation: Sendable {
   var entries: [NamedEntry] = []
   /// Whether the request repeated it.
   var isDuplicate = false
+  /// If this is an expiry: the hold that it ended. ``operation`` has made that.
+  var expired: StepID?
 
   /// One entry of each step.
   var steps: [NamedEntry] { entries.filter { $0.entry.side == .credit } }
@@ -152,7 +154,7 @@ extension AnswerText {
   {
     let operation = settled.operation
     json.key("type")
-    json.string(operation.typeName)
+    json.string(settled.expired == nil ? operation.typeName : StepType.expiry.name)
     json.key("status")
     json.string(settled.rejection == nil ? "applied" : "rejected")
     json.key("code")
@@ -172,7 +174,14 @@ extension AnswerText {
         json.integer(member)
       }
     }
-    operation.write(to: &json, amounts: .text, steps: settled.steps)
+    if let hold = settled.expired {
+      json.key("transaction_id")
+      json.string(utf8: operation.id.bytes)
+      StepName(operation.id, member: hold.member).write("hold", to: &json)
+      json.members(ofSteps: settled.steps, as: .text)
+    } else {
+      operation.write(to: &json, amounts: .text, steps: settled.steps)
+    }
     if let logged = settled.logged {
       json.key("event")
       json.beginObject()

@@ -83,6 +83,9 @@ final class ConnectionRegistry: Sendable {
   }
 }
 
+/// The event that the client of a stream has read nothing for a while.
+struct ReaderStalled {}
+
 /// Handler of one connection.
 ///
 /// It adds TLS, keeps the connection's entry in the registry up to date, and closes the connection
@@ -108,6 +111,8 @@ final class ConnectionHandler: ChannelDuplexHandler {
   /// Number of requests whose header was read and whose answer is not written.
   private var requestCount = 0
   private var isClientNoted = false
+  /// Whether the answer is a stream that has not been told of a stall.
+  private var isStreaming = false
 
   init(
     _ registry: ConnectionRegistry, _ tls: HTTPTLS?, stallLimit: TimeAmount, idleLimit: TimeAmount
@@ -196,6 +201,9 @@ final class ConnectionHandler: ChannelDuplexHandler {
   }
 
   func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+    if case .head(let head) = unwrapOutboundIn(data) {
+      isStreaming = head.headers.first?.value == RequestHeaders.eventsType
+    }
     if case .end = unwrapOutboundIn(data) {
       requestCount -= 1
       unansweredCount -= 1
@@ -220,12 +228,16 @@ final class ConnectionHandler: ChannelDuplexHandler {
     context.fireChannelWritabilityChanged()
   }
 
-  /// Closes the connection if none of the `unread` bytes are sent within `stallLimit`.
-  private func watch(_ context: ChannelHandlerContext, unread: Int) {
-    stallTimer = context.eventLoop.assumeIsolated().scheduleTask(in: stallLimit) { [self] in
+  /// Closes the connection if none of the `unread` bytes are sent within a limit. A stream is ended
+  /// first, and its client has the idle limit to read why.
+  private func watch(_ context: ChannelHandlerContext, unread: Int, limit: TimeAmount? = nil) {
+    stallTimer = context.eventLoop.assumeIsolated().scheduleTask(in: limit ?? stallLimit) {
+      [self] in
       let left = try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)
-      guard let left, left < unread else { return context.close(promise: nil) }
-      watch(context, unread: left)
+      if let left, left < unread { return watch(context, unread: left) }
+      guard exchange(&isStreaming, with: false) else { return context.close(promise: nil) }
+      context.fireUserInboundEventTriggered(ReaderStalled())
+      watch(context, unread: unread, limit: idleLimit)
     }
   }
 }

@@ -70,7 +70,8 @@ final class HTTPResponder: Sendable {
         answer = await node.answer(
           target, from: party, body: body, content: content, key: facts.idempotencyKey)
       }
-    case .success(let target): answer = await node.answer(target, from: party)
+    case .success(let target):
+      answer = await node.answer(target, from: party, headers: facts.headers)
     }
     if let refusal = facts.refusedAdministration(answer.status) {
       node.administration.noteRefused(
@@ -79,12 +80,31 @@ final class HTTPResponder: Sendable {
     return answer
   }
 
+  /// The next piece of a stream, and whether it is the last. The client is admitted anew for each,
+  /// because its key may have been revoked.
+  func piece(
+    of stream: EventStream, _ facts: RequestFacts, on channel: any Channel
+  ) async -> (bytes: [UInt8], isLast: Bool) {
+    await withTaskExecutorPreference(globalConcurrentExecutor) {
+      var facts = facts
+      let party = await admit(&facts, on: channel)
+      do throws(HTTPProblem) {
+        _ = try facts.target.get()
+        return (try await stream.next(for: party), false)
+      } catch {
+        return (EventStream.end(error), true)
+      }
+    }
+  }
+
   /// The header of an answer.
   func head(of answer: HTTPAnswer, closes: Bool) -> HTTPResponseHead {
     var fields: [(String, String)] = []
     fields.reserveCapacity(4)
     fields.append(("Content-Type", answer.contentType))
-    fields.append(("Content-Length", String(answer.body.count)))
+    fields.append(
+      answer.stream == nil
+        ? ("Content-Length", String(answer.body.count)) : ("Cache-Control", "no-store"))
     fields.append(("Date", dates.text(unixSeconds: node.wallNanoseconds() / 1_000_000_000)))
     if let seconds = answer.retryAfterSeconds { fields.append(("Retry-After", String(seconds))) }
     if let allow = answer.allow { fields.append(("Allow", allow)) }

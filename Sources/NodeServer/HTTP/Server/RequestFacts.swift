@@ -7,6 +7,7 @@ struct RequestFacts: Sendable {
   private let endpoint: Endpoint?
   private(set) var authorization: String?
   private(set) var idempotencyKey = IdempotencyKey()
+  private(set) var headers = RequestHeaders()
   private(set) var expectsContinue = false
   /// The method, as a label for metrics.
   let method: String
@@ -53,6 +54,11 @@ struct RequestFacts: Sendable {
       // A client of HTTP/1.0 would take the interim answer for the final one (RFC 9110 §10.1.1).
       case .expect: expectsContinue = !isOldVersion && value.lowercased() == "100-continue"
       case .idempotencyKey: idempotencyKey.values.append(value)
+      case .accept:
+        if endpoint === Endpoint.feed[0], value.lowercased().contains(RequestHeaders.eventsType) {
+          headers.acceptsEvents = true
+        }
+      case .lastEventID: headers.lastEventID = value
       case .upgrade: leavesHTTP = true
       case nil: break
       }
@@ -61,7 +67,8 @@ struct RequestFacts: Sendable {
 
   /// The fields that matter here.
   private enum Name: String, CaseIterable {
-    case host, authorization, expect, upgrade
+    case host, authorization, expect, upgrade, accept
+    case lastEventID = "last-event-id"
     case contentType = "content-type"
     case contentEncoding = "content-encoding"
     case contentLength = "content-length"
@@ -103,6 +110,12 @@ struct RequestFacts: Sendable {
         found.endpoint, client, hasKey: isKeyChecked && authorization != nil)
     else { return }
     target = .failure(refusal)
+  }
+
+  /// Whether the answer may wait for new events.
+  var mayWait: Bool {
+    guard case .success(let target) = target, endpoint === Endpoint.feed[0] else { return false }
+    return headers.acceptsEvents || target.query.contains("wait=")
   }
 
   /// The endpoint's path, as a label for metrics.

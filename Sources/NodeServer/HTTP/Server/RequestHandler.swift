@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+import Synchronization
 
 /// Reads the requests of one connection, lets the node answer them, and writes the answers.
 ///
@@ -45,6 +46,7 @@ final class RequestHandler: ChannelDuplexHandler {
   private enum TaskResult: Sendable {
     case admission(RequestFacts, RequestParty)
     case answer(HTTPAnswer)
+    case piece([UInt8], isLast: Bool)
   }
 
   /// What arrives while a request waits for its answer.
@@ -70,12 +72,16 @@ final class RequestHandler: ChannelDuplexHandler {
   private var exchange: Exchange?
   /// The part of the answer that the client has no room for yet.
   private var unwritten: ArraySlice<UInt8> = []
+  /// What follows ``unwritten``; nil if the answer ends there.
+  private var stream: EventStream?
   /// Whether the answer goes on when the client has room for it.
   private var isWaitingForRoom = false
   /// Whether the connection is closed after the present answer.
   private var closes = false
   private var waiting = CircularBuffer<Input>(initialCapacity: 0)
   private var isReadHeld = false
+  /// Whether no request may wait for new events, because the client or the server is going.
+  private var isWaitingOver = false
   /// Whether the parser has stopped after a request for another protocol. It would keep all further
   /// bytes in memory.
   private var hasLeftHTTP = false
@@ -91,7 +97,8 @@ final class RequestHandler: ChannelDuplexHandler {
   func handlerAdded(context: ChannelHandlerContext) { self.context = context }
 
   func handlerRemoved(context: ChannelHandlerContext) {
-    self.context = nil
+    (self.context, stream) = (nil, nil)
+    endWaiting()
     // A request counts in the limits until its task ends. Otherwise a client that resets its
     // connections could leave any number of requests behind.
     if task == nil { dropExchange() } else { registry.requestAbandoned() }
@@ -113,11 +120,15 @@ final class RequestHandler: ChannelDuplexHandler {
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     switch event {
-    case ChannelEvent.inputClosed: accept(.end)
+    case ChannelEvent.inputClosed:
+      endWaiting()
+      accept(.end)
+    case is ReaderStalled: cutStream()
     case is ChannelShouldQuiesceEvent:
       // The server stops. A request that has begun is still answered.
       closes = true
       waiting.removeAll()
+      endWaiting()
       if exchange == nil { closeWhenSent() }
     default: context.fireUserInboundEventTriggered(event)
     }
@@ -340,8 +351,13 @@ extension RequestHandler {
       switch result {
       case .admission(let facts, let party): handler.admitted(party, facts)
       case .answer(let answer): handler.write(answer)
+      case .piece(let bytes, let isLast):
+        handler.unwritten = bytes[...]
+        if isLast { handler.stream = nil }
+        handler.writeBody()
       }
     }
+    if isWaitingOver { endWaiting() }
   }
 
   /// Writes the answer to the present request, or to one that cannot be read.
@@ -362,7 +378,7 @@ extension RequestHandler {
       head.headers.add(name: "Connection", value: "keep-alive")
     }
     context.write(wrapOutboundOut(.head(head)), promise: nil)
-    if !isHead { unwritten = answer.body[...] }
+    if !isHead { (unwritten, stream) = (answer.body[...], answer.stream) }
     exchange?.step = .answer
     writeBody()
   }
@@ -380,10 +396,37 @@ extension RequestHandler {
       context.write(wrapOutboundOut(.body(.byteBuffer(piece))), promise: nil)
     }
     unwritten = []
+    if let stream, let facts = exchange?.facts {
+      context.flush()
+      isWaitingForRoom = !context.channel.isWritable
+      guard !isWaitingForRoom else { return }
+      return work { [responder, channel = context.channel] in
+        let piece = await responder.piece(of: stream, facts, on: channel)
+        return .piece(piece.bytes, isLast: piece.isLast)
+      }
+    }
     // The next request arrives while the end is written.
     let isRead = exchange?.isRead ?? true
     if isRead { exchange = nil } else { exchange?.step = .rest }
     context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
     if closes, isRead { closeWhenSent() } else { processWaiting() }
+  }
+}
+
+/// Streams and long polls.
+extension RequestHandler {
+  private func endWaiting() {
+    isWaitingOver = true
+    if exchange?.facts.mayWait == true { task?.cancel() }
+  }
+
+  /// Ends a stream whose reader takes nothing. If it reads again in time, it gets the rest of the
+  /// present event and the reason.
+  private func cutStream() {
+    guard stream != nil, isWaitingForRoom else { return }
+    let end = unwritten.firstRange(of: [0x0a, 0x0a])?.upperBound ?? unwritten.endIndex
+    unwritten = ArraySlice(Array(unwritten[..<end]) + EventStream.end(.readerTooSlow))
+    stream = nil
+    responder.node.counters.slowReaderCount.add(1, ordering: .relaxed)
   }
 }

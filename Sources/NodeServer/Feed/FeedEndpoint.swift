@@ -1,0 +1,193 @@
+import Bytes
+import JSONText
+import Ledger
+import Synchronization
+
+extension Endpoint {
+  /// Longest wait of a page, seconds.
+  static let feedWaitSecondsMax = 60
+
+  /// The feed.
+  static let feed = [
+    Endpoint(
+      "GET", "/v1/events", for: [.readEvents],
+      "lists operations and expiries in the order of the log, or streams them",
+      parameters: [
+        "after", "prefix", "type", "wait", "limit", "entries", ReadConsistency.parameter,
+      ],
+      events)
+  ]
+
+  @Sendable private static func events(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    let (query, isStream) = (request.query, request.headers.acceptsEvents)
+    let asked = try FeedPage.Request(query, for: request.party, isStream: isStream)
+    let deadline = ContinuousClock.now + .seconds(try query.waitSeconds)
+    let consistency = try query.consistency(default: .linearizable)
+    let after = try request.after
+    let reader = try FeedReader(node)
+    try await node.confirm(consistency)
+    let end = try await reader.end()
+    guard after ?? .zero <= end.sequence || consistency == .local else {
+      throw HTTPProblem(
+        409, "after_beyond_log",
+        "The log ends at event \(end.sequence.rawValue): this position is of another cluster, "
+          + "or later than the backup that this one was restored from", field: "after")
+    }
+    var page = try await reader.page(asked, at: FeedPosition(next: after ?? end.sequence))
+    guard !isStream else {
+      let stream = EventStream(reader, query, consistency, after: page)
+      return HTTPAnswer(events: page.finish(), stream)
+    }
+    while page.count == 0, .now < deadline, !Task.isCancelled {
+      page = try await reader.next(after: page.position, isAtEnd: page.isAtEnd, asked, by: deadline)
+    }
+    return HTTPAnswer(200, page.finish())
+  }
+}
+
+/// One request to the feed. It counts in the limit of readers while it exists.
+final class FeedReader: Sendable {
+  let node: NodeResources
+
+  init(_ node: NodeResources) throws(HTTPProblem) {
+    guard node.feed.readers.enter() else {
+      throw HTTPProblem(
+        503, "overloaded",
+        "This node has as many readers of the feed as http.feed_readers_max allows; ask another",
+        retryAfterSeconds: 1)
+    }
+    self.node = node
+    node.counters.feedReaderCount.add(1, ordering: .relaxed)
+  }
+
+  deinit {
+    node.feed.readers.leave()
+    node.counters.feedReaderCount.subtract(1, ordering: .relaxed)
+  }
+
+  func end() async throws(HTTPProblem) -> AppliedEnd {
+    do { return try await node.feed.node.appliedEnd() } catch { throw HTTPProblem(error) }
+  }
+
+  /// The events that the node has now.
+  func page(
+    _ request: FeedPage.Request, at position: FeedPosition
+  ) async throws(HTTPProblem) -> FeedPage {
+    var page = FeedPage(request, at: position)
+    let end = node.feed.node.publishedEnd()
+    guard position.next <= end.sequence else {
+      return FeedPage(request, at: position, isAtEnd: true)
+    }
+    do { try await page.read(through: end, from: node.feed, text: node.text) } catch {
+      throw HTTPProblem(error)
+    }
+    return page
+  }
+
+  /// The page after another one. At the end of the log it waits for an event, until a deadline.
+  func next(
+    after position: FeedPosition, isAtEnd: Bool, _ request: FeedPage.Request,
+    by deadline: ContinuousClock.Instant
+  ) async throws(HTTPProblem) -> FeedPage {
+    guard isAtEnd else { return try await page(request, at: position) }
+    let awaited = await node.feed.wait(from: position, for: request.filter, until: deadline)
+    guard awaited.hasMore else { return FeedPage(request, at: awaited.position, isAtEnd: true) }
+    return try await page(request, at: awaited.position)
+  }
+}
+
+/// The server-sent events of one reader (HTML Living Standard §9.2). The next piece is read only
+/// when the connection has taken the last one.
+final class EventStream: Sendable, Hashable {
+  /// Time between two events `progress`.
+  private static let progressInterval = Duration.seconds(3)
+
+  private let reader: FeedReader
+  private let query: QueryText
+  private let consistency: ReadConsistency
+  private let state: Mutex<(position: FeedPosition, isAtEnd: Bool, due: ContinuousClock.Instant)>
+
+  fileprivate init(
+    _ reader: FeedReader, _ query: QueryText, _ consistency: ReadConsistency, after page: FeedPage
+  ) {
+    (self.reader, self.query, self.consistency) = (reader, query, consistency)
+    state = Mutex((page.position, page.isAtEnd, .now + Self.progressInterval))
+  }
+
+  /// The next piece, for a party with its present rights. An error ends the stream.
+  func next(for party: RequestParty) async throws(HTTPProblem) -> [UInt8] {
+    let (position, isAtEnd, due) = state.withLock { $0 }
+    let request = try FeedPage.Request(query, for: party, isStream: true)
+    let page = try await reader.next(after: position, isAtEnd: isAtEnd, request, by: due)
+    guard !Task.isCancelled else { throw HTTPProblem(ReadProblem.stopping) }
+    let isDue = due <= .now
+    // A node that is cut off must not pass for an idle cluster.
+    if isDue { try await reader.node.confirm(consistency) }
+    state.withLock {
+      $0 = (page.position, page.isAtEnd, isDue ? .now + Self.progressInterval : due)
+    }
+    return page.finish(isProgressDue: isDue)
+  }
+
+  /// The last event of a stream.
+  static func end(_ problem: HTTPProblem) -> [UInt8] {
+    Array("event: error\ndata: ".utf8) + problem.body + "\n\n".utf8
+  }
+
+  static func == (left: EventStream, right: EventStream) -> Bool { left === right }
+  func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+}
+
+extension FeedPage.Request {
+  fileprivate init(_ query: QueryText, for party: RequestParty, isStream: Bool) throws(HTTPProblem)
+  {
+    let listsSteps = try query.choice("entries", ["true", "false"]) == "false"
+    self.init(
+      filter: try FeedFilter(query, for: party),
+      balances: listsSteps ? nil : party.with(.readBalances), listsSteps: listsSteps,
+      limit: try query.limit(default: Self.limitDefault, max: Self.limitMax), isStream: isStream)
+  }
+}
+
+extension EndpointRequest {
+  /// The event after which the reader begins; nil for the end of the log.
+  fileprivate var after: EventSequence? {
+    get throws(HTTPProblem) {
+      guard let id = headers.lastEventID, !id.isEmpty else {
+        return query["after"] == Array("end".utf8) ? nil : try query.sequence("after") ?? .zero
+      }
+      guard let number = UInt64(id) else {
+        throw HTTPProblem(
+          400, "header_invalid", "Last-Event-ID must be the id of an event: a whole number",
+          field: "Last-Event-ID")
+      }
+      return EventSequence(number)
+    }
+  }
+}
+
+extension QueryText {
+  /// The parameter `wait`.
+  fileprivate var waitSeconds: Int {
+    get throws(HTTPProblem) {
+      guard let text = self["wait"] else { return 0 }
+      guard let seconds = Int(String(decoding: text, as: UTF8.self)),
+        (0...Endpoint.feedWaitSecondsMax).contains(seconds)
+      else {
+        throw HTTPProblem(
+          400, "parameter_invalid",
+          "wait must be a whole number of seconds from 0 to \(Endpoint.feedWaitSecondsMax)",
+          field: "wait")
+      }
+      return seconds
+    }
+  }
+}
+
+extension HTTPProblem {
+  static let readerTooSlow = HTTPProblem(
+    408, "reader_too_slow",
+    "The reader took nothing for too long; connect again with the id of the last event")
+}

@@ -1,0 +1,182 @@
+import Bytes
+import HybridTime
+import Ledger
+import SegmentLog
+
+/// How far a node has applied the log.
+struct AppliedEnd: Hashable, Sendable {
+  var index = LogIndex.zero
+  var sequence = EventSequence.zero
+}
+
+/// Reads the log and the ledger for the feed.
+protocol FeedResource: AccountResource {
+  /// The end as it was last published. Cheap, and never waits.
+  func publishedEnd() -> AppliedEnd
+
+  /// An end that includes everything which was confirmed before the call.
+  func appliedEnd() async throws(ReadProblem) -> AppliedEnd
+
+  /// Reads about `byteCount` bytes of batches up to `end`. They begin with the last one that lies
+  /// wholly at or before the event `after`, if there is one. Reads files.
+  func batches(after: EventSequence, through end: AppliedEnd, byteCount: Int) throws -> [Batch]
+}
+
+/// An operation that the ledger has decided, or an expiry that took effect.
+struct FeedEvent: Sendable {
+  /// Of an expiry: the operation that made the hold.
+  let logged: LoggedOperation
+  var rejection: Rejection?
+  /// The hold that an expiry ended.
+  var expired: StepID?
+  /// The credit of each step, with sums that mean nothing.
+  var steps: [NamedEntry] = []
+
+  var typeName: String { expired == nil ? logged.operation.typeName : StepType.expiry.name }
+}
+
+/// Where a reader of the feed is.
+struct FeedPosition: Sendable {
+  /// The last event that it has passed.
+  var next: EventSequence
+  /// The `closed` time of the last batch that lies wholly at or before ``next``; zero if unknown.
+  var watermark = HybridTimestamp.zero
+}
+
+/// The feed's events in a range of the log, for all readers.
+struct FeedWindow: Sendable {
+  /// Bytes of the log in a window, compressed: about 3,000 payments.
+  private static let byteCount = 128 << 10
+
+  /// The event before its first one.
+  let after: EventSequence
+  private(set) var events: [FeedEvent] = []
+  /// The position at the end of each batch, ascending.
+  private var marks: [FeedPosition] = []
+  /// Its last batch, and its last event.
+  private(set) var end: AppliedEnd
+
+  /// The events after one.
+  func events(after sequence: EventSequence) -> ArraySlice<FeedEvent> {
+    events[partition(events.count) { events[$0].logged.sequence <= sequence }...]
+  }
+
+  /// The position of a reader that has passed an event of this window.
+  func position(at sequence: EventSequence) -> FeedPosition {
+    let count = partition(marks.count) { marks[$0].next <= sequence }
+    return FeedPosition(next: sequence, watermark: count > 0 ? marks[count - 1].watermark : .zero)
+  }
+
+  /// Reads the window that follows an event. It is empty if the log's files have nothing more.
+  init(
+    after: EventSequence, through last: AppliedEnd, from node: some FeedResource
+  ) async throws(ReadProblem) {
+    (self.after, end) = (after, AppliedEnd(index: .zero, sequence: after))
+    let read = try await node.readFiles(isLong: true) { _ in
+      let batches = try node.batches(after: after, through: last, byteCount: Self.byteCount)
+      return (batches.map(\.header), try Self.records(of: batches, after: after))
+    }
+    marks = read.0.map { FeedPosition(next: $0.lastSequence, watermark: $0.closed) }
+    guard let header = read.0.last else { return }
+    end = AppliedEnd(index: header.index, sequence: max(header.lastSequence, after))
+    guard let first = read.1.first?.sequence else { return }
+    events = try await Self.decide(read.1, in: first...end.sequence, node)
+  }
+
+  /// A record that may be an event of the feed.
+  fileprivate enum Candidate {
+    case operation(LoggedOperation, isPlain: Bool)
+    case expiry(HoldExpiry, EventSequence, LogIndex)
+
+    var sequence: EventSequence {
+      switch self {
+      case .operation(let logged, _): logged.sequence
+      case .expiry(_, let sequence, _): sequence
+      }
+    }
+  }
+
+  private static func records(of batches: [Batch], after: EventSequence) throws -> [Candidate] {
+    var found: [Candidate] = []
+    found.reserveCapacity(batches.dropFirst().reduce(0) { $0 + $1.header.count })
+    for batch in batches where batch.header.lastSequence > after {
+      let (bytes, index) = (batch.records, batch.header.index)
+      let span = bytes.span.bytes
+      var (cursor, sequence) = (RecordCursor(span), batch.header.firstSequence)
+      while let record = try cursor.next(in: span) {
+        defer { sequence = sequence.next }
+        guard sequence > after else { continue }
+        if let client = try ClientRecord(record, in: span) {
+          let logged = LoggedOperation(
+            operation: client.operation(in: span), sequence: sequence, index: index,
+            stamp: client.stamp)
+          found.append(.operation(logged, isPlain: record.kind == .payment))
+        } else if record.kind == .expiry, case .expiry(let expiry) = try LogEvent(record, in: span)
+        {
+          found.append(.expiry(expiry, sequence, index))
+        }
+      }
+    }
+    return found
+  }
+
+  /// Adds their outcomes to records, and leaves out repetitions and expiries without effect.
+  private static func decide(
+    _ records: [Candidate], in range: ClosedRange<EventSequence>, _ node: some FeedResource
+  ) async throws(ReadProblem) -> [FeedEvent] {
+    let sequences = records.map(\.sequence)
+    let (applied, history) = try await node.withLedger(isLong: sequences.count > 64) { ledger in
+      (sequences.map { ledger.wasApplied($0) }, ledger.rejections(at: sequences))
+    }
+    let decisions = try await node.readFiles(isLong: true) { _ in
+      var history = history
+      return try history?.decisions(in: range) ?? []
+    }
+    let stepCount = decisions.reduce(0) { $0 + $1.steps.count }
+    let steps =
+      stepCount == 0
+      ? decisions.map { _ in [NamedEntry]() }
+      : try await node.withLedger(isLong: stepCount > 64) { ledger in
+        decisions.map { $0.steps.compactMap { ledger.named($0) } }
+      }
+    return try await node.readFiles(isLong: true) { reader in
+      var (events, place) = ([FeedEvent](), 0)
+      events.reserveCapacity(records.count)
+      for (record, isApplied) in zip(records, applied) {
+        guard place < decisions.count, decisions[place].sequence == record.sequence else {
+          if case .operation(let logged, isPlain: true) = record, isApplied {
+            events.append(FeedEvent(plain: logged))
+          }
+          continue
+        }
+        var event = try FeedEvent(record, &reader)
+        (event.rejection, event.steps) = (decisions[place].rejection, steps[place])
+        events.append(event)
+        place += 1
+      }
+      return events
+    }
+  }
+}
+
+extension FeedEvent {
+  /// An applied plain payment.
+  fileprivate init(plain logged: LoggedOperation) {
+    self.logged = logged
+    guard let payment = logged.operation.content as? PaymentOperation else { return }
+    let credit = Entry.credit(payment.minorUnits, at: logged.sequence)
+    steps = [NamedEntry(credit, sender: payment.sender, receiver: payment.receiver)]
+  }
+
+  /// An event without its outcome.
+  fileprivate init(_ record: FeedWindow.Candidate, _ reader: inout OperationReader) throws {
+    switch record {
+    case .operation(let logged, _): self.logged = logged
+    case .expiry(let expiry, let sequence, let index):
+      let hold = try reader.operation(at: expiry.hold.sequence).logged.operation
+      logged = LoggedOperation(
+        operation: hold, sequence: sequence, index: index, stamp: expiry.stamp)
+      expired = expiry.hold
+    }
+  }
+}
