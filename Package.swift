@@ -57,6 +57,7 @@ let package = Package(
   platforms: [.macOS(.v26)],
   products: [
     .library(name: "SyncpayKit", targets: ["SyncpayKit"]),
+    .library(name: "SyncpayClient", targets: ["SyncpayClient"]),
     .executable(name: "syncpayd", targets: ["syncpayd"]),
     .executable(name: "syncpay", targets: ["syncpay"]),
     .executable(name: "syncpay-audit", targets: ["syncpay-audit"]),
@@ -130,10 +131,13 @@ let package = Package(
         "SegmentLog",
       ]),
     library(
+      "SyncpayClient",
+      ["JSONText", "PlainText", "Ledger", "SyncpayKit", httpClient, nioCore, nioHTTP1, nioSSL]),
+    library(
       "CommandKit",
       [
         "Bytes", "JSONText", "PlainText", "Audit", "HostFiles", "BuildInfo", "Ledger",
-        "SegmentLog", arguments, httpClient, nioCore, nioHTTP1, nioSSL, subprocess, systemPackage,
+        "SegmentLog", "SyncpayClient", arguments, subprocess, systemPackage,
       ]),
     library(
       "NodeServer",
@@ -169,7 +173,7 @@ let package = Package(
       [
         "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence", "Ledger",
         "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit", x509,
-        arguments,
+        arguments, crypto,
       ]),
     command(
       "syncpay-audit",

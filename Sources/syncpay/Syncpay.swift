@@ -24,6 +24,7 @@ struct Syncpay: AsyncParsableCommand {
       PayCommand.self, TransactionsCommand.self, ExportCommand.self, BalanceCommand.self,
       AccountsCommand.self, CurrenciesCommand.self, HoldCommand.self, CaptureCommand.self,
       VoidCommand.self, HoldsCommand.self, RefundCommand.self, GroupCommand.self, ShowCommand.self,
+      EventsCommand.self, RelayCommand.self,
       StatusCommand.self,
       ClockCommand.self,
       MembersCommand.self, LeaderCommand.self, PolicyCommand.self, AccessCommand.self,
@@ -56,6 +57,9 @@ extension OperatorCommand {
     } catch let failure as CommandFailure {
       Terminal.complain(failure.message)
       throw ExitCode(failure.reason.rawValue)
+    } catch let error as ClientError {
+      Terminal.complain(error.description)
+      throw ExitCode(CommandFailure(error).reason.rawValue)
     }
   }
 }

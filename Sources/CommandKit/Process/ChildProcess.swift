@@ -16,17 +16,18 @@ package enum ChildProcess {
     package let residentByteCountMax: Int
   }
 
-  /// Runs a program to its end, with empty standard input.
+  /// Runs a program to its end, with `input` as its standard input.
   ///
   /// `program` is a path, or a name that is searched for in `PATH`. Output longer than
   /// `outputByteCountMax` is an error.
   package static func run(
-    _ program: String, _ arguments: [String], within limit: Duration = .seconds(600),
+    _ program: String, _ arguments: [String], input: [UInt8] = [],
+    within limit: Duration = .seconds(600),
     outputByteCountMax: Int = 64 << 20
   ) async throws(CommandFailure) -> Result {
     do {
       return try await withThrowingTaskGroup(of: Result?.self) { tasks in
-        tasks.addTask { try await finish(program, arguments, outputByteCountMax) }
+        tasks.addTask { try await finish(program, arguments, input, outputByteCountMax) }
         tasks.addTask {
           try await Task.sleep(for: limit)
           return nil
@@ -41,11 +42,11 @@ package enum ChildProcess {
   }
 
   private static func finish(
-    _ program: String, _ arguments: [String], _ outputByteCountMax: Int
+    _ program: String, _ arguments: [String], _ input: [UInt8], _ outputByteCountMax: Int
   ) async throws -> Result {
     let executable: Executable = program.contains("/") ? .path(FilePath(program)) : .name(program)
     let result = try await Subprocess.run(
-      executable, arguments: Arguments(arguments), input: .none,
+      executable, arguments: Arguments(arguments), input: .array(input),
       output: .string(limit: outputByteCountMax), error: .combinedWithOutput
     ) { execution in
       var most = 0

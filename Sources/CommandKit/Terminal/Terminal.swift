@@ -26,6 +26,11 @@ package enum Terminal {
     HostOutput.line(text, of: program) { cleanUp.withLock { $0 }?() }
   }
 
+  /// Like ``data(_:)`` for UTF-8 in which each line has its end.
+  package static func data(lines: [UInt8]) {
+    if !lines.isEmpty { data(String(decoding: lines.dropLast(), as: UTF8.self)) }
+  }
+
   /// Like ``data(_:)``, but never ends the process. Returns 0, or the system's error number:
   /// `EPIPE` if the reader has closed the pipe.
   package static func tryData(_ text: String) -> Int32 {

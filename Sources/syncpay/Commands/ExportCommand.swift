@@ -1,6 +1,7 @@
 import ArgumentParser
 import Bytes
 import CommandKit
+import JSONText
 import Ledger
 import PaymentFiles
 import PlainText
@@ -22,7 +23,7 @@ struct ExportCommand: OperatorCommand {
       acknowledged before the command started.
 
       If it ends early, it prints the cursor that continues it. --timeout is the limit for each \
-      page of 1,000 payments.
+      page.
 
       Example: syncpay export --account alice --from 2026-12-01 > december.csv
       """)
@@ -64,8 +65,18 @@ struct ExportCommand: OperatorCommand {
   private func export(_ reached: (String?) -> Void) async throws {
     let columns = PaymentFile.columns + PaymentFile.addedColumns
     var count = 0
+    func write(_ rows: [JSONDocument]) {
+      // Balancing may have moved nothing, and no file can pay that.
+      let moving = rows.filter { $0["amount"]?.text?.utf8.contains { $0 > 48 } ?? true }
+      if !moving.isEmpty {
+        Terminal.data(moving.map { line(distinct($0), columns) }.joined(separator: "\n"))
+      }
+      count += moving.count
+      Terminal.progress("\(count) payments")
+    }
     try await nodes.read { reader in
       if output == .csv, cursor == nil { Terminal.data(columns.joined(separator: ",")) }
+      if try await exportFeed(reader, write, reached) { return }
       var next = cursor
       repeat {
         let page = TransactionPage(
@@ -75,18 +86,42 @@ struct ExportCommand: OperatorCommand {
               ("limit", String(TransactionPage.limitMax)), ("cursor", next), ("order", "asc"),
               ("consistency", Consistency.linearizable.rawValue),
             ]))
-        // Balancing may have moved nothing, and no file can pay that.
-        let moving = page.transactions.filter {
-          $0["amount"]?.text?.contains { $0 != "0" && $0 != "." } ?? true
-        }
-        for transaction in moving { Terminal.data(line(distinct(transaction), columns)) }
-        count += moving.count
-        Terminal.progress("\(count) payments")
+        write(page.transactions)
         next = try page.cursor(after: next)
         reached(next)
       } while next != nil
     }
     Terminal.note("\(count) payment\(count == 1 ? "" : "s").")
+  }
+
+  /// Exports all payments from the feed. Returns false, and writes nothing, if the list of payments
+  /// must do it: that has the filters and their indexes, and earlier versions have no feed.
+  private func exportFeed(
+    _ reader: Reader, _ write: ([JSONDocument]) -> Void, _ reached: (String?) -> Void
+  ) async throws -> Bool {
+    guard filter.query.allSatisfy({ $0.1 == nil }),
+      var after = cursor.map({ $0.hasPrefix("e") ? UInt64($0.dropFirst()) : nil }) ?? 0
+    else { return false }
+    let client = LedgerClient(reader.client, seeds: reader.nodes, timeout: reader.timeout)
+    var feed = client.events(types: ["payment", "capture", "refund", "group"])
+    feed.query += [("entries", "false"), ("limit", "10000")]
+    let end: UInt64
+    do { end = try await feed.end() } catch {
+      guard case .refused(404, _, _) = error, cursor == nil else { throw error }
+      return false
+    }
+    var page = try await feed.page(after: after, waits: false)
+    while true {
+      after = page.next
+      let ask = { @Sendable [feed, after] in
+        after < end ? try await feed.page(after: after, waits: false) : nil
+      }
+      async let next = ask()
+      write(try page.events.flatMap { try JSONDocument(parsing: Array($0)).movements })
+      reached(after < end ? "e\(after)" : nil)
+      guard let following = try await next else { return true }
+      page = following
+    }
   }
 
   /// A row with an id of its own. One operation may have several rows: `ID/1` is its second step.
@@ -111,5 +146,31 @@ struct ExportCommand: OperatorCommand {
     return JSONDocument.object(
       values.compactMap { name, value in value.map { .init(name: name, value: $0) } }
     ).description
+  }
+}
+
+extension JSONDocument {
+  /// The rows that the list of payments has for this event of the feed.
+  fileprivate var movements: [JSONDocument] {
+    guard self["status"] == "applied", let event = self["event"], let stamp = event["stamp"] else {
+      return []
+    }
+    var seconds: [UInt8] = []
+    appendDecimal(
+      (stamp["corrected"]?.text.flatMap { Int128($0) } ?? 0) / 1000, decimals: 6, to: &seconds)
+    let steps = self["steps"]?.elements
+    return (steps ?? [self]).enumerated().compactMap { place, step in
+      guard ["payment", "capture", "refund"].contains(step["type"]?.text) else { return nil }
+      let fields: [(String, JSONDocument?)] = [
+        ("transaction_id", self["transaction_id"]), ("sender", step["sender"]),
+        ("receiver", step["receiver"]), ("amount", step["amount"]?.text.map { .number($0) }),
+        ("currency", step["currency"]), ("reference", step["reference"]), ("event", event),
+        ("timestamp", .number(String(decoding: seconds, as: UTF8.self))),
+        ("processed_by", stamp["node"]), ("step", steps.map { _ in .number(String(place)) }),
+        ("member", steps == nil ? nil : step["member"]),
+      ]
+      return .object(
+        fields.compactMap { name, value in value.map { .init(name: name, value: $0) } })
+    }
   }
 }

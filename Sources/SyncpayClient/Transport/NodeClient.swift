@@ -78,6 +78,10 @@ package struct NodeRequest: Sendable {
   package let body: [UInt8]?
   /// The media type of the body.
   package let contentType: String
+  /// Further header fields.
+  package var headers: [(name: String, value: String)] = []
+  /// Whether a successful answer gets ``Answer/body`` and ``Answer/text``.
+  package var isAnswerParsed = true
 
   /// A request from its parts.
   package init(
@@ -119,7 +123,7 @@ package struct ClientTLSFiles: Sendable {
   }
 
   /// The configuration of TLS with these files.
-  fileprivate func configuration() throws(CommandFailure) -> TLSConfiguration {
+  fileprivate func configuration() throws(ClientError) -> TLSConfiguration {
     var tls = TLSConfiguration.makeClientConfiguration()
     // The library's default lacks Ed25519 and P-521. The last three are for proxies with TLS 1.2.
     tls.verifySignatureAlgorithms = [
@@ -127,11 +131,11 @@ package struct ClientTLSFiles: Sendable {
       .rsaPssRsaeSha256, .rsaPssRsaeSha384, .rsaPssRsaeSha512, .rsaPkcs1Sha256, .rsaPkcs1Sha384,
       .rsaPkcs1Sha512,
     ]
-    func read<Value>(_ path: String, _ read: (String) throws -> Value) throws(CommandFailure)
+    func read<Value>(_ path: String, _ read: (String) throws -> Value) throws(ClientError)
       -> Value
     {
       do { return try read(path) } catch {
-        throw CommandFailure(.usage, "\(path) cannot be read, or is not in PEM form.")
+        throw .invalidOptions("\(path) cannot be read, or is not in PEM form.")
       }
     }
     if let authorities {
@@ -139,7 +143,7 @@ package struct ClientTLSFiles: Sendable {
     }
     guard let certificate, let key else {
       guard certificate == nil, key == nil else {
-        throw CommandFailure(.usage, "a client's certificate and its key are given together.")
+        throw .invalidOptions("a client's certificate and its key are given together.")
       }
       return tls
     }
@@ -159,7 +163,7 @@ package struct NodeClient: Sendable {
 
   private let http: HTTPClient
   /// Sent with every request; nil for none.
-  private let apiKey: String?
+  var apiKey: String?
   /// Whether the key is sent only over HTTPS and to Unix sockets.
   private let isKeySecret: Bool
 
@@ -170,6 +174,22 @@ package struct NodeClient: Sendable {
     apiKey: String? = nil,
     isKeySecret: Bool = false, _ body: (NodeClient) async throws -> Result
   ) async throws -> Result {
+    let client = try NodeClient(
+      connectionsPerNode: connectionsPerNode, tls: tls, apiKey: apiKey, isKeySecret: isKeySecret)
+    do {
+      let result = try await body(client)
+      await client.close()
+      return result
+    } catch {
+      await client.close()
+      throw error
+    }
+  }
+
+  /// A client that must be closed.
+  init(
+    connectionsPerNode: Int = 64, tls: ClientTLSFiles, apiKey: String?, isKeySecret: Bool
+  ) throws(ClientError) {
     var configuration = HTTPClient.Configuration()
     configuration.tlsConfiguration = try tls.configuration()
     configuration.redirectConfiguration = .disallow
@@ -177,16 +197,11 @@ package struct NodeClient: Sendable {
     configuration.timeout.connect = .seconds(2)
     configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = connectionsPerNode
     configuration.connectionPool.retryConnectionEstablishment = false
-    let http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
-    do {
-      let result = try await body(NodeClient(http: http, apiKey: apiKey, isKeySecret: isKeySecret))
-      try await http.shutdown()
-      return result
-    } catch {
-      try? await http.shutdown()
-      throw error
-    }
+    http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+    (self.apiKey, self.isKeySecret) = (apiKey, isKeySecret)
   }
+
+  func close() async { try? await http.shutdown() }
 
   /// Sends a request once, without retries.
   package func send(
@@ -200,6 +215,7 @@ package struct NodeClient: Sendable {
     if let apiKey, !isKeySecret || node.isSocket || node.url.hasPrefix("https:") {
       wire.headers.add(name: "authorization", value: "Bearer \(apiKey)")
     }
+    wire.headers.add(contentsOf: request.headers.map { ($0.name, $0.value) })
     if let body = request.body {
       wire.headers.add(name: "content-type", value: request.contentType)
       wire.body = .bytes(ByteBuffer(bytes: body))
@@ -207,7 +223,9 @@ package struct NodeClient: Sendable {
     do {
       // The library's own time limit ends with the head of the answer.
       return try await withThrowingTaskGroup { [wire] group in
-        group.addTask { try await answer(to: wire, within: timeout) }
+        group.addTask {
+          try await answer(to: wire, within: timeout, isParsed: request.isAnswerParsed)
+        }
         group.addTask {
           // A little later than that limit, whose error says whether the request was sent.
           try await Task.sleep(for: timeout + .milliseconds(50))
@@ -222,14 +240,16 @@ package struct NodeClient: Sendable {
     }
   }
 
-  private func answer(to wire: HTTPClientRequest, within timeout: Duration) async throws -> Answer {
+  private func answer(to wire: HTTPClientRequest, within timeout: Duration, isParsed: Bool)
+    async throws -> Answer
+  {
     let response = try await http.execute(wire, timeout: TimeAmount(timeout))
     let body = try await response.body.collect(upTo: Self.answerBytesMax)
     let seconds = response.headers.first(name: "retry-after").flatMap { Int($0) }
+    let (bytes, isText) = (Array(buffer: body), isParsed || response.status != .ok)
     return Answer(
-      status: Int(response.status.code),
-      body: try? JSONDocument(parsing: Array(body.readableBytesView)),
-      text: String(buffer: body), bytes: Array(body.readableBytesView),
+      status: Int(response.status.code), body: isText ? try? JSONDocument(parsing: bytes) : nil,
+      text: isText ? String(buffer: body) : "", bytes: bytes,
       retryAfter: seconds.map { .seconds(min(max($0, 0), 3_600)) })
   }
 

@@ -1,42 +1,46 @@
-import CommandKit
 import PlainText
 
 /// The cluster as reported by some of its nodes.
-struct ClusterView: Sendable {
+package struct ClusterView: Sendable {
   /// A member in the answer to `GET /v1/members`.
-  struct Member: Sendable {
-    let name: String
-    let isVoter: Bool
+  package struct Member: Sendable {
+    /// Its name.
+    package let name: String
+    /// Whether it votes.
+    package let isVoter: Bool
     /// Its URL for clients; nil if it has not reported one.
-    let url: String?
+    package let url: String?
     /// Its public key. It identifies the node, whatever its name and address.
-    let key: String?
+    package let key: String?
   }
 
   /// Nodes that confirmed that they belong to this cluster, each once: first the given ones, then
   /// the members found through them.
-  var nodes: [NodeAddress] = []
+  package var nodes: [NodeAddress] = []
   /// Given addresses that did not answer, with the reasons.
-  var silent: [(node: NodeAddress, reason: String)] = []
+  package var silent: [(node: NodeAddress, reason: String)] = []
   /// Why a given node refuses this client's credentials; nil if none does.
-  var denial: String?
+  package var denial: String?
   /// Given addresses that belong to another cluster than the first node that answered.
-  var foreign: [NodeAddress] = []
+  package var foreign: [NodeAddress] = []
   /// URLs of members at which a node with another key answered.
-  var otherKeys: Set<String> = []
+  package var otherKeys: Set<String> = []
   /// URLs of members that refused to answer, with the reasons.
-  var refusals: [String: String] = [:]
+  package var refusals: [String: String] = [:]
   /// Empty if no node answered.
-  var members: [Member] = []
+  package var members: [Member] = []
+
+  /// The cluster's name; nil if no node answered.
+  package var name: String?
 
   /// Whether both views contain the same member.
-  func isSameCluster(as other: ClusterView) -> Bool {
+  package func isSameCluster(as other: ClusterView) -> Bool {
     let keys = Set(other.members.compactMap(\.key))
     return members.contains { $0.key.map { keys.contains($0) } ?? false }
   }
 
   /// Why no node was found, as text.
-  var silence: String {
+  package var silence: String {
     silent.map { "\($0.node.name): \($0.reason)" }.joined(separator: "; ")
   }
 }
@@ -46,7 +50,7 @@ extension NodeClient {
   /// confirm its identity: an address can lead this client to another host than it leads the nodes
   /// to, even to another cluster. `patience`: time that the other nodes have after the first
   /// answer.
-  func cluster(
+  package func cluster(
     from seeds: [NodeAddress], within limit: Duration, patience: Duration = .seconds(1)
   ) async -> ClusterView {
     var view = ClusterView()
@@ -69,7 +73,7 @@ extension NodeClient {
       }
     }
     guard let newest = lists.max(by: { $0.index < $1.index }) else { return view }
-    view.members = newest.members
+    (view.members, view.name) = (newest.members, newest.cluster)
     let known = Set(lists.compactMap(\.ownKey))
     var candidates: [(key: String, address: NodeAddress)] = []
     for member in newest.members {
@@ -137,40 +141,6 @@ extension NodeClient {
     } catch {
       return .failure(error)
     }
-  }
-}
-
-extension NodeOptions {
-  /// The cluster that the addresses belong to.
-  ///
-  /// - Throws: `CommandFailure` if they belong to several clusters: a repeated payment would be
-  ///   made in each. Also if no node answers and one refuses the credentials: that is no outage.
-  func reach(
-    _ client: NodeClient, within limit: Duration? = nil
-  ) async throws(CommandFailure) -> ClusterView {
-    let view = await client.cluster(from: try addresses(), within: limit ?? timeoutDuration)
-    if view.nodes.isEmpty, let denial = view.denial { throw CommandFailure(.refused, denial) }
-    guard view.foreign.isEmpty else {
-      let (own, others) = (view.nodes.map(\.name), view.foreign.map(\.name))
-      throw CommandFailure(
-        .usage,
-        "the nodes belong to several clusters: \(own.first ?? "-") is in another one than"
-          + " \(others.joined(separator: ", ")).")
-    }
-    return view
-  }
-
-  /// Repeats ``reach(_:within:)`` until a node answers or the time is up.
-  func reachOne(_ client: NodeClient) async throws(CommandFailure) -> ClusterView {
-    var rounds = NodeRounds(try addresses(), RetryPolicy(total: timeoutDuration))
-    var view = try await reach(client)
-    while view.nodes.isEmpty {
-      // Each try asks all nodes. One without the time for an answer would hide the reasons.
-      rounds.endRound()
-      guard await rounds.next() != nil, rounds.timeLeft > .milliseconds(100) else { break }
-      view = try await reach(client, within: rounds.timeLeft)
-    }
-    return view
   }
 }
 

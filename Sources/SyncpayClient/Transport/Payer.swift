@@ -1,32 +1,10 @@
-import CommandKit
 import Glibc
-import Ledger
+package import Ledger
 import PlainText
 
-/// A payment as the client requests it. The client chooses the id, so the payment can be sent
-/// again.
-struct PaymentOrder: Sendable, Equatable {
-  var id: String
-  var sender: String
-  var receiver: String
-  /// The digits as typed, sent as a JSON number.
-  var amount: String
-  var currency: String?
-  var reference: String?
-
-  var body: JSONDocument {
-    var body: JSONDocument = [
-      "transaction_id": .string(id), "sender": .string(sender), "receiver": .string(receiver),
-      "amount": .number(amount),
-    ]
-    if let currency { body = body.setting(["currency"], to: .string(currency)) }
-    if let reference { body = body.setting(["reference"], to: .string(reference)) }
-    return body
-  }
-}
-
 /// The result of a payment.
-enum PaymentResult: Sendable {
+package enum PaymentResult: Sendable {
+  /// It was made.
   case acknowledged(Answer)
   /// A definite refusal: the same payment would be refused again.
   case refused(Answer)
@@ -34,23 +12,27 @@ enum PaymentResult: Sendable {
   case undecided(reason: String, mayBeMade: Bool)
 }
 
-/// Sends payments until there is a definite answer or the time is up.
-struct Payer: Sendable {
-  let client: NodeClient
+/// Sends operations until there is a definite answer or the time is up.
+package struct Payer: Sendable {
+  /// Sends the requests.
+  package let client: NodeClient
   /// Invariant: not empty.
-  let nodes: [NodeAddress]
-  let policy: RetryPolicy
+  package let nodes: [NodeAddress]
+  /// The time limits.
+  package let policy: RetryPolicy
   /// Finds the nodes again after each round, within a time. They must belong to the same cluster.
-  var refresh: (@Sendable (Duration) async -> [NodeAddress])?
+  package var refresh: (@Sendable (Duration) async -> [NodeAddress])?
 
-  /// - Parameter first: position in `nodes` of the node that is tried first.
-  /// - Returns: the result and the number of tries.
-  func pay(_ order: PaymentOrder, startingAt first: Int = 0) async -> (PaymentResult, tries: Int) {
-    await send(.post("/payment", order.body), id: order.id, startingAt: first)
+  /// A payer from its parts.
+  package init(
+    client: NodeClient, nodes: [NodeAddress], policy: RetryPolicy,
+    refresh: (@Sendable (Duration) async -> [NodeAddress])? = nil
+  ) {
+    (self.client, self.nodes, self.policy, self.refresh) = (client, nodes, policy, refresh)
   }
 
-  /// The same for the request of any operation, which has this id.
-  func send(
+  /// Sends the request of an operation with this id. `first`: the position of the first node.
+  package func send(
     _ request: NodeRequest, id: String, startingAt first: Int = 0
   ) async -> (PaymentResult, tries: Int) {
     var reason = "no try was made"
@@ -98,7 +80,7 @@ struct Payer: Sendable {
 extension Answer {
   /// Whether a payment may be recorded despite this error. All other refusals of a node say that
   /// the request recorded nothing.
-  var mayHaveRecorded: Bool {
+  package var mayHaveRecorded: Bool {
     !isOfNode || status == 500 || body?["code"]?.text == "outcome_unknown"
   }
 }
@@ -106,7 +88,7 @@ extension Answer {
 extension TransactionID {
   /// A new id in the form of a ULID. The client creates it, so that the payment can be sent again
   /// after a lost answer.
-  static func random() -> TransactionID {
+  package static func random() -> TransactionID {
     var time = timespec()
     clock_gettime(CLOCK_REALTIME, &time)
     return TransactionID(

@@ -118,6 +118,9 @@ package struct NodeRounds {
   /// Gives the node of this try the next one too.
   package mutating func stay(at attempt: Attempt) { left = [attempt.node] + left }
 
+  /// Begins a round with the present ``nodes``, without a pause.
+  mutating func beginRound() { left = silent.order(of: nodes, startingAt: first)[...] }
+
   /// Skips the other nodes of this round.
   package mutating func endRound() { left = [] }
 }

@@ -1,0 +1,35 @@
+/// Why a call of a ``LedgerClient`` has no result. The case says what became of an operation.
+public enum ClientError: Error, Sendable, CustomStringConvertible {
+  /// The ledger has logged and rejected it. Its id stays rejected.
+  case rejected(LedgerEvent)
+  /// A node has refused the request, and logged nothing: it is wrong, or not allowed.
+  case refused(status: Int, code: String, message: String)
+  /// The time is up, and it may or may not have been applied. Send it again with the same id.
+  case inDoubt(transactionID: String, cause: String)
+  /// The time is up, and this call has changed nothing.
+  case unavailable(cause: String)
+  /// The client's options are wrong.
+  case invalidOptions(String)
+
+  /// A sentence for people.
+  public var description: String {
+    switch self {
+    case .rejected(let event): "\(event.error ?? "rejected") (\(event.code))"
+    case .refused(_, let code, let message): "\(message) (\(code))"
+    case .inDoubt(let id, let cause): "\(id) may or may not have been applied: \(cause)."
+    case .unavailable(let cause): "no node answered: \(cause)."
+    case .invalidOptions(let sentence): sentence
+    }
+  }
+
+  /// What an answer, or an element of a list, says that is no success.
+  init(_ body: JSONDocument?, status: Int) {
+    if let event = body.flatMap(LedgerEvent.init) {
+      self = .rejected(event)
+    } else {
+      self = .refused(
+        status: status, code: body?["code"]?.text ?? "",
+        message: body?["error"]?.text ?? "the node answered \(status)")
+    }
+  }
+}

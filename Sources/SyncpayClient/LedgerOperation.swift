@@ -1,0 +1,180 @@
+import Ledger
+
+/// One thing to ask of the ledger. It has its id from its creation on, so sending the same value
+/// again is always safe. A currency is USD if it is nil.
+public struct LedgerOperation: Sendable {
+  /// How far an account's available money may fall.
+  public enum Floor: Sendable {
+    /// To this amount.
+    case amount(ExactAmount)
+    /// Without a limit.
+    case unlimited
+    /// As the cluster's rule `accounts.overdraft` says.
+    case byRule
+  }
+
+  /// How far an account's balance may rise.
+  public enum Ceiling: Sendable {
+    /// To this amount.
+    case amount(ExactAmount)
+    /// Without a limit.
+    case unlimited
+  }
+
+  /// Whose limit lowers the amount of a payment.
+  public enum Balancing: String, Sendable {
+    /// The sender's, the receiver's, or both.
+    case sender, receiver, both
+  }
+
+  /// Whether an account takes part in payments.
+  public enum AccountState: String, Sendable {
+    /// Only an open one does.
+    case open, frozen, closed
+  }
+
+  /// The transaction id: a new one, unless ``with(id:)`` has set the application's own.
+  public private(set) var id = TransactionID.random().text
+  /// The type and the fields.
+  private let fields: JSONDocument
+
+  private init(_ type: String, _ fields: KeyValuePairs<String, JSONDocument?>) {
+    let given = fields.compactMap { name, value in
+      value.map { JSONDocument.Member(name: name, value: $0) }
+    }
+    self.fields = .object([.init(name: "type", value: .string(type))] + given)
+  }
+
+  /// The same operation with this id. An application that must survive its own crash derives the id
+  /// from what it has stored.
+  public func with(id: String) -> LedgerOperation {
+    var named = self
+    named.id = id
+    return named
+  }
+
+  var body: JSONDocument { fields.setting(["transaction_id"], to: .string(id)) }
+
+  /// Moves money. With `balancing`, `amount` is the most to move, and nil is all.
+  public static func payment(
+    _ amount: ExactAmount?, currency: String? = nil, from sender: String, to receiver: String,
+    reference: String? = nil, metadata: [String: String]? = nil, balancing: Balancing? = nil
+  ) -> LedgerOperation {
+    Self(
+      "payment",
+      [
+        "sender": sender.json, "receiver": receiver.json, "amount": amount?.json ?? "all",
+        "currency": currency?.json, "reference": reference?.json, "metadata": metadata?.json,
+        "balancing": balancing?.rawValue.json,
+      ])
+  }
+
+  /// Reserves money.
+  public static func hold(
+    _ amount: ExactAmount?, currency: String? = nil, from sender: String, to receiver: String,
+    timeoutSeconds: Int? = nil, reference: String? = nil, metadata: [String: String]? = nil,
+    balancing: Balancing? = nil
+  ) -> LedgerOperation {
+    Self(
+      "hold",
+      [
+        "sender": sender.json, "receiver": receiver.json, "amount": amount?.json ?? "all",
+        "currency": currency?.json, "reference": reference?.json, "metadata": metadata?.json,
+        "balancing": balancing?.rawValue.json, "timeout_seconds": timeoutSeconds?.json,
+      ])
+  }
+
+  /// Moves what the hold with this id has reserved: `amount`, or all that remains.
+  public static func capture(
+    _ hold: String, member: Int? = nil, amount: ExactAmount? = nil, isFinal: Bool = true
+  ) -> LedgerOperation {
+    Self(
+      "capture",
+      ["hold": hold.json, "member": member?.json, "amount": amount?.json, "final": .bool(isFinal)])
+  }
+
+  /// Releases the hold with this id.
+  public static func void(_ hold: String, member: Int? = nil) -> LedgerOperation {
+    Self("void", ["hold": hold.json, "member": member?.json])
+  }
+
+  /// Moves money back along the payment, capture or group with this id.
+  public static func refund(
+    _ payment: String, member: Int? = nil, amount: ExactAmount? = nil, reference: String? = nil
+  ) -> LedgerOperation {
+    Self(
+      "refund",
+      [
+        "payment": payment.json, "member": member?.json, "amount": amount?.json,
+        "reference": reference?.json,
+      ])
+  }
+
+  /// Applies all of its members or none. Their own ids are not used.
+  public static func group(
+    _ members: [LedgerOperation], reference: String? = nil, metadata: [String: String]? = nil
+  ) -> LedgerOperation {
+    Self(
+      "group",
+      [
+        "operations": .array(members.map(\.fields)), "reference": reference?.json,
+        "metadata": metadata?.json,
+      ])
+  }
+
+  /// Opens an account.
+  public static func openAccount(
+    _ account: String, currency: String? = nil, floor: Floor? = nil, ceiling: Ceiling? = nil,
+    metadata: [String: String]? = nil
+  ) -> LedgerOperation {
+    Self(
+      "open_account",
+      [
+        "account": account.json, "currency": currency?.json, "floor": floor?.json,
+        "ceiling": ceiling?.json, "metadata": metadata?.json,
+      ])
+  }
+
+  /// Changes what is not nil.
+  public static func changeAccount(
+    _ account: String, currency: String? = nil, floor: Floor? = nil, ceiling: Ceiling? = nil,
+    state: AccountState? = nil, metadata: [String: String]? = nil, expectedVersion: Int? = nil
+  ) -> LedgerOperation {
+    Self(
+      "change_account",
+      [
+        "account": account.json, "currency": currency?.json, "floor": floor?.json,
+        "ceiling": ceiling?.json, "state": state?.rawValue.json, "metadata": metadata?.json,
+        "expected_version": expectedVersion?.json,
+      ])
+  }
+
+  /// Defines a currency outside ISO 4217.
+  public static func defineCurrency(_ currency: String, decimals: Int) -> LedgerOperation {
+    Self("define_currency", ["currency": currency.json, "decimals": decimals.json])
+  }
+}
+
+extension String { fileprivate var json: JSONDocument { .string(self) } }
+extension Int { fileprivate var json: JSONDocument { .number(description) } }
+extension ExactAmount { fileprivate var json: JSONDocument { .string(description) } }
+
+extension [String: String] {
+  fileprivate var json: JSONDocument { .object(map { .init(name: $0.key, value: $0.value.json) }) }
+}
+
+extension LedgerOperation.Floor {
+  fileprivate var json: JSONDocument {
+    switch self {
+    case .amount(let amount): amount.json
+    case .unlimited: "unlimited"
+    case .byRule: .null
+    }
+  }
+}
+
+extension LedgerOperation.Ceiling {
+  fileprivate var json: JSONDocument {
+    if case .amount(let amount) = self { amount.json } else { .null }
+  }
+}

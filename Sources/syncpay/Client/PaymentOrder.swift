@@ -1,0 +1,31 @@
+import CommandKit
+
+/// A payment as the client requests it. The client chooses the id, so the payment can be sent
+/// again.
+struct PaymentOrder: Sendable, Equatable {
+  var id: String
+  var sender: String
+  var receiver: String
+  /// The digits as typed, sent as a JSON number.
+  var amount: String
+  var currency: String?
+  var reference: String?
+
+  var body: JSONDocument {
+    var body: JSONDocument = [
+      "transaction_id": .string(id), "sender": .string(sender), "receiver": .string(receiver),
+      "amount": .number(amount),
+    ]
+    if let currency { body = body.setting(["currency"], to: .string(currency)) }
+    if let reference { body = body.setting(["reference"], to: .string(reference)) }
+    return body
+  }
+}
+
+extension Payer {
+  /// - Parameter first: position in `nodes` of the node that is tried first.
+  /// - Returns: the result and the number of tries.
+  func pay(_ order: PaymentOrder, startingAt first: Int = 0) async -> (PaymentResult, tries: Int) {
+    await send(.post("/payment", order.body), id: order.id, startingAt: first)
+  }
+}
