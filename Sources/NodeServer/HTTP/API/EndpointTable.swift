@@ -19,6 +19,7 @@ enum EndpointTable {
       Endpoint.lists,
       Endpoint.states,
       Endpoint.metrics, Endpoint.evidence, Endpoint.log, Endpoint.administration,
+      Endpoint.descriptions,
     ].flatMap(\.self)
 
   /// Endpoints without a variable in their path, by path.

@@ -1,0 +1,282 @@
+import Ledger
+
+/// The bodies of answers. Later versions may add members.
+extension APISchema {
+  private static let money = string("With the currency's decimals")
+    .with("pattern", #"^-?[0-9]+(\.[0-9]+)?$"#).example("40.00")
+  private static let nanoseconds = string("Nanoseconds").with("pattern", "^-?[0-9]+$")
+  private static let moment = string("RFC 3339").example("2026-12-27T09:18:34.078639Z")
+  private static let cursor = string("The cursor of the next page; null at the end").orNull
+  private static let nodeName = string("The node that answers")
+  private static let consistency = word("The consistency of the read", ["linearizable", "local"])
+  private static let pairs = map(string())
+  private static let stepType = word("What the step does", StepType.allCases.map(\.name))
+  private static let outcome = word(
+    "applied, or the first rule that the operation breaks",
+    OutcomeCode.allCases.filter { $0 == .applied || $0.isRejection }.map(\.name))
+
+  private static let sums = object(
+    "",
+    [
+      "currency": string(), "balance": money, "available": money, "received": money, "sent": money,
+      "held_in": money, "held_out": money,
+    ])
+
+  /// What an operation asked for, with the amount that it moved.
+  private static let asked = object(
+    "",
+    [
+      "type": word("", FeedFilter.typeNames), "sender?": string(), "receiver?": string(),
+      "amount?": money, "currency?": string(), "reference?": string(), "metadata?": pairs,
+      "balancing?": string(), "timeout_seconds?": integer(), "hold?": string(),
+      "payment?": string(), "final?": boolean(), "account?": string(),
+      "member?": integer("Of the original; in a rejected group, the member at fault"),
+      "floor?": string().orNull, "ceiling?": string().orNull, "state?": string(),
+      "expected_version?": integer(), "decimals?": integer(),
+    ])
+
+  private static var ledger: [(String, APISchema)] {
+    let refunded = object("", ["member": integer(), "refunded": money])
+    let operation = asked.adding(
+      "An operation with its outcome, or an expiry",
+      [
+        "transaction_id": string(), "status": word("", ["applied", "rejected"]), "code": outcome,
+        "duplicate": boolean("Whether the request repeated it"),
+        "error?": string("Why it was rejected"),
+        "field?": string("The field at fault"), "principal?": string("Who sent it"),
+        "operations?": array(named("Member"), "The members of a group"),
+        "event?": named("Event"),
+        "entries": array(named("Entry"), "As far as the client may read them"),
+        "steps?": array(named("Member"), "In the feed with entries=false"),
+        "refunded?": money, "refunded_members?": array(refunded),
+      ])
+    let entry = sums.adding(
+      "The change of one account by one step, and its sums after that",
+      [
+        "account": string(), "number": integer("1, 2, 3, … without gaps"), "sequence?": integer(),
+        "transaction_id": string(), "type": stepType, "member?": integer(),
+        "other_account": string(), "amount": money.described("The signed change of the balance"),
+        "reference?": string(), "time?": moment,
+      ])
+    let hold = object(
+      "A hold",
+      [
+        "hold": string(), "member?": integer(), "transaction_id": string(),
+        "state": word("", HoldState.allCases.map(\.name)), "sender": string(), "receiver": string(),
+        "currency": string(), "amount": money, "captured": money, "remaining": money,
+        "expires": moment.orNull, "timeout_seconds": integer().orNull, "reference?": string(),
+        "sequence": integer(),
+      ])
+    let watermark = object(
+      "A hybrid time", ["era": integer(), "wall": nanoseconds, "logical": integer()])
+    let events = object(
+      "A page of the feed",
+      [
+        "events": array(named("Operation")), "next": integer("The after to go on with"),
+        "watermark": watermark.orNull,
+      ])
+    return [
+      ("Operation", operation), ("Member", asked.described("A member of a group, or a step")),
+      ("Entry", entry), ("Hold", hold), ("EventPage", events),
+      ("EntryPage", object("", ["entries": array(named("Entry")), "next_cursor": cursor])),
+      ("HoldPage", object("", ["holds": array(named("Hold")), "next_cursor": cursor])),
+    ]
+  }
+
+  private static var accounts: [(String, APISchema)] {
+    let account = sums.adding(
+      "An account",
+      [
+        "account": string(), "floor": string("An amount, unlimited, or null").orNull,
+        "ceiling": money.orNull, "state": word("", AccountStatus.allCases.map(\.name)),
+        "version": integer(), "entry_count": integer(), "metadata": pairs,
+      ])
+    let after = sums.adding(
+      "An account after an event",
+      ["account": string(), "at_sequence": integer(), "entry_count": integer()])
+    let range = object(
+      "The balance at a time",
+      [
+        "account": string(), "currency": string(), "at": moment, "balance_least": money,
+        "balance_greatest": money, "astride_count": integer(), "entries": array(named("Entry")),
+        "undatable_count": integer(), "balance_least_with_undatable": money,
+        "balance_greatest_with_undatable": money,
+      ])
+    let currency = object(
+      "",
+      ["currency": string(), "decimals": integer(), "iso_4217": boolean(), "in_ledger": boolean()])
+    return [
+      ("Account", account), ("AccountAfterEvent", after), ("AccountAtTime", range),
+      ("AccountPage", object("", ["accounts": array(named("Account")), "next_cursor": cursor])),
+      ("Totals", object("", ["totals": array(sums.adding("", ["accounts": integer()]))])),
+      ("Currencies", object("", ["currencies": array(currency)])),
+    ]
+  }
+
+  private static var payments: [(String, APISchema)] {
+    let stamp = object(
+      "When a node received it: true time is within corrected ± bound",
+      [
+        "raw": nanoseconds, "correction": nanoseconds, "bound": nanoseconds,
+        "corrected": nanoseconds,
+        "hlc": object(
+          "Hybrid time", ["wall": nanoseconds, "logical": integer(), "era?": integer()]),
+        "node": string(), "epoch": integer(),
+        "status": word("", ["synchronized", "unsynchronized"]),
+        "reference": word("What the bound is measured against", ["external", "cluster", "local"]),
+      ])
+    let event = object(
+      "A place in the log",
+      [
+        "sequence": integer(), "index?": integer("Its batch"), "term?": integer(),
+        "duplicate?": boolean(), "stamp?": named("Stamp"),
+      ])
+    let state = object(
+      "",
+      [
+        "status": word("", ["success", "confirmed", "applied", "rejected", "pending"]),
+        "transaction_id": string(),
+      ])
+    let payment = state.adding(
+      "A payment. Its amount is a JSON number: read it as a decimal",
+      [
+        "timestamp": number("Corrected time, seconds"), "amount": number(), "sender": string(),
+        "receiver": string(), "currency": string(), "processed_by": string(),
+        "event": named("Event"),
+        "reference?": string(), "principal?": string(), "time_certain?": boolean(),
+        "ignored_fields?": array(string()), "id?": string(), "node_id?": string(),
+        "operation_type?": stepType, "member?": integer(), "step?": integer(),
+        "consistency?": consistency,
+      ])
+    let page = object(
+      "",
+      [
+        "transactions": array(named("Payment")), "total_count?": integer(), "next_cursor": cursor,
+        "node_id": nodeName, "consistency": consistency,
+      ])
+    let balances = object(
+      "Balances by account, as JSON numbers",
+      [
+        "node_id": nodeName, "balances": map(number(), "In USD"),
+        "balances_by_currency": map(map(number())), "next_cursor": cursor,
+        "total_accounts?": integer(), "consistency": consistency,
+      ])
+    let short = state.adding("An outcome in short", ["code?": outcome, "event?": named("Event")])
+    return [
+      ("Stamp", stamp), ("Event", event), ("Payment", payment), ("PaymentPage", page),
+      ("Outcome", short), ("Balances", balances),
+    ]
+  }
+
+  private static var nodes: [(String, APISchema)] {
+    let alive = object(
+      "", ["node_id": nodeName, "status": word("", ["ok", "healthy", "degraded"])])
+    let refusal = object("Why payments are refused", ["code": string(), "reason": string()]).orNull
+    let health = alive.adding(
+      "The node in short",
+      [
+        "is_leader": boolean(), "timestamp": number(), "transaction_count": integer(),
+        "payments_refused": refusal, "reasons?": array(string()), "consistency": consistency,
+      ])
+    let status = alive.adding(
+      "The node's state; the manual describes all members",
+      [
+        "cluster": string(), "payments_refused": refusal, "reasons": array(string()),
+        "is_leader": boolean(), "role": word("", ["leader", "follower", "candidate"]),
+        "leader": string().orNull, "term": integer(), "commit_index": integer(),
+        "applied_index": integer(), "last_sequence": integer(), "transaction_count": integer(),
+        "ledger_digest": string(), "ledger_time": object("era and wall"),
+        "uptime": number("Seconds"),
+        "time_offset": number("Seconds"), "clock": object("The clock and its sources"),
+        "peer_health": object("By peer"), "replication_status": object("By peer"),
+        "pending_payments": integer(), "peer_tls": string(), "members_index": integer(),
+        "feature_level": integer(), "members": array(named("Node")), "policy": pairs,
+        "raft_faults": map(integer()), "stamps_refused": array(object("By node")),
+        "scrub": object("The check of sealed segments"), "disk": object("Free space"),
+        "checkpoint": object("The newest signed one").orNull, "keys": map(pairs, "By node"),
+        "consistency": consistency,
+      ])
+    let metrics = object(
+      "",
+      [
+        "node_id": nodeName, "timestamp": number(), "uptime_seconds": number(),
+        "counters": object("By name"), "gauges": object("By name"), "histograms": object("By name"),
+      ])
+    let segment = object("", ["name": string(), "bytes": integer(), "sealed": boolean()])
+    return [
+      ("Alive", alive), ("Health", health), ("Status", status), ("Metrics", metrics),
+      ("Segments", object("", ["segments": array(segment)])),
+    ]
+  }
+
+  private static var cluster: [(String, APISchema)] {
+    let (text, count) = (string().orNull, integer().orNull)
+    let leader = object(
+      "",
+      [
+        "node_id": nodeName, "leader": text, "leader_id": count, "term": integer(),
+        "consistency": consistency,
+      ])
+    let node = object(
+      "A member of the cluster",
+      [
+        "id": integer(), "name": string(), "role": word("", ["voter", "learner", "outgoing"]),
+        "peer": text, "client": text.described("Where clients reach it"), "public_key": text,
+        "evidence_key": text, "health": string(), "match_index": count, "lag_batches": count,
+        "feature_level": count,
+      ])
+    let members = leader.adding(
+      "",
+      [
+        "cluster": string(), "public_key": text, "index": integer(), "changing": boolean(),
+        "feature_level": integer(), "members": array(named("Node")),
+      ])
+    let rule = object("", ["key": string(), "value": text, "set": boolean(), "values": string()])
+    let rules = object(
+      "",
+      [
+        "node_id": nodeName, "applied_index": integer(), "policy": array(rule),
+        "consistency": consistency,
+      ])
+    let access = object(
+      "",
+      [
+        "node_id": nodeName,
+        "principals": array(object("", ["principal": string(), "rules": array(string())])),
+        "keys": array(object("", ["id": string(), "principal": string(), "expires": text])),
+      ])
+    let done = object(
+      "A change that is committed and applied",
+      [
+        "status": word("", ["done"]), "index": integer(), "node_id": nodeName,
+        "feature_level?": integer(),
+      ])
+    return [
+      ("Leader", leader), ("Node", node), ("Members", members), ("Rules", rules),
+      ("Access", access),
+      ("Done", done),
+    ]
+  }
+
+  /// The named schemas of answers.
+  static var answers: [(String, APISchema)] {
+    let problem = object(
+      "Why a request failed",
+      [
+        "error": string("What is wrong, and how to correct it"),
+        "code": word("The list grows", ["sender_missing", "role_missing", "outcome_unknown"]),
+        "field?": string("The field, parameter or header at fault"), "member?": integer(),
+        "currencies?": array(string(), "Those that an unknown account's name has"),
+        "consistency?": consistency,
+      ])
+    let item = problem.adding(
+      "An element of a list that was not made, or may not have been",
+      [
+        "status": word("", ["error"]), "http_status": integer("What it would have got alone"),
+        "transaction_id?": string(),
+      ])
+    return ledger + accounts + payments + nodes + cluster + [
+      ("Problem", problem), ("ItemProblem", item),
+    ]
+  }
+}

@@ -1,0 +1,194 @@
+import Bytes
+import Ledger
+
+/// The bodies and the parameters of requests.
+extension APISchema {
+  static let id = string("A transaction id: visible ASCII").with("pattern", "^[!-~]{1,100}$")
+  static let name = string("An account's name. White space around it is removed")
+    .with("minLength", 1).with("maxLength", NameText.nameScalarCountMax).example("wallets/ann")
+  private static let currency = string("An ISO 4217 code, or a defined one; USD if absent")
+    .with("pattern", "^[A-Z]{3}$").example("EUR")
+  private static let digits = string().with("pattern", #"^[0-9]{1,19}(\.[0-9]{1,4})?$"#)
+  private static let amount = anyOf(
+    [digits.example("40.00"), number().with("exclusiveMinimum", 0)],
+    "Above 0, at most payment.amount_max, with no more decimals than the currency")
+  private static let limit = string().with("pattern", #"^-?[0-9]{1,19}(\.[0-9]{1,4})?$"#)
+  private static let reference = string("Free text")
+    .with("maxLength", NameText.referenceScalarCountMax).example("books")
+  private static let time = string("RFC 3339, a date, or seconds since 1970")
+    .example("2026-01-02T03:04:05Z")
+  private static let member = integer(
+    "The position of the original in its group", 0...GroupOperation.memberCountMax - 1)
+
+  /// A field of an operation. Null counts as absent, except where the text says what it means.
+  private static func field(_ name: String, of type: any OperationContent.Type) -> Field? {
+    let isPaying = type.fieldNames.contains("sender")
+    let schema: APISchema? =
+      switch name {
+      case "account", "sender", "receiver": Self.name
+      case "hold", "payment": id.described("The transaction id of the original")
+      case "currency": currency
+      case "decimals": integer("Number of decimals", 0...Currency.exponentMax)
+      case "amount" where isPaying:
+        anyOf(
+          [digits.example("40.00"), number().with("exclusiveMinimum", 0), choice("", ["all"])],
+          amount.text + "; all needs balancing")
+      case "amount": amount.described("By default all that remains")
+      case "floor":
+        anyOf(
+          [limit, number(), choice("", ["unlimited"])],
+          "How far available may fall; null: as the rule accounts.overdraft says")
+      case "ceiling": anyOf([limit, number()], "How far the balance may rise; null: no limit")
+      case "state":
+        choice("Only an open account pays and is paid", AccountStatus.allCases.map(\.name))
+      case "expected_version": integer("Reject it if the version is another").with("minimum", 0)
+      case "metadata":
+        map(string(), "At most \(Metadata.byteCountMax) bytes in all. It can never be erased")
+          .with("maxProperties", Metadata.pairCountMax)
+      case "reference": reference
+      case "balancing": choice("Whose limit lowers the amount", Balancing.allCases.map(\.name))
+      case "timeout_seconds": integer("When it expires", 1...Int(HoldOperation.timeoutSecondsMax))
+      case "member": member
+      case "final": boolean("Whether it releases the rest; true by default")
+      case "operations":
+        array(named("GroupMember")).with("minItems", 1).with(
+          "maxItems", GroupOperation.memberCountMax)
+      default: nil
+      }
+    let isRequired =
+      ["account", "sender", "receiver", "hold", "payment", "decimals", "operations"].contains(name)
+      || name == "amount" && isPaying || name == "currency" && type.kind == .defineCurrency
+    return schema.map { isRequired ? Field(name, $0) : Field(name + "?", $0.orNull) }
+  }
+
+  /// Where an operation is sent.
+  enum Place: String {
+    /// Alone, to its own route.
+    case route = "Request"
+    /// In a list.
+    case list = "Item"
+    /// In a group.
+    case group = "Member"
+  }
+
+  /// The name of the schema of an operation: `OpenAccountRequest`.
+  static func title(_ type: any OperationContent.Type, _ place: Place) -> String {
+    type.name.split(separator: "_").map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()
+      + place.rawValue
+  }
+
+  /// An operation, with the fields that its parser allows.
+  static func operation(_ type: any OperationContent.Type, _ place: Place) -> APISchema {
+    let inPath = type.kind == .changeAccount ? ["account"] : ["hold", "payment"]
+    var fields = type.fieldNames.filter { place != .route || !inPath.contains($0) }
+      .compactMap { field($0, of: type) }
+    if place != .route { fields.insert(Field("type", choice("", [type.name])), at: 0) }
+    if place != .group { fields.append(Field("transaction_id?", id.orNull)) }
+    return APISchema(.object(fields, isClosed: true))
+  }
+
+  private static var operations: [(String, APISchema)] {
+    let all = EventKind.operationTypes
+    let members = all.filter { $0.kind != .group && $0.kind != .defineCurrency }
+    let places: [(Place, [any OperationContent.Type])] = [
+      (.route, all), (.list, all), (.group, members),
+    ]
+    return places.flatMap { place, types in types.map { (title($0, place), operation($0, place)) } }
+      + [
+        ("OperationItem", anyOf(all.map { named(title($0, .list)) }, "An operation in a list")),
+        ("GroupMember", anyOf(members.map { named(title($0, .group)) }, "A member of a group")),
+      ]
+  }
+
+  private static let node = integer("A node's number", 1...Int(NodeID.countMax))
+  private static let principal = string("A client's name").with("pattern", "^[!-~]+$")
+    .with("maxLength", ClusterMember.addressByteCountMax)
+  private static let keyID = string("The id of an API key").with("pattern", "^[0-9a-fA-F]{16}$")
+
+  private static func action(
+    _ words: [String], _ text: String, _ fields: KeyValuePairs<String, Self>
+  ) -> Self {
+    object("", ["action": choice("", words)]).adding(text, fields).closed
+  }
+
+  /// The named schemas of requests.
+  static var requests: [(String, APISchema)] {
+    let payment = object(
+      "A payment without balancing and metadata. Other members are ignored",
+      [
+        "sender": name, "receiver": name, "amount": amount, "currency?": currency.orNull,
+        "transaction_id?": id.orNull, "reference?": reference.orNull,
+      ])
+    let address = string("host:port").example("10.0.0.4:6001")
+    let members = [
+      action(["add"], "Adds a learner", ["id": node, "peer": address, "client?": address]),
+      action(["promote", "demote", "remove", "rotate_key"], "Changes one member", ["id": node]),
+      action(["replace"], "Replaces a voter by a learner", ["id": node, "with": node]),
+    ]
+    let rules = array(string("ROLE or ROLE=PREFIX").example("pay=wallets/"), "Empty removes it")
+    let hash = string("SHA-256 of the whole key").with("pattern", "^[0-9a-fA-F]{64}$")
+    let access = [
+      action(["set"], "Replaces a principal's rules", ["principal": principal, "rules": rules]),
+      action(
+        ["add_key"], "Adds an API key",
+        ["principal": principal, "id": keyID, "secret_sha256": hash, "expires?": time]),
+      action(["remove_key"], "Revokes an API key", ["id": keyID]),
+    ]
+    let rule = object(
+      "A rule with its new value",
+      [
+        "key": choice("", PolicyKey.allCases.filter { $0 != .featureLevel }.map(\.name)),
+        "value": anyOf([string(), number()], "GET /v1/policy says which values a rule takes"),
+      ])
+    return operations + [
+      ("PlainPayment", payment), ("MemberChange", anyOf(members)), ("AccessChange", anyOf(access)),
+      ("LeaderChange", object("By default to the longest log", ["to?": node]).closed),
+      ("RuleChange", rule.closed),
+      ("LevelChange", object("By default the highest", ["level?": integer("", 1...65_535)]).closed),
+    ]
+  }
+
+  /// A parameter of an endpoint's query.
+  static func parameter(_ name: String, of path: String) -> Field? {
+    let count = integer().with("minimum", 0).with("maximum", Int64.max)
+    let limitMax =
+      switch path {
+      case "/v1/events": FeedPage.Request.limitMax
+      case "/get_ledger": BalanceQuery.limitMax
+      default: TransactionQuery.limitMax
+      }
+    let types = "(" + FeedFilter.typeNames.joined(separator: "|") + ")"
+    let schema: APISchema? =
+      switch name {
+      case "from" where path == "/v1/consistency": count.described("An earlier checkpoint's size")
+      case "from": time.described("From this corrected time on: " + time.text)
+      case "to": time.described("Before this corrected time: " + time.text)
+      case "at": time.described("The range of the balance at this time: " + time.text)
+      case "at_sequence": count.described("The sums after this event; not with at")
+      case "consistency": choice("How new the answer must be", ["linearizable", "local"])
+      case "dry_run": boolean("Say what would happen now, and log nothing")
+      case "time": choice("Answer when the stamp's latest time has passed", ["certain"])
+      case "currency": currency
+      case "account": Self.name
+      case "prefix": string("Only accounts that begin with this text")
+      case "reference": string("Only entries with this reference")
+      case "order": choice("asc by default", ["asc", "desc"])
+      case "limit": integer("Most elements of the page", 1...limitMax)
+      case "cursor": string("next_cursor of the last page, with the same filters")
+      case "member": member
+      case "node": string("Only what the node with this name received")
+      case "format": choice("prometheus by default", ["prometheus", "json", "summary"])
+      case "offset": count.described("The first byte")
+      case "after":
+        string("next of the last page; 0 by default; end for what happens from now on")
+          .with("pattern", "^([0-9]{1,19}|end)$")
+      case "type":
+        string("Only these types, with commas between them")
+          .with("pattern", "^\(types)(,\(types))*$").example("payment,refund")
+      case "wait": integer("Seconds to wait if there is no event", 0...Endpoint.feedWaitSecondsMax)
+      case "entries": boolean("False leaves the entries out, and lists steps instead")
+      default: nil
+      }
+    return schema.map { Field(path == "/v1/consistency" ? name : name + "?", $0) }
+  }
+}
