@@ -37,7 +37,7 @@ struct SyncpayBench: AsyncParsableCommand {
     version: CommandLineTool.version(of: "syncpay-bench"),
     subcommands: [
       HTTPCommand.self, BatchesCommand.self, OperationsCommand.self, HistoryCommand.self,
-      StatementsCommand.self,
+      StatementsCommand.self, FeedCommand.self,
       ReadsCommand.self, FailoverCommand.self, RedundancyCommand.self, RestartCommand.self,
       AppendCommand.self, BudgetCommand.self, ReplayCommand.self,
       VerifyCommand.self, AuditCommand.self, LookupCommand.self,

@@ -36,6 +36,15 @@ import Testing
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
+  func `the feed is read by pages, commands and subscribers`() async throws {
+    var settings = FeedSettings.toy
+    settings.daemon = Self.daemon
+    let json = try await printed(try await FeedBenchmark(settings).run())
+    #expect(json.results.count == 9)
+    for row in json.results.prefix(3) { #expect(try row.number("median") > 0) }
+  }
+
+  @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `holds and groups are compared with payments`() async throws {
     var settings = OperationsSettings.toy
     settings.daemon = Self.daemon

@@ -1,0 +1,224 @@
+import CommandKit
+import Glibc
+import Histogram
+import NIOCore
+import NIOPosix
+import PlainText
+
+/// Settings of the benchmark `feed`.
+struct FeedSettings: Sendable {
+  var replicas = 3
+  /// Lists of payments in the log before the measurements, and payments in each.
+  var lists = (count: 250, payments: 4000)
+  var accounts = 10_000
+  var rounds = 3
+  var subscribers = 200
+  var connections = 64
+  var runSeconds = 3.0
+  /// Another `syncpay`, whose export is measured too.
+  var baseline: String?
+  var daemon: String?
+  var overrides: [String] = []
+  var seed: UInt64 = 1
+
+  static var toy: FeedSettings {
+    var settings = FeedSettings()
+    (settings.replicas, settings.lists, settings.accounts, settings.rounds) = (1, (2, 50), 10, 1)
+    (settings.subscribers, settings.connections, settings.runSeconds) = (3, 2, 0.2)
+    return settings
+  }
+}
+
+/// Measures catching up with the feed, the delay of an event, and what readers cost payments.
+struct FeedBenchmark: Sendable {
+  private let settings: FeedSettings
+
+  init(_ settings: FeedSettings) { self.settings = settings }
+
+  private var paymentCount: Int { settings.lists.count * settings.lists.payments }
+
+  func run() async throws -> BenchSection {
+    let plan = LoopbackNodes.Plan(
+      count: settings.replicas, daemon: settings.daemon, overrides: settings.overrides)
+    return try await withEventLoops(1) { group in
+      try await LoopbackNodes.running(plan, on: group) { nodes in
+        let states = try await NodeState.ask(nodes.addresses, on: group)
+        let leader = zip(nodes.addresses, states).first(where: \.1.isLeader)?.0
+        return try await measure(at: leader ?? nodes.addresses[0], on: group)
+      }
+    }
+  }
+
+  private func measure(
+    at node: NodeAddress, on group: MultiThreadedEventLoopGroup
+  ) async throws -> BenchSection {
+    let connection = try await RequestConnection.open(node, on: group.next())
+    defer { connection.close() }
+    for list in 0..<settings.lists.count {
+      var requests = BatchRequests(
+        to: node, count: settings.lists.payments, accounts: settings.accounts, seed: settings.seed,
+        stream: UInt64(list))
+      try await requests.pay(over: connection)
+    }
+    var figures: [(name: String, values: [Double])] = []
+    func add(_ name: String, _ value: Double) {
+      if !figures.contains(where: { $0.name == name }) { figures.append((name, [])) }
+      for place in figures.indices where figures[place].name == name {
+        figures[place].values.append(value)
+      }
+    }
+    let beside = settings.daemon?.split(separator: "/", omittingEmptySubsequences: false).dropLast()
+    let own = beside.map { ($0 + ["syncpay"]).joined(separator: "/") } ?? Files.sibling("syncpay")
+    for _ in 0..<settings.rounds {
+      add("pages, events/s", try await catchUp(over: connection, until: .now + .seconds(600)))
+      add("syncpay events, events/s", try await rate(of: own, "events", at: node))
+      add("syncpay export, payments/s", try await rate(of: own, "export", at: node))
+      guard let baseline = settings.baseline else { continue }
+      add("baseline export, payments/s", try await rate(of: baseline, "export", at: node))
+    }
+    let delays = try await delays(connection, at: node, on: group).sorted()
+    add("delay of an event, median ms", delays[delays.count / 2])
+    add("delay of an event, p99 ms", delays[delays.count * 99 / 100])
+    for round in 0..<settings.rounds {
+      let alone = try await pay(at: node, run: 2 * round, on: group)
+      let beside = try await payBesideReaders(connection, at: node, run: 2 * round + 1, on: group)
+      add("payments alone, p99 ms", alone)
+      add("beside readers, p99 ms", beside.p99)
+      add("ratio of p99", beside.p99 / alone)
+      add("catching up meanwhile, events/s", beside.rate)
+    }
+    var section = BenchSection(
+      name: "feed",
+      settings: [
+        .count("replicas", settings.replicas), .count("payments", paymentCount),
+        .count("accounts", settings.accounts), .count("rounds", settings.rounds),
+        .count("subscribers", settings.subscribers), .count("connections", settings.connections),
+      ])
+    section.results = figures.map {
+      [.text("figure", $0.name), .real("median", Spread($0.values).median, decimals: 2)]
+    }
+    section.notes.append(
+      "The subscribers' filters match nothing. One reader catches up beside them.")
+    return section
+  }
+
+  /// Reads pages with their entries from the beginning. Returns the events per second.
+  private func catchUp(
+    over connection: RequestConnection, until end: ContinuousClock.Instant
+  ) async throws -> Double {
+    var (after, start) = (0, ContinuousClock.now)
+    while after < paymentCount, .now < end {
+      let request = "GET /v1/events?limit=10000&after=\(after) HTTP/1.1\r\nHost: bench\r\n\r\n"
+      let answer = try await connection.ask(ByteBuffer(string: request), within: .seconds(60))
+      let tail = String(decoding: answer.body.suffix(200), as: UTF8.self)
+      guard let next = tail.firstMatch(of: /"next":(\d+)/).flatMap({ Int($0.1) }), next > after
+      else {
+        throw CommandFailure(.refused, "the feed does not go on (\(answer.status)).")
+      }
+      after = next
+    }
+    return Double(after) / (ContinuousClock.now - start).seconds
+  }
+
+  /// Runs a command that prints all payments. Returns their number per second.
+  private func rate(of program: String, _ command: String, at node: NodeAddress) async throws
+    -> Double
+  {
+    let start = ContinuousClock.now
+    let result = try await ChildProcess.run(
+      "bash", ["-c", #"set -o pipefail; "$@" | wc -l"#, "-", program, command, "--node", node.url])
+    let count = result.output.split(separator: "\n").last.flatMap { Int($0) } ?? 0
+    guard result.exitCode == 0, count >= paymentCount else {
+      throw CommandFailure(.refused, "\(program) \(command) failed: \(result.output)")
+    }
+    return Double(paymentCount) / (ContinuousClock.now - start).seconds
+  }
+
+  /// Milliseconds from the answers to single payments until their events reach a subscriber.
+  private func delays(
+    _ connection: RequestConnection, at node: NodeAddress, on group: MultiThreadedEventLoopGroup
+  ) async throws -> [Double] {
+    let subscriber = try await Subscriber.open(node, query: "after=end", on: group)
+    defer { subscriber.channel.close(promise: nil) }
+    var (arrivals, delays) = (subscriber.arrivals.makeAsyncIterator(), [Double]())
+    for number in 0..<settings.subscribers {
+      try await Task.sleep(for: .microseconds(number * 37 % 5000))
+      _ = try await connection.send("POST /payment", #"{"sender":"a","receiver":"b","amount":1}"#)
+      let answered = ContinuousClock.now
+      guard let arrival = await arrivals.next() else { throw Subscriber.failure }
+      delays.append((arrival - answered).seconds * 1000)
+    }
+    return delays
+  }
+
+  /// Makes payments, and returns their p99 in milliseconds.
+  private func pay(
+    at node: NodeAddress, run: Int, on group: MultiThreadedEventLoopGroup
+  ) async throws -> Double {
+    let result = try await LoadGenerator(
+      group: group, warmupSeconds: 0, runSeconds: settings.runSeconds, runs: 1, pids: []
+    ).run(
+      LoadPlan(
+        targets: [node], connections: settings.connections, accounts: settings.accounts,
+        seed: settings.seed, unixMilliseconds: UInt64(time(nil)) * 1000 + UInt64(run)))
+    return Double(result.latencies[0].valueAtPercentile(99)) / 1e6
+  }
+
+  private func payBesideReaders(
+    _ connection: RequestConnection, at node: NodeAddress, run: Int,
+    on group: MultiThreadedEventLoopGroup
+  ) async throws -> (p99: Double, rate: Double) {
+    var subscribers: [Subscriber] = []
+    defer { for subscriber in subscribers { subscriber.channel.close(promise: nil) } }
+    for number in 0..<settings.subscribers {
+      subscribers.append(try await .open(node, query: "after=end&prefix=idle\(number)", on: group))
+    }
+    async let rate = catchUp(over: connection, until: .now + .seconds(settings.runSeconds))
+    let figures = (try await pay(at: node, run: run, on: group), try await rate)
+    guard subscribers.allSatisfy(\.channel.isActive) else { throw Subscriber.failure }
+    return figures
+  }
+}
+
+/// A stream of the feed.
+private struct Subscriber {
+  static let failure = CommandFailure(.refused, "a node has ended a stream.")
+
+  let channel: any Channel
+  /// When its operations arrived.
+  let arrivals: AsyncStream<ContinuousClock.Instant>
+
+  /// Returns when the stream has begun.
+  static func open(
+    _ node: NodeAddress, query: String, on group: MultiThreadedEventLoopGroup
+  ) async throws -> Subscriber {
+    let (arrivals, sink) = AsyncStream<ContinuousClock.Instant>.makeStream()
+    let channel = try await ClientBootstrap(group: group)
+      .channelInitializer { $0.pipeline.addHandler(Handler(sink: sink)) }
+      .connect(host: node.host, port: node.port).get()
+    let request =
+      "GET /v1/events?\(query) HTTP/1.1\r\nHost: bench\r\nAccept: text/event-stream\r\n\r\n"
+    try await channel.writeAndFlush(ByteBuffer(string: request))
+    var first = arrivals.makeAsyncIterator()
+    guard await first.next() != nil else { throw failure }
+    return Subscriber(channel: channel, arrivals: arrivals)
+  }
+
+  private final class Handler: ChannelInboundHandler, Sendable {
+    typealias InboundIn = ByteBuffer
+    let sink: AsyncStream<ContinuousClock.Instant>.Continuation
+
+    init(sink: AsyncStream<ContinuousClock.Instant>.Continuation) { self.sink = sink }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+      let text = String(buffer: unwrapInboundIn(data))
+      if text.hasPrefix("HTTP/1.1 200") || text.contains("\"entries\"") {
+        sink.yield(.now)
+      } else if text.hasPrefix("HTTP/") {
+        sink.finish()
+      }
+    }
+
+    func channelInactive(context: ChannelHandlerContext) { sink.finish() }
+  }
+}
