@@ -235,13 +235,14 @@ let package = Package(
       ]),
     tests("FuzzingTests", ["Bytes", "Fuzzing"]),
     tests("SyncpayKitTests", ["SyncpayKit"]),
+    tests("SyncpayClientTests", ["SyncpayClient"]),
     tests("PlainTextTests", ["Bytes", "JSONText", "PlainText", "Telemetry"]),
     tests("CommandKitTests", ["Audit", "CommandKit", "JSONText", "PlainText", arguments]),
     tests(
       "syncpayCommandTests",
-      ["syncpay", "CommandKit", "PlainText", "Ledger", "ClockSync", arguments]),
+      ["syncpay", "CommandKit", "SyncpayClient", "PlainText", "Ledger", "ClockSync", arguments]),
     tests("BenchTests", ["syncpay-bench", "CommandKit", "JSONText", "Bytes", arguments, nioCore]),
-    tests("EndToEndTests", ["Bytes", "CommandKit"]),
+    tests("EndToEndTests", ["Bytes", "CommandKit", "SyncpayClient", "SyncpayKit"]),
     tests("SourceTests", []),
   ]
 )

@@ -10,6 +10,7 @@ certificates, authorities and evidence keys that are replaced while the nodes ru
 This script records which payments were acknowledged, independently of the nodes. At the end each of
 them must be in the log files exactly once, and `syncpay-audit verify` must find no fault and no
 difference between the nodes. Four more clients make all other operations (chaos_operations.py).
+With --readers, a stream and two relays must arrive at the cluster's balances (chaos_readers.py).
 
 Needs root, iproute2 and libfaketime. Exit status: 0 all promises were kept; 1 one was broken;
 3 this machine does not permit the test.
@@ -31,6 +32,7 @@ import threading
 import time
 
 import chaos_operations
+import chaos_readers
 
 FIRST = 3  # Number of voters that start the cluster.
 LAST = 9  # Highest number that a new member can get.
@@ -294,10 +296,12 @@ def fill(path):
 
 class Chaos:
     customers = []
+    readers = None
 
     def __init__(self, options):
         self.bin, self.directory = options.bin, options.directory
         self.random = random.Random(options.seed)
+        self.hasReaders = options.readers
         self.faketime = next(iter(glob.glob("/usr/lib/*/faketime/libfaketime.so.1")), None)
         if os.geteuid() != 0 or not self.faketime:
             tell("chaos.py needs root and libfaketime. Nothing was run.")
@@ -560,6 +564,10 @@ class Chaos:
         buyers = [
             threading.Thread(target=one.run, args=(lambda: self.isPaying, self.fail), daemon=True)
             for one in self.customers]
+        if self.hasReaders:
+            self.readers = chaos_readers.Readers(
+                os.path.abspath(f"{self.bin}/syncpay"), self.directory,
+                lambda: [(self.network.address(node.n), HTTP) for node in self.members()])
         for client in clients + buyers:
             client.start()
         while time.monotonic() < self.deadline and not self.failures:
@@ -571,12 +579,18 @@ class Chaos:
         self.settle()
         for buyer in buyers:
             buyer.join()
+        if self.readers:
+            for name in self.readers.differing():
+                self.fail(f"the balances of the reader {name} differ from the cluster's")
+            self.say(f"readers: {self.readers.streamed.count} events, {len(self.readers.posted.balances)} accounts")
         for node in self.members():
             node.end(signal.SIGTERM)
         self.judge()
 
     def clean(self):
         self.isPaying = False
+        if self.readers:
+            self.readers.close()
         for node in self.nodes.values():
             if node.process and node.process.poll() is None:
                 node.send(signal.SIGCONT)
@@ -597,6 +611,7 @@ def main():
     parser.add_argument("--bin", required=True, help="directory of the programs")
     parser.add_argument("--directory", required=True, help="an empty directory for all files of the run")
     parser.add_argument("--minutes", type=float, default=20)
+    parser.add_argument("--readers", action="store_true", help="also read the feed; needs PostgreSQL")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # Only for --help.
     options = parser.parse_args()

@@ -69,7 +69,10 @@ class Customer:
 
     def open(self) -> None:
         """Opens the wallet."""
-        self.make({"type": "open_account", "account": self.wallet, "floor": 0})
+        self.make({"type": "open_account", "account": self.wallet, "floor": "unlimited"})
+        self.make({"type": "change_account", "account": self.wallet, "floor": 0})
+        points = {"type": "define_currency", "currency": "PTS", "decimals": 0}
+        self.make(points, "applied", "currency_exists")
 
     def buy(self) -> None:
         """Tops up, reserves, ends the hold in some way, and refunds."""

@@ -1,6 +1,7 @@
 import CommandKit
 import Testing
 
+@testable import SyncpayClient
 @testable import syncpay
 
 @Suite struct `The last line of status` {

@@ -3,6 +3,7 @@ import Ledger
 import PlainText
 import Testing
 
+@testable import SyncpayClient
 @testable import syncpay
 
 @Suite struct `Text for people` {

@@ -1,0 +1,98 @@
+"""Real nodes on loopback, for the tests that tools/test_applications.sh runs."""
+
+import os
+import socket
+import ssl
+import subprocess
+import time
+from pathlib import Path
+
+import httpx
+import pytest
+
+BIN = os.environ["SYNCPAY_BIN"]
+ROOT = Path(__file__).resolve().parents[2]
+ENVIRONMENT = {k: v for k, v in os.environ.items() if not k.startswith("SYNCPAY_")}
+
+
+def eventually(condition, seconds=60):
+    deadline = time.monotonic() + seconds
+    while not (value := condition()):
+        assert time.monotonic() < deadline, "the condition did not come true"
+        time.sleep(0.05)
+    return value
+
+
+def run(*command, status=0, **options):
+    options.setdefault("env", ENVIRONMENT)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=900, **options)
+    assert done.returncode == status, done.stdout[-20000:] + done.stderr[-5000:]
+    return done.stdout + done.stderr
+
+
+def certificate(directory):
+    """The files of a certificate for 127.0.0.1 that is its own authority, and of its key."""
+    files = f"{directory}/tls.crt", f"{directory}/tls.key"
+    run(
+        "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+        "-subj", "/CN=127.0.0.1", "-addext", "subjectAltName=IP:127.0.0.1", "-days", "2",
+        "-out", files[0], "-keyout", files[1],
+    )  # fmt: skip
+    return files
+
+
+class Cluster:
+    def __init__(self, directory, count, settings, ca):
+        self.directory, self.count, self.settings, self.ca = directory, count, settings, ca
+        held = [socket.create_server(("127.0.0.1", 0)) for _ in range(2 * count)]
+        self.ports = [one.getsockname()[1] for one in held]
+        for one in held:
+            one.close()
+        scheme = "https" if ca else "http"
+        self.urls = [f"{scheme}://127.0.0.1:{port}" for port in self.ports[:count]]
+        self.processes = {}
+
+    def start(self, n):
+        peers = ",".join(f"{m + 1}=127.0.0.1:{p}" for m, p in enumerate(self.ports[self.count :]))
+        settings = [
+            f"node.id={n + 1}", f"node.data_directory={self.directory}/node{n}",
+            f"cluster.members={peers}", f"http.port={self.ports[n]}", "time.kernel=false",
+            *self.settings,
+        ]  # fmt: skip
+        with open(f"{self.directory}/node{n}.log", "a") as log:
+            command = [f"{BIN}/syncpayd", *(f"--set={setting}" for setting in settings)]
+            self.processes[n] = subprocess.Popen(command, stdout=log, stderr=log, env={})
+
+    def kill(self, n):
+        self.processes[n].kill()
+        self.processes[n].wait()
+
+    def is_ready(self, url):
+        tls = ssl.create_default_context(cafile=self.ca)
+        try:
+            with httpx.Client(base_url=url, verify=tls, trust_env=False) as http:
+                members = http.get("/v1/members").json().get("members", [])
+                is_known = all(member["client"] for member in members) or self.count == 1
+                return http.get("/readyz").is_success and is_known
+        except httpx.TransportError:
+            return False
+
+
+@pytest.fixture
+def start(tmp_path):
+    """Starts a cluster, and ends it after the test."""
+    clusters = []
+
+    def start(count=3, *settings, ca=None):
+        directory = tmp_path / f"cluster{len(clusters)}"
+        directory.mkdir()
+        clusters.append(cluster := Cluster(directory, count, settings, ca))
+        for n in range(count):
+            cluster.start(n)
+        eventually(lambda: all(map(cluster.is_ready, cluster.urls)))
+        return cluster
+
+    yield start
+    for cluster in clusters:
+        for n in cluster.processes:
+            cluster.kill(n)

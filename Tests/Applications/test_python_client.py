@@ -1,0 +1,110 @@
+import signal
+from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
+
+import pytest
+import syncpay as s
+from conftest import BIN, ROOT, certificate, eventually, run
+
+
+def kind(outcome):
+    return type(outcome).__name__, getattr(outcome, "code", None)
+
+
+def test_every_type_is_made_and_errors_differ_by_type(start):
+    with s.Client(start().urls[0]) as client:
+        hold = s.hold("../a", "b", Decimal("30.50"), timeout_seconds=999)
+        sale = s.group([s.capture(hold.id, 20, final=False), s.payment("b", "fees", "0.10")])
+        outcomes = client.send_all([
+            s.define_currency("PTS", 0), s.open_account("../a", floor=-100, ceiling=5), hold, sale,
+            s.void(hold.id), s.refund(sale.id, Decimal("1E-2"), member=0), sale,
+            s.change_account("../a", ceiling=None, state="frozen", metadata={"k": "é"}),
+            s.payment("../a", "b", 1), s.payment("c", "b", "0.001"),
+            s.payment("b", "c", "all", balancing="sender").with_id(hold.id),
+        ])  # fmt: skip
+        assert list(map(kind, outcomes)) == [("Event", "applied")] * 8 + [
+            ("Rejected", "account_frozen"),
+            ("Refused", "amount_too_precise"),
+            ("Refused", "transaction_id_reused"),
+        ]
+        account = client.account("../a")
+        assert (account.sums.balance, account.metadata) == (Decimal("-19.99"), {"k": "é"})
+        assert account.fields["ceiling"] is None and outcomes[6].is_duplicate
+        assert client.account("nobody") is None and client.operation("none") is None
+        assert client.operation(sale.id).entries == outcomes[3].entries
+        assert len(list(client.events(follow=False))) == 8
+        with pytest.raises(s.Rejected):
+            client.send(s.void(hold.id))
+        with pytest.raises(TypeError):
+            s.payment("a", "b", 0.1)
+
+
+def test_a_receipt_is_verified_and_no_changed_one_is(start):
+    with s.Client(start().urls[1]) as client:
+        operations = [s.payment("a", "b", 1), s.hold("a", "b", 1)]
+        operations += [one.with_id(f"x/{n}") for n, one in enumerate(operations)]
+        events = client.send_all(operations)
+        policy = client.trust_policy()
+        receipts = [client.receipt(one.id, policy) for one in operations]
+    assert [one.sequence for one in receipts] == [one.sequence for one in events]
+    text = receipts[0].text
+    assert s.verify_receipt("\ufeff" + text.replace("\n", "\r\n"), policy).signers
+    for place in range(text.rindex("\n\n")):
+        changed = text[:place] + ("0" if text[place] > "@" else "Q") + text[place + 1 :]
+        with pytest.raises(s.Unproven):
+            s.verify_receipt(changed, policy)
+    unsigned = text[: text.rindex("\n\n")] + "\n\n" + text.splitlines()[-1]
+    other = (ROOT / "data/cluster/node1/evidence/policy").read_text()
+    for pair in (unsigned, policy), (text, other), (text, ""):
+        with pytest.raises(s.Unproven):
+            s.verify_receipt(*pair)
+
+
+def test_lists_and_the_feed_go_on_when_their_node_is_killed(start):
+    cluster = start()
+    payments = [s.payment("a", "b", "0.01") for _ in range(3500)]
+    with s.Client(cluster.urls[0], timeout=30) as client, ThreadPoolExecutor() as pool:
+        sending, ids = pool.submit(client.send_all, payments), []
+        for event in client.events(types=["payment"]):
+            ids.append(event.transaction_id)
+            if len(ids) == 10:
+                cluster.kill(0)
+            if len(ids) == len(payments):
+                break
+        assert sorted(ids) == sorted(one.id for one in payments)
+        assert set(map(kind, sending.result())) == {("Event", "applied")}
+        assert client.account("b").sums.balance == 35
+
+
+def test_the_deadline_says_what_is_known_and_no_other_cluster_is_asked(start):
+    cluster, other = start(1), start(1)
+    with s.Client(cluster.urls + other.urls, timeout=2) as client:
+        client.send(s.open_account("a"))
+        cluster.processes[0].send_signal(signal.SIGSTOP)
+        eventually(lambda: ") T " in open(f"/proc/{cluster.processes[0].pid}/stat").read())
+        with pytest.raises(s.InDoubt, match="^p "):
+            client.send(s.payment("a", "b", 1).with_id("p"))
+        cluster.kill(0)
+        with pytest.raises(s.Unavailable, match="another cluster"):
+            client.send(s.payment("a", "b", 1))
+
+
+def test_tls_with_a_key(start, tmp_path):
+    ca, private = certificate(tmp_path)
+    cluster = start(
+        1, f"http.certificate={ca}", f"http.key={private}", "http.authentication=required",
+        f"admin.socket={tmp_path}/s", ca=ca,
+    )  # fmt: skip
+    socket = f"--node=unix:{tmp_path}/s"
+    run(f"{BIN}/syncpay", "access", "set", "app", "pay=w/", socket)
+    output = run(f"{BIN}/syncpay", "keys", "create", "app", socket)
+    key = next(word for word in output.split() if word.startswith("syncpay_"))
+    with s.Client(cluster.urls, ca=ca, key=lambda: key) as client:
+        assert client.send(s.payment("w/1", "b", 1)).fields["principal"] == "app"
+        with pytest.raises(s.Refused, match="account_not_allowed"):
+            client.send(s.payment("b", "w/1", 1))
+    with s.Client(cluster.urls, ca=ca) as client, pytest.raises(s.Refused, match="credentials"):
+        client.account("b")
+    with s.Client(cluster.urls, key=key, timeout=1) as client:
+        with pytest.raises(s.Unavailable, match="CERTIFICATE_VERIFY_FAILED"):
+            client.account("b")

@@ -1,0 +1,143 @@
+import base64
+import json
+import ssl
+import subprocess
+from decimal import Decimal
+
+import pytest
+import syncpay as s
+from chaos_readers import Postgres, Receiver
+from cloudevents.v1.http import from_http
+from conftest import BIN, ENVIRONMENT, certificate, eventually, run
+from standardwebhooks import Webhook
+
+SECRETS = ["whsec_" + base64.b64encode(bytes([n]) * 32).decode() for n in (1, 2)]
+NAMES = ["'); DROP TABLE syncpay.entries; --", "\\.", '\\u0000 "é" $$ :x', "\\"]
+
+
+def operate(client, rounds):
+    operations = []
+    for n in range(rounds):
+        name = NAMES[n % len(NAMES)]
+        hold = s.hold(name, "shop", "2.50", reference=name, metadata={"\n": "\0\\"})
+        sale = s.group([s.capture(hold.id, 2), s.payment("shop", "fees", "0.07")])
+        operations += [hold, sale, s.refund(sale.id, 1, member=0), s.void(hold.id)]
+    client.send_all(operations)
+
+
+@pytest.fixture
+def relay(tmp_path):
+    """Starts relays, and ends them after the test."""
+    started = []
+
+    def relay(*arguments):
+        with open(tmp_path / "relay.log", "a") as log:
+            environment = ENVIRONMENT | {"SYNCPAY_WEBHOOK_SECRET": " ".join(SECRETS)}
+            command = [f"{BIN}/syncpay", "relay", *arguments]
+            started.append(subprocess.Popen(command, cwd=tmp_path, env=environment, stderr=log))
+        return started[-1]
+
+    yield relay
+    for process in started:
+        process.kill()
+        process.wait()
+
+
+def test_a_webhook_gets_every_event_signed_and_in_order(start, relay, tmp_path):
+    cluster, posts, statuses = start(), [], [307, 500]
+    ca, private = certificate(tmp_path)
+
+    def take(headers, body):
+        posts.append((headers, body, status := statuses.pop(0) if statuses else 200))
+        return status
+
+    receiver = Receiver(take)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(ca, private)
+    receiver.socket = tls.wrap_socket(receiver.socket, server_side=True)
+    receiver.begin()
+    to = ["--to", f"https://127.0.0.1:{receiver.server_port}/hook?a=1", "--to-ca", ca]
+    with s.Client(cluster.urls[1], timeout=30) as client:
+        first = relay(*to, "--node", cluster.urls[0])
+        operate(client, 50)
+        eventually(lambda: len(posts) > 20)
+        assert relay(*to, "--node", cluster.urls[0]).wait() == 1
+        cluster.kill(0)
+        operate(client, 50)
+        eventually(lambda: len(posts) > 220)
+        first.kill()
+        first.wait()
+        operate(client, 5)
+        assert relay(*to, "--node", cluster.urls[1], "--once").wait() == 0
+        expected = [event.fields for event in client.events(follow=False)]
+        delivered = {}
+        for headers, body, status in posts:
+            for secret in SECRETS:
+                Webhook(secret).verify(body, headers)
+            event = from_http(headers, body)
+            assert headers["path"] == "/hook?a=1" and "." not in headers["webhook-id"]
+            assert event["sequence"] == f"{event.data['event']['sequence']:020}"
+            if status == 200:
+                delivered.setdefault(headers["webhook-id"], event.data)
+        assert list(delivered.values()) == expected
+        assert json.loads(posts[0][1])["type"] == "syncpay.hold.applied"
+
+        assert relay(*to, "--node", cluster.urls[1], "--type", "hold").wait() == 1
+        statuses.append(410)
+        operate(client, 1)
+        assert relay(*to, "--node", cluster.urls[1]).wait() == 1
+    log = (tmp_path / "relay.log").read_text()
+    for words in "not followed", "another relay", "other filters", "no more events", ", lag ":
+        assert words in log
+    assert "a=1" not in log
+    receiver.shutdown()
+
+
+def test_postgresql_gets_every_event_once(start, relay):
+    cluster, database = start(), Postgres()
+    try:
+        with s.Client(cluster.urls[1], timeout=30) as client:
+            to = ["--to", database.url, *(f"--node={url}" for url in cluster.urls)]
+            rivals = [relay(*to), relay(*to)]
+            operate(client, 300)
+            eventually(lambda: database.rows("SELECT 1 FROM syncpay.entries LIMIT 1"))
+            database.crash()
+            cluster.kill(0)
+            operate(client, 300)
+            database.start()
+            rivals[0].kill()
+            operate(client, 4)
+            events = list(client.events(follow=False))
+            last = f"SELECT 1 FROM syncpay.position WHERE next >= {events[-1].sequence}"
+            eventually(lambda: database.rows(last))
+            rows = database.rows("SELECT * FROM syncpay.operations ORDER BY sequence")
+            assert [(r["sequence"], r["code"], r["amount"], r["reference"]) for r in rows] == [
+                (e.sequence, e.code, e.amount, e.fields.get("reference")) for e in events
+            ]
+            assert rows[0]["document"]["metadata"] == {"\n": "\ufffd\\"}
+            balances = database.rows("SELECT account, balance FROM syncpay.balances")
+            assert {row["account"]: row["balance"] for row in balances} == {
+                name: client.account(name).sums.balance for name in [*NAMES, "shop", "fees"]
+            }
+            after = f"--after={events[-9].sequence}"
+            only = ["--schema=fees", "--prefix=fees", "--type=group", after, "--once"]
+            assert relay(*to, *only).wait() == 0
+            total = database.rows("SELECT sum(amount) FROM fees.entries WHERE account = 'fees'")
+            assert total == [{"sum": Decimal("0.14")}]
+            assert relay(*to, "--prefix=fees").wait() == 1
+    finally:
+        database.remove()
+
+
+@pytest.mark.parametrize(
+    "arguments, words",
+    [
+        (["--to", "kafka://127.0.0.1"], "--to must be"),
+        (["--to", "http://receiver.invalid/"], "use https://"),
+        (["--to", "https://127.0.0.1/"], "must have a secret"),
+        (["--to", "postgres://127.0.0.1", "--schema", 'a"b'], "--schema must be"),
+        (["--to", "postgres://127.0.0.1", "--after", "x"], "--after must be"),
+    ],
+)
+def test_a_wrong_command_line_says_why(arguments, words, tmp_path):
+    assert words in run(f"{BIN}/syncpay", "relay", *arguments, status=64, cwd=tmp_path)

@@ -1,0 +1,89 @@
+"""What the ledger answers. Amounts are exact; arithmetic on them follows the decimal context."""
+
+from dataclasses import dataclass, field, fields
+from decimal import Decimal
+from typing import Any
+
+Fields = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Sums:
+    """The sums of an account at one moment."""
+
+    balance: Decimal
+    available: Decimal
+    received: Decimal
+    sent: Decimal
+    held_in: Decimal
+    held_out: Decimal
+
+    @classmethod
+    def read(cls, given: Fields) -> "Sums":
+        return cls(*(Decimal(given[one.name]) for one in fields(cls)))
+
+
+@dataclass(frozen=True)
+class Account:
+    """An account. `fields` has everything that the node said."""
+
+    name: str
+    currency: str
+    sums: Sums
+    state: str
+    version: int
+    metadata: dict[str, str]
+    fields: Fields = field(repr=False)
+
+    @classmethod
+    def read(cls, given: Fields) -> "Account":
+        return cls(
+            given["account"], given["currency"], Sums.read(given), given["state"], given["version"],
+            given["metadata"], given,
+        )  # fmt: skip
+
+
+@dataclass(frozen=True)
+class Entry:
+    """The change of one account by one step, and its sums after that."""
+
+    account: str
+    currency: str
+    number: int
+    type: str
+    other_account: str
+    amount: Decimal
+    sums: Sums
+
+    @classmethod
+    def read(cls, given: Fields) -> "Entry":
+        return cls(
+            given["account"], given["currency"], given["number"], given["type"],
+            given["other_account"], Decimal(given["amount"]), Sums.read(given),
+        )  # fmt: skip
+
+
+@dataclass(frozen=True)
+class Event:
+    """An operation with its outcome, or an expiry. `fields` has everything that the node said."""
+
+    sequence: int
+    transaction_id: str
+    type: str
+    code: str
+    is_duplicate: bool
+    amount: Decimal | None
+    entries: tuple[Entry, ...]
+    fields: Fields = field(repr=False)
+
+    @property
+    def is_applied(self) -> bool:
+        return self.code == "applied"
+
+    @classmethod
+    def read(cls, given: Fields) -> "Event":
+        return cls(
+            given["event"]["sequence"], given["transaction_id"], given["type"], given["code"],
+            given["duplicate"], Decimal(given["amount"]) if "amount" in given else None,
+            tuple(Entry.read(entry) for entry in given["entries"]), given,
+        )  # fmt: skip

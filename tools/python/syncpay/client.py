@@ -1,0 +1,201 @@
+"""The client of a cluster."""
+
+import json
+import ssl
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any
+from urllib.parse import quote
+
+from .answers import Account, Event, Fields
+from .errors import InDoubt, Refused, Rejected, SyncpayError, Unavailable, Unproven
+from .nodes import Nodes
+from .operations import Operation
+from .receipts import Receipt, verify_receipt
+
+# Most operations in one request, and about most bytes.
+LIST_COUNT, LIST_BYTES = 1000, 1 << 20
+# How long a node waits for an event. A node that hangs is left a little later.
+WAIT_SECONDS = 5
+
+
+def _segment(text: str) -> str:
+    """Text as one part of a path. Dots too: httpx would resolve `..`."""
+    return quote(text, safe="").replace(".", "%2E")
+
+
+def _causes(causes: dict[str, str]) -> str:
+    return "; ".join(f"{url}: {cause}" for url, cause in causes.items())
+
+
+class Client:
+    """Sends each request to one node after the other, until there is a definite answer.
+
+    `nodes`: one URL or several; the other members are found through them. `timeout`: seconds for
+    one call, with all its tries. `key`: an API key or a token, or a function that returns one.
+    `ca`: a file with the authorities of the nodes' certificates. `cert`: the files with this
+    client's certificate and private key. Threads may share a client.
+    """
+
+    def __init__(
+        self,
+        nodes: str | Sequence[str],
+        *,
+        timeout: float = 10,
+        key: str | Callable[[], str] | None = None,
+        ca: str | None = None,
+        cert: tuple[str, str] | None = None,
+    ) -> None:
+        tls = ssl.create_default_context(cafile=ca)
+        if cert:
+            tls.load_cert_chain(*cert)
+        self._nodes = Nodes([nodes] if isinstance(nodes, str) else nodes, key, tls)
+        self._timeout = timeout
+
+    def close(self) -> None:
+        """Closes all connections."""
+        self._nodes.http.close()
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def send(self, operation: Operation) -> Event:
+        """Applies an operation once. Raises Rejected, Refused, InDoubt or Unavailable."""
+        [outcome] = self.send_all([operation])
+        if isinstance(outcome, SyncpayError):
+            raise outcome
+        return outcome
+
+    def send_all(self, operations: Iterable[Operation]) -> list[Event | SyncpayError]:
+        """Applies independent operations, and returns the outcome or the error of each.
+
+        They are applied in order, unless a failure makes it send some of them again: use a group
+        for those that need each other. The time limit holds for each thousand.
+        """
+        lines = [(one.id, json.dumps(one.fields | {"transaction_id": one.id})) for one in operations]
+        outcomes: list[Event | SyncpayError] = []
+        while len(outcomes) < len(lines):
+            part, size = [], 0
+            for line in lines[len(outcomes) : len(outcomes) + LIST_COUNT]:
+                if size < LIST_BYTES:
+                    part.append(line)
+                    size += len(line[1])
+            decided, failure = self._send(part)
+            outcomes += decided
+            if failure:
+                # Later ones would fail in the same way, each after its own time.
+                outcomes += [failure] * (len(lines) - len(outcomes))
+        return outcomes
+
+    def _send(
+        self, lines: list[tuple[str, str]]
+    ) -> tuple[list[Event | SyncpayError], SyncpayError | None]:
+        outcomes: dict[int, Event | SyncpayError] = {}
+        in_doubt: set[int] = set()
+        causes: dict[str, str] = {}
+        open_places = list(range(len(lines)))
+
+        def request() -> Fields:
+            body = "[" + ",".join(lines[place][1] for place in open_places) + "]"
+            return {"method": "POST", "path": "/v1/operations", "content": body}
+
+        failure: SyncpayError
+        try:
+            for url, reply in self._nodes.tries(self._timeout, request):
+                reply.raise_refusal()
+                if reply.may_have_recorded:
+                    in_doubt.update(open_places)
+                causes[url] = reply.cause
+                items = reply.body if isinstance(reply.body, list) else []
+                for place, item in zip(open_places, items, strict=False):
+                    status = item.get("http_status")
+                    if status is None:
+                        event = Event.read(item)
+                        outcomes[place] = event if event.is_applied else Rejected(event)
+                    elif status >= 500:
+                        causes[url] = f"{item['error']} ({item['code']})"
+                        if status == 500 or item["code"] == "outcome_unknown":
+                            in_doubt.add(place)
+                    elif place in in_doubt and status != 422:
+                        # This says nothing of the earlier try.
+                        outcomes[place] = InDoubt(lines[place][0], item["error"])
+                    else:
+                        outcomes[place] = Refused(status, item["code"], item["error"])
+                open_places = [place for place in open_places if place not in outcomes]
+                if not open_places:
+                    return [outcomes[place] for place in range(len(lines))], None
+            failure = Unavailable(_causes(causes))
+        except Refused as refusal:
+            failure = refusal
+        for place in open_places:
+            outcomes[place] = InDoubt(lines[place][0], str(failure)) if place in in_doubt else failure
+        return [outcomes[place] for place in range(len(lines))], failure
+
+    def get(self, path: str, **parameters: str | int | None) -> Any:
+        """Reads any route from any node. JSON numbers with a point are Decimals."""
+        query = {name: value for name, value in parameters.items() if value is not None}
+        request = {"method": "GET", "path": path, "params": query or None}
+        causes: dict[str, str] = {}
+        for url, reply in self._nodes.tries(
+            self._timeout, lambda: request, float(query.get("wait", 0))
+        ):
+            if reply.status == 200:
+                return reply.body
+            reply.raise_refusal()
+            causes[url] = reply.cause
+        raise Unavailable(_causes(causes))
+
+    def _find(self, path: str, absence: str, **parameters: str | None) -> Any:
+        try:
+            return self.get(path, **parameters)
+        except Refused as refusal:
+            if refusal.code != absence:
+                raise
+            return None
+
+    def account(self, name: str, currency: str | None = None) -> Account | None:
+        """An account as it is now; None if it does not exist."""
+        found = self._find("/v1/accounts/" + _segment(name), "unknown_account", currency=currency)
+        return Account.read(found) if found else None
+
+    def operation(self, id: str) -> Event | None:
+        """The outcome of an operation, also if it was rejected; None if the id is unknown."""
+        found = self._find("/v1/operations/" + _segment(id), "transaction_unknown")
+        return Event.read(found) if found else None
+
+    def events(
+        self,
+        after: int = 0,
+        *,
+        prefix: str | None = None,
+        types: Sequence[str] = (),
+        follow: bool = True,
+    ) -> Iterator[Event]:
+        """The events after a sequence, in order and each once, whichever nodes fail meanwhile.
+
+        With `follow` it waits for new ones. To go on after an error or a restart, pass the
+        `sequence` of the last event.
+        """
+        wanted = types if isinstance(types, str) else ",".join(types)
+        while True:
+            page = self.get(
+                "/v1/events", after=after, prefix=prefix, type=wanted or None,
+                wait=WAIT_SECONDS if follow else 0,
+            )  # fmt: skip
+            yield from map(Event.read, page["events"])
+            if page["next"] == after and not follow:
+                return
+            after = page["next"]
+
+    def trust_policy(self) -> str:
+        """The public keys whose signatures count. Save them when you trust the nodes."""
+        return str(self.get("/v1/trust-policy"))
+
+    def receipt(self, id: str, policy: str) -> Receipt:
+        """The proof that an operation is in the signed log, verified under a trust policy."""
+        receipt = verify_receipt(self.get(f"/v1/payments/{_segment(id)}/receipt"), policy)
+        if receipt.transaction_id != id:
+            raise Unproven("the receipt is of another operation")
+        return receipt

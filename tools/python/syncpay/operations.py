@@ -1,0 +1,160 @@
+"""What can be asked of the ledger. A currency is USD if it is None."""
+
+import secrets
+import time
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from decimal import Decimal
+from types import EllipsisType
+from typing import Literal
+
+from .answers import Fields
+
+Amount = Decimal | int | str
+Balancing = Literal["sender", "receiver", "both"]
+Metadata = Mapping[str, str]
+
+
+def compact_id(bits: int) -> str:
+    """The text of an id of 128 bits."""
+    digits = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
+    return "txn_" + "".join(digits[bits >> shift & 31] for shift in range(125, -1, -5))
+
+
+def new_id() -> str:
+    """A ULID. Ids that ascend with time cost a node least."""
+    return compact_id(time.time_ns() // 1_000_000 << 80 | secrets.randbits(80))
+
+
+@dataclass(frozen=True)
+class Operation:
+    """It has its id from its creation on, so sending the same value again is always safe."""
+
+    fields: Fields
+    id: str = field(default_factory=new_id)
+
+    def with_id(self, id: str) -> "Operation":
+        """The same with an id that the application can derive again after its own crash."""
+        return replace(self, id=id)
+
+
+def _exact(amount: Amount | None) -> str | None:
+    if amount is None or isinstance(amount, str):
+        return amount
+    if isinstance(amount, bool) or not isinstance(amount, Decimal | int):
+        raise TypeError(f"an amount is a Decimal, an int or a str, and not {amount!r}")
+    return format(Decimal(amount), "f")
+
+
+def _make(kind: str, metadata: Metadata | None = None, **fields: object) -> Operation:
+    fields["metadata"] = None if metadata is None else dict(metadata)
+    return Operation({"type": kind} | {k: v for k, v in fields.items() if v is not None})
+
+
+def payment(
+    sender: str,
+    receiver: str,
+    amount: Amount,
+    currency: str | None = None,
+    *,
+    reference: str | None = None,
+    metadata: Metadata | None = None,
+    balancing: Balancing | None = None,
+) -> Operation:
+    """Moves money. With `balancing`, `amount` is the most to move, and may be "all"."""
+    return _make(
+        "payment", metadata, sender=sender, receiver=receiver, amount=_exact(amount),
+        currency=currency, reference=reference, balancing=balancing,
+    )  # fmt: skip
+
+
+def hold(
+    sender: str,
+    receiver: str,
+    amount: Amount,
+    currency: str | None = None,
+    *,
+    timeout_seconds: int | None = None,
+    reference: str | None = None,
+    metadata: Metadata | None = None,
+    balancing: Balancing | None = None,
+) -> Operation:
+    """Reserves money."""
+    return _make(
+        "hold", metadata, sender=sender, receiver=receiver, amount=_exact(amount),
+        currency=currency, reference=reference, balancing=balancing,
+        timeout_seconds=timeout_seconds,
+    )  # fmt: skip
+
+
+def capture(
+    hold: str, amount: Amount | None = None, *, member: int | None = None, final: bool = True
+) -> Operation:
+    """Moves what the hold with this id has reserved: `amount`, or all that remains."""
+    return _make("capture", hold=hold, amount=_exact(amount), member=member, final=final)
+
+
+def void(hold: str, *, member: int | None = None) -> Operation:
+    """Releases the hold with this id."""
+    return _make("void", hold=hold, member=member)
+
+
+def refund(
+    payment: str,
+    amount: Amount | None = None,
+    *,
+    member: int | None = None,
+    reference: str | None = None,
+) -> Operation:
+    """Moves money back along the payment, capture or group with this id."""
+    return _make(
+        "refund", payment=payment, amount=_exact(amount), member=member, reference=reference
+    )
+
+
+def group(
+    members: Iterable[Operation], *, reference: str | None = None, metadata: Metadata | None = None
+) -> Operation:
+    """Applies all of its members or none. Their own ids are not used."""
+    return _make("group", metadata, operations=[one.fields for one in members], reference=reference)
+
+
+def open_account(
+    account: str,
+    currency: str | None = None,
+    *,
+    floor: Amount | None = None,
+    ceiling: Amount | None = None,
+    metadata: Metadata | None = None,
+) -> Operation:
+    """Opens an account. `floor` may be "unlimited"."""
+    return _make(
+        "open_account", metadata, account=account, currency=currency, floor=_exact(floor),
+        ceiling=_exact(ceiling),
+    )  # fmt: skip
+
+
+def change_account(
+    account: str,
+    currency: str | None = None,
+    *,
+    floor: Amount | EllipsisType | None = ...,
+    ceiling: Amount | EllipsisType | None = ...,
+    state: Literal["open", "frozen", "closed"] | None = None,
+    metadata: Metadata | None = None,
+    expected_version: int | None = None,
+) -> Operation:
+    """Changes what is given. None removes a floor or a ceiling."""
+    made = _make(
+        "change_account", metadata, account=account, currency=currency, state=state,
+        expected_version=expected_version,
+    )  # fmt: skip
+    for name, limit in (("floor", floor), ("ceiling", ceiling)):
+        if not isinstance(limit, EllipsisType):
+            made.fields[name] = _exact(limit)
+    return made
+
+
+def define_currency(currency: str, decimals: int) -> Operation:
+    """Defines a currency outside ISO 4217."""
+    return _make("define_currency", currency=currency, decimals=decimals)
