@@ -24,6 +24,10 @@ from typing import Any
 Balances = dict[tuple[str, str], tuple[Decimal, int]]
 
 
+def by_account(rows: list[dict[str, Any]]) -> Balances:
+    return {(r["account"], r["currency"]): (Decimal(r["balance"]), r["entry_count"]) for r in rows}
+
+
 class Postgres:
     """A server of its own on loopback."""
 
@@ -59,7 +63,7 @@ class Postgres:
         """The rows of a query as dictionaries; none if it fails."""
         command = ["psql", "-XAt", self.url, "-c", f"SELECT to_json(q) FROM ({query}) q"]
         environment = os.environ | {"PGCLIENTENCODING": "UTF8"}
-        output = subprocess.run(command, capture_output=True, env=environment).stdout
+        output = subprocess.run(command, check=False, capture_output=True, env=environment).stdout
         return [json.loads(line, parse_float=Decimal) for line in output.splitlines()]
 
 
@@ -174,14 +178,14 @@ class Readers:
             "SELECT * FROM syncpay.balances NATURAL JOIN (SELECT account, currency, sum(amount) AS"
             " balance, count(*) AS entry_count FROM syncpay.entries GROUP BY 1, 2) sums"
         )
-        return {(r["account"], r["currency"]): (r["balance"], r["entry_count"]) for r in rows}
+        return by_account(rows)
 
     def expected(self) -> Balances:
         nodes = [f"--node={host}:{port}" for host, port in self.addresses()]
         command = [self.program, "accounts", "list", "--limit=999999", "--format=json", *nodes]
         lines = subprocess.run(command, capture_output=True, check=True).stdout.splitlines()
         rows = [row for row in map(json.loads, lines) if row["entry_count"]]
-        return {(r["account"], r["currency"]): (Decimal(r["balance"]), r["entry_count"]) for r in rows}
+        return by_account(rows)
 
     def differing(self) -> list[str]:
         """Ends the faults, and returns the readers that do not reach the cluster's balances."""

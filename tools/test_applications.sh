@@ -7,7 +7,8 @@ set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
-if [ -n "${SYNCPAY_BIN:-}" ]; then BIN=$(realpath "$SYNCPAY_BIN"); else build_release; fi
+[ -n "${SYNCPAY_BIN:-}" ] || build_release syncpayd syncpay
+BIN=$(realpath "${SYNCPAY_BIN:-$BIN}")
 
 if ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || ! command -v psql >/dev/null; then
   install_packages postgresql postgresql-client || fail "missing: postgresql"

@@ -27,8 +27,13 @@ package enum HostOutput {
   package static func line(
     _ text: String, of command: String, cleanUp: () -> Void = {}
   ) {
+    lines(Array((text + "\n").utf8), of: command, cleanUp: cleanUp)
+  }
+
+  /// The same for text in which each line has its end.
+  package static func lines(_ bytes: [UInt8], of command: String, cleanUp: () -> Void = {}) {
     signal(SIGPIPE, SIG_IGN)
-    let code = write((text + "\n").utf8, to: STDOUT_FILENO)
+    let code = write(bytes, to: STDOUT_FILENO)
     guard code != 0 else { return }
     cleanUp()
     guard code != EPIPE else { exit(0) }

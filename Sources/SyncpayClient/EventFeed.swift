@@ -21,6 +21,21 @@ public struct EventFeed: AsyncSequence, Sendable {
     return try await client.read(request, wait: .seconds(wait)) { try? EventPage($0.bytes) }
   }
 
+  /// Calls `take` with each page, until one has passed the event `end`. Without an end it waits for
+  /// new events. The next page is read meanwhile.
+  package func read(
+    after: UInt64, through end: UInt64?, _ take: (EventPage) throws -> Void
+  ) async throws {
+    var page = try await page(after: after, waits: end == nil)
+    while page.next < end ?? .max {
+      let passed = page.next
+      async let next = self.page(after: passed, waits: end == nil)
+      try take(page)
+      page = try await next
+    }
+    try take(page)
+  }
+
   /// The last event of the log.
   package func end() async throws(ClientError) -> UInt64 {
     try await client.read(.get("/v1/events", [("after", "end"), ("limit", "1")])) {

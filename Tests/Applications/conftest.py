@@ -25,8 +25,10 @@ def eventually(condition, seconds=60):
 
 def run(*command, status=0, **options):
     options.setdefault("env", ENVIRONMENT)
-    done = subprocess.run(command, capture_output=True, text=True, timeout=900, **options)
-    assert done.returncode == status, done.stdout[-20000:] + done.stderr[-5000:]
+    done = subprocess.run(
+        command, check=False, capture_output=True, text=True, timeout=900, **options
+    )
+    assert done.returncode == status, done.stdout[-200_000:] + done.stderr[-5000:]
     return done.stdout + done.stderr
 
 

@@ -1,12 +1,44 @@
 """What JSON Schema cannot say of this API. Every other failure of schemathesis counts."""
 
+import os
+
 import schemathesis
 
-# Refusals of values whose validity depends on another field, on the cluster's state or on Unicode.
-DEPENDENT = {
-    "same_account", "currency_unknown", "amount_too_precise", "amount_too_large",
-    "amount_not_positive", "transaction_id_differs", "cursor_invalid",
-}  # fmt: skip
+# Refusals of requests that the schema allows: the code, and a part of the sentence.
+BEYOND_SCHEMA = [
+    # It depends on another field.
+    ("same_account", ""),
+    ("transaction_id_differs", ""),
+    ("amount_too_precise", ""),
+    ("floor_too_precise", ""),
+    ("ceiling_too_precise", ""),
+    ("amount_invalid", "needs the field balancing"),
+    ("parameter_invalid", "not both"),
+    ("parameter_invalid", "dry run of a list"),
+    ("value_invalid", ""),
+    # It depends on the cluster's state or settings.
+    ("transaction_id_reused", ""),
+    ("currency_unknown", ""),
+    ("currency_invalid", "no currency of ISO 4217"),
+    ("_too_large", ""),
+    ("cursor_invalid", ""),
+    ("node_unknown", ""),
+    ("members_malformed", ""),
+    ("parameter_invalid", "newest checkpoint"),
+    # It is a number in a string, a time, or a property of Unicode.
+    ("amount_not_positive", ""),
+    ("parameter_invalid", "RFC 3339"),
+    ("_invalid", "control"),
+    ("metadata_invalid", ""),
+]
+
+
+@schemathesis.hook
+def before_call(context, case, kwargs):
+    """A node connects to a member that is added, so that must be the test's own address."""
+    peer = case.body.get("peer") if isinstance(case.body, dict) else None
+    if case.path == "/v1/members" and isinstance(peer, str) and ":" in peer:
+        case.body["peer"] = os.environ["IDLE_PEER"]
 
 
 @schemathesis.hook
@@ -17,7 +49,13 @@ def filter_failure(context, failure, case, response):
     except ValueError:
         return True
     if name == "RejectedPositiveData":
-        return body.get("code") not in DEPENDENT
+        code, sentence = body["code"], body["error"]
+        return not any(code.endswith(end) and part in sentence for end, part in BEYOND_SCHEMA)
+    if name == "AcceptedNegativeData" and response.status_code == 413:
+        return False
+    if name == "ServerError" and case.path == "/v1/cluster/finalize":
+        # A level of a later version is answered 503 until the members have it.
+        return body["code"] != "cluster_not_upgraded"
     if name == "AcceptedNegativeData" and isinstance(body, list):
         # A list is answered 200, with the refusal in the place of its element.
         return not any(item.get("http_status") == 400 for item in body)

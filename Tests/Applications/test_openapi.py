@@ -1,5 +1,6 @@
 import importlib
 import json
+import socket
 import sys
 
 import httpx
@@ -23,13 +24,16 @@ def test_schemathesis_finds_nothing(start, tmp_path):
         client.send_all([hold, sale, s.refund(sale.id), s.payment("a", "b", 1, reference="r")])
         client.receipt(sale.id, client.trust_policy())
     (tmp_path / "schemathesis.toml").write_text('[parameters]\n"query.wait" = 0\n')
+    idle = socket.create_server(("127.0.0.1", 0))
     environment = ENVIRONMENT | {
+        "IDLE_PEER": f"127.0.0.1:{idle.getsockname()[1]}",
         "SCHEMATHESIS_HOOKS": "schemathesis_hooks",
         "PYTHONPATH": str(ROOT / "Tests/Applications"),
         "no_proxy": "127.0.0.1",
     }
     command = ["schemathesis", "run", url + "/openapi.json", "--checks=all", "--seed=1"]
-    run(*command, "--max-examples=20", "--no-color", cwd=tmp_path, env=environment)
+    with idle:
+        run(*command, "--max-examples=20", "--no-color", cwd=tmp_path, env=environment)
 
 
 def test_a_generated_client_runs_the_story_of_the_wallet(start, tmp_path, monkeypatch):

@@ -1,10 +1,11 @@
+import os
 import signal
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 
 import pytest
 import syncpay as s
-from conftest import BIN, ROOT, certificate, eventually, run
+from conftest import BIN, ROOT, certificate, run
 
 
 def kind(outcome):
@@ -81,7 +82,7 @@ def test_the_deadline_says_what_is_known_and_no_other_cluster_is_asked(start):
     with s.Client(cluster.urls + other.urls, timeout=2) as client:
         client.send(s.open_account("a"))
         cluster.processes[0].send_signal(signal.SIGSTOP)
-        eventually(lambda: ") T " in open(f"/proc/{cluster.processes[0].pid}/stat").read())
+        os.waitpid(cluster.processes[0].pid, os.WUNTRACED)
         with pytest.raises(s.InDoubt, match="^p "):
             client.send(s.payment("a", "b", 1).with_id("p"))
         cluster.kill(0)
@@ -105,6 +106,6 @@ def test_tls_with_a_key(start, tmp_path):
             client.send(s.payment("b", "w/1", 1))
     with s.Client(cluster.urls, ca=ca) as client, pytest.raises(s.Refused, match="credentials"):
         client.account("b")
-    with s.Client(cluster.urls, key=key, timeout=1) as client:
-        with pytest.raises(s.Unavailable, match="CERTIFICATE_VERIFY_FAILED"):
-            client.account("b")
+    distrust = pytest.raises(s.Unavailable, match="CERTIFICATE_VERIFY_FAILED")
+    with s.Client(cluster.urls, key=key, timeout=1) as client, distrust:
+        client.account("b")

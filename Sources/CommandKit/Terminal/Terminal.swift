@@ -28,7 +28,8 @@ package enum Terminal {
 
   /// Like ``data(_:)`` for UTF-8 in which each line has its end.
   package static func data(lines: [UInt8]) {
-    if !lines.isEmpty { data(String(decoding: lines.dropLast(), as: UTF8.self)) }
+    endProgress()
+    HostOutput.lines(lines, of: program) { cleanUp.withLock { $0 }?() }
   }
 
   /// Like ``data(_:)``, but never ends the process. Returns 0, or the system's error number:

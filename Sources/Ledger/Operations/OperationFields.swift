@@ -188,13 +188,20 @@ package struct OperationFields: Hashable, Sendable {
   /// A whole number; nil if it is absent or null.
   func integer(_ name: String, in range: ClosedRange<UInt64>) throws(OperationProblem) -> UInt64? {
     guard let value = given(name) else { return nil }
-    guard let digits = value.digits, let number = UInt64(String(decoding: digits, as: UTF8.self)),
+    guard let digits = value.digits, let number = UInt64(Self.whole(digits)),
       range.contains(number)
     else {
       let end = range.upperBound == .max ? "on" : "to \(range.upperBound)"
       throw .invalid(name, "a whole number from \(range.lowerBound) \(end)")
     }
     return number
+  }
+
+  /// A number without decimals that are all zero. Some languages write 5 as 5.0.
+  package static func whole(_ digits: [UInt8]) -> String {
+    let point = digits.firstIndex(of: UInt8(ascii: ".")) ?? digits.count
+    let isWhole = digits.dropFirst(point + 1).allSatisfy { $0 == UInt8(ascii: "0") }
+    return String(decoding: isWhole ? digits[..<point] : digits[...], as: UTF8.self)
   }
 
   /// True or false; nil if it is absent or null.

@@ -80,14 +80,16 @@ public struct TransactionID: Hashable, Sendable {
 
   /// Appends the text of the compact id with these 128 bits.
   public static func appendText(high: UInt64, low: UInt64, to text: inout [UInt8]) {
-    text.append(contentsOf: "txn_".utf8)
-    var rest = UInt128(high) << 64 | UInt128(low)
-    let start = text.count
-    for _ in 0..<26 {
-      text.append(digits[Int(truncatingIfNeeded: rest & 31)])
-      rest >>= 5
+    let (bits, digits) = (UInt128(high) << 64 | UInt128(low), digits)
+    text.append(addingCapacity: compactTextByteCount) { output in
+      // "txn_" in little-endian order.
+      withUnsafeBytes(of: UInt32(0x5f6e_7874).littleEndian) {
+        for byte in $0 { output.append(byte) }
+      }
+      for place in 0..<26 {
+        output.append(digits[Int(truncatingIfNeeded: bits &>> UInt128(125 - 5 * place)) & 31])
+      }
     }
-    text[start...].reverse()
   }
 
   /// The 128 bits of a compact id's text; nil if the bytes do not have that form.

@@ -4,7 +4,7 @@ import Ledger
 /// The bodies and the parameters of requests.
 extension APISchema {
   static let id = string("A transaction id: visible ASCII").with("pattern", "^[!-~]{1,100}$")
-  static let name = string("An account's name. White space around it is removed")
+  static let name = string("An account's name, without control or invisible characters")
     .with("minLength", 1).with("maxLength", NameText.nameScalarCountMax).example("wallets/ann")
   private static let currency = string("An ISO 4217 code, or a defined one; USD if absent")
     .with("pattern", "^[A-Z]{3}$").example("EUR")
@@ -25,7 +25,10 @@ extension APISchema {
     let isPaying = type.fieldNames.contains("sender")
     let schema: APISchema? =
       switch name {
-      case "account", "sender", "receiver": Self.name
+      case "account", "sender": Self.name
+      case "receiver": Self.name.example("shop")
+      case "currency" where type.kind == .defineCurrency:
+        currency.described("Three capitals outside ISO 4217").example("PTS")
       case "hold", "payment": id.described("The transaction id of the original")
       case "currency": currency
       case "decimals": integer("Number of decimals", 0...Currency.exponentMax)
@@ -41,7 +44,7 @@ extension APISchema {
       case "ceiling": anyOf([limit, number()], "How far the balance may rise; null: no limit")
       case "state":
         choice("Only an open account pays and is paid", AccountStatus.allCases.map(\.name))
-      case "expected_version": integer("Reject it if the version is another").with("minimum", 0)
+      case "expected_version": integer("Reject it if the version is another", 0...1 << 53)
       case "metadata":
         map(string(), "At most \(Metadata.byteCountMax) bytes in all. It can never be erased")
           .with("maxProperties", Metadata.pairCountMax)
@@ -116,10 +119,10 @@ extension APISchema {
     let payment = object(
       "A payment without balancing and metadata. Other members are ignored",
       [
-        "sender": name, "receiver": name, "amount": amount, "currency?": currency.orNull,
-        "transaction_id?": id.orNull, "reference?": reference.orNull,
+        "sender": name, "receiver": name.example("shop"), "amount": amount, "currency?": currency,
+        "transaction_id?": id, "reference?": reference,
       ])
-    let address = string("host:port").example("10.0.0.4:6001")
+    let address = string("host:port").example("node4.example:6001")
     let members = [
       action(["add"], "Adds a learner", ["id": node, "peer": address, "client?": address]),
       action(["promote", "demote", "remove", "rotate_key"], "Changes one member", ["id": node]),
@@ -150,7 +153,7 @@ extension APISchema {
 
   /// A parameter of an endpoint's query.
   static func parameter(_ name: String, of path: String) -> Field? {
-    let count = integer().with("minimum", 0).with("maximum", Int64.max)
+    let count = integer().with("minimum", 0).with("maximum", UInt64.max)
     let limitMax =
       switch path {
       case "/v1/events": FeedPage.Request.limitMax

@@ -2,7 +2,6 @@ import Bytes
 import HybridTime
 import JSONText
 import Ledger
-import Synchronization
 
 /// The text of some events for one reader of the feed.
 struct FeedPage: Sendable {
@@ -22,15 +21,17 @@ struct FeedPage: Sendable {
     let isStream: Bool
   }
 
-  /// A page ends with the event that exceeds so many bytes.
-  private static let byteCountMax = (page: 3 << 20, stream: 512 << 10)
+  /// A page ends after about so many steps, each with about 1.3 KB of text.
+  private static let stepCountMax = (page: 2400, withoutEntries: 6000, stream: 400)
   /// Most events that one page passes.
   private static let passedCountMax: UInt64 = 200_000
-  /// Most steps that are written at once, about half a megabyte.
-  private static let partStepCountMax = 400
+  /// Most steps that one thread writes at once.
+  private static let partStepCountMax = 200
 
   private let request: Request
-  private var json = JSONWriter()
+  /// The text of its events.
+  private var parts: [[UInt8]] = []
+  private var stepCount = 0
   private(set) var count = 0
   private(set) var position: FeedPosition
   /// Whether it has reached the end of the log.
@@ -39,32 +40,41 @@ struct FeedPage: Sendable {
   /// A page without events.
   init(_ request: Request, at position: FeedPosition, isAtEnd: Bool = false) {
     (self.request, self.position, self.isAtEnd) = (request, position, isAtEnd)
-    guard !request.isStream else { return }
-    json.beginObject()
-    json.key("events")
-    json.beginArray()
   }
 
   private var isFull: Bool {
-    count >= request.limit
-      || json.bytes.count > (request.isStream ? Self.byteCountMax.stream : Self.byteCountMax.page)
+    let most = Self.stepCountMax
+    return count >= request.limit
+      || stepCount
+        >= (request.isStream ? most.stream : request.listsSteps ? most.withoutEntries : most.page)
   }
 
-  /// Adds events until it is full, or the log ends at `end`.
+  /// Adds events until it is full, or the log ends at `end`. Their text is written meanwhile, below
+  /// the priority of payments.
   mutating func read(
     through end: AppliedEnd, from feed: Feed, text: AnswerText
   ) async throws(ReadProblem) {
-    let start = position.next
-    var sums = feed.takeSums(after: start)
-    let deadline = ContinuousClock.now + .seconds(3)
+    let (start, deadline) = (position.next, ContinuousClock.now + .seconds(3))
+    var (sums, texts) = (feed.takeSums(after: start), [Task<[UInt8], any Error>]())
     while !isFull, !isAtEnd, position.next.rawValue - start.rawValue < Self.passedCountMax {
       let window = try await feed.window(after: position.next, through: end)
       let rest = window.events(after: position.next)
-      let part = try await Part.select(
-        from: rest, request, room: request.limit - count, &sums, feed)
-      if !part.events.isEmpty { try await write(part, &sums, feed, text) }
-      let isWhole = part.events.count == rest.count
-      let last = isWhole ? window.end.sequence : part.events.last?.logged.sequence ?? position.next
+      let passing = select(from: rest)
+      let events = rest.prefix(passing.count)
+      let settled = try await sums.settle(
+        events, passing: passing, for: request.balances, feed.node)
+      if !settled.isEmpty {
+        texts.append(
+          Task { [request] in
+            try await feed.node.readFiles(isLong: true) { _ in
+              var json = JSONWriter(capacity: (request.listsSteps ? 640 : 1600) * settled.count)
+              for one in settled { Self.write(one, request, text, to: &json) }
+              return json.bytes
+            }
+          })
+      }
+      let isWhole = events.count == rest.count
+      let last = isWhole ? window.end.sequence : events.last?.logged.sequence ?? position.next
       isAtEnd = isWhole && last >= end.sequence
       if !isAtEnd, last == position.next {
         // A node may apply a batch before its own disk has it.
@@ -76,69 +86,33 @@ struct FeedPage: Sendable {
     }
     sums.sequence = position.next
     if !isAtEnd { feed.keep(sums) }
+    do { for text in texts { parts.append(try await text.value) } } catch { throw .stopping }
   }
 
-  /// The next events of a window, with what their entries need.
-  private struct Part: Sendable {
-    var events: ArraySlice<FeedEvent> = []
+  /// Takes the next events for one part. Returns for each whether it passes the filter.
+  private mutating func select(from events: ArraySlice<FeedEvent>) -> [Bool] {
     var passing: [Bool] = []
-    var plan: RunningSums.Plan?
-    var histories: [AccountHistory?] = []
-
-    /// Takes up to `room` events that pass.
-    static func select(
-      from rest: ArraySlice<FeedEvent>, _ request: Request, room: Int, _ sums: inout RunningSums,
-      _ feed: Feed
-    ) async throws(ReadProblem) -> Part {
-      var (part, count, stepCount) = (Part(), 0, 0)
-      for event in rest {
-        guard count < room, stepCount < partStepCountMax else { break }
-        let passes = request.filter.passes(event)
-        part.passing.append(passes)
-        if passes { (count, stepCount) = (count + 1, stepCount + max(event.steps.count, 1)) }
-      }
-      part.events = rest.prefix(part.passing.count)
-      part.plan = request.balances.map { sums.plan(part.events, passing: part.passing, for: $0) }
-      guard let missing = part.plan?.missing, !missing.isEmpty else { return part }
-      part.histories = try await feed.node.withLedger(isLong: missing.count > 64) { ledger in
-        missing.map { ledger.history(of: $0.account, at: [.sequence($0.first)]) }
-      }
-      return part
+    let end = stepCount + Self.partStepCountMax
+    for event in events {
+      guard count < request.limit, stepCount < end else { break }
+      passing.append(request.filter.passes(event))
+      guard passing.last == true else { continue }
+      count += 1
+      stepCount += event.steps.isEmpty ? event.logged.operation.members.count : event.steps.count
     }
-  }
-
-  /// Writes the events of a part below the priority of payments.
-  private mutating func write(
-    _ part: Part, _ sums: inout RunningSums, _ feed: Feed, _ text: AnswerText
-  ) async throws(ReadProblem) {
-    // Moved, so that neither is copied when it changes.
-    let moved = MovedValue(
-      (exchange(&json, with: JSONWriter()), exchange(&sums, with: .init(after: .zero))))
-    (json, sums) = try await feed.node.readFiles(isLong: true) { [request] _ in
-      var (json, sums) = moved.take()
-      if let plan = part.plan { try sums.fill(plan, from: part.histories) }
-      var offset = 0
-      for (event, passes) in zip(part.events, part.passing) {
-        let entries = part.plan.map { sums.take(event, of: $0, at: &offset) } ?? event.steps
-        if passes { Self.write(event, entries, request, text, to: &json) }
-      }
-      return (json, sums)
-    }
-    count += part.passing.count { $0 }
+    return passing
   }
 
   private static func write(
-    _ event: FeedEvent, _ entries: [NamedEntry], _ request: Request, _ text: AnswerText,
-    to json: inout JSONWriter
+    _ settled: SettledOperation, _ request: Request, _ text: AnswerText, to json: inout JSONWriter
   ) {
-    if request.isStream { json.prefix("id: \(event.logged.sequence.rawValue)\ndata: ") }
+    if request.isStream { json.prefix("id: \(settled.logged?.sequence.rawValue ?? 0)\ndata: ") }
     json.beginObject()
-    let settled = SettledOperation(
-      operation: event.logged.operation, logged: event.logged, rejection: event.rejection,
-      entries: entries, expired: event.expired)
     text.members(of: settled, for: request.balances, into: &json)
-    if request.listsSteps, ["group", "refund"].contains(event.typeName) {
-      json.steps(event.steps, of: event.logged.operation)
+    if request.listsSteps, settled.expired == nil,
+      [.group, .refund].contains(type(of: settled.operation.content).kind)
+    {
+      json.steps(settled.steps, of: settled.operation)
     }
     json.endObject()
     if request.isStream { json.endEvent() }
@@ -146,37 +120,31 @@ struct FeedPage: Sendable {
 
   /// The body of the answer, or the next piece of a stream. That has an event `progress` if it has
   /// no other, or if `isProgressDue`.
-  consuming func finish(isProgressDue: Bool = false) -> [UInt8] {
-    if request.isStream {
-      guard count == 0 || isProgressDue else { return json.bytes }
-      json.prefix("id: \(position.next.rawValue)\nevent: progress\ndata: ")
+  func finish(isProgressDue: Bool = false) -> [UInt8] {
+    let time = position.watermark
+    let watermark: JSONMembers? =
+      time == .zero
+      ? nil : ["era": time.era, "wall": String(time.wallNanoseconds), "logical": time.logical]
+    var json = JSONWriter(capacity: request.isStream ? 0 : parts.reduce(512) { $0 + $1.count + 1 })
+    guard request.isStream else {
       json.beginObject()
-    } else {
+      json.key("events")
+      json.beginArray()
+      for part in parts { json.verbatim(part) }
       json.endArray()
+      json.key("next")
+      json.integer(position.next.rawValue)
+      json.key("watermark")
+      json.value(watermark)
+      json.endObject()
+      return json.bytes
     }
-    json.key("next")
-    json.integer(position.next.rawValue)
-    json.key("watermark")
-    json.optional(position.watermark == .zero ? nil : position.watermark) { json, time in
-      json.value(
-        ["era": time.era, "wall": String(time.wallNanoseconds), "logical": time.logical]
-          as JSONMembers)
+    if count == 0 || isProgressDue {
+      json.prefix("id: \(position.next.rawValue)\nevent: progress\ndata: ")
+      json.value(["next": position.next.rawValue, "watermark": watermark] as JSONMembers)
+      json.endEvent()
     }
-    json.endObject()
-    if request.isStream { json.endEvent() }
-    return json.bytes
-  }
-}
-
-/// A value that goes to another thread, and has one owner all the time.
-private final class MovedValue<Value: Sendable>: Sendable {
-  private let value: Mutex<Value?>
-
-  init(_ value: Value) { self.value = Mutex(value) }
-
-  func take() -> Value {
-    guard let value = value.withLock({ $0.take() }) else { preconditionFailure("taken once") }
-    return value
+    return parts.reduce(into: []) { $0 += $1 } + json.bytes
   }
 }
 

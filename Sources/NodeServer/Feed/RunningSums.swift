@@ -10,35 +10,58 @@ struct RunningSums: Sendable {
   /// The last event that the sums include.
   var sequence: EventSequence
   private var places: [AccountKey: Int] = [:]
-  /// Nil until the account's first entry was read.
-  private var sums: [AccountSums?] = []
+  private var sums: [AccountSums] = []
 
   /// No accounts.
   init(after sequence: EventSequence) { self.sequence = sequence }
 
-  /// How the next events concern the accounts.
-  struct Plan: Sendable {
-    /// For the sender and the receiver of each step: its place in the sums; nil if it has none.
-    fileprivate var places: [Int?] = []
-    /// The accounts that are new, each with the event from which on its sums are needed.
-    fileprivate(set) var missing: [(account: AccountKey, first: EventSequence)] = []
+  /// Adds the next events. Returns those that pass, with their entries. Of these, only the ones
+  /// that `reader` may see have sums that mean something.
+  mutating func settle(
+    _ events: ArraySlice<FeedEvent>, passing: [Bool], for reader: RequestParty?,
+    _ node: some AccountResource
+  ) async throws(ReadProblem) -> [SettledOperation] {
+    var places: ArraySlice<Int?> = []
+    if let reader { places = try await find(events, passing: passing, for: reader, node)[...] }
+    var settled: [SettledOperation] = []
+    for (event, passes) in zip(events, passing) {
+      var entries = reader == nil ? event.steps : []
+      if reader != nil, passes { entries.reserveCapacity(2 * event.steps.count) }
+      for side in 0..<(reader == nil ? 0 : 2 * event.steps.count) {
+        let (step, place) = (event.steps[side / 2], places.removeFirst())
+        let entry = step.entry.repeated(
+          on: side & 1 == 0 ? .debit : .credit, after: place.map { sums[$0] } ?? AccountSums())
+        if let place { sums[place] = entry.sums }
+        if passes {
+          entries.append(NamedEntry(entry, sender: step.sender, receiver: step.receiver))
+        }
+      }
+      guard passes else { continue }
+      settled.append(
+        SettledOperation(
+          operation: event.logged.operation, logged: event.logged, rejection: event.rejection,
+          entries: entries, expired: event.expired))
+    }
+    return settled
   }
 
-  /// Makes room for the accounts whose entries `reader` sees in the events that pass.
-  mutating func plan(
-    _ events: ArraySlice<FeedEvent>, passing: [Bool], for reader: RequestParty
-  ) -> Plan {
+  /// For the sender and the receiver of each step its place in the sums; nil if it has none. Reads
+  /// the sums of the accounts that `reader` sees for the first time.
+  private mutating func find(
+    _ events: ArraySlice<FeedEvent>, passing: [Bool], for reader: RequestParty,
+    _ node: some AccountResource
+  ) async throws(ReadProblem) -> [Int?] {
     if sums.count > Self.accountCountMax { self = RunningSums(after: sequence) }
-    var plan = Plan()
-    plan.places.reserveCapacity(2 * events.count)
+    var found: [Int?] = []
+    var missing: [(account: AccountKey, first: EventSequence)] = []
     func add(_ account: AccountKey, of event: FeedEvent, passes: Bool) {
       var place = places.isEmpty ? nil : places[account]
       if place == nil, passes, reader.covers(account.name) {
-        (place, places[account]) = (sums.count, sums.count)
-        sums.append(nil)
-        plan.missing.append((account, event.logged.sequence))
+        place = places.count
+        places[account] = place
+        missing.append((account, event.logged.sequence))
       }
-      plan.places.append(place)
+      found.append(place)
     }
     for (event, passes) in zip(events, passing) {
       for step in event.steps {
@@ -46,34 +69,19 @@ struct RunningSums: Sendable {
         add(step.receiver, of: event, passes: passes)
       }
     }
-    return plan
-  }
-
-  /// Reads the sums of the missing accounts from their histories, which are in the same order.
-  mutating func fill(_ plan: Plan, from histories: [AccountHistory?]) throws(DerivedFileProblem) {
-    for (offset, missing) in plan.missing.enumerated() {
-      var history = histories[offset]
-      guard let first = try history?.entries(of: missing.first).first else { throw .damaged }
-      sums[sums.count - plan.missing.count + offset] = first.sumsBefore
+    guard !missing.isEmpty else { return found }
+    let histories = try await node.withLedger(isLong: missing.count > 64) { [missing] ledger in
+      missing.map { (ledger.history(of: $0.account, at: [.sequence($0.first)]), $0.first) }
     }
-  }
-
-  /// Adds the steps of the next event, and returns its entries. Those of unknown accounts have sums
-  /// that mean nothing. `offset`: the number of entries of the plan before this event.
-  mutating func take(_ event: FeedEvent, of plan: Plan, at offset: inout Int) -> [NamedEntry] {
-    var entries: [NamedEntry] = []
-    entries.reserveCapacity(2 * event.steps.count)
-    for step in event.steps {
-      for _ in 0..<2 {
-        let place = plan.places[offset]
-        let entry = step.entry.repeated(
-          on: offset & 1 == 0 ? .debit : .credit, after: place.flatMap { sums[$0] } ?? AccountSums()
-        )
-        if let place { sums[place] = entry.sums }
-        entries.append(NamedEntry(entry, sender: step.sender, receiver: step.receiver))
-        offset += 1
+    sums += try await node.readFiles(isLong: true) { _ in
+      try histories.map { given, sequence in
+        var history = given
+        guard let first = try history?.entries(of: sequence).first else {
+          throw DerivedFileProblem.damaged
+        }
+        return first.sumsBefore
       }
     }
-    return entries
+    return found
   }
 }

@@ -84,7 +84,7 @@ extension QueryText {
     return EventSequence(number)
   }
 
-  fileprivate func account() throws(HTTPProblem) -> [UInt8]? {
+  func account() throws(HTTPProblem) -> [UInt8]? {
     guard let bytes = self["account"] else { return nil }
     do { return try NameText.accountName(bytes) } catch {
       throw HTTPProblem(

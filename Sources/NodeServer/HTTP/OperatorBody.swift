@@ -244,7 +244,7 @@ extension OperatorBody {
       switch try Self.value(&scanner, bytes, field: name) {
       case .string(let text): fields.append((name, text.text(in: bytes)))
       case .number(let number):
-        fields.append((name, String(decoding: number.text(in: bytes), as: UTF8.self)))
+        fields.append((name, OperationFields.whole(number.text(in: bytes))))
       case .array where lists.contains(name):
         while try Self.hasElement(&scanner, bytes) {
           guard case .string(let text) = try Self.value(&scanner, bytes, field: name) else {

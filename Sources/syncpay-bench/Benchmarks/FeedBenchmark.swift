@@ -70,18 +70,18 @@ struct FeedBenchmark: Sendable {
     let beside = settings.daemon?.split(separator: "/", omittingEmptySubsequences: false).dropLast()
     let own = beside.map { ($0 + ["syncpay"]).joined(separator: "/") } ?? Files.sibling("syncpay")
     for _ in 0..<settings.rounds {
-      add("pages, events/s", try await catchUp(over: connection, until: .now + .seconds(600)))
+      add("pages, events/s", try await catchUp(at: node, on: group, within: 600))
       add("syncpay events, events/s", try await rate(of: own, "events", at: node))
       add("syncpay export, payments/s", try await rate(of: own, "export", at: node))
       guard let baseline = settings.baseline else { continue }
       add("baseline export, payments/s", try await rate(of: baseline, "export", at: node))
     }
-    let delays = try await delays(connection, at: node, on: group).sorted()
+    let delays = try await delays(at: node, on: group).sorted()
     add("delay of an event, median ms", delays[delays.count / 2])
     add("delay of an event, p99 ms", delays[delays.count * 99 / 100])
     for round in 0..<settings.rounds {
       let alone = try await pay(at: node, run: 2 * round, on: group)
-      let beside = try await payBesideReaders(connection, at: node, run: 2 * round + 1, on: group)
+      let beside = try await payBesideReaders(at: node, run: 2 * round + 1, on: group)
       add("payments alone, p99 ms", alone)
       add("beside readers, p99 ms", beside.p99)
       add("ratio of p99", beside.p99 / alone)
@@ -104,10 +104,12 @@ struct FeedBenchmark: Sendable {
 
   /// Reads pages with their entries from the beginning. Returns the events per second.
   private func catchUp(
-    over connection: RequestConnection, until end: ContinuousClock.Instant
+    at node: NodeAddress, on group: MultiThreadedEventLoopGroup, within seconds: Double
   ) async throws -> Double {
+    let connection = try await RequestConnection.open(node, on: group.next())
+    defer { connection.close() }
     var (after, start) = (0, ContinuousClock.now)
-    while after < paymentCount, .now < end {
+    while after < paymentCount, .now < start + .seconds(seconds) {
       let request = "GET /v1/events?limit=10000&after=\(after) HTTP/1.1\r\nHost: bench\r\n\r\n"
       let answer = try await connection.ask(ByteBuffer(string: request), within: .seconds(60))
       let tail = String(decoding: answer.body.suffix(200), as: UTF8.self)
@@ -136,8 +138,10 @@ struct FeedBenchmark: Sendable {
 
   /// Milliseconds from the answers to single payments until their events reach a subscriber.
   private func delays(
-    _ connection: RequestConnection, at node: NodeAddress, on group: MultiThreadedEventLoopGroup
+    at node: NodeAddress, on group: MultiThreadedEventLoopGroup
   ) async throws -> [Double] {
+    let connection = try await RequestConnection.open(node, on: group.next())
+    defer { connection.close() }
     let subscriber = try await Subscriber.open(node, query: "after=end", on: group)
     defer { subscriber.channel.close(promise: nil) }
     var (arrivals, delays) = (subscriber.arrivals.makeAsyncIterator(), [Double]())
@@ -165,7 +169,7 @@ struct FeedBenchmark: Sendable {
   }
 
   private func payBesideReaders(
-    _ connection: RequestConnection, at node: NodeAddress, run: Int,
+    at node: NodeAddress, run: Int,
     on group: MultiThreadedEventLoopGroup
   ) async throws -> (p99: Double, rate: Double) {
     var subscribers: [Subscriber] = []
@@ -173,7 +177,7 @@ struct FeedBenchmark: Sendable {
     for number in 0..<settings.subscribers {
       subscribers.append(try await .open(node, query: "after=end&prefix=idle\(number)", on: group))
     }
-    async let rate = catchUp(over: connection, until: .now + .seconds(settings.runSeconds))
+    async let rate = catchUp(at: node, on: group, within: settings.runSeconds)
     let figures = (try await pay(at: node, run: run, on: group), try await rate)
     guard subscribers.allSatisfy(\.channel.isActive) else { throw Subscriber.failure }
     return figures

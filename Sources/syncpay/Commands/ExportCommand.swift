@@ -100,7 +100,7 @@ struct ExportCommand: OperatorCommand {
     _ reader: Reader, _ write: ([JSONDocument]) -> Void, _ reached: (String?) -> Void
   ) async throws -> Bool {
     guard filter.query.allSatisfy({ $0.1 == nil }),
-      var after = cursor.map({ $0.hasPrefix("e") ? UInt64($0.dropFirst()) : nil }) ?? 0
+      let after = cursor.map({ $0.hasPrefix("e") ? UInt64($0.dropFirst()) : nil }) ?? 0
     else { return false }
     let client = LedgerClient(reader.client, seeds: reader.nodes, timeout: reader.timeout)
     var feed = client.events(types: ["payment", "capture", "refund", "group"])
@@ -110,18 +110,11 @@ struct ExportCommand: OperatorCommand {
       guard case .refused(404, _, _) = error, cursor == nil else { throw error }
       return false
     }
-    var page = try await feed.page(after: after, waits: false)
-    while true {
-      after = page.next
-      let ask = { @Sendable [feed, after] in
-        after < end ? try await feed.page(after: after, waits: false) : nil
-      }
-      async let next = ask()
+    try await feed.read(after: after, through: end) { page in
       write(try page.events.flatMap { try JSONDocument(parsing: Array($0)).movements })
-      reached(after < end ? "e\(after)" : nil)
-      guard let following = try await next else { return true }
-      page = following
+      reached(page.next < end ? "e\(page.next)" : nil)
     }
+    return true
   }
 
   /// A row with an id of its own. One operation may have several rows: `ID/1` is its second step.

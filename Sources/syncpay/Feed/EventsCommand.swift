@@ -60,21 +60,21 @@ struct EventsCommand: OperatorCommand {
   func perform() async throws {
     try await options.read { _, feed in
       var after = try await options.start(of: feed)
-      let end = follow ? UInt64.max : try await feed.end()
-      repeat {
-        let page: EventPage
-        do { page = try await feed.page(after: after, waits: follow) } catch {
-          Terminal.note("Continue with --after \(after)")
-          throw error
+      do {
+        try await feed.read(after: after, through: follow ? nil : try await feed.end()) { page in
+          var lines: [UInt8] = []
+          lines.reserveCapacity(page.events.reduce(0) { $0 + $1.count + 1 })
+          for event in page.events {
+            lines += event
+            lines.append(0x0a)
+          }
+          Terminal.data(lines: lines)
+          after = page.next
         }
-        var lines: [UInt8] = []
-        for event in page.events {
-          lines += event
-          lines.append(0x0a)
-        }
-        Terminal.data(lines: lines)
-        after = page.next
-      } while after < end
+      } catch ClientError.unavailable(let cause) {
+        Terminal.note("Continue with --after \(after)")
+        throw ClientError.unavailable(cause: cause)
+      }
     }
   }
 }

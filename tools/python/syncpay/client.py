@@ -3,7 +3,7 @@
 import json
 import ssl
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any
+from typing import Any, Self
 from urllib.parse import quote
 
 from .answers import Account, Event, Fields
@@ -55,7 +55,7 @@ class Client:
         """Closes all connections."""
         self._nodes.http.close()
 
-    def __enter__(self) -> "Client":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -74,7 +74,7 @@ class Client:
         They are applied in order, unless a failure makes it send some of them again: use a group
         for those that need each other. The time limit holds for each thousand.
         """
-        lines = [(one.id, json.dumps(one.fields | {"transaction_id": one.id})) for one in operations]
+        lines = [(op.id, json.dumps(op.fields | {"transaction_id": op.id})) for op in operations]
         outcomes: list[Event | SyncpayError] = []
         while len(outcomes) < len(lines):
             part, size = [], 0
@@ -130,7 +130,8 @@ class Client:
         except Refused as refusal:
             failure = refusal
         for place in open_places:
-            outcomes[place] = InDoubt(lines[place][0], str(failure)) if place in in_doubt else failure
+            doubt = InDoubt(lines[place][0], str(failure))
+            outcomes[place] = doubt if place in in_doubt else failure
         return [outcomes[place] for place in range(len(lines))], failure
 
     def get(self, path: str, **parameters: str | int | None) -> Any:

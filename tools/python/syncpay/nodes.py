@@ -104,7 +104,8 @@ class Nodes:
         for member in reply.body["members"]:
             found = _url(member["client"]) if member["client"] else url
             is_safe = found.startswith("https:") or not self.is_secret
-            if found not in self.urls and is_safe and (_is_loopback(url) or not _is_loopback(found)):
+            is_reachable = _is_loopback(url) or not _is_loopback(found)
+            if found not in self.urls and is_safe and is_reachable:
                 self.urls = [*self.urls, found]
         return None
 
@@ -123,7 +124,8 @@ class Nodes:
                 left = deadline - time.monotonic()
                 if left <= 0:
                     return
-                reply = None if url in self.confirmed else self._confirm(url, min(left, TRY_SECONDS))
+                is_known = url in self.confirmed
+                reply = None if is_known else self._confirm(url, min(left, TRY_SECONDS))
                 left = min(deadline - time.monotonic(), TRY_SECONDS + wait)
                 reply = reply or self._ask(url, left, **request())
                 yield url, reply

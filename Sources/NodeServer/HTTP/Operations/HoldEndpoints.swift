@@ -58,7 +58,7 @@ extension Endpoint {
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let (query, party) = (request.query, request.party)
     let limit = try query.limit(default: 100, max: 1000)
-    let account = query["account"].map { (try? NameText.accountName($0)) ?? $0 }
+    let account = try query.account()
     if let account { try party.require(account, field: "account") }
     let currency = query["currency"] == nil ? nil : try await node.currency(query)
     var filters = TransactionQuery()

@@ -195,16 +195,20 @@ extension AnswerText {
     }
     json.key("entries")
     json.beginArray()
+    let id = reader == nil ? [] : operation.id.bytes
     for entry in settled.entries where reader?.covers(entry.account.name) == true {
-      json.entry(entry, of: operation, stamp: settled.logged?.stamp)
+      json.entry(entry, of: operation, id: id, stamp: settled.logged?.stamp)
     }
     json.endArray()
   }
 }
 
 extension JSONWriter {
-  /// Writes an entry that an operation made. Without a stamp it is that of a dry run.
-  mutating func entry(_ named: NamedEntry, of operation: ClientOperation, stamp: Stamp?) {
+  /// Writes an entry that an operation made. Without a stamp it is that of a dry run. `id`: the
+  /// text of the operation's id, if the caller has it.
+  mutating func entry(
+    _ named: NamedEntry, of operation: ClientOperation, id: [UInt8]? = nil, stamp: Stamp?
+  ) {
     let (entry, account, other) = (named.entry, named.account, named.otherAccount)
     beginObject()
     members(of: account)
@@ -215,7 +219,7 @@ extension JSONWriter {
       integer(entry.sequence.rawValue)
     }
     key("transaction_id")
-    string(utf8: operation.id.bytes)
+    string(utf8: id ?? operation.id.bytes)
     key("type")
     string(entry.type.name)
     if let member = entry.step?.member {
