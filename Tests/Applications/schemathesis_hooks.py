@@ -23,11 +23,15 @@ BEYOND_SCHEMA = [
     ("_too_large", ""),
     ("cursor_invalid", ""),
     ("node_unknown", ""),
+    ("other_member", ""),
     ("members_malformed", ""),
     ("parameter_invalid", "newest checkpoint"),
-    # It is a number in a string, a time, or a property of Unicode.
+    # It is a number, a time, an address or a rule in a string, or a property of Unicode.
     ("amount_not_positive", ""),
-    ("parameter_invalid", "RFC 3339"),
+    ("parameter_invalid", "is not a time"),
+    ("field_invalid", "must be a time"),
+    ("field_invalid", "must be host:port"),
+    ("field_invalid", "must be a list of"),
     ("_invalid", "control"),
     ("metadata_invalid", ""),
 ]

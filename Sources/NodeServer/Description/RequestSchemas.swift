@@ -44,7 +44,9 @@ extension APISchema {
       case "ceiling": anyOf([limit, number()], "How far the balance may rise; null: no limit")
       case "state":
         choice("Only an open account pays and is paid", AccountStatus.allCases.map(\.name))
-      case "expected_version": integer("Reject it if the version is another", 0...1 << 53)
+      case "expected_version":
+        integer("Reject it if the version is another").with("minimum", 0).with(
+          "maximum", UInt64.max)
       case "metadata":
         map(string(), "At most \(Metadata.byteCountMax) bytes in all. It can never be erased")
           .with("maxProperties", Metadata.pairCountMax)

@@ -1,9 +1,5 @@
 import ArgumentParser
-import Bytes
 import CommandKit
-import JSONText
-import Ledger
-import PaymentFiles
 import PlainText
 import Synchronization
 
@@ -63,19 +59,19 @@ struct ExportCommand: OperatorCommand {
 
   /// `reached` is called with the cursor after each page.
   private func export(_ reached: (String?) -> Void) async throws {
-    let columns = PaymentFile.columns + PaymentFile.addedColumns
     var count = 0
-    func write(_ rows: [JSONDocument]) {
+    func write(_ rows: [ExportRow]) {
+      var lines: [UInt8] = []
       // Balancing may have moved nothing, and no file can pay that.
-      let moving = rows.filter { $0["amount"]?.text?.utf8.contains { $0 > 48 } ?? true }
-      if !moving.isEmpty {
-        Terminal.data(moving.map { line(distinct($0), columns) }.joined(separator: "\n"))
+      for row in rows where row.movesMoney {
+        row.append(as: output, guardsFormulas: !rawText, to: &lines)
+        count += 1
       }
-      count += moving.count
+      Terminal.data(lines: lines)
       Terminal.progress("\(count) payments")
     }
     try await nodes.read { reader in
-      if output == .csv, cursor == nil { Terminal.data(columns.joined(separator: ",")) }
+      if output == .csv, cursor == nil { Terminal.data(ExportRow.columns.joined(separator: ",")) }
       if try await exportFeed(reader, write, reached) { return }
       var next = cursor
       repeat {
@@ -86,7 +82,7 @@ struct ExportCommand: OperatorCommand {
               ("limit", String(TransactionPage.limitMax)), ("cursor", next), ("order", "asc"),
               ("consistency", Consistency.linearizable.rawValue),
             ]))
-        write(page.transactions)
+        write(page.transactions.map(ExportRow.init))
         next = try page.cursor(after: next)
         reached(next)
       } while next != nil
@@ -97,7 +93,7 @@ struct ExportCommand: OperatorCommand {
   /// Exports all payments from the feed. Returns false, and writes nothing, if the list of payments
   /// must do it: that has the filters and their indexes, and earlier versions have no feed.
   private func exportFeed(
-    _ reader: Reader, _ write: ([JSONDocument]) -> Void, _ reached: (String?) -> Void
+    _ reader: Reader, _ write: ([ExportRow]) -> Void, _ reached: (String?) -> Void
   ) async throws -> Bool {
     guard filter.query.allSatisfy({ $0.1 == nil }),
       let after = cursor.map({ $0.hasPrefix("e") ? UInt64($0.dropFirst()) : nil }) ?? 0
@@ -111,59 +107,9 @@ struct ExportCommand: OperatorCommand {
       return false
     }
     try await feed.read(after: after, through: end) { page in
-      write(try page.events.flatMap { try JSONDocument(parsing: Array($0)).movements })
+      write(try page.events.flatMap { try ExportRow.all(ofEvent: $0) })
       reached(page.next < end ? "e\(page.next)" : nil)
     }
     return true
-  }
-
-  /// A row with an id of its own. One operation may have several rows: `ID/1` is its second step.
-  private func distinct(_ row: JSONDocument) -> JSONDocument {
-    guard let step = row["step"]?.text, step != "0" || row["member"] != nil,
-      var id = row["transaction_id"]?.text
-    else { return row }
-    if id.utf8.count + 1 + step.utf8.count > TransactionID.textByteCountMax {
-      let bytes = Array(id.utf8)
-      id = id.prefix(60) + "~" + Digest256Hasher.digest(bytes.span.bytes).hexadecimal.prefix(32)
-    }
-    return row.setting(["transaction_id"], to: .string("\(id)/\(step)"))
-  }
-
-  private func line(_ transaction: JSONDocument, _ columns: [String]) -> String {
-    let values = columns.map { column in
-      (column, column == "sequence" ? transaction["event"]?["sequence"] : transaction[column])
-    }
-    guard output == .ndjson else {
-      return Escaping.csv(values.map { $0.1?.text ?? "" }, guardsFormulas: !rawText)
-    }
-    return JSONDocument.object(
-      values.compactMap { name, value in value.map { .init(name: name, value: $0) } }
-    ).description
-  }
-}
-
-extension JSONDocument {
-  /// The rows that the list of payments has for this event of the feed.
-  fileprivate var movements: [JSONDocument] {
-    guard self["status"] == "applied", let event = self["event"], let stamp = event["stamp"] else {
-      return []
-    }
-    var seconds: [UInt8] = []
-    appendDecimal(
-      (stamp["corrected"]?.text.flatMap { Int128($0) } ?? 0) / 1000, decimals: 6, to: &seconds)
-    let steps = self["steps"]?.elements
-    return (steps ?? [self]).enumerated().compactMap { place, step in
-      guard ["payment", "capture", "refund"].contains(step["type"]?.text) else { return nil }
-      let fields: [(String, JSONDocument?)] = [
-        ("transaction_id", self["transaction_id"]), ("sender", step["sender"]),
-        ("receiver", step["receiver"]), ("amount", step["amount"]?.text.map { .number($0) }),
-        ("currency", step["currency"]), ("reference", step["reference"]), ("event", event),
-        ("timestamp", .number(String(decoding: seconds, as: UTF8.self))),
-        ("processed_by", stamp["node"]), ("step", steps.map { _ in .number(String(place)) }),
-        ("member", steps == nil ? nil : step["member"]),
-      ]
-      return .object(
-        fields.compactMap { name, value in value.map { .init(name: name, value: $0) } })
-    }
   }
 }

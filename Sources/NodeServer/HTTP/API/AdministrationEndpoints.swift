@@ -57,7 +57,8 @@ extension Endpoint {
         guard action == .finalize else { return HTTPAnswer(200, node.text.done(index)) }
         return HTTPAnswer(200, node.text.finalized(index, node.status.status()))
       case .refused(.transferFailed)
-      where node.status.status().members.count(where: { $0.role != .learner }) == 1:
+      where action == .leader
+        && node.status.status().members.count(where: { $0.role != .learner }) == 1:
         throw HTTPProblem(409, "last_voter", "No other voter can take over; promote one first")
       case .refused(let refusal):
         throw HTTPProblem(refusal, retryAfterSeconds: node.administration.retryAfterSeconds)
