@@ -163,7 +163,8 @@ let package = Package(
     library(
       "NodeCommand",
       [
-        "Bytes", "PlainText", "HostFiles", "NodeServer", "CommandKit", arguments, logging,
+        "Bytes", "HybridTime", "JSONText", "PlainText", "HostFiles", "NodeServer", "CommandKit",
+        arguments, logging,
         lifecycle, unixSignals,
       ]),
     command("syncpayd", ["CommandKit", "NodeCommand", arguments]),
@@ -171,7 +172,7 @@ let package = Package(
     command(
       "syncpay",
       [
-        "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence", "Ledger",
+        "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence", "Ledger",
         "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit", x509,
         arguments, crypto,
       ]),

@@ -28,3 +28,9 @@ static inline void chost_schedule_as_batch(uint64_t slice_nanoseconds) {
       .nice = getpriority(PRIO_PROCESS, 0), .runtime = slice_nanoseconds};
   syscall(SYS_sched_setattr, 0, &attributes, 0u);
 }
+
+// Exchanges two paths at once (renameat2(2) with AT_FDCWD and RENAME_EXCHANGE, which glibc declares
+// only with _GNU_SOURCE).
+static inline int chost_exchange_paths(const char *one, const char *other) {
+  return (int)syscall(SYS_renameat2, -100, one, -100, other, 2u);
+}

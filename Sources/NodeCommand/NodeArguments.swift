@@ -6,6 +6,7 @@ import HostFiles
 import Logging
 package import NodeServer
 import ServiceLifecycle
+import Synchronization
 import UnixSignals
 
 /// Command-line arguments of a node, and its main function.
@@ -87,17 +88,22 @@ package struct NodeArguments: ParsableArguments {
     raiseDescriptorLimit()
     if let problem = descriptorProblem { throw failure(problem) }
     HostMemory.keepFreed()
-    // SIGHUP is ignored: closing the terminal does not end the node, and settings are read only at
-    // the start.
+    // Closing the terminal does not end the node.
     signal(SIGHUP, SIG_IGN)
     // No other user may open the administration socket, or anything else that the node creates.
     _ = umask(umask(0o077) | 0o007)
-    LoggingSystem.bootstrap { label in StreamLogHandler(label: label, stream: LogStream()) }
-    var logger = Logger(label: loaded.name)
-    logger.logLevel = loaded.logLevel
+    NodeLog.level.withLock { [loaded] in $0 = loaded.logLevel }
+    LoggingSystem.bootstrap { [loaded] in NodeLog(label: $0, isJSON: loaded.isLogJSON) }
+    let logger = Logger(label: loaded.name)
+    let hangups = await UnixSignalsSequence(trapping: .sighup)
+    let reloading = Task { [self] in
+      for await _ in hangups { await reloadLevel(environment, logger) }
+    }
+    defer { reloading.cancel() }
+    let manager = ServiceManager(environment)
     let group = ServiceGroup(
       configuration: ServiceGroupConfiguration(
-        services: [.init(service: NodeService(settings: loaded, logger: logger))],
+        services: [.init(service: NodeService(settings: loaded, logger: logger, manager: manager))],
         gracefulShutdownSignals: [.sigterm, .sigint], logger: logger))
     do {
       try await group.run()
@@ -107,6 +113,18 @@ package struct NodeArguments: ParsableArguments {
     } catch is CancellationError {
       // The process received a signal before the node had started.
       logger.notice("stopped before the node had started")
+    }
+  }
+
+  /// Takes `log.level` from the settings as they are now. All others are read only at the start.
+  private func reloadLevel(_ environment: [String: String], _ logger: Logger) async {
+    do {
+      let level = try await SettingsLoader(file: config, environment: environment, flags: overrides)
+        .load().logLevel
+      NodeLog.level.withLock { $0 = level }
+      logger.notice("log.level was read again", metadata: ["level": "\(level)"])
+    } catch {
+      logger.error("the settings are invalid; log.level stays", metadata: ["reason": "\(error)"])
     }
   }
 

@@ -288,14 +288,21 @@ extension NodeAssembly {
     return UInt32(clamping: now.rawNanoseconds / 1_000_000_000 - start2026)
   }
 
-  /// Serves clients until graceful shutdown.
-  func serve() async throws {
+  /// The node's role and whether it takes payments, from its event loop; nil while it stops.
+  func state() async -> String? {
+    guard let snapshot = try? await core.freshSnapshot() else { return nil }
+    return "\(snapshot.role), "
+      + (snapshot.obstacle == nil ? "takes payments" : "takes no payments")
+  }
+
+  /// Serves clients until graceful shutdown. Calls `onListening` when they can connect.
+  func serve(onListening: @escaping @Sendable () -> Void) async throws {
     let threads = settings[.httpThreads]
     let httpGroup = MultiThreadedEventLoopGroup(numberOfThreads: threads)
     let identity = settings.identity(environment.names)
     let gateway = NodeGateway(
       identity: identity, core: core, environment: environment,
-      electionMilliseconds: settings[.electionMax],
+      backups: LastBackup(in: settings.dataDirectory), electionMilliseconds: settings[.electionMax],
       answerMilliseconds: settings[.answerMilliseconds])
     let clock = environment.clock
     if settings.adminSocket == nil, !HostPort(host: settings.httpHost, port: 0).isLoopback {
@@ -308,6 +315,7 @@ extension NodeAssembly {
       try await withThrowingTaskGroup { group in
         group.addTask {
           try await serve(node, settings.http, httpTLS, httpGroup) { port in
+            onListening()
             logger.notice(
               "ready",
               metadata: [

@@ -25,7 +25,7 @@ struct Syncpay: AsyncParsableCommand {
       AccountsCommand.self, CurrenciesCommand.self, HoldCommand.self, CaptureCommand.self,
       VoidCommand.self, HoldsCommand.self, RefundCommand.self, GroupCommand.self, ShowCommand.self,
       EventsCommand.self, RelayCommand.self,
-      StatusCommand.self,
+      StatusCommand.self, DoctorCommand.self,
       ClockCommand.self,
       MembersCommand.self, LeaderCommand.self, PolicyCommand.self, AccessCommand.self,
       KeysCommand.self, BackupCommand.self,

@@ -15,6 +15,7 @@ extension ScriptedNode {
   }
 
   func arrangeAccounts() async {}
+  func noteBackup() async {}
 
   func publishedEnd() -> AppliedEnd { AppliedEnd() }
   func appliedEnd() async -> AppliedEnd { AppliedEnd() }

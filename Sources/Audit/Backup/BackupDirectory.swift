@@ -111,7 +111,7 @@ package struct BackupDirectory<Files: LogFileSystem> {
   private func name(_ segment: SegmentID) -> String { "\(log)/\(segment.fileName)" }
 
   /// Bytes of a segment that an interrupted run has left. They are trusted only after
-  /// ``finish(_:policy:succession:meter:)`` has verified the whole log.
+  /// ``finish(_:policy:succession:after:meter:)`` has verified the whole log.
   package func byteCount(of segment: SegmentID) -> UInt64 {
     (try? files.open(name(segment), .read).size()) ?? 0
   }
@@ -131,9 +131,10 @@ package struct BackupDirectory<Files: LogFileSystem> {
   package func remove(_ segment: SegmentID) { try? files.remove(name(segment)) }
 
   /// Cuts everything after the checkpoint, verifies everything before it, and gives the backup its
-  /// final name. `succession`: the signed membership changes as text.
+  /// final name. `succession`: the signed membership changes as text. `earlier`: the backup whose
+  /// sealed segments this one shares.
   package func finish(
-    _ note: SignedNote, policy: String, succession: String?,
+    _ note: SignedNote, policy: String, succession: String?, after earlier: EarlierBackup? = nil,
     meter: ProgressMeter
   ) throws(BackupProblem) {
     let checkpoint: LogCheckpoint
@@ -153,7 +154,7 @@ package struct BackupDirectory<Files: LogFileSystem> {
     }
     _ = try files.prove(
       log, checkpoint: checkpointPath, policy: policyPath,
-      succession: succession.map { _ in successionPath }, meter: meter)
+      succession: succession.map { _ in successionPath }, after: earlier, meter: meter)
     try backing { () throws(FileError) in
       var lines: [String] = []
       let segments = try files.list(log)
@@ -161,6 +162,10 @@ package struct BackupDirectory<Files: LogFileSystem> {
       for name in evidence + (succession.map { _ in [BackupLayout.successionName] } ?? [])
         + segments.map({ "\(BackupLayout.logName)/\($0)" })
       {
+        if let line = earlier?.sealed[name] {
+          lines.append(line)
+          continue
+        }
         try files.open("\(partial)/\(name)", .update).sync()
         lines.append("\(try files.digest("\(partial)/\(name)").hexadecimal)  \(name)\n")
       }

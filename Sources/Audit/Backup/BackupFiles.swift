@@ -68,11 +68,14 @@ extension LogFileSystem {
     }
   }
 
-  /// Verifies a log up to a signed checkpoint by replay, and returns the findings.
+  /// Verifies a log up to a signed checkpoint by replay, and returns the findings. Of a log that
+  /// continues an `earlier` backup, it verifies only the hashes from that one's checkpoint on.
   func prove(
-    _ log: String, checkpoint: String, policy: String, succession: String?, meter: ProgressMeter
+    _ log: String, checkpoint: String, policy: String, succession: String?,
+    after earlier: EarlierBackup? = nil, meter: ProgressMeter
   ) throws(BackupProblem) -> LogVerification {
     var options = VerifyOptions()
+    options.sincePath = earlier?.checkpointPath
     options.checkpointPaths = [checkpoint]
     options.policyPath = policy
     options.successionPaths = [succession].compactMap { $0 }
@@ -88,10 +91,14 @@ extension LogFileSystem {
     guard let verified = report.nodes.first?.log else {
       throw .unproven(report.nodes.first?.failure ?? "it cannot be read")
     }
+    if let earlier, verified.agrees(with: earlier.checkpoint) != true {
+      let cause = report.nodes.first?.fault.map { " (\($0.sentence))" } ?? ""
+      throw .unproven("it does not continue \(earlier.path), which stays as it was\(cause)")
+    }
     if let fault = report.nodes.first?.fault { throw .unproven(fault.sentence) }
     if let failure = report.nodes.first?.failures.first { throw .unproven(failure) }
     guard let confirmed = verified.confirmed.first(where: { $0.path == checkpoint }),
-      verified.ledgerDigest != nil
+      verified.ledgerDigest != nil || earlier != nil
     else {
       let reasons = report.checkpoints.problems + report.signatureNotes
       throw .unproven(reasons.first ?? "no ledger could be rebuilt")

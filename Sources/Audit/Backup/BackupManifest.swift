@@ -12,21 +12,8 @@ struct BackupManifest {
   /// Reads the list of the backup at `backup` and compares every file with it. Throws if the backup
   /// is incomplete, or if a file is missing, changed or not listed.
   init(_ backup: String, in files: some LogFileSystem) throws(BackupProblem) {
-    let path = "\(backup)/\(BackupLayout.listName)"
-    let present = try backing { () throws(FileError) in try files.list(backup) }
-    guard present.contains(BackupLayout.listName) else { throw .unfinished(backup) }
-    let text = try backing { () throws(FileError) -> String in
-      let file = try files.open(path, .read)
-      let size = min(try file.size(), Self.byteCountMax)
-      return String(decoding: try file.read(at: 0, count: Int(size)), as: UTF8.self)
-    }
     var names: [String] = []
-    for line in text.split(separator: "\n") {
-      guard let gap = line.firstRange(of: "  "),
-        let digest = Digest256(hexadecimal: String(line[..<gap.lowerBound]))
-      else { throw .changed(path) }
-      let name = String(line[gap.upperBound...])
-      guard Self.isName(name) else { throw .changed(path) }
+    for (name, digest) in try Self.entries(of: backup, in: files) {
       let found: Digest256
       do throws(FileError) { found = try files.digest("\(backup)/\(name)") } catch {
         // ENOENT.
@@ -42,6 +29,27 @@ struct BackupManifest {
       throw .changed("\(backup)/\(BackupLayout.logName)/\(name)")
     }
     self.names = names
+  }
+
+  /// The lines of a backup's list. Throws if the backup is incomplete.
+  static func entries(
+    of backup: String, in files: some LogFileSystem
+  ) throws(BackupProblem) -> [(name: String, digest: Digest256)] {
+    let path = "\(backup)/\(BackupLayout.listName)"
+    let present = try backing { () throws(FileError) in try files.list(backup) }
+    guard present.contains(BackupLayout.listName) else { throw .unfinished(backup) }
+    let text = try backing { () throws(FileError) -> String in
+      let file = try files.open(path, .read)
+      let size = min(try file.size(), Self.byteCountMax)
+      return String(decoding: try file.read(at: 0, count: Int(size)), as: UTF8.self)
+    }
+    return try text.split(separator: "\n").map { line throws(BackupProblem) in
+      guard let gap = line.firstRange(of: "  "),
+        let digest = Digest256(hexadecimal: String(line[..<gap.lowerBound])),
+        case let name = String(line[gap.upperBound...]), isName(name)
+      else { throw .changed(path) }
+      return (name, digest)
+    }
   }
 
   /// Whether `name` is a file name that a backup can contain. Rejects paths outside of the backup.

@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import NodeRuntime
 import SegmentLog
+import Synchronization
 
 /// Moves old segments to the archive, following the cluster's rules `archive.after_days` and
 /// `retain.days`.
@@ -98,6 +99,7 @@ final class ArchiveService: @unchecked Sendable {
     case .failure(let error):
       logger.warning(
         "a segment could not be moved to the archive", metadata: ["error": "\(error.sentence)"])
+      environment.counters.archiveFailureCount.add(1, ordering: .relaxed)
       environment.scrub.met(error)
     }
   }

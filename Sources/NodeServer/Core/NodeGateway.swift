@@ -15,14 +15,16 @@ final class NodeGateway: PaymentResource, LedgerResource {
   let identity: NodeIdentity
   let core: DriverLoop
   let environment: ServerEnvironment
+  let backups: LastBackup
   private let startMonotonicNanoseconds: Int64
   private let electionMilliseconds: Int
   private let answerMilliseconds: Int
 
   init(
-    identity: NodeIdentity, core: DriverLoop, environment: ServerEnvironment,
+    identity: NodeIdentity, core: DriverLoop, environment: ServerEnvironment, backups: LastBackup,
     electionMilliseconds: Int, answerMilliseconds: Int
   ) {
+    self.backups = backups
     self.identity = identity
     self.core = core
     self.environment = environment
@@ -202,7 +204,7 @@ extension NodeGateway: MetricsResource {
       ledger: try? await core.withLedger(isLong: true) {
         ($0.totals(), $0.operationsByOutcome, $0.openResultsByteCount, $0.holdCounts)
       },
-      identity: identity,
+      identity: identity, backupSeconds: backups.seconds,
       monotonicNanoseconds: environment.hostTime().monotonicNanoseconds)
     return NodeMetrics.families(scrape)
   }
@@ -226,6 +228,11 @@ extension NodeGateway: AdministrationResource {
     if request != .remove(identity.id) { _ = await core.awaitLinearizable() }
     await core.publishState()
     return result
+  }
+
+  func noteBackup() async {
+    let seconds = environment.readClock().correctedNanoseconds / 1_000_000_000
+    try? await environment.readers.runIfActive { [backups] in backups.note(seconds: seconds) }
   }
 
   func noteRefused(_ text: String, of client: String) {

@@ -126,6 +126,7 @@ struct EndpointDescription {
     case "POST /v1/policy": Self("set_rule", change: "RuleChange")
     case "PUT /v1/policy": Self("put_rule", change: "RuleChange")
     case "POST /v1/cluster/finalize": Self("finalize", change: "LevelChange")
+    case "POST /v1/backups": Self("note_backup", body: .object("Empty").closed, .named("Alive"))
     case "GET /v1/access": Self("get_access", "Access")
     case "POST /v1/access": Self("change_access", change: "AccessChange")
     case "GET /openapi.json": Self("get_openapi", .object("This document"))

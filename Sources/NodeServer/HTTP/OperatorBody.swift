@@ -56,6 +56,11 @@ package struct OperatorBody {
     }
   }
 
+  /// Throws unless the body is an object without members.
+  static func requireEmpty(_ bytes: borrowing RawSpan) throws(HTTPProblem) {
+    _ = try OperatorBody(bytes, known: [])
+  }
+
   private func levelRequest() throws(HTTPProblem) -> OperatorRequest {
     guard let text = self["level"] else { return .raiseLevel(to: nil) }
     guard let level = UInt16(text), level > 0 else {
@@ -234,7 +239,8 @@ extension OperatorBody {
       guard known.contains(name) else {
         throw HTTPProblem(
           400, "field_unknown",
-          "There is no field \(name.prefix(64)); there are \(known.joined(separator: ", "))",
+          "There is no field \(name.prefix(64)); there are "
+            + (known.isEmpty ? "none" : known.joined(separator: ", ")),
           field: String(name.prefix(64)))
       }
       guard names.insert(name).inserted else {

@@ -60,6 +60,9 @@ final class NodeCounters: Sendable {
   /// Streams that were ended because their readers took nothing.
   let slowReaderCount = Atomic(0)
 
+  /// Failed attempts to move segments to the archive.
+  let archiveFailureCount = Atomic(0)
+
   /// Turns of the node's event loop.
   let loopTurns = LoopTurns()
 

@@ -26,6 +26,8 @@ struct Scrape: Sendable {
       openResultsByteCount: Int, holds: HoldCounts
     )?
   let identity: NodeIdentity
+  /// See ``LastBackup/seconds``.
+  let backupSeconds: Int64
   /// Monotonic clock at this instant, nanoseconds.
   let monotonicNanoseconds: Int64
 
@@ -51,7 +53,7 @@ struct NodeMetric: Sendable {
 /// All metrics of a node. To add a metric, add an element to one of the lists.
 package enum NodeMetrics {
   static let all: [NodeMetric] =
-    identity + requests + security + payments + raft + log + evidence + clocks + process
+    identity + requests + security + payments + raft + log + evidence + clocks + upkeep + process
 
   /// Output of `syncpayd --metrics`.
   package static var text: String { MetricText.list(all.map(\.metric)) }

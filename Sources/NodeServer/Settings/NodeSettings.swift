@@ -51,6 +51,8 @@ package struct NodeSettings: Sendable {
   package var usesKernelClock: Bool
   /// Lowest level that is logged.
   package var logLevel: Logger.Level
+  /// Whether each line of the log is a JSON object.
+  package var isLogJSON = false
   /// Address that the HTTP listener binds.
   package var httpHost: String
   /// Address at which clients reach this node.

@@ -320,7 +320,10 @@ extension SettingKey {
   ).replaced(by: "syncpayd-wrong-clock --clock-drift")
   static let logLevel = SettingKey(
     "log.level", .text(default: "info"),
-    "Lowest level that is logged: trace, debug, info, notice, warning, error, critical.")
+    "Lowest level that is logged: trace, debug, info, notice, warning, error, critical."
+      + " SIGHUP reads it again.")
+  static let logFormat = SettingKey(
+    "log.format", .text(default: "text"), "Form of the log's lines: text or json.")
 
   /// Every setting, in the order of the documentation.
   package static let all: [SettingKey] = [
@@ -342,6 +345,6 @@ extension SettingKey {
     timePeerPoll,
     timeDrift, timeFrequency,
     timeSlew, timeHostBound,
-    timeAheadMax, timeReportSeconds, timeTestOffset, timeTestDrift, logLevel,
+    timeAheadMax, timeReportSeconds, timeTestOffset, timeTestDrift, logLevel, logFormat,
   ]
 }

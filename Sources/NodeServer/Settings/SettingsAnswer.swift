@@ -50,6 +50,7 @@ extension NodeSettings {
     case SettingKey.timeKernel.name: usesKernelClock
     case SettingKey.timeJournal.name: keepsJournal
     case SettingKey.logLevel.name: logLevel.rawValue
+    case SettingKey.logFormat.name: isLogJSON ? "json" : "text"
     default: self[key]
     }
   }

@@ -62,10 +62,7 @@ package struct SettingsLoader: Sendable {
           + " and without a leading ."
       )
     }
-    let level = try await text(.logLevel, emptyMeans: "info")
-    guard let logLevel = Logger.Level(rawValue: level) else {
-      throw .wrongKind(key: SettingKey.logLevel.name, reason: "\"\(level)\" is not a log level")
-    }
+    let logLevel = try await logLevel()
     var bind = own.address
     bind.host = try await text(.peerBind, emptyMeans: bind.host)
     let httpHost = try await text(.httpHost, emptyMeans: "127.0.0.1")
@@ -83,6 +80,7 @@ package struct SettingsLoader: Sendable {
       clientAddress: try await clientAddress(
         httpHost, port: integers[SettingKey.httpPort.name] ?? 0, own.address.host),
       integers: integers)
+    settings.isLogJSON = try await isLogJSON()
     settings.pins = try Self.pins(texts)
     settings.peerTLS = try await peerTLS()
     settings.isPeerInsecure = try await boolean(.peerInsecure)
@@ -99,6 +97,22 @@ package struct SettingsLoader: Sendable {
     settings.adminSocket = socket.isEmpty ? nil : socket
     try check(settings)
     return settings
+  }
+
+  private func logLevel() async throws(SettingsProblem) -> Logger.Level {
+    let name = try await text(.logLevel, emptyMeans: "info")
+    guard let level = Logger.Level(rawValue: name) else {
+      throw .wrongKind(key: SettingKey.logLevel.name, reason: "\"\(name)\" is not a log level")
+    }
+    return level
+  }
+
+  private func isLogJSON() async throws(SettingsProblem) -> Bool {
+    let format = try await text(.logFormat, emptyMeans: "text")
+    guard ["text", "json"].contains(format) else {
+      throw .wrongKind(key: SettingKey.logFormat.name, reason: "it must be text or json")
+    }
+    return format == "json"
   }
 
   private func httpTLS() async throws(SettingsProblem) -> TLSFiles? {

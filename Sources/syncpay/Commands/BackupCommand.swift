@@ -23,6 +23,9 @@ struct BackupCommand: OperatorCommand {
       this node reports them, or the file given with --policy), and SHA256SUMS for sha256sum -c. \
       All syncpay-audit commands can read it.
 
+      With --incremental, a backup that is in the directory gets what is new. Only that is read, \
+      and verified by its hashes and signatures, without a replay.
+
       Exit codes: 0 the backup is complete; 1 it does not match what was signed, or cannot be \
       written; 2 the node could not be reached; 9 a newer version wrote the log; 64 invalid \
       command line.
@@ -33,7 +36,9 @@ struct BackupCommand: OperatorCommand {
   @OptionGroup var nodes: NodeOptions
 
   @Argument(
-    help: ArgumentHelp("The backup's directory; must not exist yet.", valueName: "directory"))
+    help: ArgumentHelp(
+      "The backup's directory; must not exist yet, unless it is continued.", valueName: "directory")
+  )
   var path: String
 
   @Option(
@@ -41,16 +46,26 @@ struct BackupCommand: OperatorCommand {
       "Trust policy: whose signatures count (C2SP tlog-policy).", valueName: "file"))
   var policy: String?
 
+  @Flag(help: "If the directory has a backup, add what is new to it.")
+  var incremental = false
+
   func perform() async throws {
     HostMemory.keepFreed()
+    let increment = incremental ? try BackupIncrement(of: path) : nil
+    defer { increment?.clear() }
     let copied = try await nodes.withClient { client in
       var reasons: [String] = []
       let view = try await nodes.reach(client)
       guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
       for node in view.nodes {
         do throws(SourceLost) {
-          return try await LogCopy(client, node, timeout: self.nodes.timeoutDuration)
-            .make(path, policyPath: policy)
+          let copied = try await LogCopy(client, node, timeout: self.nodes.timeoutDuration)
+            .make(path, policyPath: policy, increment: increment)
+          // For their metrics. A node that misses it changes nothing about the backup.
+          for other in view.nodes {
+            _ = try? await client.send(.post("/v1/backups", [:]), to: other, within: .seconds(2))
+          }
+          return copied
         } catch {
           guard case .unreachable(let reason) = error else { throw error.failure }
           reasons.append("\(node.name): \(reason)")
@@ -131,23 +146,33 @@ struct LogCopy {
   }
 
   /// Creates the backup at `path`.
-  func make(_ path: String, policyPath: String?) async throws(SourceLost) -> CopiedLog {
+  func make(_ path: String, policyPath: String?, increment: BackupIncrement?)
+    async throws(SourceLost) -> CopiedLog
+  {
     let (note, checkpoint) = try await newest()
     let policy = try await policy(policyPath)
     let succession = try await succession()
     let segments = try await listed().filter { $0.id.firstIndex <= checkpoint.index }
     let total = segments.reduce(0) { $0 + $1.byteCount }
+    if let earlier = increment?.earlier, !segments.contains(where: { $0.id == earlier.last }) {
+      throw .final(
+        CommandFailure(
+          .refused, "the log does not continue \(earlier.path), which stays as it was."))
+    }
     do {
-      let backup = try BackupDirectory(making: path, in: PosixFileSystem())
+      increment?.clear()
+      let backup = try BackupDirectory(making: increment?.staging ?? path, in: PosixFileSystem())
+      try increment?.link(into: backup.partial)
       func fill() async throws {
         var done: UInt64 = 0
-        for segment in segments {
+        for segment in segments where segment.id >= increment?.earlier.last ?? segment.id {
           try await copy(segment, to: backup, before: done, of: total)
           if done == 0 { try refuseOlderFormat(in: backup.partial) }
           done += segment.byteCount
         }
         try backup.finish(
-          note, policy: policy, succession: succession, meter: Terminal.meter("verified"))
+          note, policy: policy, succession: succession, after: increment?.earlier,
+          meter: Terminal.meter("verified"))
       }
       do { try await fill() } catch let problem as BackupProblem where backup.isResumed {
         // A full disk would only fill again. Every other failure may come from the old bytes.
@@ -156,6 +181,9 @@ struct LogCopy {
         try backup.discardSegments()
         try await fill()
       }
+      try increment?.finish()
+    } catch let failure as CommandFailure {
+      throw .final(failure)
     } catch let lost as SourceLost {
       throw lost
     } catch let problem as BackupProblem {

@@ -65,6 +65,14 @@ extension Endpoint {
       guard let bytes else { throw .segmentUnknown(request.name) }
       return HTTPAnswer(bytes: bytes)
     },
+    Endpoint(
+      "POST", "/v1/backups", for: [.backup], "notes a complete backup in this node's metrics"
+    ) {
+      request, node async throws(HTTPProblem) in
+      try request.read { body throws(HTTPProblem) in try OperatorBody.requireEmpty(body) }
+      await node.administration.noteBackup()
+      return HTTPAnswer(200, node.text.alive())
+    },
   ]
 
   @Sendable private static func receipt(

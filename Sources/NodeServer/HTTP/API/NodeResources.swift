@@ -191,6 +191,9 @@ protocol AdministrationResource: Sendable {
   /// and the reason. `client`: its address.
   func noteRefused(_ text: String, of client: String)
 
+  /// Records that a backup has just been completed.
+  func noteBackup() async
+
   /// Time after which a request that found no leader may succeed, seconds.
   var retryAfterSeconds: Int { get }
 }

@@ -1,3 +1,4 @@
+import Logging
 import NIOCore
 import NIOHTTP1
 
@@ -16,11 +17,13 @@ final class HTTPResponder: Sendable {
   /// Nil if clients need no certificate.
   private let certificates: ClientCertificates?
   private let dates = DateCache()
+  let log: RequestLog
 
   init(
     node: NodeResources, configuration: HTTPServerConfiguration, authenticator: Authenticator?,
-    certificates: ClientCertificates?
+    certificates: ClientCertificates?, logger: Logger
   ) {
+    log = RequestLog(node, isLocal: configuration.access.isLocal, logger: logger)
     self.node = node
     self.authenticator = authenticator
     self.certificates = certificates
@@ -98,14 +101,15 @@ final class HTTPResponder: Sendable {
   }
 
   /// The header of an answer.
-  func head(of answer: HTTPAnswer, closes: Bool) -> HTTPResponseHead {
+  func head(of answer: HTTPAnswer, id: String, closes: Bool) -> HTTPResponseHead {
     var fields: [(String, String)] = []
-    fields.reserveCapacity(4)
+    fields.reserveCapacity(5)
     fields.append(("Content-Type", answer.contentType))
     fields.append(
       answer.stream == nil
         ? ("Content-Length", String(answer.body.count)) : ("Cache-Control", "no-store"))
     fields.append(("Date", dates.text(unixSeconds: node.wallNanoseconds() / 1_000_000_000)))
+    fields.append(("X-Request-Id", id))
     if let seconds = answer.retryAfterSeconds { fields.append(("Retry-After", String(seconds))) }
     if let allow = answer.allow { fields.append(("Allow", allow)) }
     // RFC 9110 §15.5.2 requires it.

@@ -15,7 +15,7 @@ import ServiceLifecycle
 ///   - authenticator: Finds out who sent a request; nil if clients need no authentication.
 ///   - node: The node that answers.
 ///   - eventLoopGroup: Threads that read, answer and write.
-///   - logger: For the server's own events. Requests are not logged.
+///   - logger: For the server's own events, and for ``RequestLog``.
 ///   - onRunning: Called with the port when the server listens.
 func makeHTTPServer(
   configuration: HTTPServerConfiguration, tls: HTTPTLS? = nil,
@@ -25,7 +25,7 @@ func makeHTTPServer(
 ) throws -> some Service {
   let responder = HTTPResponder(
     node: node, configuration: configuration, authenticator: authenticator,
-    certificates: tls?.clients)
+    certificates: tls?.clients, logger: logger)
   let connectionsMax = configuration.connectionsMaxWithinDescriptors(descriptorLimit())
   if connectionsMax < configuration.connectionsMax {
     logger.warning(

@@ -8,6 +8,7 @@ struct RequestFacts: Sendable {
   private(set) var authorization: String?
   private(set) var idempotencyKey = IdempotencyKey()
   private(set) var headers = RequestHeaders()
+  private(set) var requestID: String?
   private(set) var expectsContinue = false
   /// The method, as a label for metrics.
   let method: String
@@ -59,6 +60,7 @@ struct RequestFacts: Sendable {
           headers.acceptsEvents = true
         }
       case .lastEventID: headers.lastEventID = value
+      case .requestID: requestID = value
       case .upgrade: leavesHTTP = true
       case nil: break
       }
@@ -69,6 +71,7 @@ struct RequestFacts: Sendable {
   private enum Name: String, CaseIterable {
     case host, authorization, expect, upgrade, accept
     case lastEventID = "last-event-id"
+    case requestID = "x-request-id"
     case contentType = "content-type"
     case contentEncoding = "content-encoding"
     case contentLength = "content-length"

@@ -366,14 +366,18 @@ extension RequestHandler {
     leaveLimit()
     var isHead = false
     closes = closes || answer.closes
+    let id = responder.log.id(given: exchange?.facts.requestID)
     if let exchange {
-      let facts = exchange.facts
+      let (facts, now) = (exchange.facts, NIODeadline.now())
+      let nanoseconds = (now - exchange.start).nanoseconds
       isHead = facts.method == "HEAD"
       responder.node.counters.answered(
-        facts.route, facts.method, code: answer.status,
-        nanoseconds: (NIODeadline.now() - exchange.start).nanoseconds)
+        facts.route, facts.method, code: answer.status, nanoseconds: nanoseconds)
+      responder.log.answered(
+        id, facts, status: answer.status, nanoseconds: nanoseconds,
+        end: Int64(now.uptimeNanoseconds))
     }
-    var head = responder.head(of: answer, closes: closes)
+    var head = responder.head(of: answer, id: id, closes: closes)
     if !closes, exchange?.facts.isOldVersion == true {
       head.headers.add(name: "Connection", value: "keep-alive")
     }

@@ -1,0 +1,197 @@
+import CommandKit
+import PlainText
+
+/// Something to mend.
+struct Finding {
+  enum Check: CaseIterable {
+    case members, versions, disks, flushes, log, clocks, certificates, access, backups
+  }
+
+  let check: Check
+  /// Whether payments or data are at risk now. Otherwise it is a warning.
+  let isProblem: Bool
+  /// Nil for the whole cluster.
+  let node: String?
+  let text: String
+  let cure: String
+
+  var level: String { isProblem ? "problem" : "warning" }
+
+  var json: JSONDocument {
+    [
+      "check": .string("\(check)"), "level": .string(level),
+      "node": node.map { .string($0) } ?? .null,
+      "finding": .string(text), "cure": .string(cure),
+    ]
+  }
+}
+
+/// The findings about a cluster, from what its nodes say.
+struct Diagnosis {
+  private static let day = 86_400.0
+
+  private(set) var findings: [Finding] = []
+  /// The node whose findings are added.
+  private var name: String?
+
+  init(_ nodes: [ExaminedNode], voterCount: Int) {
+    for node in nodes {
+      name = node.report.name
+      guard node.report.isReachable else {
+        problem(.members, "it does not answer (\(node.report.reason))", "Start it, or replace it.")
+        continue
+      }
+      examineState(node)
+      examineStorage(node)
+      examineClock(node)
+      examineAccess(node)
+    }
+    name = nil
+    examineCluster(nodes.filter(\.report.isReachable), voterCount: voterCount)
+  }
+
+  private mutating func problem(_ check: Finding.Check, _ text: String, _ cure: String) {
+    findings.append(Finding(check: check, isProblem: true, node: name, text: text, cure: cure))
+  }
+
+  private mutating func warning(_ check: Finding.Check, _ text: String, _ cure: String) {
+    findings.append(Finding(check: check, isProblem: false, node: name, text: text, cure: cure))
+  }
+
+  /// The node's corrected time, seconds since 1970.
+  private static func now(_ node: ExaminedNode) -> Double {
+    node.report.health?["timestamp"]?.double ?? node.report.status?["timestamp"]?.double ?? 0
+  }
+
+  private mutating func examineState(_ node: ExaminedNode) {
+    if let reason = node.report.refusal?["reason"]?.text {
+      problem(
+        .members, "it takes no payments: \(reason)", "See When something fails in the manual.")
+    }
+    if !node.report.remark.isEmpty {
+      problem(.members, node.report.remark, "Compare its directory with `syncpay members`.")
+    }
+    for (labels, lag) in node.samples("raft_peer_match_lag") where lag > 1000 {
+      warning(
+        .members, "\(labels) is \(Int(lag)) batches behind", "Check its disk and its network.")
+    }
+    if node.metrics.isEmpty {
+      warning(
+        .log, "its metrics cannot be read, so most checks were left out", "Check GET /metrics.")
+    }
+    for name in ["raft_faults_total", "equivocations_total", "ledger_imbalance"]
+    where node.samples(name).contains(where: { $0.value != 0 }) {
+      problem(
+        .log, "syncpay_\(name) is not 0", "Run `syncpay-audit verify` on all nodes' directories.")
+    }
+  }
+
+  private mutating func examineStorage(_ node: ExaminedNode) {
+    if let free = node["disk_free_bytes"], let reserve = node["disk_reserve_bytes"] {
+      let (text, cure) = (
+        "\(Int(free / 1e6)) MB are free", "Enlarge the disk, or set archive.after_days."
+      )
+      if free < 2 * reserve {
+        problem(.disks, text, cure)
+      } else if let left = node["disk_full_seconds"], left < 7 * Self.day {
+        warning(.disks, "\(text), for about \(Int(left / 3600)) hours", cure)
+      }
+    }
+    if node["archive_failures_total"] ?? 0 > 0 {
+      warning(
+        .disks, "segments could not be archived", "Check archive.directory; the log says why.")
+    }
+    if let count = node["scrub_damaged_segments"], count > 0 {
+      problem(
+        .log, "\(Int(count)) segments are damaged", "Keep the other nodes up; replace the disk.")
+    }
+    // The slowest hundredth of the flushes since the start.
+    let buckets = node.samples("log_fsync_duration_seconds_bucket").compactMap { labels, count in
+      Double(labels.filter { $0 != "\"" }.dropFirst(3)).map { (bound: $0, count: count) }
+    }
+    let total = node["log_fsync_duration_seconds_count"] ?? 0
+    let exceeded = buckets.filter { $0.count < 0.99 * total }.map(\.bound).max() ?? 0
+    if total >= 100, exceeded >= 0.05 {
+      warning(
+        .flushes, "one flush in a hundred takes more than \(Int(exceeded * 1000)) ms",
+        "Give the data directory a faster disk of its own.")
+    }
+  }
+
+  private mutating func examineClock(_ node: ExaminedNode) {
+    guard let clock = node.report.status?["clock"], let status = clock["status"]?.text else {
+      return
+    }
+    let servers = "Set time.servers, or run chrony on the host."
+    if status != "synchronized" {
+      warning(.clocks, "its clock is \(status)", servers)
+    } else if let bound = node["clock_bound_seconds"], let most = node["clock_tolerance_seconds"],
+      bound > most
+    {
+      warning(
+        .clocks, "its bound of \(Int(bound * 1000)) ms is above the tolerance",
+        "Use nearer time servers.")
+    } else if clock["reference"]?.text != "external" {
+      warning(.clocks, "no time server confirms its clock", servers)
+    }
+    if let correction = node["clock_correction_seconds"], abs(correction) > 1 {
+      warning(
+        .clocks, "its host's clock is wrong by \(Int(abs(correction))) s", "Run chrony there.")
+    }
+  }
+
+  private mutating func examineAccess(_ node: ExaminedNode) {
+    for (labels, end) in node.samples("tls_certificate_not_after_timestamp_seconds") {
+      let days = ((end - Self.now(node)) / Self.day).rounded(.down)
+      let text =
+        "the certificate with \(labels) "
+        + (days < 0 ? "has expired" : "has \(Int(days)) days left")
+      let cure = "Replace its files, for example with `syncpay pki renew`."
+      if days < 7 {
+        problem(.certificates, text, cure)
+      } else if days < 30 {
+        warning(.certificates, text, cure)
+      }
+    }
+    guard let settings = node.settings, let http = settings["http"] else {
+      return warning(.access, "its settings cannot be read", "Use a key with the role operate.")
+    }
+    if settings["peer"]?["insecure"]?.bool == true {
+      problem(
+        .access, "it accepts peers without TLS", "Set peer.certificate, and remove peer.insecure.")
+    }
+    let host = http["host"]?.text ?? ""
+    guard !NodeAddress(host: host, port: 0).isLoopback else { return }
+    if http["authentication"]?.text != "required", http["client_ca"]?.text ?? "" == "" {
+      problem(
+        .access, "everybody who reaches \(host):\(http["port"]?.text ?? "") can pay",
+        "Give the clients keys, and set http.authentication to required.")
+    }
+    if http["certificate"]?.text ?? "" == "" || http["insecure"]?.bool == true {
+      warning(.access, "it serves other hosts without TLS", "Set http.certificate and http.key.")
+    }
+  }
+
+  private mutating func examineCluster(_ nodes: [ExaminedNode], voterCount: Int) {
+    if voterCount < 3 {
+      warning(.members, "the loss of one node stops the cluster", "Run three voters.")
+    } else if voterCount.isMultiple(of: 2) {
+      warning(
+        .members, "\(voterCount) voters bear no more failures than \(voterCount - 1)",
+        "Run an odd number.")
+    }
+    let versions = Set(nodes.flatMap { $0.samples("build_info").map(\.labels) }).sorted()
+    if versions.count > 1 {
+      warning(
+        .versions, "the nodes have " + versions.joined(separator: " and "), "Finish the upgrade.")
+    }
+    let cure = "Run `syncpay backup --incremental` every hour."
+    let last = nodes.compactMap { $0["backup_last_success_timestamp_seconds"] }.max() ?? 0
+    let age = (nodes.map(Self.now).max() ?? 0) - last
+    if last == 0 {
+      warning(.backups, "no backup was reported", cure)
+    } else if age > 26 * 3600 {
+      problem(.backups, "the last backup is \(Int(age / 3600)) hours old", cure)
+    }
+  }
+}

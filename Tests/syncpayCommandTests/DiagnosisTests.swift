@@ -1,0 +1,62 @@
+import CommandKit
+import Testing
+
+@testable import syncpay
+
+@Suite struct DiagnosisTests {
+  private static let healthy = [
+    #"build_info{version="1.2.0"}"#: 1, "disk_free_bytes": 1e11, "disk_reserve_bytes": 2e8,
+    "clock_bound_seconds": 0.002, "clock_tolerance_seconds": 0.1,
+    "backup_last_success_timestamp_seconds": 1e9 - 3600, "log_fsync_duration_seconds_count": 1000,
+    #"log_fsync_duration_seconds_bucket{le="0.05"}"#: 995,
+    #"log_fsync_duration_seconds_bucket{le="+Inf"}"#: 1000,
+  ]
+
+  private func findings(_ changes: [String: Double], http: JSONDocument = ["host": "::1"])
+    -> [String]
+  {
+    let report = NodeReport(
+      address: NodeAddress(url: "n"),
+      status: ["clock": ["status": "synchronized", "reference": "external"]],
+      health: ["timestamp": .number("1000000000")])
+    let metrics = Self.healthy.merging(changes) { $1 }.map { ("syncpay_" + $0.key, $0.value) }
+    let node = ExaminedNode(
+      report: report, settings: ["http": http], metrics: Dictionary(uniqueKeysWithValues: metrics))
+    return Diagnosis([node], voterCount: 3).findings.map { "\($0.level) \($0.check)" }
+  }
+
+  @Test func `a healthy cluster has no findings`() { #expect(findings([:]).isEmpty) }
+
+  @Test(
+    arguments: [
+      ("disk_free_bytes", 3e8, "problem disks"), ("disk_full_seconds", 9000, "warning disks"),
+      ("archive_failures_total", 1, "warning disks"), ("scrub_damaged_segments", 1, "problem log"),
+      (#"ledger_imbalance{currency="USD"}"#, -1, "problem log"),
+      (#"log_fsync_duration_seconds_bucket{le="0.05"}"#, 980, "warning flushes"),
+      ("clock_bound_seconds", 0.2, "warning clocks"),
+      ("clock_correction_seconds", -5, "warning clocks"),
+      (
+        #"tls_certificate_not_after_timestamp_seconds{listener="peer"}"#, 1e9 + 9e4,
+        "problem certificates"
+      ),
+      (
+        #"tls_certificate_not_after_timestamp_seconds{listener="http"}"#, 1e9 + 9e5,
+        "warning certificates"
+      ),
+      (#"build_info{version="1.1.0"}"#, 1, "warning versions"),
+      (#"raft_peer_match_lag{peer="node2"}"#, 5000, "warning members"),
+      ("backup_last_success_timestamp_seconds", 0, "warning backups"),
+      ("backup_last_success_timestamp_seconds", 1e9 - 1e5, "problem backups"),
+    ] as [(String, Double, String)])
+  func `each fault is one finding`(metric: String, value: Double, finding: String) {
+    #expect(findings([metric: value]) == [finding])
+  }
+
+  @Test func `a port for other hosts needs authentication and TLS`() {
+    #expect(findings([:], http: ["host": "0.0.0.0"]) == ["problem access", "warning access"])
+    let secure: JSONDocument = [
+      "host": "0.0.0.0", "authentication": "required", "certificate": "c",
+    ]
+    #expect(findings([:], http: secure).isEmpty)
+  }
+}
