@@ -19,6 +19,15 @@ import Testing
     await #expect(throws: CommandFailure.self) { try await ChildProcess.run("no-such-program", []) }
   }
 
+  @Test func `a program may read all of a long input, or end before`() async throws {
+    let input = [UInt8](repeating: 0x61, count: 4 << 20)
+    #expect(try await ChildProcess.run("cat", [], input: input).output.utf8.count == input.count)
+    for script in ["", "head -c 100000 >/dev/null;", "exec <&-; sleep 0.1;"] {
+      let run = try await ChildProcess.run("sh", ["-c", script + "echo no; exit 2"], input: input)
+      #expect(run.exitCode == 2 && run.output == "no\n")
+    }
+  }
+
   @Test func `a program that takes too long is killed`() async throws {
     let file = NSTemporaryDirectory() + "syncpay-\(UUID().uuidString)"
     defer { Files.remove(file) }

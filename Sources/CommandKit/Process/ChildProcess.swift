@@ -46,9 +46,13 @@ package enum ChildProcess {
   ) async throws -> Result {
     let executable: Executable = program.contains("/") ? .path(FilePath(program)) : .name(program)
     let result = try await Subprocess.run(
-      executable, arguments: Arguments(arguments), input: .array(input),
+      executable, arguments: Arguments(arguments), input: .inputWriter,
       output: .string(limit: outputByteCountMax), error: .combinedWithOutput
     ) { execution in
+      // A program may end before it has read everything; its status says why. With the input as an
+      // array, the library traps then.
+      _ = try? await execution.standardInputWriter.write(input)
+      try await execution.standardInputWriter.finish()
       var most = 0
       let pid = execution.processIdentifier.value
       while ProcessState.isRunning(pid) {
