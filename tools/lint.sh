@@ -9,16 +9,6 @@ source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 python_tools=(ruff==0.17.8 mypy==2.5.0 httpx==0.28.1 cryptography==51.0.1)
 environment=.build/lint
 
-install_python_tools() {
-  [ "$(cat "$environment/versions" 2>/dev/null)" != "${python_tools[*]}" ] || return 0
-  say "lint: installing ${python_tools[*]} into $environment"
-  python3 -m venv --clear "$environment" >/dev/null 2>&1 ||
-    { install_packages python3-venv && python3 -m venv --clear "$environment"; } ||
-    fail "python3 with its module venv is missing"
-  "$environment/bin/pip" install --quiet --disable-pip-version-check "${python_tools[@]}"
-  echo "${python_tools[*]}" >"$environment/versions"
-}
-
 # checked ENDING: prints the project's files with this ending, without those in .ci/unlinted.
 checked() {
   find .ci Sources Tests data tools -type f -name "*.$1" | sort | grep -vxFf .ci/unlinted || true
@@ -28,7 +18,7 @@ mapfile -t shell < <(checked sh)
 mapfile -t python < <(checked py)
 mapfile -t typed < <(checked py | grep -v '^Tests/')
 command -v shellcheck >/dev/null || install_packages shellcheck || fail "missing: shellcheck"
-install_python_tools
+python_environment "$environment" "${python_tools[@]}"
 
 status=0
 shellcheck --external-sources "${shell[@]}" || status=1

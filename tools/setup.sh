@@ -42,6 +42,35 @@ install_packages() {
   rm -f "$log"
 }
 
+# unpack NAME PACKAGE...: downloads packages and unpacks their files to .build/NAME. The packages
+# are not installed, so no daemon on this machine is replaced or started.
+unpack() {
+  local directory=$PWD/.build/$1 packages=("${@:2}")
+  [ ! -d "$directory/root" ] || return 0
+  command -v apt-get >/dev/null && command -v dpkg >/dev/null || return 1
+  mkdir -p "$directory/archives"
+  (
+    cd "$directory/archives"
+    apt-get download -q "${packages[@]}" >log 2>&1 ||
+      { as_root apt-get update -q >log 2>&1 && apt-get download -q "${packages[@]}" >log 2>&1; } ||
+      { tail -n 3 log >&2 && false; }
+  ) || return 1
+  for archive in "$directory"/archives/*.deb; do dpkg -x "$archive" "$directory/root"; done
+}
+
+# python_environment DIRECTORY PACKAGE...: makes a virtual environment, unless it has these packages.
+python_environment() {
+  local environment=$1
+  shift
+  [ "$(cat "$environment/versions" 2>/dev/null)" != "$*" ] || return 0
+  say "setup: installing $* into $environment"
+  python3 -m venv --clear "$environment" >/dev/null 2>&1 ||
+    { install_packages python3-venv && python3 -m venv --clear "$environment"; } ||
+    fail "python3 with its module venv is missing"
+  "$environment/bin/pip" install --quiet --disable-pip-version-check "$@"
+  echo "$*" >"$environment/versions"
+}
+
 check_swift() {
   command -v swift >/dev/null ||
     fail "'swift' was not found; install Swift 6.3 or newer from https://www.swift.org/install"

@@ -32,21 +32,6 @@ while [ $# -gt 0 ]; do
   shift
 done
 
-# unpack NAME PACKAGE...: downloads packages and unpacks their files to .build/NAME. The packages
-# are not installed, so no daemon on this machine is replaced or started.
-unpack() {
-  local directory=$PWD/.build/$1 packages=("${@:2}")
-  [ ! -d "$directory/root" ] || return 0
-  command -v apt-get >/dev/null && command -v dpkg >/dev/null || return 1
-  mkdir -p "$directory/archives"
-  (
-    cd "$directory/archives"
-    apt-get download -q "${packages[@]}" >log 2>&1 ||
-      { as_root apt-get update -q >log 2>&1 && apt-get download -q "${packages[@]}" >log 2>&1; } ||
-      { tail -n 3 log >&2 && false; }
-  ) || return 1
-  for archive in "$directory"/archives/*.deb; do dpkg -x "$archive" "$directory/root"; done
-}
 unpack time-tools chrony ntpsec libfaketime ||
   say "test: chrony, ntpsec and libfaketime are not available; tests that need them are skipped."
 unpack monitor-tools prometheus ||

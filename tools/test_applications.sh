@@ -18,14 +18,7 @@ command -v openssl >/dev/null || install_packages openssl || fail "missing: open
 packages=(pytest==9.2.0 schemathesis==4.32.5 openapi-python-client==0.29.1 httpx==0.28.1
   openapi-spec-validator==0.9.0 standardwebhooks==1.4.2 cloudevents==2.2.0 cryptography==51.0.1)
 environment=$PWD/.build/applications
-if [ "$(cat "$environment/versions" 2>/dev/null)" != "${packages[*]}" ]; then
-  say "test_applications: installing ${packages[*]} into $environment"
-  python3 -m venv --clear "$environment" >/dev/null 2>&1 ||
-    { install_packages python3-venv && python3 -m venv --clear "$environment"; } ||
-    fail "python3 with its module venv is missing"
-  "$environment/bin/pip" install --quiet --disable-pip-version-check "${packages[@]}"
-  echo "${packages[*]}" >"$environment/versions"
-fi
+python_environment "$environment" "${packages[@]}"
 
 SYNCPAY_BIN=$BIN PATH=$environment/bin:$PATH PYTHONPATH=$PWD/tools:$PWD/tools/python \
   PYTHONDONTWRITEBYTECODE=1 exec pytest -q -p no:cacheprovider --tb=short Tests/Applications "$@"

@@ -8,10 +8,11 @@
 #     upgrade   a rolling upgrade from each of the releases f1c1077d and d0bd516b
 #     clients   payments by real HTTP clients, directly and through nginx
 #     install   a fresh clone: installation, the demo, a package that uses SyncpayKit
+#     deployment   the package, the image, and clusters from them; needs root
 set -euo pipefail
 
-usage() { sed -n '2,10s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
-all=(debug worlds chaos fuzz upgrade clients install)
+usage() { sed -n '2,11s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
+all=(debug worlds chaos fuzz upgrade clients install deployment)
 for check in "$@"; do
   case $check in -h | --help) usage && exit 0 ;; esac
   [[ " ${all[*]} " == *" $check "* ]] || { usage >&2 && exit 64; }
@@ -35,6 +36,7 @@ for check in "$@"; do
     upgrade) for release in f1c1077d d0bd516b; do tools/upgrade_test.sh "$release"; done ;;
     clients) tools/test_clients.sh ;;
     install) tools/test_install.sh ;;
+    deployment) tools/test_deployment.sh --slow ;;
   esac
   say "test_slow: $check passed after $SECONDS s."
 done

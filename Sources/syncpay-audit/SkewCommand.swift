@@ -18,8 +18,8 @@ struct SkewCommand: ParsableCommand {
 
       The report shows for each node, overall and over time, the offset (raw clock − corrected \
       time), drift, bound and status. It counts exactly how many pairs of payments are out of \
-      order by raw, corrected and hybrid time, and how many pairs the error bounds allow to be \
-      ordered. It shows when each clock was synchronized, set or paused. It also computes narrower \
+      order by raw, corrected and hybrid time, and how many pairs the error bounds put in an \
+      order. It shows when each clock was synchronized, set or paused. It also computes narrower \
       error bounds from the stamps and the time servers' answers in the journals, from before and \
       after each moment; --slew-ppm-max, --frequency-error-ppm-max and --drift-allowance-ppm are \
       the nodes' settings of these names. The stamps themselves do not change. Finally it shows \

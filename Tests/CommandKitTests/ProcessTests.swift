@@ -20,6 +20,8 @@ import Testing
   }
 
   @Test func `a program may read all of a long input, or end before`() async throws {
+    // As the commands do.
+    signal(SIGPIPE, SIG_IGN)
     let input = [UInt8](repeating: 0x61, count: 4 << 20)
     #expect(try await ChildProcess.run("cat", [], input: input).output.utf8.count == input.count)
     for script in ["", "head -c 100000 >/dev/null;", "exec <&-; sleep 0.1;"] {

@@ -40,6 +40,12 @@ import Testing
     expectNone(files.flatMap { Rules.declared($0, manifest) })
   }
 
+  @Test func `the installed programs do without Foundation's 40 MB of Unicode tables`() {
+    let tools = ["syncpay-sim", "syncpay-bench", "Bench", "CommitPlugin"]
+    let importers = files.filter { $0.imports.contains { $0.module == "Foundation" } }
+    #expect(importers.filter { !tools.contains($0.target) }.map(\.path) == [])
+  }
+
   @Test func `there is no Foundation below the server`() {
     expectNone(files.flatMap(Rules.foundation))
   }

@@ -27,13 +27,20 @@ struct OperatorLog {
     }
   }
 
-  /// Logs why the node refuses payments, or that it accepts them again (nil).
-  func write(_ obstacle: PaymentObstacle?, now: Int64) {
+  /// Logs why the node refuses payments, or that it accepts them again (nil). What every start
+  /// and every stop goes through is no warning.
+  func write(_ obstacle: PaymentObstacle?, now: Int64, isStarting: Bool) {
     guard let obstacle else { return logger.notice("payments are accepted") }
     let why = Unavailability(obstacle, now: now, electionSeconds: 1, name: name)
     var metadata: Logger.Metadata = ["reason": "\(why.reason)"]
     if let until = why.until { metadata["until"] = "\(until)" }
-    logger.warning("payments are refused", metadata: metadata)
+    let isUsual =
+      switch obstacle {
+      case .stopping: true
+      case .noLeader, .clockSettling, .catchingUp, .behind: isStarting
+      default: false
+      }
+    logger.log(level: isUsual ? .notice : .warning, "payments are refused", metadata: metadata)
   }
 
   /// Logs the number of role changes that were not logged.

@@ -53,6 +53,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   private var snapshotMonotonic: Int64 = 0
   /// The last logged reason why the node refuses payments; nil if it accepts them.
   private var notedObstacle: String?
+  private var hasAcceptedPayments = false
   private var obstacleChanges = LogRateLimit(countMax: 10, spanNanoseconds: 10_000_000_000)
 
   /// A client that waits for the outcomes of its payments.
@@ -251,11 +252,12 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   /// Logs when the node starts to refuse payments, when the reason changes, and when the node
   /// accepts them again.
   private func note(obstacle: PaymentObstacle?) {
+    if obstacle == nil { hasAcceptedPayments = true }
     guard obstacle?.name != notedObstacle else { return }
     guard obstacleChanges.take(clock.now().monotonicNanoseconds) != nil else { return }
     notedObstacle = obstacle?.name
     OperatorLog(logger: logger, name: names.name(of:)).write(
-      obstacle, now: readClock().correctedNanoseconds)
+      obstacle, now: readClock().correctedNanoseconds, isStarting: !hasAcceptedPayments)
   }
 
   private static let successionPatience = TimeAmount.seconds(10)

@@ -1,6 +1,5 @@
 import ArgumentParser
 import CommandKit
-import Foundation
 import JSONText
 import PlainText
 
@@ -68,7 +67,7 @@ struct GroupCommand: OperatorCommand {
   }
 
   private func payment(_ text: String) throws -> JSONDocument {
-    let parts = text.components(separatedBy: ",")
+    let parts = text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
     let code = parts.count == 4 ? parts[3] : currency ?? "USD"
     guard (3...4).contains(parts.count), code.allSatisfy(\.isLetter) else {
       throw ValidationError(

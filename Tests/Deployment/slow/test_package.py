@@ -1,0 +1,112 @@
+"""The Debian package and the archive, on hosts without Swift."""
+
+import re
+import shlex
+import subprocess
+
+from Applications.conftest import BIN, ROOT, eventually, run
+from files import CONFIGS, unit
+
+
+def test_lintian_finds_nothing(packages):
+    run("lintian", "--allow-root", "--fail-on=error,warning", *packages.glob("*.deb"))
+
+
+def test_install_pay_upgrade_remove_and_purge_keep_the_data(lab, packages, tmp_path):
+    host = lab.debian("host")
+    root = tmp_path / "host"
+
+    def sh(script, status=0):
+        return run(*host, "bash", "-ec", script, status=status)
+
+    run("cp", *packages.glob("*.deb"), root / "old.deb")
+    run("cp", *packages.glob("*.tar.gz"), root / "archive.tar.gz")
+    sh("""dpkg-deb -R old.deb new; sed -i '/^Version/s/$/.1/' new/DEBIAN/control
+        dpkg-deb -Znone -b new new.deb; rm -r new""")
+    sh("apt-get install -y /old.deb; syncpay pay --from alice --to bob --amount 12.34")
+    assert sh("systemctl is-enabled syncpayd") == "enabled\n"
+    assert sh("systemctl is-enabled syncpay-backup.timer", status=1) == "disabled\n"
+    first = sh("cat /run/syncpayd.service.pid").strip()
+    assert sh(f"stat -c %U /proc/{first}; stat -c %G%a /etc/syncpay") == "syncpay\nsyncpay750\n"
+    sh("! grep -E ' (warning|error) ' /var/log/syncpayd.service")
+    for path in ["man/man8/syncpayd.8.gz", "zsh/vendor-completions/_syncpay-audit"]:
+        assert (root / "usr/share" / path).stat().st_size > 500
+    assert "doctor" in sh("source /usr/share/bash-completion/completions/syncpay; declare -f")
+    sh("systemctl start syncpay-backup")
+
+    sh("echo >> /etc/syncpay/syncpayd.json; cp /etc/syncpay/syncpayd.json /mine")
+    sh("apt-get install -y /new.deb; cmp /mine /etc/syncpay/syncpayd.json")
+    assert sh("cat /run/syncpayd.service.pid").strip() != first
+    assert "12.34" in sh("syncpay balance bob")
+
+    sh("apt-get remove -y syncpay; ! systemctl is-active syncpayd && test ! -e /usr/bin/syncpay")
+    sums = "find /var/lib/syncpay /var/backups/syncpay -type f | sort | xargs sha256sum"
+    before = sh(sums)
+    sh("apt-get purge -y syncpay; test ! -e /etc/syncpay")
+    assert sh(sums) == before and "hourly/SHA256SUMS" in before
+    audit = "syncpay-*/bin/syncpay-audit ledger /var/backups/syncpay/hourly"
+    assert "12.34" in sh(f"tar -xzf archive.tar.gz; {audit}")
+    assert "12.34" in sh("apt-get install -y /new.deb; syncpay balance bob")
+
+
+def allowed(name):
+    if not name.startswith("@"):
+        return {name}
+    lines = run("systemd-analyze", "syscall-filter", name).splitlines()[1:]
+    return {call for line in lines if line.strip()[:1] not in "#" for call in allowed(line.strip())}
+
+
+def test_the_filters_of_the_units_allow_what_the_programs_do(lab, tmp_path):
+    socket = "admin.socket=admin.sock"
+    settings = [
+        f"--set={s}" for s in ["node.data_directory=data", socket, "segment.bytes_max=65536"]
+    ]
+    node = [f"{BIN}/syncpayd", f"--config={CONFIGS}/debian/syncpayd.json", *settings]
+    tracer = subprocess.Popen([*lab.outside, "strace", "-fqq", "-o", "syncpayd", *node])
+    try:
+        rows = "".join(f"id-{n * 7919},a{n},b,{n + 1}\n" for n in range(4000))
+        (tmp_path / "p.csv").write_text("transaction_id,sender,receiver,amount\n" + rows)
+        backup = (
+            "strace -fqq -A -o syncpay-backup syncpay backup --incremental b --node unix:admin.sock"
+        )
+        eventually(lambda: lab.succeeds(*lab.outside, "syncpay", "status"))
+        lab.sh(f"{backup}; syncpay pay --file p.csv; {backup}; syncpay events; syncpay doctor")
+    finally:
+        run("kill", (tmp_path / "syncpayd").read_text().split()[0])
+        assert tracer.wait(60) == 0
+    for name in ["syncpayd", "syncpay-backup"]:
+        trace = (tmp_path / name).read_text()
+        calls = set(re.findall(r"^\d+ +(\w+)\(", trace, re.MULTILINE))
+        filters = unit(name + ".service", "SystemCallFilter").split()
+        assert "fdatasync" in calls or "fsync" in calls
+        assert calls - {call for group in filters for call in allowed(group)} == set()
+        families = set(unit(name + ".service", "RestrictAddressFamilies").split())
+        assert set(re.findall(r" socket\((AF_\w+)", trace)) <= families
+        assert not re.search(r"PROT_WRITE\|PROT_EXEC|mprotect\(.*PROT_EXEC", trace)
+
+
+def test_production_in_ten_minutes_works_as_written(lab, packages, tmp_path):
+    hosts = {f"pay{n}.example.net": lab.debian(f"pay{n}.example.net") for n in (1, 2, 3)}
+    cases = "".join(
+        f'root@{name}) exec {shlex.join(host)} bash -c "$*" ;;\n' for name, host in hosts.items()
+    )
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin/ssh").write_text(
+        f"#!/bin/sh\numask 022\nto=$1\nshift\ncase $to in\n{cases}esac\nexit 255\n"
+    )
+    (tmp_path / "bin/ssh").chmod(0o755)
+    run("cp", *packages.glob("*.deb"), tmp_path / "syncpay.deb")
+    page = (ROOT / "Sources/Manual/Production.md").read_text()
+    blocks = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
+    loss = " rm -r /var/lib/syncpay/payments"
+    blocks.insert(-1, f"for h in $hosts; do ssh root@$h 'systemctl stop syncpayd;{loss}'; done\n")
+    after = """SYNCPAY_API_KEY=$(cat shop.key) syncpay pay --from shop/1 --to bank --amount 1
+        ssh root@pay2.example.net 'systemctl restart syncpayd'
+        curl -s --cacert pki/client-ca.crt https://pay1.example.net:5001/transactions"""
+    start = "set -o pipefail; PATH=$PWD/bin:$PATH; export no_proxy='*'\n"
+    output = lab.sh(start + "echo ---\n".join([*blocks, after])).split("---\n")
+    print(output[4])
+    for check in ["members", "certificates", "access", "backups"]:
+        assert f"ok       {check}" in output[4]
+    assert "-10.00" in output[5] and "-10.00" in output[7] and "unauthenticated" in output[8]
+    lab.expect_monitored("prometheus.yml")

@@ -1,0 +1,93 @@
+"""The alerts and the dashboard, with promtool and a real Prometheus."""
+
+import json
+import re
+import socket
+import subprocess
+
+import httpx
+import pytest
+import yaml
+from Applications.conftest import BIN, ROOT, eventually, run
+from files import CONFIGS
+
+RULES = CONFIGS / "prometheus/alerts.yml"
+ALERTS = yaml.safe_load(RULES.read_text())["groups"][0]["rules"]
+PANELS = json.loads((CONFIGS / "prometheus/dashboard.json").read_text())["panels"]
+QUERIES = [target["expr"] for panel in PANELS for target in panel["targets"]]
+
+
+def test_every_alert_fires_is_silent_and_is_explained():
+    path = CONFIGS / "prometheus/alerts_test.yml"
+    run("promtool", "test", "rules", path)
+    cases = [c for t in yaml.safe_load(path.read_text())["tests"] for c in t["alert_rule_test"]]
+    names = [alert["alert"] for alert in ALERTS]
+    assert {(c["alertname"], "exp_alerts" in c) for c in cases} == {
+        (name, fires) for name in names for fires in (True, False)
+    }
+    page = (ROOT / "Sources/Manual/Monitoring.md").read_text()
+    assert re.findall(r"^### (\w+)\n\n\S", page, re.MULTILINE) == names
+
+
+def test_alerts_and_panels_use_metrics_that_exist():
+    known = set(re.findall(r"^syncpay_\w+", run(f"{BIN}/syncpayd", "--metrics"), re.MULTILINE))
+    used = re.findall(r"syncpay_\w+", " ".join(QUERIES + [alert["expr"] for alert in ALERTS]))
+    assert {name.removesuffix("_bucket") for name in used} - known == set()
+
+
+@pytest.fixture
+def watched(start, tmp_path):
+    """Three nodes, and a function that asks the Prometheus that scrapes them."""
+    cluster = start()
+    targets = [url.removeprefix("http://") for url in cluster.urls]
+    settings = {
+        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+        "rule_files": [str(RULES)],
+        "scrape_configs": [{"job_name": "syncpay", "static_configs": [{"targets": targets}]}],
+    }
+    (tmp_path / "prometheus.yml").write_text(json.dumps(settings))
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        address = f"127.0.0.1:{free.getsockname()[1]}"
+    options = ["--config.file=prometheus.yml", "--storage.tsdb.path=data"]
+    command = ["prometheus", f"--web.listen-address={address}", *options]
+    server = subprocess.Popen(command, cwd=tmp_path)
+
+    def ask(query):
+        try:
+            url = f"http://{address}/api/v1/query"
+            answer = httpx.get(url, params={"query": query}, trust_env=False)
+        except httpx.TransportError:
+            return []
+        assert answer.status_code in (200, 503), answer.text
+        return answer.json()["data"]["result"] if answer.is_success else []
+
+    yield cluster, ask
+    server.kill()
+    server.wait()
+
+
+def test_prometheus_fills_every_panel_and_fires_on_a_lost_majority(watched, tmp_path):
+    cluster, ask = watched
+    nodes = [f"--node={url}" for url in cluster.urls]
+    run(f"{BIN}/syncpay", "backup", tmp_path / "backup", *nodes)
+    eventually(lambda: ask("sum(up) == 3"))
+
+    def has_numbers(query):
+        run(f"{BIN}/syncpay", "pay", "--from=a", "--to=b", "--amount=1", *nodes)
+        found = ask(query.replace("$job", "syncpay").replace("$__rate_interval", "10s"))
+        return any(series["value"][1] != "NaN" for series in found)
+
+    for query in QUERIES:
+        print(query)
+        eventually(lambda query=query: has_numbers(query))
+
+    def firing():
+        return {series["metric"]["alertname"] for series in ask('ALERTS{alertstate="firing"}')}
+
+    assert firing() == set()
+    eventually(lambda: not ask('ALERTS{severity="critical"}'))
+    cluster.kill(0)
+    cluster.kill(1)
+    eventually(lambda: "SyncpayNoLeader" in firing(), seconds=120)
+    cluster.start(0)
+    eventually(lambda: "SyncpayNoLeader" not in firing())

@@ -1,0 +1,7 @@
+apiVersion: v2
+name: syncpay
+description: A replicated ledger of payments
+type: application
+version: 0.1.0
+appVersion: "1.2.0"
+kubeVersion: ">=1.25.0-0"

@@ -1,0 +1,102 @@
+# Alerts for Prometheus. Give each cluster a job of its own whose name begins with "syncpay".
+# Sources/Manual/Monitoring.md says what to do about each.
+groups:
+  - name: syncpay
+    rules:
+      - alert: SyncpayNoLeader
+        expr: max by (job) (syncpay_raft_is_leader) == 0 or max by (job) (up{job=~"syncpay.*"}) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.job }} has no leader, and takes no payments."}
+      - alert: SyncpayNodeDown
+        expr: up{job=~"syncpay.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} does not answer."}
+      - alert: SyncpayPeerLost
+        expr: min by (job, instance) (syncpay_peer_up) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot reach a peer."}
+      - alert: SyncpayPaymentsRefused
+        expr: syncpay_payments_taken == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} refuses payments."}
+      - alert: SyncpayLeaderChanges
+        expr: increase(syncpay_raft_leader_changes_total[15m]) > 4
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} sees the leader change often."}
+      - alert: SyncpayFollowerBehind
+        expr: max by (job, instance) (syncpay_raft_peer_match_lag) > 1000
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "A follower of {{ $labels.instance }} is far behind."}
+      - alert: SyncpayApplyStuck
+        expr: syncpay_raft_commit_index > syncpay_raft_applied_index and changes(syncpay_raft_applied_index[2m]) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} does not apply its log."}
+      - alert: SyncpaySlowFlushes
+        expr: histogram_quantile(0.99, rate(syncpay_log_fsync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The disk of {{ $labels.instance }} is slow."}
+      - alert: SyncpayDiskFilling
+        expr: syncpay_disk_full_seconds < 3 * 86400
+        for: 20m
+        labels: {severity: warning}
+        annotations: {summary: "The disk of {{ $labels.instance }} will be full within three days."}
+      - alert: SyncpayDiskFull
+        expr: syncpay_disk_free_bytes < 2 * syncpay_disk_reserve_bytes
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The disk of {{ $labels.instance }} is nearly full."}
+      - alert: SyncpayDamagedSegment
+        expr: syncpay_scrub_damaged_segments > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has a damaged segment."}
+      - alert: SyncpayEquivocation
+        expr: syncpay_equivocations_total > 0
+        labels: {severity: critical}
+        annotations: {summary: "A peer of {{ $labels.instance }} has signed another log."}
+      - alert: SyncpayRaftFault
+        expr: sum by (job, instance) (syncpay_raft_faults_total) > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} got a message that no correct node sends."}
+      - alert: SyncpayImbalance
+        expr: max by (job, instance) (abs(syncpay_ledger_imbalance)) > 0
+        labels: {severity: critical}
+        annotations: {summary: "The balances of {{ $labels.instance }} do not add up to 0."}
+      - alert: SyncpayCheckpointOld
+        expr: syncpay_checkpoint_age_seconds > 30
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has no recent signed checkpoint."}
+      - alert: SyncpayClockBound
+        expr: syncpay_clock_bound_seconds > (syncpay_clock_tolerance_seconds > 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The clock of {{ $labels.instance }} is less exact than the tolerance."}
+      - alert: SyncpayClockWithoutSource
+        expr: syncpay_clock_void_after_seconds < 600 and on (job, instance) syncpay_clock_state{state="synchronized"} == 0 and on (job, instance) syncpay_peer_up
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The clock of {{ $labels.instance }} is unsynchronized, or will soon be."}
+      - alert: SyncpayOldHold
+        expr: max by (job) (syncpay_ledger_oldest_hold_age_seconds) > 31 * 86400
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} has a hold that is older than 31 days."}
+      - alert: SyncpayCertificateExpires
+        expr: min by (job, instance) (syncpay_tls_certificate_not_after_timestamp_seconds) - time() < 7 * 86400
+        labels: {severity: critical}
+        annotations: {summary: "A certificate of {{ $labels.instance }} expires within 7 days."}
+      - alert: SyncpayNoBackup
+        expr: time() - max by (job) (syncpay_backup_last_success_timestamp_seconds) > 26 * 3600
+        for: 20m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.job }} has no backup of the last 26 hours."}
+      - alert: SyncpayArchiveFails
+        expr: increase(syncpay_archive_failures_total[2h]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot move segments to its archive."}

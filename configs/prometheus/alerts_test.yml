@@ -1,0 +1,293 @@
+# promtool test rules configs/prometheus/alerts_test.yml
+# Each alert fires for one set of series, and is silent for a similar one.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_is_leader{job="syncpay",instance="a"}', values: 0x60}
+      - {series: 'up{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test:
+      - alertname: SyncpayNoLeader
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay}
+            exp_annotations: {summary: "syncpay has no leader, and takes no payments."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_is_leader{job="syncpay",instance="a"}', values: 1x60}
+      - {series: 'up{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test: [{alertname: SyncpayNoLeader, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="syncpay",instance="a"}', values: 0x60}
+    alert_rule_test:
+      - alertname: SyncpayNodeDown
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "a does not answer."}
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="syncpay",instance="a"}', values: 1 0 1x58}
+    alert_rule_test: [{alertname: SyncpayNodeDown, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_peer_up{job="syncpay",instance="a"}', values: 0x60}
+    alert_rule_test:
+      - alertname: SyncpayPeerLost
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "a cannot reach a peer."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_peer_up{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test: [{alertname: SyncpayPeerLost, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_payments_taken{job="syncpay",instance="a"}', values: 0x60}
+    alert_rule_test:
+      - alertname: SyncpayPaymentsRefused
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay, instance: a}
+            exp_annotations: {summary: "a refuses payments."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_payments_taken{job="syncpay",instance="a"}', values: 0 1x59}
+    alert_rule_test: [{alertname: SyncpayPaymentsRefused, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_leader_changes_total{job="syncpay",instance="a"}', values: 0+1x60}
+    alert_rule_test:
+      - alertname: SyncpayLeaderChanges
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "a sees the leader change often."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_leader_changes_total{job="syncpay",instance="a"}', values: 0x25 3x35}
+    alert_rule_test: [{alertname: SyncpayLeaderChanges, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_peer_match_lag{job="syncpay",instance="a"}', values: 2000x60}
+    alert_rule_test:
+      - alertname: SyncpayFollowerBehind
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "A follower of a is far behind."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_peer_match_lag{job="syncpay",instance="a"}', values: 5x60}
+    alert_rule_test: [{alertname: SyncpayFollowerBehind, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_commit_index{job="syncpay",instance="a"}', values: 9+1x60}
+      - {series: 'syncpay_raft_applied_index{job="syncpay",instance="a"}', values: 9x60}
+    alert_rule_test:
+      - alertname: SyncpayApplyStuck
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay, instance: a}
+            exp_annotations: {summary: "a does not apply its log."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_commit_index{job="syncpay",instance="a"}', values: 10+1x60}
+      - {series: 'syncpay_raft_applied_index{job="syncpay",instance="a"}', values: 9+1x60}
+    alert_rule_test: [{alertname: SyncpayApplyStuck, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_log_fsync_duration_seconds_bucket{job="syncpay",instance="a",le="0.05"}', values: 0+90x60}
+      - {series: 'syncpay_log_fsync_duration_seconds_bucket{job="syncpay",instance="a",le="0.5"}', values: 0+100x60}
+      - {series: 'syncpay_log_fsync_duration_seconds_bucket{job="syncpay",instance="a",le="+Inf"}', values: 0+100x60}
+    alert_rule_test:
+      - alertname: SyncpaySlowFlushes
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "The disk of a is slow."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_log_fsync_duration_seconds_bucket{job="syncpay",instance="a",le="0.05"}', values: 0+100x60}
+      - {series: 'syncpay_log_fsync_duration_seconds_bucket{job="syncpay",instance="a",le="+Inf"}', values: 0+100x60}
+    alert_rule_test: [{alertname: SyncpaySlowFlushes, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_disk_full_seconds{job="syncpay",instance="a"}', values: 100000x60}
+    alert_rule_test:
+      - alertname: SyncpayDiskFilling
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "The disk of a will be full within three days."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_disk_full_seconds{job="syncpay",instance="a"}', values: 900000x60}
+    alert_rule_test: [{alertname: SyncpayDiskFilling, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_disk_free_bytes{job="syncpay",instance="a"}', values: 150x60}
+      - {series: 'syncpay_disk_reserve_bytes{job="syncpay",instance="a"}', values: 100x60}
+    alert_rule_test:
+      - alertname: SyncpayDiskFull
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay, instance: a}
+            exp_annotations: {summary: "The disk of a is nearly full."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_disk_free_bytes{job="syncpay",instance="a"}', values: 250x60}
+      - {series: 'syncpay_disk_reserve_bytes{job="syncpay",instance="a"}', values: 100x60}
+    alert_rule_test: [{alertname: SyncpayDiskFull, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_scrub_damaged_segments{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test:
+      - alertname: SyncpayDamagedSegment
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay, instance: a}
+            exp_annotations: {summary: "a has a damaged segment."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_scrub_damaged_segments{job="syncpay",instance="a"}', values: 0x60}
+    alert_rule_test: [{alertname: SyncpayDamagedSegment, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_equivocations_total{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test:
+      - alertname: SyncpayEquivocation
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay, instance: a}
+            exp_annotations: {summary: "A peer of a has signed another log."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_equivocations_total{job="syncpay",instance="a"}', values: 0x60}
+    alert_rule_test: [{alertname: SyncpayEquivocation, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_faults_total{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test:
+      - alertname: SyncpayRaftFault
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay, instance: a}
+            exp_annotations: {summary: "a got a message that no correct node sends."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_faults_total{job="syncpay",instance="a"}', values: 0x60}
+    alert_rule_test: [{alertname: SyncpayRaftFault, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_ledger_imbalance{job="syncpay",instance="a"}', values: -5x60}
+    alert_rule_test:
+      - alertname: SyncpayImbalance
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay, instance: a}
+            exp_annotations: {summary: "The balances of a do not add up to 0."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_ledger_imbalance{job="syncpay",instance="a"}', values: 0x60}
+    alert_rule_test: [{alertname: SyncpayImbalance, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_checkpoint_age_seconds{job="syncpay",instance="a"}', values: 0+60x60}
+    alert_rule_test:
+      - alertname: SyncpayCheckpointOld
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "a has no recent signed checkpoint."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_checkpoint_age_seconds{job="syncpay",instance="a"}', values: 8x60}
+    alert_rule_test: [{alertname: SyncpayCheckpointOld, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_clock_bound_seconds{job="syncpay",instance="a"}', values: 0.5x60}
+      - {series: 'syncpay_clock_tolerance_seconds{job="syncpay",instance="a"}', values: 0.1x60}
+    alert_rule_test:
+      - alertname: SyncpayClockBound
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "The clock of a is less exact than the tolerance."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_clock_bound_seconds{job="syncpay",instance="a"}', values: 0.5x60}
+      - {series: 'syncpay_clock_tolerance_seconds{job="syncpay",instance="a"}', values: 0x60}
+    alert_rule_test: [{alertname: SyncpayClockBound, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_clock_void_after_seconds{job="syncpay",instance="a"}', values: 100x60}
+      - {series: 'syncpay_clock_state{job="syncpay",instance="a",state="synchronized"}', values: 0x60}
+      - {series: 'syncpay_peer_up{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test:
+      - alertname: SyncpayClockWithoutSource
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "The clock of a is unsynchronized, or will soon be."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_clock_void_after_seconds{job="syncpay",instance="a"}', values: 100x60}
+      - {series: 'syncpay_clock_state{job="syncpay",instance="a",state="synchronized"}', values: 1x60}
+      - {series: 'syncpay_peer_up{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test: [{alertname: SyncpayClockWithoutSource, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_ledger_oldest_hold_age_seconds{job="syncpay",instance="a"}', values: 3000000x60}
+    alert_rule_test:
+      - alertname: SyncpayOldHold
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay}
+            exp_annotations: {summary: "syncpay has a hold that is older than 31 days."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_ledger_oldest_hold_age_seconds{job="syncpay",instance="a"}', values: 90000x60}
+    alert_rule_test: [{alertname: SyncpayOldHold, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_tls_certificate_not_after_timestamp_seconds{job="syncpay",instance="a"}', values: 500000x60}
+    alert_rule_test:
+      - alertname: SyncpayCertificateExpires
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay, instance: a}
+            exp_annotations: {summary: "A certificate of a expires within 7 days."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_tls_certificate_not_after_timestamp_seconds{job="syncpay",instance="a"}', values: 700000x60}
+    alert_rule_test: [{alertname: SyncpayCertificateExpires, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_backup_last_success_timestamp_seconds{job="syncpay",instance="a"}', values: -100000x60}
+    alert_rule_test:
+      - alertname: SyncpayNoBackup
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay}
+            exp_annotations: {summary: "syncpay has no backup of the last 26 hours."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_backup_last_success_timestamp_seconds{job="syncpay",instance="a"}', values: -80000x60}
+    alert_rule_test: [{alertname: SyncpayNoBackup, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_archive_failures_total{job="syncpay",instance="a"}', values: 0x10 1x50}
+    alert_rule_test:
+      - alertname: SyncpayArchiveFails
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "a cannot move segments to its archive."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_archive_failures_total{job="syncpay",instance="a"}', values: 3x60}
+    alert_rule_test: [{alertname: SyncpayArchiveFails, eval_time: 30m}]

@@ -1,0 +1,81 @@
+#!/usr/bin/env bash
+# Builds the three programs, and makes a Debian package and a plain archive of them:
+#   tools/package.sh [DIRECTORY]   default: .build/packages
+# Both need no Swift, but the C library of the system that built them, or a newer one.
+# SYNCPAY_PACKAGE_VERSION and DEBEMAIL replace the version and the maintainer, which git supplies.
+set -euo pipefail
+
+usage() { sed -n '2,5s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
+case ${1:-} in
+  -h | --help) usage && exit 0 ;;
+  -*) usage >&2 && exit 64 ;;
+esac
+[ $# -le 1 ] || { usage >&2 && exit 64; }
+# Before setup.sh changes the directory.
+output=${1:+$(realpath -m -- "$1")}
+
+# shellcheck source=tools/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+output=${output:-$PWD/.build/packages}
+command -v dpkg-shlibdeps >/dev/null || install_packages dpkg-dev || fail "missing: dpkg-dev"
+programs=(syncpayd syncpay syncpay-audit)
+[ -n "${SYNCPAY_BIN:-}" ] || build_release "${programs[@]}"
+BIN=$(realpath "${SYNCPAY_BIN:-$BIN}")
+
+export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
+version=$("$BIN/syncpayd" --version | cut -d' ' -f2)+$(date -ud "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S)
+version=${SYNCPAY_PACKAGE_VERSION:-$version}
+address=${DEBEMAIL:-$(git log -1 --format=%ae)} || fail "without git, set DEBEMAIL"
+maintainer="syncpay maintainers <$address>"
+
+umask 022
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+root=$work/debian/syncpay
+docs=$root/usr/share/doc/syncpay
+mkdir -p "$root"/{DEBIAN,usr/bin} "$docs" "$output"
+
+for program in "${programs[@]}"; do
+  strip -R .comment -o "$root/usr/bin/$program" "$BIN/$program"
+done
+PATH=$root/usr/bin:$PATH SYNCPAY_COMMANDS=${programs[*]} tools/manual.sh "$root/usr/share" >/dev/null
+install -Dm644 -t "$root/etc/syncpay" configs/debian/syncpayd.json
+install -Dm644 -t "$root/lib/systemd/system" configs/systemd/*
+install -Dm644 -t "$root/usr/share/syncpay" configs/prometheus/{alerts.yml,dashboard.json}
+{
+  echo "The Swift runtime, Foundation and ICU: see https://www.swift.org/legal/license.html"
+  echo "and https://www.unicode.org/license.txt"
+  find .build/checkouts -maxdepth 2 -type f \( -iname 'licen[sc]e*' -o -iname 'notice*' \) | sort |
+    while IFS= read -r file; do printf '\n== %s\n\n' "${file#.build/checkouts/}" && cat "$file"; done
+} >"$docs/NOTICES"
+
+name=syncpay-$version-linux-$(uname -m)
+mkdir "$work/$name"
+cp -al "$root"/usr/{bin,share} "$root"/{etc,lib} "$work/$name"
+cp LICENSE "$work/$name/share/doc/syncpay"
+tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" \
+  -czf "$output/$name.tar.gz" "$name"
+rm -r "${work:?}/$name"
+
+mv "$root"/usr/share/zsh/{site-functions,vendor-completions}
+sed -i '1{/^#!/d}' "$root"/usr/share/bash-completion/completions/*
+install -m644 configs/debian/copyright "$docs"
+install -Dm644 configs/debian/lintian-overrides "$root/usr/share/lintian/overrides/syncpay"
+printf 'syncpay (%s) unstable; urgency=medium\n\n  * %s\n\n -- %s  %s\n' "$version" \
+  "$("$BIN/syncpayd" --version)" "$maintainer" "$(date -Rud "@$SOURCE_DATE_EPOCH")" >"$docs/changelog"
+gzip -9n "$docs"/{changelog,NOTICES} "$root"/usr/share/man/man?/*
+printf 'Source: syncpay\n\nPackage: syncpay\nArchitecture: any\n' >"$work/debian/control"
+libraries=$(cd "$work" && dpkg-shlibdeps -O "$root"/usr/bin/* 2>"$work/log") || fail "$(<"$work/log")"
+cat configs/debian/control - >"$root/DEBIAN/control" <<END
+Version: $version
+Architecture: $(dpkg --print-architecture)
+Maintainer: $maintainer
+Installed-Size: $(du -sk --apparent-size "$root" | cut -f1)
+Depends: adduser, ${libraries#*=}
+END
+install -m755 configs/debian/{postinst,prerm,postrm} "$root/DEBIAN"
+echo /etc/syncpay/syncpayd.json >"$root/DEBIAN/conffiles"
+(cd "$root" && find lib usr -type f | sort | xargs md5sum >DEBIAN/md5sums)
+package=$output/syncpay_${version}_$(dpkg --print-architecture).deb
+dpkg-deb --root-owner-group -Zxz -z3 --build "$root" "$package" >/dev/null
+du -h --apparent-size "$package" "$output/$name.tar.gz"

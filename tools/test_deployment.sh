@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# Tests the units, the alerts, the dashboard, the compose file and the chart. Installs what it needs.
+#   tools/test_deployment.sh [--slow] [ARGUMENT OF PYTEST]...
+# --slow needs root: it also runs the package, the image and their clusters in Debian root file systems.
+# SYNCPAY_BIN may name built programs.
+set -euo pipefail
+
+# shellcheck source=tools/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+[ -n "${SYNCPAY_BIN:-}" ] || build_release
+BIN=$(realpath "${SYNCPAY_BIN:-$BIN}")
+home=$PWD/.build/deployment
+PATH=$home/python/bin:$BIN:$PATH:$home/conda/bin:$PWD/.build/monitor-tools/root/usr/bin
+
+# need COMMAND PACKAGE
+need() { command -v "$1" >/dev/null || install_packages "$2" || fail "missing: $2"; }
+need systemd-analyze systemd
+unpack monitor-tools prometheus || fail "missing: prometheus"
+python_environment "$home/python" pytest==9.2.0 httpx==0.28.1 kubernetes-validate==1.37.0 pyyaml==6.0.5
+if ! type helm docker-compose >/dev/null 2>&1; then
+  micromamba create -q -y -p "$home/conda" -c conda-forge kubernetes-helm docker-compose >/dev/null ||
+    fail "missing: helm and docker-compose, or micromamba to install them"
+fi
+
+tests=(Tests/Deployment --ignore Tests/Deployment/slow)
+if [ "${1:-}" = --slow ]; then
+  shift
+  tests=(Tests/Deployment)
+  [ "$(id -u)" -eq 0 ] || fail "--slow needs root"
+  for tool in buildah curl debootstrap lintian strace; do need "$tool" "$tool"; done
+  need ip iproute2
+  if [ ! -d "$home/debian" ]; then
+    say "test_deployment: making a Debian root file system in $home/debian"
+    rm -rf --one-file-system "$home/debian.partial"
+    unshare --mount debootstrap --variant=minbase --include=systemd,adduser bookworm \
+      "$home/debian.partial" >"$home/debootstrap.log"
+    mv "$home/debian.partial" "$home/debian"
+  fi
+fi
+
+SYNCPAY_BIN=$BIN PYTHONPATH=$PWD/Tests PYTHONDONTWRITEBYTECODE=1 exec pytest -q -p no:cacheprovider \
+  -p Applications.conftest --tb=short -o tmp_path_retention_policy=failed "${tests[@]}" "$@"
