@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandKit
 import JSONText
+import PaymentFiles
 import PlainText
 
 /// `syncpay group`.
@@ -91,9 +92,8 @@ struct GroupCommand: OperatorCommand {
       return failure("is not JSON in line \(line): \(error.explanation)")
     }
     do {
-      let handle =
-        path == "-" ? .standardInput : try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
-      while bytes.count <= Self.fileByteCountMax, let piece = try handle.read(upToCount: 1 << 16),
+      let input = try HostInput(path).input
+      while bytes.count <= Self.fileByteCountMax, case let piece = try input.read(bytes.count),
         !piece.isEmpty
       {
         bytes += piece
