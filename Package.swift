@@ -96,6 +96,9 @@ let package = Package(
     library("Evidence", ["Bytes", crypto]),
     library("JSONText", ["Bytes"]),
     library("PlainText", ["CHost", "JSONText"]),
+    library("Diagnosis", ["JSONText"]),
+    .plugin(name: "ConsolePlugin", capability: .buildTool(), path: "Sources/ConsolePlugin"),
+    .target(name: "Console", exclude: ["Web"], swiftSettings: house, plugins: ["ConsolePlugin"]),
     library("ClockSync", ["Bytes", "HybridTime"]),
     library("Raft", ["Bytes"]),
     library("Telemetry"),
@@ -143,7 +146,7 @@ let package = Package(
       "NodeServer",
       [
         "CHost", "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger",
-        "SegmentLog", "Trust", "Telemetry", "Certificates", "PlainText",
+        "SegmentLog", "Trust", "Telemetry", "Certificates", "PlainText", "Console", "Diagnosis",
         "HostFiles", "Replica", "NodeRuntime", nioCore, nioPosix, nioHTTP1, nioSSL,
         x509, jwt, hummingbird, lifecycle,
         logging, configuration,
@@ -174,7 +177,7 @@ let package = Package(
       [
         "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence", "Ledger",
         "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit", x509,
-        arguments, crypto,
+        "Diagnosis", arguments, crypto,
       ]),
     command(
       "syncpay-audit",
@@ -241,7 +244,10 @@ let package = Package(
     tests("CommandKitTests", ["Audit", "CommandKit", "JSONText", "PlainText", arguments]),
     tests(
       "syncpayCommandTests",
-      ["syncpay", "CommandKit", "SyncpayClient", "PlainText", "Ledger", "ClockSync", arguments]),
+      [
+        "syncpay", "CommandKit", "Diagnosis", "SyncpayClient", "PlainText", "Ledger", "ClockSync",
+        arguments,
+      ]),
     tests("BenchTests", ["syncpay-bench", "CommandKit", "JSONText", "Bytes", arguments, nioCore]),
     tests("EndToEndTests", ["Bytes", "CommandKit", "SyncpayClient", "SyncpayKit"]),
     tests("SourceTests", []),

@@ -5,5 +5,6 @@ set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
-build_release
+# The last one is the drifting clock of "syncpay demo live".
+build_release syncpayd syncpay syncpay-audit syncpayd-wrong-clock
 exec "$BIN/syncpay" demo quick "$@"

@@ -40,7 +40,7 @@ def test_the_chart_is_valid(tmp_path, release, values):
     text = run("helm", "template", release, CHART, "--set", values)
     (tmp_path / "all.yaml").write_text(text)
     report = run("kubernetes-validate", "--strict", tmp_path / "all.yaml")
-    assert report.count("Validated") == len(objects(text)) >= 5
+    assert report.count(" passed for ") == len(objects(text)) >= 5
     for kind, name in objects(text):
         assert len(name) <= (52 if kind in ("StatefulSet", "CronJob") else 63)
 

@@ -72,12 +72,17 @@ def test_prometheus_fills_every_panel_and_fires_on_a_lost_majority(watched, tmp_
     run(f"{BIN}/syncpay", "backup", tmp_path / "backup", *nodes)
     eventually(lambda: ask("sum(up) == 3"))
 
+    run(f"{BIN}/syncpay", "accounts", "open", "empty", "--floor=0", *nodes)
+
     def has_numbers(query):
-        run(f"{BIN}/syncpay", "pay", "--from=a", "--to=b", "--amount=1", *nodes)
+        for sender in ["bank", "empty"]:
+            payment = {"sender": sender, "receiver": "b", "amount": 1}
+            httpx.post(cluster.urls[2] + "/payment", json=payment, trust_env=False, timeout=20)
         found = ask(query.replace("$job", "syncpay").replace("$__rate_interval", "10s"))
         return any(series["value"][1] != "NaN" for series in found)
 
-    for query in QUERIES:
+    refusals = next(query for query in QUERIES if "refused_total" in query)
+    for query in set(QUERIES) - {refusals}:
         print(query)
         eventually(lambda query=query: has_numbers(query))
 
@@ -89,5 +94,6 @@ def test_prometheus_fills_every_panel_and_fires_on_a_lost_majority(watched, tmp_
     cluster.kill(0)
     cluster.kill(1)
     eventually(lambda: "SyncpayNoLeader" in firing(), seconds=120)
+    eventually(lambda: has_numbers(refusals))
     cluster.start(0)
     eventually(lambda: "SyncpayNoLeader" not in firing())

@@ -6,7 +6,7 @@ enum Rules {
   /// DESIGN, "The house": a target imports only targets of lower levels.
   static let levels: [String: Int] = [
     "CLZ4": 0, "CHost": 0, "CCacheLine": 0, "CSHA256": 0, "CSipHash": 0, "Bytes": 1,
-    "BuildInfo": 1, "CommitPlugin": 8,
+    "BuildInfo": 1, "CommitPlugin": 8, "Console": 1, "ConsolePlugin": 8, "Diagnosis": 3,
     "HybridTime": 2, "JSONText": 2,
     "ClockSync": 2,
     "Raft": 2,

@@ -1,7 +1,5 @@
-import CommandKit
+import Diagnosis
 import Testing
-
-@testable import syncpay
 
 @Suite struct DiagnosisTests {
   private static let healthy = [
@@ -12,16 +10,12 @@ import Testing
     #"log_fsync_duration_seconds_bucket{le="+Inf"}"#: 1000,
   ]
 
-  private func findings(_ changes: [String: Double], http: JSONDocument = ["host": "::1"])
+  private func findings(_ changes: [String: Double], _ open: ExaminedNode.Exposure = .init())
     -> [String]
   {
-    let report = NodeReport(
-      address: NodeAddress(url: "n"),
-      status: ["clock": ["status": "synchronized", "reference": "external"]],
-      health: ["timestamp": .number("1000000000")])
-    let metrics = Self.healthy.merging(changes) { $1 }.map { ("syncpay_" + $0.key, $0.value) }
-    let node = ExaminedNode(
-      report: report, settings: ["http": http], metrics: Dictionary(uniqueKeysWithValues: metrics))
+    let metrics = Self.healthy.merging(changes) { $1 }.map { "syncpay_\($0.key) \($0.value)\n" }
+    var node = ExaminedNode("n", metrics: metrics.joined())
+    (node.now, node.clock, node.exposure) = (1e9, ("synchronized", "external"), open)
     return Diagnosis([node], voterCount: 3).findings.map { "\($0.level) \($0.check)" }
   }
 
@@ -53,10 +47,10 @@ import Testing
   }
 
   @Test func `a port for other hosts needs authentication and TLS`() {
-    #expect(findings([:], http: ["host": "0.0.0.0"]) == ["problem access", "warning access"])
-    let secure: JSONDocument = [
-      "host": "0.0.0.0", "authentication": "required", "certificate": "c",
-    ]
-    #expect(findings([:], http: secure).isEmpty)
+    var open = ExaminedNode.Exposure()
+    open.publicAddress = "0.0.0.0:5001"
+    #expect(findings([:], open) == ["problem access", "warning access"])
+    (open.needsCredentials, open.hasPlainClients) = (true, false)
+    #expect(findings([:], open).isEmpty)
   }
 }

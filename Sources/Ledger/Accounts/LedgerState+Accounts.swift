@@ -10,6 +10,34 @@ package struct AccountTotal: Hashable, Sendable {
   package fileprivate(set) var sums = AccountSums()
 }
 
+/// A name that continues a prefix up to the next `/`, or to its end.
+package struct AccountBranch: Hashable, Sendable {
+  /// With the prefix.
+  package let name: [UInt8]
+  /// Whether it stands for the accounts with exactly this name, and not for all that begin with it.
+  package let isAccount: Bool
+  /// By currency.
+  package fileprivate(set) var totals: [AccountTotal] = []
+
+  fileprivate init(_ account: some Collection<UInt8>, prefixCount: Int) {
+    let slash = account.dropFirst(prefixCount).firstIndex(of: UInt8(ascii: "/"))
+    (name, isAccount) = (slash.map { Array(account[...$0]) } ?? Array(account), slash == nil)
+  }
+
+  fileprivate func has(_ account: some Collection<UInt8>) -> Bool {
+    account.starts(with: name) && (!isAccount || account.count == name.count)
+  }
+
+  fileprivate mutating func add(_ sums: AccountSums, _ currency: Currency) {
+    let place = partition(totals.count) { totals[$0].currency < currency }
+    if place == totals.count || totals[place].currency != currency {
+      totals.insert(AccountTotal(currency: currency), at: place)
+    }
+    totals[place].accountCount += 1
+    totals[place].sums.add(sums)
+  }
+}
+
 /// Reading accounts.
 extension LedgerState {
   /// The state of an account; nil if it does not exist.
@@ -82,6 +110,67 @@ extension LedgerState {
       totals[place].sums.add(accounts.state(number).sums)
     }
     return totals.filter { $0.accountCount > 0 }
+  }
+
+  /// Up to `limit` branches of `prefix` that follow `cursor`, ascending. `next` is the cursor for
+  /// the rest; nil at the end. Reads all accounts if the branches have many.
+  ///
+  /// Only accounts with one of `allowed` count. Precondition: these begin with `prefix`, ascend,
+  /// and none begins another. See ``arrangeAccounts(atMost:)``.
+  package mutating func branches(
+    of prefix: [UInt8], within allowed: [[UInt8]], after cursor: [UInt8]?, limit: Int,
+    visitedCountMax: Int = 10_000
+  ) -> (branches: [AccountBranch], next: [UInt8]?) {
+    _ = accounts.arrange(atMost: .max)
+    var branches: [AccountBranch] = []
+    var passed = cursor.map { AccountBranch($0, prefixCount: prefix.count) }
+    func visit(_ first: [UInt8], after passed: AccountBranch?, _ body: (Int) -> Bool) {
+      accounts.visitInOrder { number in
+        let name = accounts.name(number)
+        return name.lexicographicallyPrecedes(first)
+          || passed.map { name.lexicographicallyPrecedes($0.name) || $0.has(name) } ?? false
+      } _: {
+        accounts.name($0).starts(with: first) && body($0)
+      }
+    }
+    for first in allowed {
+      while branches.count <= limit {
+        var found: AccountBranch?
+        visit(first, after: passed) { number in
+          found = AccountBranch(accounts.name(number), prefixCount: prefix.count)
+          return false
+        }
+        guard let found else { break }
+        branches.append(found)
+        passed = found
+      }
+    }
+    let next = branches.count > limit ? branches[limit - 1].name : nil
+    let empty = Array(branches.prefix(limit))
+    branches = empty
+    /// Adds an account to its branch, if that is on the page.
+    func add(_ number: Int) -> Bool {
+      let name = accounts.name(number)
+      let place = partition(empty.count) { !name.lexicographicallyPrecedes(empty[$0].name) } - 1
+      guard place >= 0, empty[place].has(name) else { return false }
+      branches[place].add(accounts.state(number).sums, accounts.accounts[number].currency)
+      return true
+    }
+    var visitedCount = 0
+    for first in allowed {
+      visit(first, after: cursor.map { AccountBranch($0, prefixCount: prefix.count) }) { number in
+        visitedCount += 1
+        return visitedCount <= visitedCountMax && add(number)
+      }
+    }
+    guard visitedCount > visitedCountMax else { return (branches, next) }
+    // In the order of memory, which is many times faster than that of the names.
+    branches = empty
+    for number in 0..<accounts.count
+    where allowed.contains(where: { accounts.name(number).starts(with: $0) }) {
+      _ = add(number)
+    }
+    return (branches, next)
   }
 
   /// The number of logged operations by type and outcome, since this ledger was created or loaded.

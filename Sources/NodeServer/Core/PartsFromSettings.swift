@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import HostFiles
 import JSONText
 import Ledger
@@ -69,6 +70,12 @@ extension NodeSettings {
     identity.settings = text.bytes
     identity.peerProtection = peerProtection
     identity.feedReadersMax = self[.httpFeedReadersMax]
+    identity.hasConsole = hasConsole
+    let address = HostPort(host: httpHost, port: self[.httpPort])
+    identity.exposure.publicAddress = address.isLoopback ? nil : "\(address)"
+    identity.exposure.needsCredentials = authentication == .required || httpTLS?.authorities != nil
+    identity.exposure.hasPlainClients = httpTLS == nil || isHTTPInsecure
+    identity.exposure.hasPlainPeers = isPeerInsecure
     identity.requestPaymentsMax = self[.httpBatchEventsMax]
     return identity
   }
@@ -88,6 +95,8 @@ extension NodeSettings {
       // With rules for principals, those with the right role may change the cluster from anywhere.
       servesAdministration: adminSocket == nil || authentication == .required,
       needsCertificate: httpTLS?.authorities != nil && authentication != .required)
+    http.access.addresses =
+      [HostPort(host: httpHost, port: self[.httpPort])] + [clientAddress]
     http.host = httpHost
     http.port = self[.httpPort]
     http.connectionsMax = self[.httpConnectionsMax]

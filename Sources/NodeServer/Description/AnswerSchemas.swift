@@ -105,10 +105,25 @@ extension APISchema {
     let currency = object(
       "",
       ["currency": string(), "decimals": integer(), "iso_4217": boolean(), "in_ledger": boolean()])
+    let totals = array(sums.adding("", ["accounts": integer()]))
+    let branch = object(
+      "The accounts whose names begin with one that ends in /, or those with exactly this name",
+      ["name": string(), "is_account": boolean(), "totals": totals])
+    let finding = object(
+      "",
+      [
+        "check": string(), "level": word("", ["problem", "warning"]), "node": string().orNull,
+        "finding": string(), "cure": string(),
+      ])
+    let identity = object(
+      "Both are null if the client needs no credentials",
+      ["principal": string().orNull, "rules": array(string()).orNull])
     return [
+      ("BranchPage", object("", ["branches": array(branch), "next_cursor": cursor])),
+      ("Findings", object("", ["findings": array(finding)])), ("Identity", identity),
       ("Account", account), ("AccountAfterEvent", after), ("AccountAtTime", range),
       ("AccountPage", object("", ["accounts": array(named("Account")), "next_cursor": cursor])),
-      ("Totals", object("", ["totals": array(sums.adding("", ["accounts": integer()]))])),
+      ("Totals", object("", ["totals": totals])),
       ("Currencies", object("", ["currencies": array(currency)])),
     ]
   }

@@ -87,6 +87,7 @@ struct EndpointDescription {
         .anyOf(["Account", "AccountAfterEvent", "AccountAtTime"].map(APISchema.named)))
     case "GET /v1/accounts": Self("list_accounts", "AccountPage")
     case "GET /v1/totals": Self("get_totals", "Totals")
+    case "GET /v1/branches": Self("list_branches", "BranchPage")
     case "GET /v1/currencies": Self("list_currencies", "Currencies")
     case "GET /v1/operations/{id}": Self("get_operation", "Operation")
     case "GET /v1/holds/{hold}": Self("get_hold", "Hold")
@@ -130,6 +131,13 @@ struct EndpointDescription {
     case "GET /v1/access": Self("get_access", "Access")
     case "POST /v1/access": Self("change_access", change: "AccessChange")
     case "GET /openapi.json": Self("get_openapi", .object("This document"))
+    case "GET /v1/identity": Self("get_identity", "Identity")
+    case "GET /v1/findings": Self("list_findings", "Findings")
+    case "GET /console": Self("get_console", "text/html", "A page")
+    case "GET /console/{file}":
+      ["text/css", "text/html", "image/svg+xml"].reduce(
+        Self("get_console_file", "text/javascript", "A module")
+      ) { $0.also($1, "Another file") }
     case "GET /docs": Self("get_docs", "text/html", "This document as a page")
     default: nil
     }
@@ -146,6 +154,7 @@ extension Endpoint {
         switch name {
         case "account": .name
         case "name": .string("A name from GET /v1/log")
+        case "file": .string("A file that the console names").example("app.js")
         default: .id.example("order-17")
         }
       inputs.append(("path", .init(name, schema)))

@@ -1,4 +1,5 @@
 package import Bytes
+import Diagnosis
 package import Ledger
 
 /// Identity of a node. It does not change while the node runs, except for the names in the log.
@@ -17,6 +18,10 @@ package struct NodeIdentity: Sendable {
   package var settings = Array("{}".utf8)
   /// How connections with the other nodes are protected.
   package var peerProtection = PeerProtection.none
+  /// Whether it serves the console.
+  var hasConsole = true
+  /// Who can reach it.
+  var exposure = ExaminedNode.Exposure()
   /// Names of all nodes, including this one.
   package var names: MemberNames
 

@@ -53,6 +53,8 @@ package struct NodeSettings: Sendable {
   package var logLevel: Logger.Level
   /// Whether each line of the log is a JSON object.
   package var isLogJSON = false
+  /// Whether the node serves the console.
+  package var hasConsole = true
   /// Address that the HTTP listener binds.
   package var httpHost: String
   /// Address at which clients reach this node.

@@ -156,6 +156,8 @@ extension SettingKey {
     "http.batch_requests_max", .integer(default: 32, 1...4096),
     "Maximum number of such requests with more than http.body_bytes_max at a time on each listener,"
       + " because each is kept in memory. More are answered 503 with Retry-After.")
+  static let httpConsole = SettingKey(
+    "http.console", .boolean(default: true), "Whether the node serves the console at /console.")
   static let httpFeedReadersMax = SettingKey(
     "http.feed_readers_max", .integer(default: 256, 0...8192),
     "Maximum number of requests to GET /v1/events at a time, with their streams. More are answered"
@@ -334,7 +336,8 @@ extension SettingKey {
     httpInsecure,
     httpPort,
     httpConnectionsMax, httpBodyBytesMax, httpBatchEventsMax, httpBatchBytesMax,
-    httpBatchRequestsMax, httpFeedReadersMax, httpIdleSeconds, httpThreads, adminSocket,
+    httpBatchRequestsMax, httpFeedReadersMax, httpIdleSeconds, httpThreads, httpConsole,
+    adminSocket,
     paymentUnitsMax,
     pendingMax, answerMilliseconds, resendMilliseconds, heartbeat, electionMin, electionMax,
     lease, batchEvents, batchBytes, batchesInFlight, batchInlineBytes, segmentBytes,

@@ -49,6 +49,7 @@ extension NodeSettings {
     case SettingKey.timeServe.name: timeBind != nil
     case SettingKey.timeKernel.name: usesKernelClock
     case SettingKey.timeJournal.name: keepsJournal
+    case SettingKey.httpConsole.name: hasConsole
     case SettingKey.logLevel.name: logLevel.rawValue
     case SettingKey.logFormat.name: isLogJSON ? "json" : "text"
     default: self[key]

@@ -81,6 +81,7 @@ package struct SettingsLoader: Sendable {
         httpHost, port: integers[SettingKey.httpPort.name] ?? 0, own.address.host),
       integers: integers)
     settings.isLogJSON = try await isLogJSON()
+    settings.hasConsole = try await boolean(.httpConsole)
     settings.pins = try Self.pins(texts)
     settings.peerTLS = try await peerTLS()
     settings.isPeerInsecure = try await boolean(.peerInsecure)

@@ -74,8 +74,9 @@ struct NodeOptions: ParsableArguments {
     // Not an option: the arguments of a process are visible to all users of its host.
     // Members that were found through a node with HTTPS may have announced plain HTTP.
     let isSecret = try addresses().contains { $0.url.hasPrefix("https:") }
-    return try await NodeClient.with(
-      tls: files, apiKey: Self.environment("SYNCPAY_API_KEY"), isKeySecret: isSecret, body)
+    // A secret that was made from a file ends with the file's line break.
+    let apiKey = Self.environment("SYNCPAY_API_KEY")?.filter { !$0.isWhitespace }
+    return try await NodeClient.with(tls: files, apiKey: apiKey, isKeySecret: isSecret, body)
   }
 
   /// The value of an environment variable; nil if it is absent or empty.

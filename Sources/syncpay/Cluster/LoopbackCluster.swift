@@ -14,6 +14,8 @@ struct LoopbackCluster: Sendable {
   let directory: String
   /// The path of `syncpayd`.
   let daemon: String
+  /// Further arguments of the nodes.
+  var flags: [String] = []
 
   init(files: [NodeFile], directory: String, daemon: String?) {
     self.files = files
@@ -54,7 +56,7 @@ struct LoopbackCluster: Sendable {
   }
 
   private func arguments(_ file: NodeFile) -> [String] {
-    ["--config", Files.absolute(file.path), "--set", Self.dataSetting(file)]
+    ["--config", Files.absolute(file.path), "--set", Self.dataSetting(file)] + flags
   }
 
   /// Throws if the node is running.

@@ -8,13 +8,13 @@ struct DemoCommand: AsyncParsableCommand {
     commandName: "demo",
     abstract: "Demonstrate the system's guarantees, and check them.",
     discussion: """
-      'quick' starts its own cluster with new data; the other demos use the running loopback \
+      'quick' and 'live' start a cluster with new data; the others use the running loopback \
       cluster ('syncpay cluster start'). Every step states what it shows and ends in ✔ or ✘. The \
       exit code is 0 only if every check passed.
       """,
     subcommands: [
       DemoQuick.self, DemoPayment.self, DemoStress.self, DemoFaults.self, DemoValidation.self,
-      DemoFollower.self, DemoClocks.self, DemoConfig.self,
+      DemoFollower.self, DemoClocks.self, DemoConfig.self, DemoLive.self,
     ])
 }
 

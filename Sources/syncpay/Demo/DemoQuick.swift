@@ -73,6 +73,7 @@ struct DemoQuick: OperatorCommand {
     }
     Terminal.line()
     Terminal.line("The data is kept in \(directory); read it with syncpay-audit.")
+    Terminal.line("To see a cluster at work in your browser: syncpay demo live")
     try narrator.finish()
   }
 

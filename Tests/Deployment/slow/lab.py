@@ -48,6 +48,10 @@ class Lab:
         with self.names.open("a") as names:
             names.write(f"{address} {name}\n")
 
+    def entry(self, name):
+        """The beginning of a command on a host, with this machine's files."""
+        return ["nsenter", f"-t{self.hosts[name]}", "-n", "-p", "unshare", "--mount-proc"]
+
     def inside(self, name, root, volumes=(), user="0:0", environment=(), is_read_only=False):
         """The beginning of a command on a host. A volume: source, target, whether read-only."""
         lines = [f"mount --bind {root} {root}", f"mount -t proc proc {root}/proc"]
@@ -60,8 +64,7 @@ class Lab:
             lines.append(f"mount -o remount,bind,ro {root}")
         variables = shlex.join(f"{key}={value}" for key, value in dict(environment).items())
         lines.append(f'exec chroot --userspec={user} {root} env -i PATH={PATH} {variables} "$@"')
-        enter = ["nsenter", f"-t{self.hosts[name]}", "-n", "-p", "unshare", "--mount"]
-        return [*enter, "sh", "-ec", "\n".join(lines), "-"]
+        return [*self.entry(name), "sh", "-ec", "\n".join(lines), "-"]
 
     def debian(self, name):
         """Adds a host with a Debian of its own, and returns the beginning of its commands."""

@@ -35,6 +35,7 @@ start() {
 
 case ${words[0]:-} in
   daemon-reload) ;;
+  enable) SYSTEMD_OFFLINE=1 exec systemctl.real "${words[@]}" ;;
   start | stop | restart | is-active)
     for unit in "${words[@]:1}"; do
       [[ $unit == *.* ]] || unit=$unit.service

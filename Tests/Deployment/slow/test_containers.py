@@ -15,8 +15,9 @@ def volume(lab, name):
 
 def test_the_image_takes_a_payment_and_is_healthy(lab, image):
     image.do("from", "--name=node", "syncpay")
+    lab.add("host")
     inside = [
-        *lab.outside,
+        *lab.entry("host"),
         *image.buildah,
         "run",
         f"-v{volume(lab, 'data')}:/var/lib/syncpay",
@@ -26,7 +27,7 @@ def test_the_image_takes_a_payment_and_is_healthy(lab, image):
     assert not lab.succeeds(*inside, *image.health)
     lab.spawn([*inside, *image.config["Cmd"]])
     eventually(lambda: lab.succeeds(*inside, *image.health))
-    lab.sh("syncpay pay --from alice --to bob --amount 12.34")
+    lab.sh("syncpay pay --from alice --to bob --amount 12.34 --node host:5001")
     assert "12.34" in run(*inside, "syncpay", "balance", "bob")
 
 

@@ -59,7 +59,7 @@ extension EndToEnd {
         node.setEnvironment(["NOTIFY_SOCKET": name, "WATCHDOG_USEC": "300000"])
         try node.start()
         try eventually("it is ready") { socket.received.contains("READY=1") }
-        #expect(try node.get("/health").status == 200)
+        #expect(try node.get("/livez").status == 200)
         #expect(socket.received[1].hasPrefix("EXTEND_TIMEOUT_USEC="))
         try eventually("it feeds the watchdog") {
           socket.received.count { $0 == "WATCHDOG=1" } >= 3

@@ -19,7 +19,7 @@ enum EndpointTable {
       Endpoint.lists,
       Endpoint.states,
       Endpoint.metrics, Endpoint.evidence, Endpoint.log, Endpoint.administration,
-      Endpoint.descriptions,
+      Endpoint.descriptions, Endpoint.console,
     ].flatMap(\.self)
 
   /// Endpoints without a variable in their path, by path.

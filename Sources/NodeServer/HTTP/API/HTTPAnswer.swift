@@ -14,6 +14,10 @@ struct HTTPAnswer: Hashable {
   var allow: String?
   /// Whether the body repeats the answer to an earlier, identical payment: `Idempotency-Hit: true`.
   var isIdempotencyHit = false
+  /// Value of `Location`.
+  var location: String?
+  /// Whether it is a file of the console.
+  var isPage = false
   /// Whether the server closes the connection after the answer.
   var closes = false
   /// What follows the body; nil if that is complete.

@@ -13,6 +13,26 @@ struct ListenerAccess: Sendable {
   var needsCertificate = false
   /// Whether it is an administration socket.
   var isLocal = false
+  /// The addresses that the listener binds and announces.
+  var addresses: [HostPort] = []
+
+  /// Why a request without a key from a page with this `Origin` is refused; nil if it is served.
+  ///
+  /// Browsers let no page of another origin send JSON. But a page can make its own name lead to the
+  /// node (DNS rebinding). That needs plain HTTP, the node's port, and a name that is not the
+  /// node's.
+  func refusal(origin: String) -> HTTPProblem? {
+    guard origin.hasPrefix("http://"),
+      let page = HostPort(String(origin.dropFirst(7)), defaultPort: 80),
+      addresses.contains(where: { $0.port == page.port }),
+      !addresses.contains(where: { $0.host.lowercased() == page.host }), page.host != "localhost",
+      !page.host.contains(":"), !page.host.allSatisfy({ $0 == "." || $0.isNumber })
+    else { return nil }
+    return HTTPProblem(
+      403, "origin_unknown",
+      "A page of \(page.host.prefix(100)) needs a key; or use the node's address, or set "
+        + "http.advertise to this name")
+  }
 
   /// Why a request is refused; nil if it is served. `client`: whom the client's certificate
   /// identifies, or why it is refused; nil without a certificate. `hasKey`: whether an

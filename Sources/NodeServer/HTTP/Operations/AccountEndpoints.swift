@@ -20,6 +20,10 @@ extension Endpoint {
       "GET", "/v1/totals", for: [.readBalances], "adds up the accounts with a prefix",
       parameters: ["prefix", ReadConsistency.parameter], totals),
     Endpoint(
+      "GET", "/v1/branches", for: [.readBalances],
+      "lists the names that continue a prefix up to the next /, with their totals",
+      parameters: ["prefix", "limit", "cursor", ReadConsistency.parameter], branches),
+    Endpoint(
       "GET", "/v1/currencies", for: AccessRole.allCases, "lists the currencies",
       parameters: [ReadConsistency.parameter], currencies),
   ]
@@ -88,18 +92,46 @@ extension Endpoint {
       return {
         var json = JSONWriter(capacity: 256)
         json.beginObject()
-        json.key("totals")
+        json.member(totals: totals)
+        json.endObject()
+        return json.bytes
+      }
+    }
+  }
+
+  @Sendable private static func branches(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    let (query, prefix) = (request.query, request.query["prefix"] ?? [])
+    let limit = try query.limit(default: 100, max: 1000)
+    let allowed = request.party.prefixes(within: prefix)
+    let cursor = query["cursor"].flatMap(CursorText.account)
+    guard cursor != nil || query["cursor"] == nil else { throw .badCursor }
+    try await node.confirm(query)
+    return try await node.page { () async throws(HTTPProblem) in
+      do throws(ReadProblem) { try await node.accounts.arrangeAccounts() } catch {
+        throw HTTPProblem(error)
+      }
+      let page = try await node.withLedger(isLong: true) {
+        $0.branches(of: prefix, within: allowed, after: cursor, limit: limit)
+      }
+      return {
+        var json = JSONWriter(capacity: 256 * page.branches.count)
+        json.beginObject()
+        json.key("branches")
         json.beginArray()
-        for total in totals {
+        for branch in page.branches {
           json.beginObject()
-          json.key("currency")
-          json.string(total.currency.code)
-          json.key("accounts")
-          json.integer(total.accountCount)
-          json.members(of: total.sums, total.currency)
+          json.key("name")
+          json.string(utf8: branch.name)
+          json.key("is_account")
+          json.boolean(branch.isAccount)
+          json.member(totals: branch.totals)
           json.endObject()
         }
         json.endArray()
+        json.key("next_cursor")
+        json.optional(page.next) { $0.string(CursorText.text(account: $1)) }
         json.endObject()
         return json.bytes
       }
@@ -188,6 +220,21 @@ extension NodeResources {
 }
 
 extension JSONWriter {
+  fileprivate mutating func member(totals: [AccountTotal]) {
+    key("totals")
+    beginArray()
+    for total in totals {
+      beginObject()
+      key("currency")
+      string(total.currency.code)
+      key("accounts")
+      integer(total.accountCount)
+      members(of: total.sums, total.currency)
+      endObject()
+    }
+    endArray()
+  }
+
   fileprivate mutating func account(_ key: AccountKey, _ state: AccountState, _ metadata: Metadata)
   {
     beginObject()

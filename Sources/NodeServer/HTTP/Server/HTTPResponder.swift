@@ -65,6 +65,9 @@ final class HTTPResponder: Sendable {
   ) async -> HTTPAnswer {
     var answer: HTTPAnswer
     switch facts.target {
+    case .failure where facts.wayToConsole != nil && node.identity.hasConsole:
+      answer = HTTPAnswer(text: "")
+      (answer.status, answer.location) = (302, facts.wayToConsole)
     case .failure(let problem): answer = HTTPAnswer(problem)
     case .success(let target) where target.endpoint.hasBody:
       switch facts.content(limit: byteCountMax(of: target.endpoint)) {
@@ -111,6 +114,8 @@ final class HTTPResponder: Sendable {
     fields.append(("Date", dates.text(unixSeconds: node.wallNanoseconds() / 1_000_000_000)))
     fields.append(("X-Request-Id", id))
     if let seconds = answer.retryAfterSeconds { fields.append(("Retry-After", String(seconds))) }
+    if let location = answer.location { fields.append(("Location", location)) }
+    if answer.isPage { fields += HTTPAnswer.pageFields }
     if let allow = answer.allow { fields.append(("Allow", allow)) }
     // RFC 9110 §15.5.2 requires it.
     if answer.status == 401 { fields.append(("WWW-Authenticate", "Bearer")) }

@@ -9,6 +9,9 @@ struct RequestFacts: Sendable {
   private(set) var idempotencyKey = IdempotencyKey()
   private(set) var headers = RequestHeaders()
   private(set) var requestID: String?
+  /// Where a browser is sent that asks for `/`; nil for other requests.
+  private(set) var wayToConsole: String?
+  private var origin: String?
   private(set) var expectsContinue = false
   /// The method, as a label for metrics.
   let method: String
@@ -58,7 +61,10 @@ struct RequestFacts: Sendable {
       case .accept:
         if endpoint === Endpoint.feed[0], value.lowercased().contains(RequestHeaders.eventsType) {
           headers.acceptsEvents = true
+        } else if endpoint == nil, head.method == .GET, value.hasPrefix("text/html") {
+          wayToConsole = ["/": "console", "/console/": "../console"][head.uri]
         }
+      case .origin: origin = value
       case .lastEventID: headers.lastEventID = value
       case .requestID: requestID = value
       case .upgrade: leavesHTTP = true
@@ -69,7 +75,7 @@ struct RequestFacts: Sendable {
 
   /// The fields that matter here.
   private enum Name: String, CaseIterable {
-    case host, authorization, expect, upgrade, accept
+    case host, authorization, expect, upgrade, accept, origin
     case lastEventID = "last-event-id"
     case requestID = "x-request-id"
     case contentType = "content-type"
@@ -108,11 +114,13 @@ struct RequestFacts: Sendable {
   mutating func check(
     _ access: ListenerAccess, _ client: ClientCertificates.Verdict?, isKeyChecked: Bool
   ) {
-    guard case .success(let found) = target,
-      let refusal = access.refusal(
-        found.endpoint, client, hasKey: isKeyChecked && authorization != nil)
-    else { return }
-    target = .failure(refusal)
+    guard case .success(let found) = target else { return }
+    let hasKey = isKeyChecked && authorization != nil
+    if let refusal = access.refusal(found.endpoint, client, hasKey: hasKey) {
+      target = .failure(refusal)
+    } else if !hasKey, let origin, let refusal = access.refusal(origin: origin) {
+      target = .failure(refusal)
+    }
   }
 
   /// Whether the answer may wait for new events.

@@ -1,5 +1,7 @@
 import ArgumentParser
 import CommandKit
+import Diagnosis
+import JSONText
 import PlainText
 
 /// `syncpay doctor`: checks a cluster, and says what to mend.
@@ -30,7 +32,7 @@ struct DoctorCommand: OperatorCommand {
       return Diagnosis(examined, voterCount: view.members.count(where: \.isVoter)).findings
     }
     if nodes.format == .json {
-      for finding in findings { Terminal.data(finding.json.description) }
+      for finding in findings { Terminal.data(String(decoding: finding.json.bytes, as: UTF8.self)) }
     } else {
       show(findings)
     }
@@ -53,39 +55,31 @@ struct DoctorCommand: OperatorCommand {
   }
 }
 
-/// What one node says of itself.
-struct ExaminedNode {
-  let report: NodeReport
-  /// Its settings; nil if it does not show them.
-  var settings: JSONDocument?
-  /// The samples of its metrics, by their names with their labels.
-  var metrics: [String: Double] = [:]
-
-  /// The samples of a metric, each with the text of its labels.
-  func samples(_ name: String) -> [(labels: String, value: Double)] {
-    metrics.compactMap { key, value in
-      let parts = key.split(separator: "{", maxSplits: 1)
-      return parts[0] == "syncpay_" + name
-        ? (String(parts.dropFirst().first?.dropLast() ?? ""), value) : nil
-    }.sorted { $0.labels < $1.labels }
-  }
-
-  /// The greatest sample of a metric.
-  subscript(name: String) -> Double? { samples(name).map(\.value).max() }
-}
-
 extension ExaminedNode {
   fileprivate init(_ report: NodeReport, _ client: NodeClient) async {
-    self.report = report
-    guard report.isReachable else { return }
+    guard report.isReachable else {
+      self.init(report.name, silence: report.reason)
+      return
+    }
     func get(_ path: String) async -> Answer? {
       let answer = try? await client.send(.get(path), to: report.address, within: .seconds(5))
       return answer?.isSuccess == true ? answer : nil
     }
-    settings = await get("/config")?.body
-    for line in await get("/metrics")?.text.split(separator: "\n") ?? [] where line.first != "#" {
-      guard let gap = line.lastIndex(of: " "), gap > line.startIndex else { continue }
-      metrics[String(line[..<gap])] = Double(line[gap...].dropFirst())
+    self.init(report.name, metrics: await get("/metrics")?.text ?? "")
+    (refusal, remark) = (report.refusal?["reason"]?.text, report.remark)
+    now = report.health?["timestamp"]?.double ?? report.status?["timestamp"]?.double ?? 0
+    if let shown = report.status?["clock"], let status = shown["status"]?.text {
+      clock = (status, shown["reference"]?.text ?? "")
     }
+    guard let settings = await get("/config")?.body, let http = settings["http"] else { return }
+    func text(_ key: String) -> String { http[key]?.text ?? "" }
+    var open = Exposure()
+    if !NodeAddress(host: text("host"), port: 0).isLoopback {
+      open.publicAddress = "\(text("host")):\(text("port"))"
+    }
+    open.needsCredentials = text("authentication") == "required" || text("client_ca") != ""
+    open.hasPlainClients = text("certificate") == "" || http["insecure"]?.bool == true
+    open.hasPlainPeers = settings["peer"]?["insecure"]?.bool == true
+    exposure = open
   }
 }

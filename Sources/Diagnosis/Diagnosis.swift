@@ -1,44 +1,47 @@
-import CommandKit
-import PlainText
+package import JSONText
 
 /// Something to mend.
-struct Finding {
-  enum Check: CaseIterable {
+package struct Finding: Sendable {
+  /// What was checked.
+  package enum Check: CaseIterable, Sendable {
     case members, versions, disks, flushes, log, clocks, certificates, access, backups
   }
 
-  let check: Check
+  /// The check that found it.
+  package let check: Check
   /// Whether payments or data are at risk now. Otherwise it is a warning.
-  let isProblem: Bool
+  package let isProblem: Bool
   /// Nil for the whole cluster.
-  let node: String?
-  let text: String
-  let cure: String
+  package let node: String?
+  /// What is wrong.
+  package let text: String
+  /// What to do.
+  package let cure: String
 
-  var level: String { isProblem ? "problem" : "warning" }
+  /// `problem` or `warning`.
+  package var level: String { isProblem ? "problem" : "warning" }
 
-  var json: JSONDocument {
-    [
-      "check": .string("\(check)"), "level": .string(level),
-      "node": node.map { .string($0) } ?? .null,
-      "finding": .string(text), "cure": .string(cure),
-    ]
+  /// As in `GET /v1/findings`.
+  package var json: JSONMembers {
+    ["check": "\(check)", "level": level, "node": node, "finding": text, "cure": cure]
   }
 }
 
 /// The findings about a cluster, from what its nodes say.
-struct Diagnosis {
+package struct Diagnosis {
   private static let day = 86_400.0
 
-  private(set) var findings: [Finding] = []
+  /// By node, and then those of the cluster.
+  package private(set) var findings: [Finding] = []
   /// The node whose findings are added.
   private var name: String?
 
-  init(_ nodes: [ExaminedNode], voterCount: Int) {
+  /// Examines the nodes. Members that answer may be left out.
+  package init(_ nodes: [ExaminedNode], voterCount: Int) {
     for node in nodes {
-      name = node.report.name
-      guard node.report.isReachable else {
-        problem(.members, "it does not answer (\(node.report.reason))", "Start it, or replace it.")
+      name = node.name
+      if let reason = node.silence {
+        problem(.members, "it does not answer (\(reason))", "Start it, or replace it.")
         continue
       }
       examineState(node)
@@ -47,7 +50,7 @@ struct Diagnosis {
       examineAccess(node)
     }
     name = nil
-    examineCluster(nodes.filter(\.report.isReachable), voterCount: voterCount)
+    examineCluster(nodes.filter { $0.silence == nil }, voterCount: voterCount)
   }
 
   private mutating func problem(_ check: Finding.Check, _ text: String, _ cure: String) {
@@ -58,18 +61,13 @@ struct Diagnosis {
     findings.append(Finding(check: check, isProblem: false, node: name, text: text, cure: cure))
   }
 
-  /// The node's corrected time, seconds since 1970.
-  private static func now(_ node: ExaminedNode) -> Double {
-    node.report.health?["timestamp"]?.double ?? node.report.status?["timestamp"]?.double ?? 0
-  }
-
   private mutating func examineState(_ node: ExaminedNode) {
-    if let reason = node.report.refusal?["reason"]?.text {
+    if let reason = node.refusal {
       problem(
         .members, "it takes no payments: \(reason)", "See When something fails in the manual.")
     }
-    if !node.report.remark.isEmpty {
-      problem(.members, node.report.remark, "Compare its directory with `syncpay members`.")
+    if !node.remark.isEmpty {
+      problem(.members, node.remark, "Compare its directory with `syncpay members`.")
     }
     for (labels, lag) in node.samples("raft_peer_match_lag") where lag > 1000 {
       warning(
@@ -119,9 +117,7 @@ struct Diagnosis {
   }
 
   private mutating func examineClock(_ node: ExaminedNode) {
-    guard let clock = node.report.status?["clock"], let status = clock["status"]?.text else {
-      return
-    }
+    guard let (status, reference) = node.clock else { return }
     let servers = "Set time.servers, or run chrony on the host."
     if status != "synchronized" {
       warning(.clocks, "its clock is \(status)", servers)
@@ -131,7 +127,7 @@ struct Diagnosis {
       warning(
         .clocks, "its bound of \(Int(bound * 1000)) ms is above the tolerance",
         "Use nearer time servers.")
-    } else if clock["reference"]?.text != "external" {
+    } else if reference != "external" {
       warning(.clocks, "no time server confirms its clock", servers)
     }
     if let correction = node["clock_correction_seconds"], abs(correction) > 1 {
@@ -142,7 +138,7 @@ struct Diagnosis {
 
   private mutating func examineAccess(_ node: ExaminedNode) {
     for (labels, end) in node.samples("tls_certificate_not_after_timestamp_seconds") {
-      let days = ((end - Self.now(node)) / Self.day).rounded(.down)
+      let days = ((end - node.now) / Self.day).rounded(.down)
       let text =
         "the certificate with \(labels) "
         + (days < 0 ? "has expired" : "has \(Int(days)) days left")
@@ -153,21 +149,20 @@ struct Diagnosis {
         warning(.certificates, text, cure)
       }
     }
-    guard let settings = node.settings, let http = settings["http"] else {
+    guard let open = node.exposure else {
       return warning(.access, "its settings cannot be read", "Use a key with the role operate.")
     }
-    if settings["peer"]?["insecure"]?.bool == true {
+    if open.hasPlainPeers {
       problem(
         .access, "it accepts peers without TLS", "Set peer.certificate, and remove peer.insecure.")
     }
-    let host = http["host"]?.text ?? ""
-    guard !NodeAddress(host: host, port: 0).isLoopback else { return }
-    if http["authentication"]?.text != "required", http["client_ca"]?.text ?? "" == "" {
+    guard let address = open.publicAddress else { return }
+    if !open.needsCredentials {
       problem(
-        .access, "everybody who reaches \(host):\(http["port"]?.text ?? "") can pay",
+        .access, "everybody who reaches \(address) can pay",
         "Give the clients keys, and set http.authentication to required.")
     }
-    if http["certificate"]?.text ?? "" == "" || http["insecure"]?.bool == true {
+    if open.hasPlainClients {
       warning(.access, "it serves other hosts without TLS", "Set http.certificate and http.key.")
     }
   }
@@ -187,7 +182,7 @@ struct Diagnosis {
     }
     let cure = "Run `syncpay backup --incremental` every hour."
     let last = nodes.compactMap { $0["backup_last_success_timestamp_seconds"] }.max() ?? 0
-    let age = (nodes.map(Self.now).max() ?? 0) - last
+    let age = (nodes.map(\.now).max() ?? 0) - last
     if last == 0 {
       warning(.backups, "no backup was reported", cure)
     } else if age > 26 * 3600 {

@@ -1,0 +1,104 @@
+// The view of one account.
+
+import { trail } from "./accounts.js";
+import { holdButtons, pay, setState } from "./actions.js";
+import { Problem, accountPath, get, may } from "./api.js";
+import { lineChart } from "./chart.js";
+import { accountLink, address, badge, banner, button, card, columns, facts, field, filters, given, h, heading, input, money, note, operationLink, pager, table } from "./dom.js";
+import { count, grouped, minorUnits, moment } from "./format.js";
+
+/** @typedef {import("./types.js").Account} Account */
+/** @typedef {import("./types.js").Entry} Entry */
+
+/** @param {Entry[]} newestFirst */
+function balanceChart(newestFirst) {
+  const entries = [...newestFirst].reverse();
+  const sorted = [...entries].sort((a, b) => minorUnits(a.balance) < minorUnits(b.balance) ? -1 : 1);
+  const [least, most] = [sorted[0].balance, sorted[sorted.length - 1].balance];
+  const range = minorUnits(most) - minorUnits(least);
+  /** @type {[number, number][]} */
+  const points = entries.flatMap(({ balance }, place) => {
+    // Only the share of the height becomes a Number.
+    const height = range ? Number((minorUnits(balance) - minorUnits(least)) * 10000n / range) / 10000 : 0.5;
+    return [[place / entries.length, height], [(place + 1) / entries.length, height]];
+  });
+  return lineChart(`The balance was between ${least} and ${most}`, [{ name: "after each entry of this page", points }],
+    range ? [grouped(most), grouped(least)] : ["", grouped(most), ""], [moment(entries[0].time), moment(newestFirst[0].time)]);
+}
+
+/** @param {Account} found @param {string} at */
+async function balanceAt({ account, currency }, at) {
+  try {
+    const range = await get(accountPath(account), { currency, at });
+    const between = (/** @type {string} */ least, /** @type {string} */ most) => least === most
+      ? money(least, currency) : h("span", {}, money(least), " to ", money(most, currency));
+    return facts([
+      [`At ${moment(range.at)} UTC`, between(range.balance_least, range.balance_greatest)],
+      ["Entries on either side", range.astride_count > 0 && count(range.astride_count)],
+      [`With ${count(range.undatable_count)} entries of unproven time`, range.undatable_count > 0 &&
+        between(range.balance_least_with_undatable, range.balance_greatest_with_undatable)],
+    ]);
+  } catch (error) {
+    if (error instanceof Problem && [400, 422].includes(error.status)) return banner("bad", given(error.message));
+    throw error;
+  }
+}
+
+/** @param {Account} found */
+const terms = (found) => card("Limits and state", facts([
+  ["State", badge(found.state === "open" ? "good" : "warning", found.state)],
+  ["Floor", found.floor === null ? "by the cluster's rule" : found.floor === "unlimited" ? "none" : money(found.floor)],
+  ["Ceiling", found.ceiling === null ? "none" : money(found.ceiling)], ["Version", count(found.version)],
+  ...Object.entries(found.metadata).map(([key, value]) => /** @type {[string, Node]} */ ([key, given(value)])),
+]));
+
+/** @type {import("./types.js").View} */
+export async function account(query) {
+  const name = query.get("name") ?? "";
+  /** @type {?Account} */
+  const found = await get(accountPath(name), { currency: query.get("currency") }).catch((error) => {
+    const other = !query.has("currency") && error.body?.currencies?.[0];
+    if (!other) throw error;
+    location.replace(address("account", { name, currency: other }));
+    return null;
+  });
+  if (!found) return [];
+  const { currency } = found;
+  const [from, to, reference, at] = ["from", "to", "reference", "at"].map((key) => query.get(key));
+  /** @type {[{entries: Entry[], next_cursor: ?string}, {holds: import("./types.js").Hold[], next_cursor: ?string}, ?Node]} */
+  const [page, open, past] = await Promise.all([
+    get(`${accountPath(name)}/entries`, { currency, from, to, reference, order: "desc", limit: 50, cursor: query.get("cursor") }),
+    get("v1/holds", { account: name, currency, limit: 10, cursor: query.get("holds") }),
+    at ? balanceAt(found, at) : null,
+  ]);
+  const example = { placeholder: "2026-12-31T23:59:59Z" };
+  return [
+    trail(name),
+    heading("Account", name,
+      may("accounts", name) && button(found.state === "open" ? "Freeze…" : "Reopen…", () => setState(found)),
+      may("pay", name) && button("Pay from it…", () => pay(name, currency), true)),
+    facts([
+      ["Balance", money(found.balance, currency)], ["Available", money(found.available)],
+      ["Held for others", money(found.held_out)], ["Held for it", money(found.held_in)],
+      ["Received", money(found.received)], ["Sent", money(found.sent)],
+    ], "figures"),
+    columns(
+      page.entries.length > 0 && card("Balance", balanceChart(page.entries)), terms(found),
+      card("Balance at a time", filters("account", query, "Show", field("Time", input("at", at, example))),
+        past ?? note("Clocks have error bounds, so the answer may be a range."))),
+    (open.holds.length > 0 || query.has("holds")) && card("Open holds",
+      table(["Hold", "From", "To", "Expires (UTC)", ">Remaining", ">Actions"], open.holds.map((hold) => [
+        operationLink(hold.hold), accountLink(hold.sender, currency), accountLink(hold.receiver, currency),
+        hold.expires ? moment(hold.expires) : "–", money(hold.remaining), h("span", { class: "tools" }, ...holdButtons(hold)),
+      ])), pager("account", query, open.next_cursor, "holds")),
+    card("Entries",
+      filters("account", query, "Filter", field("From", input("from", from, example)),
+        field("Before", input("to", to, example)), field("Reference", input("reference", reference))),
+      page.entries.length === 0 ? note("There is no such entry on this page.")
+        : table([">No.", "Time (UTC)", "Operation", "Type", "With", "Reference", ">Amount", ">Balance"], page.entries.map((entry) => [
+          count(entry.number), h("time", {}, moment(entry.time)), operationLink(entry.transaction_id), entry.type,
+          accountLink(entry.other_account, currency), entry.reference && given(entry.reference), money(entry.amount), money(entry.balance),
+        ])),
+      pager("account", query, page.next_cursor)),
+  ];
+}

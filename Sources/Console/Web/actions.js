@@ -1,0 +1,133 @@
+// The operations that the user makes. Each has its id first, then a dry run, then a confirmation.
+
+import { Problem, accountPath, may, request } from "./api.js";
+import { address, banner, button, field, fill, form, given, h, input, note } from "./dom.js";
+import { grouped, shell } from "./format.js";
+import { cause, entryTable } from "./steps.js";
+
+/**
+ * @typedef {object} Action
+ * @property {string} title
+ * @property {HTMLElement[]} fields Their names are those of the request.
+ * @property {string} path
+ * @property {string} [method]
+ * @property {Record<string, string | number | undefined>} [fixed] Further fields of the request.
+ * @property {string[]} command The equal command of syncpay.
+ * @property {(fields: Record<string, string>) => string} [subject] The command's argument.
+ */
+
+/** The options of the commands that are not named like their fields. @type {Record<string, ?string>} */
+const options = { sender: "from", receiver: "to", transaction_id: "id", account: null, state: null };
+
+const newID = () => `console-${[...crypto.getRandomValues(new Uint8Array(12))]
+  .map((byte) => byte.toString(16).padStart(2, "0")).join("")}`;
+
+/** @param {Action} action @param {Record<string, string | number>} body */
+function commandLine({ command, subject }, body) {
+  const flags = Object.entries(body).flatMap(([name, value]) =>
+    options[name] === null ? [] : [`--${options[name] ?? name}=${value}`]);
+  const argument = subject?.(/** @type {Record<string, string>} */ (body));
+  const node = `--node=${new URL(".", location.href).href.slice(0, -1)}`;
+  return shell(["syncpay", ...command, ...flags, node, ...argument ? ["--", argument] : []]);
+}
+
+/** @param {Action} action */
+function ask(action) {
+  const id = newID();
+  const result = h("div", { class: "stack", "aria-live": "polite" });
+  const fields = h("fieldset", {}, ...action.fields);
+  const check = h("button", { class: "primary" }, "Check");
+  const tools = h("div", { class: "tools" }, button("Cancel", () => dialog.close()), check);
+  const dialog = h("dialog", { "aria-label": action.title, close: () => dialog.remove() },
+    h("h2", {}, given(action.title)), form(preview, fields, result, tools));
+  let round = 0;
+  // What is confirmed is always what was checked.
+  function forget() {
+    round++;
+    fill(result);
+    fill(tools, tools.firstChild, check);
+  }
+  fields.addEventListener("input", forget);
+
+  /** @param {object} body @param {boolean} isDry @returns {Promise<import("./types.js").Operation | Problem>} */
+  const send = (body, isDry) => request(action.path, { dry_run: isDry ? "true" : null }, { method: action.method ?? "POST", body })
+    .then(JSON.parse, (error) => error.body?.status === "rejected" ? error.body : error);
+
+  /** @param {Record<string, string>} typed */
+  async function preview(typed) {
+    const mine = ++round;
+    const pairs = Object.entries({ ...typed, ...action.fixed, transaction_id: id });
+    const body = Object.fromEntries(pairs.filter(([, value]) => (value ?? "") !== ""));
+    const answer = await send(body, true);
+    if (mine !== round) return;
+    if (answer instanceof Problem) return void fill(result, banner("bad", given(answer.message)));
+    if (answer.status !== "applied") return void fill(result, cause(answer), note("This was a dry run: nothing is logged."));
+    const moved = answer.amount ? `, with ${grouped(answer.amount)} ${answer.currency}` : "";
+    fill(result, banner("good", `It would be applied${moved}. Nothing is logged yet.`),
+      !!answer.entries?.length && entryTable(answer.entries), h("pre", {}, commandLine(action, body)));
+    const confirm = button("Confirm", () => make(body, confirm), true);
+    fill(tools, tools.firstChild, confirm);
+    confirm.focus();
+  }
+
+  /** @param {object} body @param {HTMLButtonElement} confirm */
+  async function make(body, confirm) {
+    // The id belongs to these fields from now on.
+    fields.disabled = confirm.disabled = true;
+    const answer = await send(body, false);
+    if (!(answer instanceof Problem)) {
+      dialog.close();
+      if (may("read:events")) location.hash = address("operation", { id });
+      else document.querySelector(".heading")?.after(answer.status === "applied" ? banner("good", `Applied as ${id}.`) : cause(answer));
+      return;
+    }
+    const isOpen = answer.status === 0 || answer.status >= 500;
+    result.firstChild?.replaceWith(banner(isOpen ? "warning" : "bad", given(`${answer.message}. `),
+      isOpen && `It may have been made. Send it again: with the id ${id} it takes effect once.`));
+    [confirm.textContent, confirm.disabled] = ["Send again", !isOpen];
+  }
+
+  document.body.append(dialog);
+  dialog.showModal();
+}
+
+/** @param {string} label @param {string} name @param {string} [value] */
+const required = (label, name, value) => field(label, input(name, value, { required: true }));
+/** @param {string} placeholder */
+const amount = (placeholder) => field("Amount", input("amount", "", { inputmode: "decimal", placeholder, required: !placeholder }));
+const reference = () => field("Reference", input("reference"));
+
+export const pay = (sender = "", currency = "USD") => ask({
+  title: "Pay", path: "v1/payments", command: ["pay"],
+  fields: [required("From", "sender", sender), required("To", "receiver"), amount(""), required("Currency", "currency", currency), reference()],
+});
+
+/** @param {string} prefix */
+export const open = (prefix) => ask({
+  title: "Open an account", path: "v1/accounts", command: ["accounts", "open"], subject: (fields) => fields.account,
+  fields: [required("Name", "account", prefix), required("Currency", "currency", "USD"),
+    field("Floor", input("floor", "0")), field("Ceiling", input("ceiling", "", { placeholder: "none" }))],
+});
+
+/** Freezes an open account, and opens any other. @param {import("./types.js").Account} account */
+export const setState = ({ account, currency, state }) => ask({
+  title: `${state === "open" ? "Freeze" : "Reopen"} ${account}`, method: "PATCH", path: accountPath(account), fields: [],
+  fixed: { currency, state: state === "open" ? "frozen" : "open" },
+  command: ["accounts", state === "open" ? "freeze" : "reopen"], subject: () => account,
+});
+
+/** @param {string} id @param {number} [member] */
+export const refund = (id, member) => ask({
+  title: `Refund ${id}`, path: `v1/payments/${encodeURIComponent(id)}/refund`, fixed: { member },
+  fields: [amount("all that remains"), reference()], command: ["refund"], subject: () => id,
+});
+
+/** Buttons that end a hold, if it is open and the user may. @param {import("./types.js").Hold} hold */
+export function holdButtons({ hold, member, state, sender, receiver, remaining }) {
+  if (state !== "open" || !(may("pay", sender) || may("capture", receiver))) return [];
+  const ending = (/** @type {string} */ title, /** @type {HTMLElement[]} */ fields) => button(`${title}…`, () => ask({
+    title: `${title} ${hold}`, path: `v1/holds/${encodeURIComponent(hold)}/${title.toLowerCase()}`, fixed: { member },
+    fields: fields.map((one) => /** @type {HTMLElement} */ (one.cloneNode(true))), command: [title.toLowerCase()], subject: () => hold,
+  }));
+  return [ending("Void", []), ending("Capture", [amount(remaining)])];
+}

@@ -1,0 +1,115 @@
+// Requests to the node that served the page, with the user's key.
+
+/** @typedef {Record<string, string | number | null | undefined>} Query */
+
+const keyName = "syncpay.key";
+const patienceMilliseconds = 12000;
+
+/** An answer with an error, or with the status 0 none at all. */
+export class Problem extends Error {
+  /** @param {number} status @param {{code?: string, error?: string}} body */
+  constructor(status, body) {
+    super(body.error ?? `The node answered ${status}`);
+    this.status = status;
+    this.body = body;
+  }
+}
+
+/** The user. Without authentication both are null. */
+export const identity = {
+  principal: /** @type {?string} */ (null),
+  rules: /** @type {?string[]} */ (null),
+};
+
+/** Keeps a key for this tab, or forgets it. @param {?string} key */
+export function setKey(key) {
+  if (key) sessionStorage.setItem(keyName, key);
+  else sessionStorage.removeItem(keyName);
+}
+
+export const hasKey = () => sessionStorage.getItem(keyName) !== null;
+
+/**
+ * Whether the user has a role: for this account, or without one for any. The node decides; this only
+ * hides what it would refuse.
+ * @param {string} role @param {string} [account]
+ */
+export function may(role, account) {
+  return identity.rules?.some((rule) => rule === role ||
+    (rule.startsWith(`${role}=`) && (account?.startsWith(rule.slice(role.length + 1)) ?? true))) ?? true;
+}
+
+/** The pairs that have a value. @param {Query} query */
+export function queryText(query) {
+  const pairs = Object.entries(query).filter(([, value]) => (value ?? "") !== "");
+  const text = pairs.map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join("&");
+  return text && `?${text}`;
+}
+
+/**
+ * The path of an account. A browser would resolve the names "." and "..", and the node ignores a
+ * space at the end.
+ * @param {string} name
+ */
+export const accountPath = (name) => `v1/accounts/${encodeURIComponent(name.replace(/^\.\.?$/, "$& "))}`;
+
+/**
+ * @param {string} path @param {Query} query
+ * @param {{method?: string, body?: object, signal?: AbortSignal}} options
+ * @returns {Promise<string>}
+ */
+export async function request(path, query = {}, { method = "GET", body, signal } = {}) {
+  const key = sessionStorage.getItem(keyName);
+  const headers = new Headers(body && { "Content-Type": "application/json" });
+  if (key) headers.set("Authorization", `Bearer ${key}`);
+  const limit = new AbortController();
+  const end = () => limit.abort();
+  const timer = setTimeout(end, patienceMilliseconds);
+  signal?.addEventListener("abort", end);
+  let answer, text;
+  try {
+    const options = { method, headers, body: JSON.stringify(body), signal: limit.signal };
+    answer = await fetch(path + queryText(query), { ...options, cache: "no-store" });
+    text = await answer.text();
+  } catch (error) {
+    throw new Problem(0, { error: "The node does not answer" });
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", end);
+  }
+  if (answer.ok) return text;
+  const isJSON = answer.headers.get("Content-Type") === "application/json";
+  throw new Problem(answer.status, isJSON ? JSON.parse(text) : {});
+}
+
+/** @param {string} path @param {Query} query @param {AbortSignal} [signal] @returns {Promise<any>} */
+export const get = async (path, query = {}, signal) => JSON.parse(await request(path, query, { signal }));
+
+/**
+ * Null instead of what does not exist, or what the user may not see.
+ * @template T @param {Promise<T>} answer @returns {Promise<?T>}
+ */
+export const optional = (answer) => answer.catch((error) => {
+  if (error instanceof Problem && [400, 403, 404].includes(error.status)) return null;
+  throw error;
+});
+
+/** @returns {Promise<import("./types.js").Health>} */
+export const health = () => get("health").catch((error) => {
+  if (error instanceof Problem && "node_id" in error.body) return error.body;
+  throw error;
+});
+
+/**
+ * Repeats some work with a pause, until the signal. A node's failure does not end it.
+ * @param {number} milliseconds @param {AbortSignal} signal @param {() => Promise<void>} work
+ */
+export async function repeat(milliseconds, signal, work) {
+  for (;;) {
+    await new Promise((resolve) => setTimeout(resolve, milliseconds));
+    if (signal.aborted) return;
+    await work().catch((error) => {
+      if (!(error instanceof Problem)) throw error;
+    });
+  }
+}

@@ -1,0 +1,109 @@
+// The frame around the views: the address, the user, and whether the node answers.
+
+import { account } from "./account.js";
+import { accounts } from "./accounts.js";
+import { Problem, get, hasKey, health, identity, repeat, setKey } from "./api.js";
+import { address, banner, button, card, field, fill, form, given, h, heading, input, note, refresh, values } from "./dom.js";
+import { feed } from "./feed.js";
+import { operation } from "./operation.js";
+import { overview } from "./overview.js";
+import { receipt } from "./receipt.js";
+import { search } from "./search.js";
+import { settings } from "./settings.js";
+
+/** @type {Map<string, import("./types.js").View>} */
+const views = new Map(Object.entries({ "": overview, accounts, account, operation, feed, receipt, settings, search }));
+const part = (/** @type {string} */ selector) => /** @type {HTMLElement} */ (document.querySelector(selector));
+
+let shown = new AbortController();
+/** Whether the view could not be made, for a reason that may pass. */
+let isBroken = false;
+/** @type {import("./types.js").Member[]} */
+let others = [];
+
+/** @param {string} reason */
+const keyForm = (reason) => [heading("", "Sign in"), h("div", { class: "narrow" }, card("Your key",
+  hasKey() && banner("bad", reason),
+  form(({ key }) => {
+    setKey(key.trim());
+    refresh();
+  }, field("API key or token", input("key", "", { type: "password", required: true, pattern: " *[!-~]+ *" })),
+  h("button", { class: "primary" }, "Sign in")),
+  note("The key stays in this tab, and goes only to this node. The console can do what the key can, and no more.")))];
+
+async function identify() {
+  Object.assign(identity, { principal: null, rules: null }, await get("v1/identity"));
+  get("v1/members").then((/** @type {import("./types.js").Members} */ cluster) => {
+    others = cluster.members.filter((member) => member.name !== cluster.node_id && member.client);
+  }, () => {});
+}
+
+async function show() {
+  shown.abort();
+  const { signal } = shown = new AbortController();
+  const [, name = "", query = ""] = /^#\/(\w*)\??(.*)/.exec(location.hash) ?? [];
+  const main = part("main");
+  main.setAttribute("aria-busy", "true");
+  let contents;
+  let status = 200;
+  try {
+    // Without a leader the node knows no rights, but its health still shows.
+    await identify().catch((error) => { if (error.status !== 503 || name !== "") throw error; });
+    contents = await views.get(name)?.(new URLSearchParams(query), signal) ?? [heading("", "There is no such page")];
+  } catch (error) {
+    if (!(error instanceof Problem)) throw error;
+    status = error.status;
+    const isStranger = [401, 429].includes(status) || error.body.code === "certificate_required";
+    if (isStranger) identity.principal = null;
+    const title = status === 404 ? "Not found" : status === 403 ? "Not allowed" : "This cannot be shown";
+    contents = isStranger ? keyForm(error.message) : [heading("", title), banner("bad", given(error.message))];
+  }
+  if (signal.aborted) return;
+  isBroken = status === 0 || status >= 500;
+  const hadContents = main.querySelector("h1") !== null;
+  fill(main, ...contents).removeAttribute("aria-busy");
+  document.title = `${part("h1").textContent} · syncpay`;
+  if (hadContents) part("h1").focus();
+  for (const link of document.querySelectorAll("nav a")) {
+    const isHere = [address(name), address(`${name}s`)].includes(link.getAttribute("href") ?? "");
+    link.setAttribute("aria-current", isHere ? "page" : "false");
+  }
+  fill(part("#user"), identity.principal && given(identity.principal), hasKey() && button("Sign out", () => {
+    setKey(null);
+    refresh();
+  }));
+}
+
+let heard = new Date();
+
+/** Marks the page while the node is silent, and makes it again afterwards. */
+async function watch() {
+  const answer = await health().catch(() => null);
+  const wasSilent = document.body.classList.contains("stale");
+  document.body.classList.toggle("stale", !answer);
+  if (answer) {
+    heard = new Date();
+    fill(part("#silence"));
+    if (wasSilent || (isBroken && !answer.payments_refused)) await show();
+  } else if (!wasSilent) {
+    const links = others.flatMap(({ name, client }) => {
+      const origin = /^https?:\/\//.test(client ?? "") ? client : `http://${client}`;
+      return [" ", h("a", { href: `${origin}/console${location.hash}` }, `Try ${name}.`)];
+    });
+    fill(part("#silence"), banner("bad", h("strong", {}, "This node does not answer."),
+      ` What you see is stale, from ${heard.toISOString().slice(11, 19)} UTC. The page recovers by itself.`, ...links));
+  }
+}
+
+part("#search").addEventListener("submit", (event) => {
+  event.preventDefault();
+  location.hash = address("search", { q: values(/** @type {HTMLFormElement} */ (event.target)).q.trim() });
+});
+addEventListener("keydown", (event) => {
+  if (event.key !== "/" || document.activeElement?.matches("input, textarea, select")) return;
+  event.preventDefault();
+  part("#search input").focus();
+});
+addEventListener("hashchange", show);
+show();
+repeat(1000, new AbortController().signal, watch);

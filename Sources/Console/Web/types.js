@@ -1,0 +1,35 @@
+// The answers of the API, as far as the console reads them. Amounts and nanoseconds are strings.
+
+/**
+ * @typedef {{currency: string, balance: string, available: string, received: string, sent: string,
+ *   held_in: string, held_out: string}} Sums
+ * @typedef {Sums & {accounts: number}} Total
+ * @typedef {{name: string, is_account: boolean, totals: Total[]}} Branch
+ * @typedef {Sums & {account: string, floor: ?string, ceiling: ?string, state: string,
+ *   version: number, entry_count: number, metadata: Record<string, string>}} Account
+ * @typedef {Sums & {account: string, number: number, transaction_id: string, type: string,
+ *   member?: number, other_account: string, amount: string, reference?: string, time: string}} Entry
+ * @typedef {{hold: string, member?: number, state: string, sender: string, receiver: string,
+ *   currency: string, amount: string, captured: string, remaining: string, expires: ?string}} Hold
+ * @typedef {{corrected: string, bound: string, node: string, status: string, reference: string}} Stamp
+ * @typedef {{type: string, sender?: string, receiver?: string, account?: string, amount?: string,
+ *   currency?: string, reference?: string, metadata?: Record<string, string>, hold?: string,
+ *   payment?: string, member?: number, state?: string, floor?: ?string, ceiling?: ?string}} Step
+ * @typedef {Step & {transaction_id: string, status: string, code: string, error?: string,
+ *   duplicate: boolean, principal?: string, event: {sequence: number, stamp: Stamp},
+ *   entries?: Entry[], operations?: Step[], refunded?: string,
+ *   refunded_members?: {member: number, refunded: string}[]}} Operation
+ * @typedef {{events: Operation[], next: number}} EventPage
+ * @typedef {{name: string, role: string, health: string, client: ?string, lag_batches: ?number}} Member
+ * @typedef {{node_id: string, cluster: string, leader: ?string, term: number, members: Member[]}} Members
+ * @typedef {{node_id: string, payments_refused: ?{reason: string}}} Health
+ * @typedef {{node_id: string,
+ *   clock: {status: string, reference: string, correction: number, bound: number},
+ *   peer_health: Record<string, {healthy: boolean, clock_offset: ?number, clock_offset_bound: ?number}>
+ * }} Status
+ * @typedef {{level: string, node: ?string, finding: string, cure: string}} Finding
+ * @typedef {(query: URLSearchParams, signal: AbortSignal) => Promise<import("./dom.js").Child[]>} View
+ *   Makes the contents of the page. What it updates later stops at the signal.
+ */
+
+export {};
