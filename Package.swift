@@ -98,7 +98,7 @@ let package = Package(
     library("PlainText", ["CHost", "JSONText"]),
     library("Diagnosis", ["JSONText"]),
     .plugin(name: "ConsolePlugin", capability: .buildTool(), path: "Sources/ConsolePlugin"),
-    .target(name: "Console", exclude: ["Web"], swiftSettings: house, plugins: ["ConsolePlugin"]),
+    .target(name: "Console", exclude: ["Web", "eslintrc.json", "tsconfig.json"], swiftSettings: house, plugins: ["ConsolePlugin"]),
     library("ClockSync", ["Bytes", "HybridTime"]),
     library("Raft", ["Bytes"]),
     library("Telemetry"),

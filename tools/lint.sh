@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the linters: swift format, ruff, mypy --strict outside Tests, and shellcheck. The last three
-# skip the files in .ci/unlinted. Installs ruff and mypy into .build/lint, and shellcheck with apt.
+# Runs the linters: swift format; tsc and eslint for the console; ruff, mypy --strict outside Tests, and
+# shellcheck. The last three skip the files in .ci/unlinted. Installs what is missing.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
@@ -18,6 +18,8 @@ mapfile -t shell < <(checked sh)
 mapfile -t python < <(checked py)
 mapfile -t typed < <(checked py | grep -v '^Tests/')
 command -v shellcheck >/dev/null || install_packages shellcheck || fail "missing: shellcheck"
+type tsc eslint >/dev/null 2>&1 || install_packages node-typescript eslint ||
+  fail "missing: node-typescript, eslint"
 python_environment "$environment" "${python_tools[@]}"
 
 status=0
@@ -30,6 +32,10 @@ if [ ${#typed[@]} -gt 0 ]; then
   "$environment/bin/mypy" --strict --follow-imports silent --cache-dir "$environment/cache" \
     "${typed[@]}" || status=1
 fi
+tsc -p Sources/Console || status=1
+# Debian's eslint needs the path if node is not Debian's.
+NODE_PATH=/usr/share/nodejs eslint --format unix --no-eslintrc -c Sources/Console/eslintrc.json \
+  Sources/Console/Web || status=1
 swift format lint --strict --parallel -r Sources Tests Package.swift || status=1
 [ "$status" -ne 0 ] || say "The linters found nothing."
 exit "$status"

@@ -54,7 +54,7 @@ class Cluster:
         self.urls = [f"{scheme}://127.0.0.1:{port}" for port in self.ports[:count]]
         self.processes = {}
 
-    def start(self, n):
+    def start(self, n, program="syncpayd", *flags):
         peers = ",".join(f"{m + 1}=127.0.0.1:{p}" for m, p in enumerate(self.ports[self.count :]))
         settings = [
             f"node.id={n + 1}", f"node.data_directory={self.directory}/node{n}",
@@ -62,7 +62,7 @@ class Cluster:
             *self.settings,
         ]  # fmt: skip
         with open(f"{self.directory}/node{n}.log", "a") as log:
-            command = [f"{BIN}/syncpayd", *(f"--set={setting}" for setting in settings)]
+            command = [f"{BIN}/{program}", *flags, *(f"--set={setting}" for setting in settings)]
             self.processes[n] = subprocess.Popen(command, stdout=log, stderr=log, env={})
 
     def kill(self, n):

@@ -5,7 +5,10 @@ import { get, may } from "./api.js";
 import { accountLink, address, button, card, facts, field, filters, given, h, heading, input, link, money, note, pager, table } from "./dom.js";
 import { count } from "./format.js";
 
-/** Links to the levels above a name. @param {string} name */
+/**
+ * Links to the levels above a name.
+ * @param {string} name
+ */
 export function trail(name) {
   const parts = name.match(/[^/]*\//g) ?? [];
   return h("p", { class: "trail" }, link("accounts", {}, "All accounts"), ...parts.flatMap((part, place) =>

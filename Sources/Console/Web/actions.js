@@ -16,7 +16,10 @@ import { cause, entryTable } from "./steps.js";
  * @property {(fields: Record<string, string>) => string} [subject] The command's argument.
  */
 
-/** The options of the commands that are not named like their fields. @type {Record<string, ?string>} */
+/**
+ * The options of the commands that are not named like their fields.
+ * @type {Record<string, ?string>}
+ */
 const options = { sender: "from", receiver: "to", transaction_id: "id", account: null, state: null };
 
 const newID = () => `console-${[...crypto.getRandomValues(new Uint8Array(12))]
@@ -38,6 +41,7 @@ function ask(action) {
   const fields = h("fieldset", {}, ...action.fields);
   const check = h("button", { class: "primary" }, "Check");
   const tools = h("div", { class: "tools" }, button("Cancel", () => dialog.close()), check);
+  /** @type {HTMLDialogElement} */
   const dialog = h("dialog", { "aria-label": action.title, close: () => dialog.remove() },
     h("h2", {}, given(action.title)), form(preview, fields, result, tools));
   let round = 0;
@@ -109,7 +113,10 @@ export const open = (prefix) => ask({
     field("Floor", input("floor", "0")), field("Ceiling", input("ceiling", "", { placeholder: "none" }))],
 });
 
-/** Freezes an open account, and opens any other. @param {import("./types.js").Account} account */
+/**
+ * Freezes an open account, and opens any other.
+ * @param {import("./types.js").Account} account
+ */
 export const setState = ({ account, currency, state }) => ask({
   title: `${state === "open" ? "Freeze" : "Reopen"} ${account}`, method: "PATCH", path: accountPath(account), fields: [],
   fixed: { currency, state: state === "open" ? "frozen" : "open" },
@@ -122,7 +129,10 @@ export const refund = (id, member) => ask({
   fields: [amount("all that remains"), reference()], command: ["refund"], subject: () => id,
 });
 
-/** Buttons that end a hold, if it is open and the user may. @param {import("./types.js").Hold} hold */
+/**
+ * Buttons that end a hold, if it is open and the user may.
+ * @param {import("./types.js").Hold} hold
+ */
 export function holdButtons({ hold, member, state, sender, receiver, remaining }) {
   if (state !== "open" || !(may("pay", sender) || may("capture", receiver))) return [];
   const ending = (/** @type {string} */ title, /** @type {HTMLElement[]} */ fields) => button(`${title}…`, () => ask({

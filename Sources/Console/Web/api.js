@@ -21,7 +21,10 @@ export const identity = {
   rules: /** @type {?string[]} */ (null),
 };
 
-/** Keeps a key for this tab, or forgets it. @param {?string} key */
+/**
+ * Keeps a key for this tab, or forgets it.
+ * @param {?string} key
+ */
 export function setKey(key) {
   if (key) sessionStorage.setItem(keyName, key);
   else sessionStorage.removeItem(keyName);
@@ -39,7 +42,10 @@ export function may(role, account) {
     (rule.startsWith(`${role}=`) && (account?.startsWith(rule.slice(role.length + 1)) ?? true))) ?? true;
 }
 
-/** The pairs that have a value. @param {Query} query */
+/**
+ * The pairs that have a value.
+ * @param {Query} query
+ */
 export function queryText(query) {
   const pairs = Object.entries(query).filter(([, value]) => (value ?? "") !== "");
   const text = pairs.map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join("&");

@@ -12,8 +12,10 @@ export function fill(parent, ...children) {
   return parent;
 }
 
-/** Sets attributes; a function listens to the event of its name. @template {Element} E
- * @param {E} element @param {Attributes} attributes */
+/**
+ * Sets attributes; a function listens to the event of its name.
+ * @template {Element} E @param {E} element @param {Attributes} attributes
+ */
 export function dressed(element, attributes) {
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === "function") element.addEventListener(name, value);
@@ -27,10 +29,16 @@ export function dressed(element, attributes) {
 export const h = (tag, attributes = {}, ...children) =>
   fill(dressed(document.createElement(tag), attributes), ...children);
 
-/** The address of a view. @param {string} view @param {import("./api.js").Query} query */
+/**
+ * The address of a view.
+ * @param {string} view @param {import("./api.js").Query} query
+ */
 export const address = (view, query = {}) => `#/${view}${queryText(query)}`;
 
-/** A user's text, which cannot change the direction of the text around it. @param {string} [text] */
+/**
+ * A user's text, which cannot change the direction of the text around it.
+ * @param {string} [text]
+ */
 export const given = (text) => h("bdi", {}, text);
 
 /** @param {string} view @param {import("./api.js").Query} query @param {string} text */
@@ -69,7 +77,10 @@ export const banner = (tone, ...children) =>
 /** @param {{status: string, code: string}} operation */
 export const outcome = ({ status, code }) => badge(status === "applied" ? "good" : "bad", words(code));
 
-/** The head of a page. @param {string} kind @param {string} title @param {...Child} tools */
+/**
+ * The head of a page.
+ * @param {string} kind @param {string} title @param {...Child} tools
+ */
 export const heading = (kind, title, ...tools) => h("div", { class: "heading" },
   h("h1", { tabindex: -1 }, kind && h("small", {}, `${kind} `), given(title)),
   h("div", { class: "tools" }, ...tools));
@@ -80,7 +91,10 @@ export const card = (title, ...children) => h("section", { class: "card" }, h("h
 /** @param {...Child} cards */
 export const columns = (...cards) => h("div", { class: "columns" }, ...cards);
 
-/** Names with their values. Those without a value are left out. @param {[string, Child][]} pairs */
+/**
+ * Names with their values. Those without a value are left out.
+ * @param {[string, Child][]} pairs
+ */
 export const facts = (pairs, kind = "facts") => h("dl", { class: kind },
   ...pairs.map(([name, value]) => value && h("div", {}, h("dt", {}, given(name)), h("dd", {}, value))));
 
@@ -122,11 +136,16 @@ export function form(submit, ...children) {
   return made;
 }
 
-/** The query with some values changed. @param {URLSearchParams} query @param {import("./api.js").Query} changes */
+/**
+ * The query with some values changed.
+ * @param {URLSearchParams} query @param {import("./api.js").Query} changes
+ */
 export const changed = (query, changes) => ({ ...Object.fromEntries(query), ...changes });
 
-/** A form that puts its values into the address.
- * @param {string} view @param {URLSearchParams} query @param {string} verb @param {...Child} fields */
+/**
+ * A form that puts its values into the address.
+ * @param {string} view @param {URLSearchParams} query @param {string} verb @param {...Child} fields
+ */
 export const filters = (view, query, verb, ...fields) => dressed(form(
   (found) => { location.hash = address(view, changed(query, { ...found, cursor: null })); },
   ...fields, h("button", {}, verb)), { class: "filters" });
@@ -136,7 +155,10 @@ export const pager = (view, query, next, name = "cursor") => (next || query.has(
   query.has(name) && link(view, changed(query, { [name]: null }), "← First page"),
   next && link(view, changed(query, { [name]: next }), "Next page →"));
 
-/** Lets the user save a text. @param {string} name @param {string} text */
+/**
+ * Lets the user save a text.
+ * @param {string} name @param {string} text
+ */
 export function save(name, text) {
   const href = URL.createObjectURL(new Blob([text], { type: "application/octet-stream" }));
   h("a", { href, download: name }).click();

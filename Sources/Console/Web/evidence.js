@@ -41,7 +41,10 @@ async function sha256(...parts) {
   return new Uint8Array(await crypto.subtle.digest("SHA-256", Uint8Array.from(parts.flatMap((part) => [...part]))));
 }
 
-/** A text as it was signed, before mail or an editor changed its line ends. @param {string} text */
+/**
+ * A text as it was signed, before mail or an editor changed its line ends.
+ * @param {string} text
+ */
 const restored = (text) => `${text.replace(/\r*\n|\r/g, "\n").trim()}\n`;
 
 /** @param {string} name @param {number} kind @param {Uint8Array} key @returns {Promise<Key>} */
@@ -83,7 +86,10 @@ async function readPolicy(text) {
   return { logs, quorum };
 }
 
-/** The beginning of a valid policy's SHA-256, to compare it with other copies. @param {string} text */
+/**
+ * The beginning of a valid policy's SHA-256, to compare it with other copies.
+ * @param {string} text
+ */
 export async function fingerprint(text) {
   await readPolicy(text);
   return hex(await sha256(utf8(restored(text)))).slice(0, 16);
@@ -108,8 +114,10 @@ function readCheckpoint(note) {
   };
 }
 
-/** Whether a key has signed. A false signature with its id is an error.
- * @param {Key} key @param {Checkpoint} checkpoint */
+/**
+ * Whether a key has signed. A false signature with its id is an error.
+ * @param {Key} key @param {Checkpoint} checkpoint
+ */
 async function hasSigned({ name, id, kind, key }, { text, signatures }) {
   const bytes = signatures.find((one) => one.name === name && hex(one.bytes.slice(0, 4)) === id)?.bytes.slice(4);
   if (!bytes || ![1, 4].includes(kind)) return false;
@@ -121,7 +129,10 @@ async function hasSigned({ name, id, kind, key }, { text, signatures }) {
   return true;
 }
 
-/** The witnesses that signed, if they are enough. @param {Checkpoint} checkpoint @param {Policy} policy */
+/**
+ * The witnesses that signed, if they are enough.
+ * @param {Checkpoint} checkpoint @param {Policy} policy
+ */
 async function signers(checkpoint, { logs, quorum }) {
   const own = logs.filter(({ name }) => name === checkpoint.origin);
   demand((await Promise.all(own.map((key) => hasSigned(key, checkpoint)))).includes(true), "no log of the policy has signed it");
@@ -314,7 +325,10 @@ export async function verifyReceipt(receipt, policy, succession = "") {
   return { record: readRecord(record), event: index + 1n, checkpoint, signers: names };
 }
 
-/** What is proven, as names with values. @param {Proven} proven @returns {[string, string][]} */
+/**
+ * What is proven, as names with values.
+ * @param {Proven} proven @returns {[string, string][]}
+ */
 export const describe = ({ record, event, checkpoint, signers }) => [
   ["Id", record.id], ["Type", record.type], ...record.facts,
   ["Event", `${event} of ${checkpoint.size}`], ["Signed by", signers.join(", ") || checkpoint.origin],

@@ -1,21 +1,33 @@
 // Amounts, times and sizes as text. An amount is never a Number.
 
-/** An amount with its thousands apart. @param {string} amount */
+/**
+ * An amount with its thousands apart.
+ * @param {string} amount
+ */
 export function grouped(amount) {
   const [whole, ...decimals] = amount.split(".");
   return [whole.replace(/\B(?=(\d{3})+$)/g, ","), ...decimals].join(".").replace("-", "−");
 }
 
-/** An amount of the API in minor units. @param {string} amount */
+/**
+ * An amount of the API in minor units.
+ * @param {string} amount
+ */
 export const minorUnits = (amount) => BigInt(amount.replace(".", ""));
 
 /** @param {number} number */
 export const count = (number) => number.toLocaleString("en");
 
-/** A time of the API to the second. @param {string} text */
+/**
+ * A time of the API to the second.
+ * @param {string} text
+ */
 export const moment = (text) => text.slice(0, 19).replace("T", " ");
 
-/** Nanoseconds since 1970, to the microsecond. @param {bigint} nanoseconds */
+/**
+ * Nanoseconds since 1970, to the microsecond.
+ * @param {bigint} nanoseconds
+ */
 export function exactTime(nanoseconds) {
   const second = moment(new Date(Number(nanoseconds / 1000000n)).toISOString());
   return `${second}.${String(nanoseconds / 1000n % 1000000n).padStart(6, "0")}`;
@@ -35,12 +47,18 @@ export const duration = (seconds) => seconds === 0 ? "0"
 /** @param {number} bytes */
 export const size = (bytes) => scaled(bytes, [[1e12, "TB"], [1e9, "GB"], [1e6, "MB"], [1e3, "kB"]]);
 
-/** A name of the API as words. @param {string} name */
+/**
+ * A name of the API as words.
+ * @param {string} name
+ */
 export const words = (name) => name.replace(/_/g, " ");
 
 /** @param {string} text */
 export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** A command for a POSIX shell. @param {string[]} parts */
+/**
+ * A command for a POSIX shell.
+ * @param {string[]} parts
+ */
 export const shell = (parts) => parts
   .map((part) => /^[\w@%+=:,./-]+$/.test(part) ? part : `'${part.replace(/'/g, "'\\''")}'`).join(" ");

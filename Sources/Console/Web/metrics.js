@@ -12,22 +12,28 @@ export class Metrics {
 
   static async read() { return new Metrics(await request("metrics")); }
 
-  /** The sum of the samples whose labels match; undefined if there is none.
-   * @param {string} name @param {RegExp} labels */
+  /**
+   * The sum of the samples whose labels match; undefined if there is none.
+   * @param {string} name @param {RegExp} labels
+   */
   sum(name, labels = /(?:)/) {
     const found = this.samples.filter((sample) => sample.name === name && labels.test(sample.labels));
     return found.length ? found.reduce((sum, sample) => sum + sample.value, 0) : undefined;
   }
 
-  /** A counter's growth a second; null after a restart.
-   * @param {Metrics} earlier @param {string} name @param {RegExp} [labels] */
+  /**
+   * A counter's growth a second; null after a restart.
+   * @param {Metrics} earlier @param {string} name @param {RegExp} [labels]
+   */
   rate(earlier, name, labels) {
     const growth = (this.sum(name, labels) ?? 0) - (earlier.sum(name, labels) ?? 0);
     return growth < 0 ? null : growth * 1000 / (this.milliseconds - earlier.milliseconds);
   }
 
-  /** A quantile of what a histogram has counted meanwhile; null if that is nothing.
-   * @param {Metrics} earlier @param {string} name @param {number} share */
+  /**
+   * A quantile of what a histogram has counted meanwhile; null if that is nothing.
+   * @param {Metrics} earlier @param {string} name @param {number} share
+   */
   quantile(earlier, name, share) {
     /** @type {Map<number, number>} */
     const counts = new Map();

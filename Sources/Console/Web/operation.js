@@ -27,10 +27,8 @@ function time({ corrected, bound, node, status, reference }) {
 async function relatives(original, signal) {
   const id = original.transaction_id;
   const place = h("div");
-  /** @type {Operation[]} */
-  const found = [];
-  let after = original.event.sequence;
-  async function search() {
+  /** @param {number} after @param {Operation[]} found */
+  async function search(after, found) {
     let isAtEnd = false;
     for (let pages = 0; pages < 5 && !isAtEnd; pages++) {
       const type = "capture,void,expiry,refund,group";
@@ -43,9 +41,9 @@ async function relatives(original, signal) {
     fill(place, found.length > 0 && table(["Operation", "Type", "Outcome", ">Amount"], found.map((event) => {
       const step = event.operations?.find((member) => (member.hold ?? member.payment) === id) ?? event;
       return [operationLink(event.transaction_id), step.type, outcome(event), step.amount && money(step.amount, step.currency)];
-    })), !isAtEnd && h("p", { class: "pager" }, button(`Search beyond event ${count(after)}`, search)));
+    })), !isAtEnd && h("p", { class: "pager" }, button(`Search beyond event ${count(after)}`, () => search(after, [...found]))));
   }
-  await search();
+  await search(original.event.sequence, []);
   return place;
 }
 

@@ -9,7 +9,10 @@ import { Metrics } from "./metrics.js";
 
 /** @typedef {import("./types.js").Members} Members */
 
-/** The samples of the last minute. They outlive the view. @type {Metrics[]} */
+/**
+ * The samples of the last minute. They outlive the view.
+ * @type {Metrics[]}
+ */
 let history = [];
 const sampleCount = 61;
 

@@ -21,8 +21,10 @@ async function verdict(text, id) {
   }
 }
 
-/** The receipt of an operation. It comes later, when a checkpoint covers it.
- * @param {string} id @param {AbortSignal} signal */
+/**
+ * The receipt of an operation. It comes later, when a checkpoint covers it.
+ * @param {string} id @param {AbortSignal} signal
+ */
 export function receiptCard(id, signal) {
   const place = h("div", { class: "stack" }, note("Waiting for a signed checkpoint…"));
   request(`v1/payments/${encodeURIComponent(id)}/receipt`, {}, { signal }).then(
@@ -31,7 +33,10 @@ export function receiptCard(id, signal) {
   return card("Receipt", place);
 }
 
-/** A text that is typed, or read from a file. @param {string} label @param {string} name */
+/**
+ * A text that is typed, or read from a file.
+ * @param {string} label @param {string} name
+ */
 function textOrFile(label, name) {
   const area = h("textarea", { name, rows: 7, required: true, spellcheck: "false" });
   const file = h("input", { type: "file", change: async () => { area.value = await file.files?.[0]?.text() ?? ""; } });

@@ -20,7 +20,7 @@ class Lab:
         self.names.write_text("127.0.0.1 localhost\n")
         self.names.chmod(0o644)
         self.hub = self.hold(["--mount"], f"mount --bind {self.names} /etc/hosts").pid
-        self.outside = ["nsenter", f"-t{self.hub}", "-n", "-m", f"--wd={directory}"]
+        self.outside = ["nsenter", f"-t{self.hub}", "-n", "-m", "env", "-C", directory]
         self.sh("ip link add hub up type bridge; ip address add 198.18.0.254/24 dev hub")
 
     def hold(self, options, setup=":"):

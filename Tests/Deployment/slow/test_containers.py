@@ -117,7 +117,9 @@ def test_the_chart_forms_a_cluster_with_the_longest_names(lab, image, tmp_path):
     lab.sh("\n".join([*lines, "admin access set shop pay", "admin keys create shop > shop.key"]))
     pay = f"syncpay pay --from a --to b --amount 12.34 --node https://{pods[2]}.{domain}:5001"
     lab.sh(f"{pay} --ca pki/client-ca.crt", status=1)
-    lab.sh(f"SYNCPAY_API_KEY=$(cat shop.key) {pay} --ca pki/client-ca.crt")
+    # That node learns of the key with the next heartbeat.
+    keyed = f"SYNCPAY_API_KEY=$(cat shop.key) {pay} --ca pki/client-ca.crt"
+    eventually(lambda: lab.succeeds(*lab.outside, "sh", "-c", keyed))
 
     job = by_kind["CronJob"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"][0]
     lab.add(f"job.{domain}")

@@ -1,0 +1,73 @@
+"""The overview and the feed, while the cluster changes."""
+
+import re
+import signal
+
+from acts import card, click, pay, post, syncpay, visit
+from playwright.sync_api import expect
+
+
+def test_a_payment_appears_and_the_feed_pauses_and_filters(start, page):
+    url = start(1).urls[0]
+    visit(page, url, "feed")
+    rows = page.locator("tbody tr")
+    pay(url, "first", amount="1234.5")
+    expect(rows).to_have_text([re.compile("first.*bank → ann1,234.50 USD✓applied")])
+    click(page, "Pause")
+    pay(url, "second", receiver="shop/1")
+    page.reload()
+    expect(rows).to_have_count(1)
+    click(page, "Go on")
+    post(url, "/v1/holds", "third", sender="ann", receiver="shop/1", amount=1)
+    expect(rows).to_have_count(3)
+    page.get_by_label("Accounts that begin with").fill("shop/")
+    page.get_by_label("Type").select_option("hold")
+    click(page, "Filter")
+    expect(rows).to_have_text([re.compile("third")])
+    assert page.url.endswith("#/feed?prefix=shop%2F&type=hold")
+
+
+def test_the_overview_follows_payments_a_killed_leader_and_a_shifted_clock(start, page):
+    cluster = start(3, "health.suspect_milliseconds=500", "health.down_milliseconds=1000")
+    leader = int(re.search(r"node(\d)", syncpay(cluster.urls[0], "leader", "show"))[1]) - 1
+    url, name = cluster.urls[leader - 1], f"node{leader + 1}"
+    syncpay(url, "policy", "set", "clock.tolerance_us", "50000")
+    page.goto(url)
+    expect(page.get_by_role("status")).to_contain_text(f"All 3 nodes are up, and {name} leads")
+    expect(card(page, "To mend")).to_contain_text("No backup was reported")
+    expect(card(page, "Newest checkpoint")).to_contain_text(re.compile(r"node\d, node\d"))
+    pay(url, "first")
+    expect(card(page, "Operations a second").locator(".heights")).to_have_text(re.compile("^[12]"))
+    expect(card(page, "Time to the answer").locator(".chart > svg .line0")).to_have_attribute(
+        "d", re.compile("^M")
+    )
+
+    cluster.kill(leader)
+    expect(page.get_by_role("status")).to_contain_text(f"leads, but there is no answer from {name}")
+    expect(card(page, "Members").locator("tr", has_text=name)).to_contain_text("down")
+    expect(card(page, "To mend")).to_contain_text(f"{name}: it does not answer")
+    cluster.start(leader, "syncpayd-wrong-clock", "--clock-offset=300")
+    expect(card(page, "Clocks")).to_contain_text(re.compile(name + r"(29|30)\d\sms ± \S+\s\S+off"))
+    cluster.kill(leader)
+    cluster.kill((leader + 1) % 3)
+    expect(page.get_by_role("status")).to_contain_text("takes no payments")
+
+
+def test_a_dead_node_is_said_marked_and_recovered_from(start, page):
+    cluster = start()
+    pay(cluster.urls[0], "first")
+    visit(page, cluster.urls[0], "account", name="ann")
+    cluster.kill(0)
+    expect(page.get_by_role("alert")).to_contain_text("This node does not answer")
+    expect(page.get_by_role("link", name="Try node2")).to_have_attribute(
+        "href", re.compile(f"^{cluster.urls[1]}/console#/account")
+    )
+    mark = "getComputedStyle(document.querySelector('h2'), '::after').content"
+    assert "stale" in page.evaluate(mark)
+    syncpay(cluster.urls[1], "pay", "--from=bank", "--to=ann", "--amount=5")
+    cluster.start(0)
+    expect(page.locator(".figures")).to_contain_text("Balance15.00 USD")
+    expect(page.get_by_role("alert")).to_be_empty()
+    assert "stale" not in page.evaluate(mark)
+    cluster.processes[0].send_signal(signal.SIGSTOP)
+    expect(page.get_by_role("alert")).to_contain_text("This node does not answer")

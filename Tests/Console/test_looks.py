@@ -1,0 +1,80 @@
+"""Every view of the live demo, in both colours and at both widths."""
+
+import os
+import re
+import signal
+import subprocess
+
+import httpx
+import pytest
+from acts import card, click, get, visit
+from Applications.conftest import BIN, ENVIRONMENT, eventually
+from axe_playwright_python.sync_playwright import Axe
+from playwright.sync_api import expect
+
+
+@pytest.fixture(scope="module")
+def shop(tmp_path_factory):
+    options = {"cwd": tmp_path_factory.mktemp("live"), "env": ENVIRONMENT, "text": True}
+    demo = subprocess.Popen([f"{BIN}/syncpay", "demo", "live"], stdout=subprocess.PIPE, **options)
+    try:
+        url = re.search(r"(http\S+)/console", demo.stdout.readline())[1]
+        eventually(lambda: get(url, "/v1/events", type="refund").json()["events"])
+        yield url
+    finally:
+        demo.send_signal(signal.SIGINT)
+        demo.wait(30)
+
+    def is_gone():
+        try:
+            get(url, "/ping")
+        except httpx.TransportError:
+            return True
+
+    eventually(is_gone)
+
+
+@pytest.mark.parametrize("colour", ["light", "dark"])
+@pytest.mark.parametrize("width", [1280, 375])
+def test_axe_finds_nothing_and_nothing_overflows(shop, page, colour, width):
+    def check(name):
+        if directory := os.environ.get("SYNCPAY_PICTURES"):
+            page.screenshot(path=f"{directory}/{name}-{colour}-{width}.png", full_page=True)
+        found = Axe().run(page)
+        assert found.violations_count == 0, name + found.generate_report()
+        assert page.evaluate("document.documentElement.scrollWidth") <= width, name
+
+    page.emulate_media(color_scheme=colour)
+    page.set_viewport_size({"width": width, "height": 800})
+    events = get(shop, "/v1/events").json()["events"]
+    sale = next(event for event in events if event["type"] == "refund")["payment"]
+    rejected = next(event for event in events if event["status"] == "rejected")
+    visit(page, shop)
+    expect(card(page, "Clocks")).to_contain_text(re.compile(r"node3\d\d[.\d]*\sms"))
+    expect(card(page, "Time to the answer")).to_contain_text("median: ")
+    check("overview")
+    visit(page, shop, "receipt")
+    click(page, "Take this node's")
+    expect(page.locator("[name=policy]")).not_to_have_value("")
+    click(page, "Pin")
+    expect(card(page, "Trust policy")).to_contain_text("Pinned")
+    check("receipt")
+    visit(page, shop, "operation", id=sale)
+    expect(card(page, "Receipt")).to_contain_text("Verified")
+    check("group")
+    for view, query in {
+        "operation": {"id": rejected["transaction_id"]},
+        "accounts": {"prefix": "customers/"},
+        "feed": {},
+        "settings": {},
+        "search": {"q": "nothing"},
+        "account": {"name": rejected["sender"], "currency": "EUR", "at": "2100-01-01"},
+    }.items():
+        visit(page, shop, view, **query)
+        check(view)
+    click(page, "Pay from it…")
+    for name, value in {"sender": "bank", "receiver": "shop/sales", "amount": "0.01"}.items():
+        page.locator(f"dialog [name={name}]").fill(value)
+    click(page, "Check")
+    expect(page.locator("dialog pre")).to_be_visible()
+    check("action")

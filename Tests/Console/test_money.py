@@ -1,0 +1,146 @@
+"""Accounts, operations, the search and the actions."""
+
+import os
+import random
+import re
+
+import httpx
+from acts import card, click, confirm, get, pay, post, syncpay, visit
+from Applications.conftest import BIN, run
+from playwright.sync_api import expect
+
+
+def test_every_action_is_made_once_and_its_command_is_equal(start, page):
+    url = start(1).urls[0]
+    name = "-o'neil $HOME/x"
+
+    def made(title, **fields):
+        command = confirm(page, **fields)
+        id = re.search(r"--id=(\S+)", command)[1]
+        expect(page.locator("h1")).to_have_text(f"{title} {id}")
+        before = get(url, "/v1/events").json()["events"]
+        # The node refuses an id with other contents.
+        run("sh", "-c", command, env={"PATH": f"{BIN}:{os.defpath}"})
+        assert get(url, "/v1/events").json()["events"] == before
+        assert (before[-1]["transaction_id"], before[-1]["code"]) == (id, "applied")
+
+    visit(page, url, "accounts")
+    click(page, "Open an account…")
+    made("Open account", account=name, currency="EUR", floor="-5")
+    visit(page, url)
+    click(page, "Pay…")
+    made("Payment", sender="bank", receiver=name, amount="100", currency="EUR", reference="a b")
+    for hold in ["kept", "taken"]:
+        post(url, "/v1/holds", hold, sender=name, receiver="shop", amount=30, currency="EUR")
+    visit(page, url, "account", name=name)
+    expect(page.locator(".figures")).to_contain_text("Available40.00")
+    click(page, "Void…")
+    made("Void")
+    visit(page, url, "operation", id="taken")
+    click(page, "Capture…")
+    made("Capture", amount="12.5")
+    click(page, "Refund…")
+    made("Refund", amount="2.5")
+    card(page, "Family").get_by_role("link").click()
+    expect(card(page, "Family")).to_contain_text(re.compile("Refunded2.50.*refund✓applied2.50"))
+    card(page, "Family").get_by_role("link", name="taken").click()
+    expect(card(page, "Family")).to_contain_text(re.compile("captured.*capture✓applied12.50"))
+    visit(page, url, "account", name=name)
+    expect(page.locator(".figures")).to_contain_text("Balance90.00 EUR")
+    click(page, "Freeze…")
+    made("Change account")
+    visit(page, url, "account", name=name)
+    click(page, "Pay from it…")
+    page.locator("dialog [name=receiver]").fill("shop")
+    page.locator("dialog [name=amount]").fill("1")
+    page.keyboard.press("Enter")
+    expect(page.locator("dialog")).to_contain_text("Rejected: account frozen")
+    expect(page.get_by_role("button", name="Confirm")).to_have_count(0)
+    page.keyboard.press("Escape")
+    click(page, "Reopen…")
+    made("Change account")
+
+
+def test_a_changed_field_needs_a_new_check_and_a_lost_answer_pays_once(start, page):
+    url = start(1).urls[0]
+    visit(page, url)
+    click(page, "Pay…")
+    for name, value in {"sender": "bank", "receiver": "ann", "amount": "1"}.items():
+        page.locator(f"dialog [name={name}]").fill(value)
+    click(page, "Check")
+    expect(page.get_by_role("button", name="Confirm")).to_be_focused()
+    page.locator("dialog [name=amount]").fill("7")
+    expect(page.get_by_role("button", name="Confirm")).to_have_count(0)
+    click(page, "Check")
+    page.route("**/v1/payments", lambda route: (route.fetch(), route.abort()), times=1)
+    click(page, "Confirm")
+    expect(page.locator("dialog")).to_contain_text("It may have been made")
+    expect(page.locator("dialog [name=amount]")).to_be_disabled()
+    click(page, "Send again")
+    expect(page.locator("h1")).to_contain_text("Payment console-")
+    assert get(url, "/v1/accounts/ann").json()["balance"] == "7.00"
+
+
+def test_amounts_are_exact_and_the_search_finds_ids_accounts_and_sequences(start, page):
+    url = start(1, "payment.amount_max=900000000000000").urls[0]
+    sequence = pay(url, "big", receiver="c/ann", amount="899999999999999.99")["event"]["sequence"]
+    pay(url, "c/ann", receiver="c/ann", amount="0.02")
+    post(url, "/v1/accounts", "open", account="empty", floor=0)
+    pay(url, "short", sender="empty", status=409)
+    visit(page, url)
+    for text, title, shown in [
+        ("big", "Payment big", "899,999,999,999,999.99 USD"),
+        ("short", "Payment short", "add money to it, or lower its floor"),
+        (str(sequence), "Payment big", "Not before"),
+        ("bank", "Account bank", "−900,000,000,000,000.01 USD"),
+        ("c/", "Accounts c/", "900,000,000,000,000.01"),
+        ("c/ann", "Search c/ann", "account in USD"),
+        ("987654", "Search 987654", "No operation has this id"),
+    ]:
+        page.keyboard.press("/")
+        page.get_by_role("searchbox").fill(text)
+        page.keyboard.press("Enter")
+        expect(page.locator("h1")).to_have_text(title)
+        expect(page.locator("main")).to_contain_text(shown)
+
+
+def test_a_balance_within_a_stamp_is_a_range(start, page):
+    url = start().urls[0]
+    time = pay(url, "first")["entries"][0]["time"]
+    visit(page, url, "account", name="ann", at=time)
+    expect(card(page, "Balance at a time")).to_contain_text("0.00 to 10.00 USD")
+    page.get_by_label("Time", exact=True).fill("yesterday")
+    click(page, "Show")
+    expect(card(page, "Balance at a time").locator(".bad")).to_be_visible()
+
+
+def test_branches_agree_with_the_accounts(start, page):
+    url, chance = start(1).urls[0], random.Random(1)
+    names = {"".join(chance.choices("ab/.é", k=chance.randint(1, 6))) for _ in range(300)}
+    names |= {f"a/many/{n}/wallet" for n in range(12_000)}
+    paid = [(name, chance.choice(["USD", "JPY"])) for name in sorted(names)] + [("ab", "EUR")]
+    for part in paid[:6000], paid[6000:]:
+        rows = [{"sender": "z", "receiver": n, "amount": 1, "currency": c} for n, c in part]
+        httpx.post(url + "/v1/payments", json=rows, trust_env=False).raise_for_status()
+    for prefix, limit in [("a", 1), ("a/", 3), ("b/", 2), ("a/many/", 1000), ("ab", 99), ("q", 5)]:
+        expected = {}
+        for name, currency in sorted(paid, key=lambda pair: (pair[0].encode(), pair[1])):
+            if name.startswith(prefix):
+                part, slash, _ = name[len(prefix) :].partition("/")
+                counts = expected.setdefault((prefix + part + slash, not slash), {})
+                counts[currency] = counts.get(currency, 0) + 1
+        found, more = [], {}
+        while more.get("cursor", True):
+            answer = get(url, "/v1/branches", prefix=prefix, limit=limit, **more).json()
+            found, more = found + answer["branches"], {"cursor": answer["next_cursor"]}
+        assert [
+            ((b["name"], b["is_account"]), {t["currency"]: t["accounts"] for t in b["totals"]})
+            for b in found
+        ] == list(expected.items())
+        assert all(float(t["balance"]) == t["accounts"] for b in found for t in b["totals"])
+    visit(page, url, "accounts", prefix="a/")
+    page.get_by_role("link", name="many/").click()
+    expect(page.locator("tbody tr")).to_have_count(50)
+    page.get_by_role("link", name="Next page").click()
+    expect(page.get_by_role("link", name="First page")).to_be_visible()
+    assert "cursor=" in page.url and syncpay(url, "balance", "a/many/0/wallet")

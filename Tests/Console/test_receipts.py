@@ -1,0 +1,102 @@
+"""The verifier in the console, and its copy that works offline."""
+
+import base64
+import os
+import re
+
+from acts import card, click, get, pay, post, syncpay, visit
+from Applications.conftest import ROOT, eventually
+from playwright.sync_api import expect
+
+OFFLINE = ROOT / "tools/verify_receipt.html"
+
+
+def test_the_offline_verifier_has_the_consoles_code():
+    code = (ROOT / "Sources/Console/Web/evidence.js").read_text()
+    head, _, tail = re.split(r"(?<=evidence.js\n)|(?=// End of)", OFFLINE.read_text(), maxsplit=2)
+    if os.environ.get("SYNCPAY_WRITE_DOCS"):
+        OFFLINE.write_text(head + code + tail)
+    assert OFFLINE.read_text() == head + code + tail, "run it with SYNCPAY_WRITE_DOCS=1"
+
+
+def test_a_receipt_verifies_under_the_pinned_policy_and_not_for_another_payment(start, page):
+    url = start().urls[0]
+    pay(url, "first", amount="12.34", reference="rent")
+    pay(url, "second")
+    visit(page, url, "operation", id="first")
+    page.get_by_role("link", name="pin a trust policy").click()
+    click(page, "Take this node's")
+    expect(page.locator("[name=policy]")).to_have_value(re.compile("quorum"))
+    click(page, "Pin")
+    expect(card(page, "Trust policy")).to_contain_text("Pinned in this browser")
+    receipt = get(url, "/v1/payments/second/receipt").text
+    page.locator("[name=receipt]").fill(receipt.replace("\nindex ", "\nindex 1"))
+    click(page, "Verify")
+    expect(card(page, "Verify a receipt")).to_contain_text("Not proven")
+    visit(page, url, "operation", id="first")
+    proven = "Verified in this browser.*Amount12.34 USDFrombankToannReferencerent.*node., node."
+    expect(card(page, "Receipt")).to_contain_text(re.compile(proven))
+    page.route("**/receipt", lambda route: route.fulfill(body=receipt))
+    page.reload()
+    expect(card(page, "Receipt")).to_contain_text("the receipt of another operation")
+
+
+def offline(page, **files):
+    page.goto(OFFLINE.as_uri())
+    for name, text in sorted(files.items(), key=lambda pair: pair[0] == "receipt"):
+        data = text if isinstance(text, bytes) else text.encode()
+        page.set_input_files("#" + name, {"name": name, "mimeType": "text/plain", "buffer": data})
+    expect(page.get_by_role("status")).to_have_text(re.compile("^[✓✕]"))
+    return page.get_by_role("status").text_content() + page.locator("dl").text_content()
+
+
+def test_offline_every_type_verifies_and_no_change_does(start, page):
+    url, other = start().urls[0], start(1).urls[0]
+    made = pay(url, None, amount=5, currency="JPY")["transaction_id"]
+    post(url, "/v1/accounts", "open", account="zoë", currency="KWD")
+    post(url, "/v1/holds", "hold", sender="ann", receiver="shop", amount="0.07")
+    post(url, "/v1/holds/hold/capture", "capture")
+    pay(url, "sweep", sender="shop", amount="9", balancing="sender")
+    policy = eventually(lambda: get(url, "/v1/trust-policy").text)
+    for id, shown in {
+        made: "paymentAmount5 JPY",
+        "open": "open_accountCurrencyKWDAccountzoë",
+        "hold": "holdAmount0.07 USDFromannToshop",
+        "capture": "captureOfhold",
+        "sweep": "paymentAmountat most 9.00 USD",
+    }.items():
+        receipt = get(url, f"/v1/payments/{id}/receipt").text
+        assert f"Id{id}Type{shown}" in offline(page, receipt=receipt, policy=policy)
+    windows = receipt.replace("\n", "\r\n").encode("utf-16")
+    assert offline(page, receipt=windows, policy=policy).startswith("✓")
+
+    lines = receipt.split("\n")
+    record = base64.b64decode(lines[1][6:]).replace(b"ann", b"eve")
+    changes = [
+        receipt.replace(lines[1][6:], base64.b64encode(record).decode()),
+        receipt.replace(lines[3] + "\n", ""),
+        receipt.replace("\nbatch ", "\nbatch 1"),
+        re.sub(r"— \S+/node\d .*\n", "", receipt) + (lines[-2] + "\n") * 3,
+        receipt[: len(receipt) // 3],
+        "<html>",
+    ]
+    for changed in changes:
+        assert offline(page, receipt=changed, policy=policy).startswith("✕ Not proven")
+    pay(other, "sweep")
+    forged = get(other, "/v1/payments/sweep/receipt").text
+    assert "no log of the policy" in offline(page, receipt=forged, policy=policy)
+
+
+def test_an_old_policy_needs_the_succession_after_all_keys_have_changed(start, page):
+    urls = start().urls
+    pay(urls[0], "before")
+    old = get(urls[0], "/v1/payments/before/receipt").text
+    policy = get(urls[0], "/v1/trust-policy").text
+    for number in "123":
+        syncpay(urls[0], "members", "rotate-key", number)
+        pay(urls[0], "after" + number)
+        new = get(urls[0], f"/v1/payments/after{number}/receipt").text
+    succession = get(urls[0], "/v1/succession").text
+    assert offline(page, receipt=new, policy=policy).startswith("✕")
+    for receipt in old, new:
+        assert offline(page, receipt=receipt, policy=policy, succession=succession).startswith("✓")
