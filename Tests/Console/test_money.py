@@ -139,7 +139,7 @@ def test_branches_agree_with_the_accounts(start, page):
         ] == list(expected.items())
         assert all(float(t["balance"]) == t["accounts"] for b in found for t in b["totals"])
     visit(page, url, "accounts", prefix="a/")
-    page.get_by_role("link", name="many/").click()
+    page.get_by_role("link", name="many/").first.click()
     expect(page.locator("tbody tr")).to_have_count(50)
     page.get_by_role("link", name="Next page").click()
     expect(page.get_by_role("link", name="First page")).to_be_visible()

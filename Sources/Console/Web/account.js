@@ -62,7 +62,7 @@ export async function account(query) {
     location.replace(address("account", { name, currency: other }));
     return null;
   });
-  if (!found) return [];
+  if (!found) return [heading("Account", name)];
   const { currency } = found;
   const [from, to, reference, at] = ["from", "to", "reference", "at"].map((key) => query.get(key));
   /** @type {[{entries: Entry[], next_cursor: ?string}, {holds: import("./types.js").Hold[], next_cursor: ?string}, ?Node]} */

@@ -43,7 +43,7 @@ export function liveChart(description, series, length, span, text) {
   const power = 10 ** Math.floor(Math.log10(greatest));
   const top = power * ([1, 2, 4, 6, 8].find((factor) => power * factor >= greatest) ?? 10);
   const lines = Object.entries(series).map(([name, all]) => {
-    const last = all[all.length - 1] ?? null;
+    const last = all.filter((value) => value !== null).pop() ?? null;
     return {
       name: last === null ? name : `${name}: ${text(last)}`,
       points: all.map((value, place) => value === null ? null

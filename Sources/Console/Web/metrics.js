@@ -32,13 +32,14 @@ export class Metrics {
 
   /**
    * A quantile of what a histogram has counted meanwhile; null if that is nothing.
-   * @param {Metrics} earlier @param {string} name @param {number} share
+   * @param {Metrics} earlier @param {string} name @param {RegExp} wantedLabels @param {number} share
    */
-  quantile(earlier, name, share) {
+  quantile(earlier, name, wantedLabels, share) {
     /** @type {Map<number, number>} */
     const counts = new Map();
     for (const metrics of [this, earlier]) {
       for (const { labels, value } of metrics.samples.filter((sample) => sample.name === `${name}_bucket`)) {
+        if (!wantedLabels.test(labels)) continue;
         const bound = Number(/le="([^"]+)"/.exec(labels)?.[1].replace("+Inf", "Infinity"));
         counts.set(bound, (counts.get(bound) ?? 0) + (metrics === this ? value : -value));
       }

@@ -15,6 +15,7 @@ import { Metrics } from "./metrics.js";
  */
 let history = [];
 const sampleCount = 61;
+const operationRoutes = /"(\/pay|\/payment|\/v1\/(payments|operations|groups|holds)|.*\/(capture|void|refund))"/;
 
 /** @template T @param {boolean} isAllowed @param {() => Promise<T>} ask @returns {Promise<?T>} */
 const unlessRefused = async (isAllowed, ask) => !isAllowed ? null : ask().catch((error) => {
@@ -42,7 +43,8 @@ const series = (change) => history.slice(1).map((now, place) => change(now, hist
 const operations = (labels) => series((now, earlier) => now.rate(earlier, "ledger_operations_total", labels));
 
 /** @param {number} share */
-const latency = (share) => series((now, earlier) => now.quantile(earlier, "ack_duration_seconds", share));
+const latency = (share) => series((now, earlier) =>
+  now.quantile(earlier, "http_request_duration_seconds", operationRoutes, share));
 
 /** @param {Members} cluster */
 const members = (cluster) => [

@@ -24,8 +24,8 @@ class Image:
     """The image of the Dockerfile, with the built programs and a local Debian."""
 
     def __init__(self, directory):
-        places = [f"--root={directory}/root", f"--runroot={directory}/run"]
-        self.buildah = ["env", "BUILDAH_ISOLATION=chroot", "STORAGE_DRIVER=vfs", "buildah", *places]
+        places = ["--storage-driver=vfs", f"--root={directory}/root", f"--runroot={directory}/run"]
+        self.buildah = ["env", "BUILDAH_ISOLATION=chroot", "buildah", *places]
         (directory / "out/bin").mkdir(parents=True)
         for name in ["syncpayd", "syncpay", "syncpay-audit"]:
             run("strip", "-o", directory / "out/bin" / name, f"{BIN}/{name}")
