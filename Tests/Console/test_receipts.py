@@ -89,14 +89,20 @@ def test_offline_every_type_verifies_and_no_change_does(start, page):
 
 def test_an_old_policy_needs_the_succession_after_all_keys_have_changed(start, page):
     urls = start().urls
+    # A node always signs with its first key too.
+    for number in "123":
+        syncpay(urls[0], "members", "rotate-key", number)
     pay(urls[0], "before")
     old = get(urls[0], "/v1/payments/before/receipt").text
     policy = get(urls[0], "/v1/trust-policy").text
     for number in "123":
         syncpay(urls[0], "members", "rotate-key", number)
-        pay(urls[0], "after" + number)
-        new = get(urls[0], f"/v1/payments/after{number}/receipt").text
+
+    def without_the_old_keys():
+        text = get(urls[0], f"/v1/payments/{pay(urls[0], None)['transaction_id']}/receipt").text
+        return offline(page, receipt=text, policy=policy).startswith("✕") and text
+
+    new = eventually(without_the_old_keys)
     succession = get(urls[0], "/v1/succession").text
-    assert offline(page, receipt=new, policy=policy).startswith("✕")
     for receipt in old, new:
         assert offline(page, receipt=receipt, policy=policy, succession=succession).startswith("✓")

@@ -95,9 +95,10 @@ export async function account(query) {
       filters("account", query, "Filter", field("From", input("from", from, example)),
         field("Before", input("to", to, example)), field("Reference", input("reference", reference))),
       page.entries.length === 0 ? note("There is no such entry on this page.")
-        : table([">No.", "Time (UTC)", "Operation", "Type", "With", "Reference", ">Amount", ">Balance"], page.entries.map((entry) => [
+        : table([">No.", "Time (UTC)", "Operation", "Type", "With", "Reference", ">Amount", ">Available", ">Balance"], page.entries.map((entry) => [
           count(entry.number), h("time", {}, moment(entry.time)), operationLink(entry.transaction_id), entry.type,
-          accountLink(entry.other_account, currency), entry.reference && given(entry.reference), money(entry.amount), money(entry.balance),
+          accountLink(entry.other_account, currency), entry.reference && given(entry.reference),
+          money(entry.amount), money(entry.available), money(entry.balance),
         ])),
       pager("account", query, page.next_cursor)),
   ];

@@ -104,6 +104,9 @@ addEventListener("keydown", (event) => {
   event.preventDefault();
   part("#search input").focus();
 });
-addEventListener("hashchange", show);
+addEventListener("hashchange", () => {
+  document.querySelector("dialog")?.close();
+  show();
+});
 show();
 repeat(1000, new AbortController().signal, watch);

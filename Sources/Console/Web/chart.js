@@ -32,13 +32,12 @@ export function lineChart(description, lines, heights, widths) {
 }
 
 /**
- * The last values of some series.
+ * The last values of some series, which are a second apart.
  * @param {string} description @param {Record<string, (?number)[]>} series
- * @param {number} length How many values fill the width.
- * @param {string} span The time that these take.
  * @param {(value: number) => string} text
  */
-export function liveChart(description, series, length, span, text) {
+export function liveChart(description, series, text) {
+  const seconds = Math.max(10, ...Object.values(series).map((all) => all.length - 1));
   const greatest = Math.max(0, ...Object.values(series).flat().map((value) => value ?? 0)) || 1;
   const power = 10 ** Math.floor(Math.log10(greatest));
   const top = power * ([1, 2, 4, 6, 8].find((factor) => power * factor >= greatest) ?? 10);
@@ -47,10 +46,10 @@ export function liveChart(description, series, length, span, text) {
     return {
       name: last === null ? name : `${name}: ${text(last)}`,
       points: all.map((value, place) => value === null ? null
-        : /** @type {[number, number]} */ ([1 - (all.length - 1 - place) / (length - 1), value / top])),
+        : /** @type {[number, number]} */ ([1 - (all.length - 1 - place) / seconds, value / top])),
     };
   });
-  return lineChart(description, lines, [top, top / 2, 0].map(text), [`${span} ago`, "now"]);
+  return lineChart(description, lines, [top, top / 2, 0].map(text), [`${seconds} s ago`, "now"]);
 }
 
 /**

@@ -14,7 +14,7 @@ import { Metrics } from "./metrics.js";
  * @type {Metrics[]}
  */
 let history = [];
-const sampleCount = 61;
+const sampleCount = 62;
 const operationRoutes = /"(\/pay|\/payment|\/v1\/(payments|operations|groups|holds)|.*\/(capture|void|refund))"/;
 
 /** @template T @param {boolean} isAllowed @param {() => Promise<T>} ask @returns {Promise<?T>} */
@@ -80,7 +80,7 @@ function clocks({ node_id: name, clock, peer_health: peers }, tolerance) {
 /** @param {string} text @param {Metrics} metrics */
 function checkpoint(text, metrics) {
   const [, events, root] = text.split("\n");
-  const signers = [...text.matchAll(/^— \S+\/\S+\/(\S+) /gm)].map((match) => match[1]).sort();
+  const signers = [...new Set([...text.matchAll(/^— \S+\/\S+\/(\S+) /gm)].map((match) => match[1]))].sort();
   return facts([
     ["Events", count(Number(events))], ["Age", duration(Math.ceil(metrics.sum("checkpoint_age_seconds") ?? 0))],
     ["Signed by", signers.join(", ")], ["Root", h("code", {}, root)],
@@ -99,7 +99,8 @@ function disk(metrics) {
 /** @param {import("./types.js").Finding[]} findings */
 const advice = (findings) => findings.length === 0 ? note("Nothing, as far as this node sees.")
   : h("ul", { class: "findings" }, ...findings.map(({ level, node, finding, cure }) => h("li", {},
-    badge(level === "problem" ? "bad" : "warning", level), ` ${node ? `${node}: ${finding}` : capital(finding)}.`, note(cure))));
+    badge(level === "problem" ? "bad" : "warning", level), ` ${node ? `${node}: ${finding}` : capital(finding)}.`,
+    h("p", { class: "note" }, ...cure.split("`").map((part, place) => place % 2 ? h("code", {}, part) : part)))));
 
 /** @type {import("./types.js").View} */
 export async function overview(_, signal) {
@@ -124,9 +125,9 @@ export async function overview(_, signal) {
       columns(
         card("Operations a second", liveChart("Applied and rejected operations a second",
           { applied: operations(/outcome="applied"/), rejected: operations(/outcome="(?!applied|duplicate)/) },
-          sampleCount - 1, "1 min", (rate) => count(Number(rate.toPrecision(3))))),
+          (rate) => count(Number(rate.toPrecision(3))))),
         card(`Time to the answer at ${own.node_id}`, liveChart("Median and 99th percentile of the time to the answer",
-          { median: latency(0.5), "99 %": latency(0.99) }, sampleCount - 1, "1 min", duration))),
+          { median: latency(0.5), "99 %": latency(0.99) }, duration))),
       columns(
         card("Members", ...cluster ? members(cluster) : [absent(true, "")]),
         card("Clocks", ...status ? clocks(status, metrics.sum("clock_tolerance_seconds"))

@@ -48,6 +48,7 @@ export async function receipt() {
   const pinned = localStorage.getItem(policyName);
   const [policy, proof] = [textOrFile("Policy", "policy"), textOrFile("Receipt", "receipt")];
   const [result, refusal] = [h("div", { class: "stack", "aria-live": "polite" }), h("div", { "aria-live": "polite" })];
+  policy.area.value = pinned ?? "";
   proof.area.addEventListener("input", () => fill(result));
   /** @param {Error} error */
   const refuse = (error) => fill(refusal, banner("bad", given(`It cannot be pinned: ${error.message}.`)));

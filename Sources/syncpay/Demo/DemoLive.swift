@@ -39,11 +39,12 @@ struct DemoLive: OperatorCommand {
       try (drifts && file == cluster.files.last ? drifting : cluster).launch(file)
     }
     try await NodeClient.with { client in
-      _ = try await cluster.waitUntilReady(
+      let reports = try await cluster.waitUntilReady(
         launched, needsLeader: true, client: client, within: .seconds(30))
-      var shop = DemoShop(Payer(client: client, nodes: cluster.addresses, policy: RetryPolicy()))
+      var shop = DemoShop(client, cluster.addresses)
       await shop.open()
-      Terminal.line("The console: \(cluster.addresses[0].url)/console")
+      let leader = reports.first(where: \.isLeader)?.address ?? cluster.addresses[0]
+      Terminal.line("The console: \(leader.url)/console")
       Terminal.line(
         drifts
           ? "The clock of the last node is 40 ms ahead, and gains 0.2 ms a second."
@@ -63,15 +64,19 @@ private struct DemoShop {
   private static let goods = ["Coffee", "Teapot", "Notebook", "Lamp", "Socks", "Headphones"]
 
   private let payer: Payer
+  private let nodeCount: Int
   private var count = 0
   /// Orders whose money is held, the oldest first.
   private var orders: [String] = []
 
-  init(_ payer: Payer) { self.payer = payer }
+  init(_ client: NodeClient, _ nodes: [NodeAddress]) {
+    payer = Payer(client: client, nodes: nodes, policy: RetryPolicy())
+    nodeCount = nodes.count
+  }
 
   private func send(_ id: String, _ path: String, _ body: JSONDocument) async -> Bool {
     let request = NodeRequest.post(path, body.setting(["transaction_id"], to: .string(id)))
-    guard case .acknowledged = await payer.send(request, id: id, startingAt: count % 2).0 else {
+    guard case .acknowledged = await payer.send(request, id: id, startingAt: count % nodeCount).0 else {
       return false
     }
     return true
