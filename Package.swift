@@ -98,13 +98,18 @@ let package = Package(
     library("PlainText", ["CHost", "JSONText"]),
     library("Diagnosis", ["JSONText"]),
     .plugin(name: "ConsolePlugin", capability: .buildTool(), path: "Sources/ConsolePlugin"),
-    .target(name: "Console", exclude: ["Web", "eslintrc.json", "tsconfig.json"], swiftSettings: house, plugins: ["ConsolePlugin"]),
+    .target(
+      name: "Console", exclude: ["Web", "eslintrc.json", "tsconfig.json"], swiftSettings: house,
+      plugins: ["ConsolePlugin"]),
     library("ClockSync", ["Bytes", "HybridTime"]),
     library("Raft", ["Bytes"]),
     library("Telemetry"),
     library("Ledger", ["CCacheLine", "Bytes", "HybridTime", "JSONText", "PlainText"]),
     library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
-    library("PaymentFiles", ["JSONText", "PlainText", "Ledger", "SegmentLog"]),
+    library("SharedLibrary"),
+    library(
+      "PaymentFiles", ["Bytes", "JSONText", "PlainText", "Ledger", "SegmentLog", "SharedLibrary"]),
+    library("Books", ["Bytes", "HybridTime", "JSONText", "PlainText", "Ledger"]),
     library("LedgerModel", ["Bytes", "HybridTime", "Ledger"]),
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
     library("FormatOne", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
@@ -125,7 +130,7 @@ let package = Package(
       "Audit",
       [
         "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "ClockSync", "Ledger",
-        "SegmentLog", "OldPayments", "FormatOne", "Trust", "Timeline",
+        "SegmentLog", "OldPayments", "FormatOne", "Trust", "Timeline", "Books",
       ]),
     library(
       "SyncpayKit",
@@ -140,13 +145,14 @@ let package = Package(
       "CommandKit",
       [
         "Bytes", "JSONText", "PlainText", "Audit", "HostFiles", "BuildInfo", "Ledger",
-        "SegmentLog", "SyncpayClient", arguments, subprocess, systemPackage,
+        "SegmentLog", "SyncpayClient", "Books", "HybridTime", arguments, subprocess, systemPackage,
       ]),
     library(
       "NodeServer",
       [
         "CHost", "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger",
         "SegmentLog", "Trust", "Telemetry", "Certificates", "PlainText", "Console", "Diagnosis",
+        "Books",
         "HostFiles", "Replica", "NodeRuntime", nioCore, nioPosix, nioHTTP1, nioSSL,
         x509, jwt, hummingbird, lifecycle,
         logging, configuration,
@@ -177,11 +183,14 @@ let package = Package(
       [
         "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence", "Ledger",
         "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit", x509,
-        "Diagnosis", arguments, crypto,
+        "Diagnosis", "Books", arguments, crypto,
       ]),
     command(
       "syncpay-audit",
-      ["Bytes", "HybridTime", "Ledger", "Audit", "HostFiles", "CommandKit", arguments]),
+      [
+        "Bytes", "HybridTime", "JSONText", "Ledger", "Audit", "HostFiles", "CommandKit", "Books",
+        "Evidence", "SegmentLog", "SharedLibrary", arguments,
+      ]),
     command(
       "syncpay-bench",
       [

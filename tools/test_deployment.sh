@@ -34,6 +34,8 @@ if [ "${1:-}" = --slow ]; then
     rm -rf --one-file-system "$home/debian.partial"
     unshare --mount debootstrap --variant=minbase --include=systemd,adduser bookworm \
       "$home/debian.partial" >"$home/debootstrap.log"
+    # Its hosts have no network, so apt must know no package that ours recommends.
+    rm -f "$home"/debian.partial/var/lib/apt/lists/*_*
     mv "$home/debian.partial" "$home/debian"
   fi
 fi

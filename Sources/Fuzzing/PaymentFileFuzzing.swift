@@ -70,5 +70,12 @@ enum PaymentFileSeeds {
     #"{"transactionId":417,"sender":"a","receiver":"b","amount":1.250,"reference":null,"x":[{}]}"#,
     "[\n {\"sender\": \"a\",\n  \"receiver\": \"b\\\"}\", \"amount\": \"1 250,00\"},\n"
       + #" {"sender":5,"Amount":true,"currency":"EUR","currency_code":"JPY"}]"#,
+    """
+    <Document xmlns="pain.001.001.09"><C><GrpHdr><MsgId>m</MsgId><NbOfTxs>1</NbOfTxs>\
+    <CtrlSum>1.5</CtrlSum></GrpHdr><PmtInf><ReqdExctnDt><Dt>2026-01-02</Dt></ReqdExctnDt>\
+    <DbtrAcct><Id><IBAN>a</IBAN></Id></DbtrAcct><CdtTrfTxInf><Amt><InstdAmt Ccy="EUR">1.50\
+    </InstdAmt></Amt><CdtrAcct><Id><Othr><Id>b</Id></Othr></Id></CdtrAcct><RmtInf><Ustrd>&amp;\
+    </Ustrd></RmtInf></CdtTrfTxInf></PmtInf></C></Document>
+    """,
   ]
 }

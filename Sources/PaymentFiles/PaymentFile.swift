@@ -1,7 +1,7 @@
 package import Ledger
 package import SegmentLog
 
-/// Reads the payments of a file: CSV or JSON, as people and their programs save them.
+/// Reads the payments of a file: CSV, JSON or pain.001, as people and their programs save them.
 ///
 /// A file is read to its end before its first payment is returned, so an ambiguous one pays
 /// nothing. A pipe is read as it comes: the same holds for each part of it.
@@ -50,13 +50,12 @@ package struct PaymentFile {
   package mutating func rewind() throws(FileFault) {
     var text = try TextSource(input, encoding: cells.options.encoding)
     let signs = try text.firstSigns(2).text.utf8
-    guard signs.first != UInt8(ascii: "<") else {
-      throw FileFault(
-        "the file is XML or HTML, such as a pain.001 file for a bank or a spreadsheet's own form:"
-          + " save the payments as CSV or JSON.")
-    }
     let isJSON = ["{", "[{", "[]"].contains { signs.starts(with: $0.utf8) }
-    rows = isJSON ? JSONRows(text, cells.options) : try CSVRows(text, cells.options)
+    if signs.first == UInt8(ascii: "<") {
+      rows = try CreditTransferRows(text, cells.options, isPipe: input.isPipe)
+    } else {
+      rows = isJSON ? JSONRows(text, cells.options) : try CSVRows(text, cells.options)
+    }
     lastIDNumber = 0
   }
 

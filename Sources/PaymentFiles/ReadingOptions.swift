@@ -18,6 +18,8 @@ package struct ReadingOptions: Sendable {
   package var idPrefix: String?
   /// Whether an apostrophe before a formula is a guard that is removed; nil: in an export it is.
   package var isTextGuarded: Bool?
+  /// The date as 2026-01-02: payments for a later one are refused. Nil: all are due.
+  package var today: String?
   /// Whether names that look alike are meant to be different accounts.
   package var allowsSimilarNames = false
   /// Whether ids that look as if a spreadsheet had changed them are meant.

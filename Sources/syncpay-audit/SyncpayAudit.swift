@@ -36,7 +36,7 @@ struct SyncpayAudit: AsyncParsableCommand {
     subcommands: [
       TimelineCommand.self, LedgerCommand.self, SkewCommand.self, VerifyCommand.self,
       VerifyReceiptCommand.self, ConsistencyCommand.self, ReplayCommand.self, ArchiveCommand.self,
-      FindCommand.self, MeasurementsCommand.self,
+      FindCommand.self, MeasurementsCommand.self, StatementCommand.self, ExportCommand.self,
     ])
 }
 

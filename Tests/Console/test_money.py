@@ -47,6 +47,10 @@ def test_every_action_is_made_once_and_its_command_is_equal(start, page):
     expect(card(page, "Family")).to_contain_text(re.compile("captured.*capture✓applied12.50"))
     visit(page, url, "account", name=name)
     expect(page.locator(".figures")).to_contain_text("Balance90.00 EUR")
+    page.get_by_label("Form").select_option("csv")
+    with page.expect_download() as download:
+        click(page, "Download")
+    assert ",refund,shop,2.50,90.00," in download.value.path().read_text()
     click(page, "Freeze…")
     made("Change account")
     visit(page, url, "account", name=name)

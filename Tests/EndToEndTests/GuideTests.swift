@@ -9,6 +9,7 @@ private enum GuidePage: String, CaseIterable {
   case gettingStarted = "Sources/Manual/GettingStarted.md"
   case wallet = "Sources/Manual/Wallet.md"
   case recipes = "Sources/Manual/Recipes.md"
+  case books = "Sources/Manual/Books.md"
   case operatorsGuide = "Sources/Manual/Operating.md"
   case security = "Sources/Manual/Security.md"
   case secureCluster = "Sources/Manual/SecureCluster.md"

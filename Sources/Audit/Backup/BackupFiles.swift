@@ -1,6 +1,6 @@
-import Bytes
+package import Bytes
 import Evidence
-import SegmentLog
+package import SegmentLog
 
 extension LogFileSystem {
   /// Replaces the file at `path` by one with these bytes, and syncs it. Not atomic: the old file is
@@ -29,7 +29,7 @@ extension LogFileSystem {
   }
 
   /// SHA-256 of a file.
-  func digest(_ path: String) throws(FileError) -> Digest256 {
+  package func digest(_ path: String) throws(FileError) -> Digest256 {
     var hasher = Digest256Hasher()
     try forEachPiece(of: path) { piece, _ in
       hasher.update(piece.span.bytes)

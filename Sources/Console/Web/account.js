@@ -2,9 +2,9 @@
 
 import { trail } from "./accounts.js";
 import { holdButtons, pay, setState } from "./actions.js";
-import { Problem, accountPath, get, may } from "./api.js";
+import { Problem, accountPath, get, may, request } from "./api.js";
 import { lineChart } from "./chart.js";
-import { accountLink, address, badge, banner, button, card, columns, facts, field, filters, given, h, heading, input, money, note, operationLink, pager, table } from "./dom.js";
+import { accountLink, address, badge, banner, button, card, columns, dressed, facts, field, fill, filters, form, given, h, heading, input, money, note, operationLink, pager, save, table } from "./dom.js";
 import { count, grouped, minorUnits, moment } from "./format.js";
 
 /** @typedef {import("./types.js").Account} Account */
@@ -42,6 +42,27 @@ async function balanceAt({ account, currency }, at) {
     if (error instanceof Problem && [400, 422].includes(error.status)) return banner("bad", given(error.message));
     throw error;
   }
+}
+
+/**
+ * Saves a statement, by default of this month.
+ * @param {Account} found
+ */
+function statementCard({ account, currency }) {
+  const now = new Date();
+  const month = (/** @type {number} */ ahead) =>
+    new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() + ahead)).toISOString().slice(0, 10);
+  const forms = { html: "page to print", csv: "CSV", json: "JSON", camt053: "camt.053" };
+  const result = h("div", { "aria-live": "polite" });
+  return card("Statement", dressed(form((query) => request(`${accountPath(account)}/statement`, { ...query, currency }).then(
+    (text) => {
+      fill(result);
+      save(`statement-${account}-${query.from}.${query.format.replace("camt053", "xml")}`, text);
+    }, (error) => fill(result, banner("bad", given(error.message)))),
+  field("First day (UTC)", input("from", month(0), { type: "date", required: true })),
+  field("Day after the last", input("to", month(1), { type: "date", required: true })),
+  field("Form", h("select", { name: "format" }, ...Object.entries(forms).map(([value, name]) => new Option(name, value)))),
+  h("button", {}, "Download")), { class: "filters" }), result);
 }
 
 /** @param {Account} found */
@@ -91,6 +112,7 @@ export async function account(query) {
         operationLink(hold.hold), accountLink(hold.sender, currency), accountLink(hold.receiver, currency),
         hold.expires ? moment(hold.expires) : "–", money(hold.remaining), h("span", { class: "tools" }, ...holdButtons(hold)),
       ])), pager("account", query, open.next_cursor, "holds")),
+    statementCard(found),
     card("Entries",
       filters("account", query, "Filter", field("From", input("from", from, example)),
         field("Before", input("to", to, example)), field("Reference", input("reference", reference))),

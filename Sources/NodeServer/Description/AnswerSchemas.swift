@@ -121,11 +121,32 @@ extension APISchema {
     return [
       ("BranchPage", object("", ["branches": array(branch), "next_cursor": cursor])),
       ("Findings", object("", ["findings": array(finding)])), ("Identity", identity),
+      ("Statement", statement),
       ("Account", account), ("AccountAfterEvent", after), ("AccountAtTime", range),
       ("AccountPage", object("", ["accounts": array(named("Account")), "next_cursor": cursor])),
       ("Totals", object("", ["totals": totals])),
       ("Currencies", object("", ["currencies": array(currency)])),
     ]
+  }
+
+  private static var statement: APISchema {
+    let sums = object("", ["balance": money, "held_in": money, "held_out": money])
+    let entry = sums.adding(
+      "An entry, and the interval of its true time",
+      [
+        "account": string(), "currency": string(), "number": integer(), "sequence": integer(),
+        "transaction_id": string().orNull, "type": stepType, "other_account": string(),
+        "amount": money, "reference": string().orNull, "time": moment, "earliest": moment.orNull,
+        "latest": moment.orNull,
+      ])
+    return object(
+      "The entries of an account in a period",
+      [
+        "account": string(), "currency": string(), "decimals": integer(), "from": moment,
+        "to": moment, "opening": sums, "entries": array(entry), "closing": sums,
+        "uncertain": array(entry, "They may truly lie on the other side of from or to"),
+        "undatable_count": integer("Entries that moved money, and whose time no stamp proves"),
+      ])
   }
 
   private static var payments: [(String, APISchema)] {

@@ -1,3 +1,4 @@
+import Books
 import Ledger
 
 /// What the description of the API says of an endpoint besides its row in the table.
@@ -81,6 +82,10 @@ struct EndpointDescription {
   private static func read(_ line: String) -> Self? {
     switch line {
     case "GET /v1/accounts/{account}/entries": Self("list_entries", "EntryPage")
+    case "GET /v1/accounts/{account}/statement":
+      Endpoint.statementTypes.dropFirst().reduce(Self("get_statement", "Statement")) {
+        $0.also($1.type, "With format=\($1.format.rawValue)")
+      }
     case "GET /v1/accounts/{account}":
       Self(
         "get_account",
@@ -193,9 +198,10 @@ extension Endpoint {
       (415, hasBody, "The body has another Content-Type, or a Content-Encoding"),
       (421, path == "/v1/members" && hasBody, "other_member: send it to that node"),
       (
-        422, isOperation || parameters.contains("at"),
+        422, isOperation || parameters.contains("at") || path.hasSuffix("/statement"),
         isOperation
-          ? "transaction_id_reused: the id has other contents" : "time_too_uncertain"
+          ? "transaction_id_reused: the id has other contents"
+          : "time_too_uncertain, statement_too_long, statement_unfit"
       ),
       (429, !roles.isEmpty, "too_many_failures: wait Retry-After seconds"),
       (500, !roles.isEmpty, "log_unreadable, results_unreadable: ask another node"),

@@ -1,3 +1,4 @@
+import Books
 import Bytes
 import Ledger
 
@@ -162,6 +163,8 @@ extension APISchema {
       case "/get_ledger": BalanceQuery.limitMax
       default: TransactionQuery.limitMax
       }
+    let isStatement = path.hasSuffix("/statement")
+    let isRequired = path == "/v1/consistency" || isStatement && ["from", "to"].contains(name)
     let types = "(" + FeedFilter.typeNames.joined(separator: "|") + ")"
     let schema: APISchema? =
       switch name {
@@ -182,6 +185,8 @@ extension APISchema {
       case "cursor": string("next_cursor of the last page, with the same filters")
       case "member": member
       case "node": string("Only what the node with this name received")
+      case "format" where isStatement:
+        choice("json by default", Statement.Format.allCases.map(\.rawValue))
       case "format": choice("prometheus by default", ["prometheus", "json", "summary"])
       case "offset": count.described("The first byte")
       case "after":
@@ -194,6 +199,6 @@ extension APISchema {
       case "entries": boolean("False leaves the entries out, and lists steps instead")
       default: nil
       }
-    return schema.map { Field(path == "/v1/consistency" ? name : name + "?", $0) }
+    return schema.map { Field(isRequired ? name : name + "?", $0) }
   }
 }

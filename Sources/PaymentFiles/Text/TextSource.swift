@@ -98,6 +98,13 @@ struct TextSource {
     return 0x0a
   }
 
+  /// Removes and returns the next bytes as they are; none at the end. ``line`` does not count them.
+  mutating func nextPiece() throws(FileFault) -> [UInt8] {
+    _ = try peek()
+    defer { position = buffer.count }
+    return Array(buffer[position...])
+  }
+
   /// Removes the next line and returns it without its end. Nil at the end of the text.
   mutating func nextLine() throws(FileFault) -> [UInt8]? {
     guard try peek() != nil else { return nil }

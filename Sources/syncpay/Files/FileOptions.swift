@@ -1,4 +1,6 @@
 import ArgumentParser
+import Glibc
+import HybridTime
 import Ledger
 import PaymentFiles
 
@@ -98,6 +100,9 @@ struct FileOptions: ParsableArguments {
     (options.encoding, options.idPrefix, options.ignoredColumns) = (
       encoding, idPrefix, ignoreColumn
     )
+    // In the zone that is furthest ahead.
+    let now = (Int64(time(nil)) + 14 * 3600) * 1_000_000_000
+    options.today = String(TimeText.text(nanoseconds: now).prefix(10))
     options.isTextGuarded = rawText ? false : guardedText ? true : nil
     options.allowsSimilarNames = allowSimilarNames
     options.allowsSpreadsheetIDs = allowSpreadsheetIDs

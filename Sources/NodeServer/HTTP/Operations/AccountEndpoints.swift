@@ -3,12 +3,16 @@ import JSONText
 import Ledger
 
 extension Endpoint {
-  /// Endpoints that read accounts. That of entries comes first: a name may contain slashes.
+  /// Endpoints that read accounts. Those with a suffix come first: a name may contain slashes.
   static let accounts = [
     Endpoint(
       "GET", "/v1/accounts/{account}/entries", for: [.readBalances],
       "lists the entries of an account",
       parameters: EntriesQuery.parameters + [ReadConsistency.parameter], entries),
+    Endpoint(
+      "GET", "/v1/accounts/{account}/statement", for: [.readBalances],
+      "returns the statement of an account for a period",
+      parameters: ["currency", "from", "to", "format", ReadConsistency.parameter], statement),
     Endpoint(
       "GET", "/v1/accounts/{account}", for: [.readBalances],
       "reports an account, now or in the past",

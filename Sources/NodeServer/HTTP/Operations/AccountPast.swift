@@ -47,7 +47,7 @@ struct EntriesQuery: Sendable {
 }
 
 /// An entry with the operation that made it.
-private struct LoggedEntry: Sendable {
+struct LoggedEntry: Sendable {
   let named: NamedEntry
   let logged: LoggedOperation
   let moment: PaymentMoment
@@ -164,7 +164,7 @@ extension NodeResources {
   }
 
   /// The sums of an account after each of these events, which ascend.
-  private func sums(
+  func sums(
     of key: AccountKey, after sequences: [EventSequence]
   ) async throws(HTTPProblem) -> [AccountSums] {
     try await read(key, at: sequences.map { .sequence($0) }) { entries, _ in
@@ -172,7 +172,7 @@ extension NodeResources {
     }
   }
 
-  fileprivate func entries(
+  func entries(
     _ numbers: Range<UInt64>, of key: AccountKey
   ) async throws(HTTPProblem) -> [LoggedEntry] {
     let found = try await read(key, at: numbers.map { .number($0) }) { entries, reader in

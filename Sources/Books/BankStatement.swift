@@ -1,0 +1,118 @@
+import Bytes
+import Ledger
+import PlainText
+
+/// A statement as ISO 20022 camt.053.001.08. The manual's page on statements has the mapping.
+struct BankStatement {
+  private let statement: Statement
+  private let zone: Zone
+
+  init(_ statement: Statement, _ zone: Zone) { (self.statement, self.zone) = (statement, zone) }
+
+  /// Elements inside each other, with markup in the last.
+  private func element(_ path: String, _ contents: String...) -> String {
+    path.split(separator: "/").reversed().reduce(contents.joined()) { "<\($1)>\($0)</\($1)>" }
+  }
+
+  /// A text that fits, or `~` and the beginning of its SHA-256.
+  private func fitted(_ text: String, _ length: Int) -> String {
+    guard text.unicodeScalars.count > length || text.utf8.first == UInt8(ascii: "~") else {
+      return Escaping.markup(text)
+    }
+    let bytes = Array(text.utf8)
+    return "~" + Digest256Hasher.digest(bytes.span.bytes).hexadecimal.prefix(32)
+  }
+
+  private func account(_ name: String) -> String {
+    let bytes = Array(name.utf8)
+    let values = (bytes.dropFirst(4) + bytes.prefix(4)).compactMap { byte -> Int? in
+      (0x30...0x39).contains(byte)
+        ? Int(byte) - 0x30 : (0x41...0x5a).contains(byte) ? Int(byte) - 55 : nil
+    }
+    let isIBAN =
+      values.count == bytes.count && (15...34).contains(bytes.count)
+      && values.suffix(4).map { $0 > 9 } == [true, true, false, false]
+      && values.reduce(0) { ($0 * ($1 > 9 ? 100 : 10) + $1) % 97 } == 1
+    return isIBAN ? element("Id/IBAN", name) : element("Id/Othr/Id", fitted(name, 34))
+  }
+
+  private func amount(_ units: Int128) throws(StatementProblem) -> String {
+    let key = statement.account
+    guard units.magnitude < 1_000_000_000_000_000_000 else {
+      throw StatementProblem(
+        sentence: "\(key.money(units)) has more than the 18 digits of camt.053; use CSV or JSON")
+    }
+    return "<Amt Ccy=\"\(key.currency.code)\">\(key.money(abs(units)))</Amt>"
+      + element("CdtDbtInd", units < 0 ? "DBIT" : "CRDT")
+  }
+
+  private func balance(_ code: String, _ units: Int128, _ time: Int64) throws(StatementProblem)
+    -> String
+  {
+    element(
+      "Bal", element("Tp/CdOrPrtry/Cd", code), try amount(units),
+      element("Dt/DtTm", zone.text(time))
+    ) + "\n"
+  }
+
+  private func entry(_ entry: BookEntry, isUncertain: Bool) throws(StatementProblem) -> String {
+    let scalars = Array(entry.reference.unicodeScalars)
+    guard !(scalars + entry.other.unicodeScalars).contains(where: Self.isForbidden) else {
+      throw StatementProblem(
+        sentence: "entry \(entry.number) has a character that XML lacks; use CSV or JSON")
+    }
+    let lines = stride(from: 0, to: scalars.count, by: 140).map { start in
+      let part = String(String.UnicodeScalarView(scalars[start...].prefix(140)))
+      return element("Ustrd", Escaping.markup(part))
+    }
+    let references = element(
+      "Refs", element("AcctSvcrRef", "\(entry.sequence)"),
+      element("EndToEndId", fitted(entry.id, 35))
+    )
+    let details = element(
+      "NtryDtls/TxDtls", references,
+      element(entry.change < 0 ? "RltdPties/CdtrAcct" : "RltdPties/DbtrAcct", account(entry.other)),
+      lines.isEmpty ? "" : element("RmtInf", lines.joined()),
+      isUncertain ? element("AddtlTxInf", Self.uncertain) : "")
+    return element(
+      "Ntry", element("NtryRef", "\(entry.number)"), try amount(entry.change),
+      element("Sts/Cd", "BOOK"),
+      element("BookgDt/DtTm", zone.text(entry.time.corrected, decimals: 6)),
+      element("BkTxCd/Prtry/Cd", entry.type), details,
+      element("AddtlNtryInf", Escaping.markup(entry.id + " " + entry.other))) + "\n"
+  }
+
+  private static let uncertain = "Its true time may lie outside this period."
+
+  private static func isForbidden(_ scalar: Unicode.Scalar) -> Bool {
+    scalar < " " || scalar == "\u{fffe}" || scalar == "\u{ffff}"
+  }
+
+  func xml(created: Int64) throws(StatementProblem) -> String {
+    let (key, period, closing) = (statement.account, statement.period, statement.closing)
+    let id = fitted("~\(key.text) \(key.currency.code) \(period)", 0)
+    let creation = element("CreDtTm", zone.text(created, decimals: 0))
+    let (from, to) = (period.lowerBound, period.upperBound)
+    // Both ends belong to its period.
+    let last = max(to - 1000, from)
+    var body =
+      element("Id", id) + creation
+      + element("FrToDt", element("FrDtTm", zone.text(from)), element("ToDtTm", zone.text(last)))
+      + element("Acct", account(key.text), element("Ccy", key.currency.code)) + "\n"
+    body += try balance("OPBD", statement.opening.balance, from)
+    body += try balance("CLBD", closing.balance, last)
+    body += try balance("CLAV", closing.balance - closing.heldOut, last)
+    let uncertain = Set(statement.uncertain.map(\.number))
+    for one in statement.entries where one.change != 0 {
+      body += try entry(one, isUncertain: uncertain.contains(one.number))
+    }
+    let message = element(
+      "BkToCstmrStmt", element("GrpHdr", element("MsgId", id), creation), "\n",
+      element("Stmt", body, element("AddtlStmtInf", Escaping.markup(key.text))))
+    return """
+      <?xml version="1.0" encoding="UTF-8"?>
+      <Document xmlns="urn:iso:std:iso:20022:tech:xsd:camt.053.001.08">\(message)</Document>
+
+      """
+  }
+}

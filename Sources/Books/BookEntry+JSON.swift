@@ -1,0 +1,56 @@
+import HybridTime
+package import JSONText
+package import Ledger
+
+extension BookEntry: JSONRepresentable {
+  /// An object with ``columns``. What is absent is null.
+  package func write(to json: inout JSONWriter) {
+    json.beginObject()
+    for (place, (key, cell)) in zip(Self.keys, cells).enumerated() {
+      json.key(key)
+      if cell.isEmpty {
+        json.null()
+      } else if Self.integerColumns.contains(place) {
+        json.number(verbatim: cell)
+      } else {
+        json.string(cell)
+      }
+    }
+    json.endObject()
+  }
+
+  /// Reads such an object. `cell` returns a member's text. Nil if it is no entry.
+  package init?(of account: AccountKey, _ cell: (String) -> String?) {
+    func moment(_ key: String) -> Int64? { cell(key).flatMap { try? TimeText.nanoseconds($0) } }
+    guard let number = cell("number").flatMap({ UInt64($0) }),
+      let sequence = cell("sequence").flatMap({ UInt64($0) }), let sums = BookSums(cell),
+      let change = BookSums.units(cell("amount")), let corrected = moment("time")
+    else { return nil }
+    self.init(of: account)
+    (self.number, self.sequence, self.change, self.sums) = (number, sequence, change, sums)
+    (id, type) = (cell("transaction_id") ?? "", cell("type") ?? "")
+    (other, reference) = (cell("other_account") ?? "", cell("reference") ?? "")
+    time = (corrected, moment("earliest"), moment("latest"))
+  }
+}
+
+extension BookSums {
+  /// The minor units of an amount that has its currency's decimals.
+  static func units(_ text: String?) -> Int128? { text.flatMap { Int128($0.filter { $0 != "." }) } }
+
+  func json(_ account: AccountKey) -> JSONMembers {
+    [
+      "balance": account.money(balance), "held_in": account.money(heldIn),
+      "held_out": account.money(heldOut),
+    ]
+  }
+
+  /// Reads them from an object of a statement. `cell` returns a member's text.
+  package init?(_ cell: (String) -> String?) {
+    guard let balance = Self.units(cell("balance")), let heldIn = Self.units(cell("held_in")),
+      let heldOut = Self.units(cell("held_out"))
+    else { return nil }
+    self.init()
+    (self.balance, self.heldIn, self.heldOut) = (balance, heldIn, heldOut)
+  }
+}

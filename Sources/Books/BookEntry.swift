@@ -1,0 +1,103 @@
+import Bytes
+import HybridTime
+package import Ledger
+import PlainText
+
+/// An entry of an account, with what statements and exports say of it. Amounts are minor units.
+package struct BookEntry: Sendable {
+  /// Its account.
+  package let account: AccountKey
+  /// Its number there, from 1.
+  package var number: UInt64 = 0
+  /// Its event.
+  package var sequence: UInt64 = 0
+  /// The id of its operation; empty for an expiry.
+  package var id = ""
+  /// The type of its step.
+  package var type = ""
+  /// The other account's name.
+  package var other = ""
+  /// Empty if there is none.
+  package var reference = ""
+  /// The signed change of the balance.
+  package var change: Int128 = 0
+  /// The sums after it.
+  package var sums = BookSums()
+  /// Its corrected time, and the interval that stamps prove; nanoseconds since 1970.
+  package var time: (corrected: Int64, earliest: Int64?, latest: Int64?) = (0, nil, nil)
+
+  /// An empty entry.
+  package init(of account: AccountKey) { self.account = account }
+
+  /// An entry of an operation. `corrected`: the time of its event.
+  package init(
+    _ named: NamedEntry, of operation: ClientOperation?, corrected: Int64, _ moment: PaymentMoment
+  ) {
+    let entry = named.entry
+    (account, number, sequence) = (named.account, entry.number, entry.sequence.rawValue)
+    (type, other) = (entry.type.name, String(decoding: named.otherAccount.name, as: UTF8.self))
+    (change, sums) = (entry.change, BookSums(entry.sums))
+    time = (corrected, moment.earliest, moment.latest)
+    guard let operation, entry.type != .expiry else { return }
+    id = operation.id.text
+    reference = String(
+      decoding: operation.reference(member: entry.step?.member) ?? [], as: UTF8.self)
+  }
+
+  static let keys: [StaticString] = [
+    "account", "currency", "number", "sequence", "transaction_id", "type", "other_account",
+    "amount", "balance", "held_in", "held_out", "reference", "time", "earliest", "latest",
+  ]
+  /// The names of ``cells``, as in the API.
+  package static let columns = keys.map(\.description)
+  /// The positions of the integers.
+  package static let integerColumns = 2...3
+  private static let amountColumns = 7...10
+
+  /// Its values as text; empty if they are absent.
+  package var cells: [String] {
+    let times = [time.corrected, time.earliest, time.latest].map {
+      $0.map { TimeText.text(nanoseconds: $0, decimals: 9) } ?? ""
+    }
+    let amounts = [change, sums.balance, sums.heldIn, sums.heldOut].map(account.money)
+    return [account.text, account.currency.code, "\(number)", "\(sequence)", id, type, other]
+      + amounts + [reference] + times
+  }
+
+  /// ``cells`` as a line of CSV, without its end.
+  package func csv(guardsFormulas: Bool) -> [UInt8] {
+    var bytes: [UInt8] = []
+    for (place, cell) in cells.enumerated() {
+      if place > 0 { bytes.append(UInt8(ascii: ",")) }
+      let isGuarded = guardsFormulas && !Self.amountColumns.contains(place)
+      Escaping.appendCSV(cell, guardsFormula: isGuarded, to: &bytes)
+    }
+    return bytes
+  }
+}
+
+/// What an account has at one point, in minor units.
+package struct BookSums: Sendable {
+  /// Received − sent.
+  package var balance: Int128 = 0
+  /// What open holds have reserved for it.
+  package var heldIn: Int128 = 0
+  /// What they have reserved of its money.
+  package var heldOut: Int128 = 0
+
+  /// Those of a new account.
+  package init() {}
+
+  /// Those of the ledger.
+  package init(_ sums: AccountSums) {
+    (balance, heldIn, heldOut) = (sums.balance, sums.heldIn, sums.heldOut)
+  }
+}
+
+extension AccountKey {
+  var text: String { String(decoding: name, as: UTF8.self) }
+
+  func money(_ minorUnits: Int128) -> String {
+    Amount.text(minorUnits: minorUnits, currency: currency)
+  }
+}

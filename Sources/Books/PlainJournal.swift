@@ -1,0 +1,53 @@
+import Bytes
+import HybridTime
+import Ledger
+
+/// Writes entries as a journal of hledger, in which each posting asserts its account's balance.
+package struct PlainJournal {
+  /// The first lines of a file.
+  package static let header = "decimal-mark .\n"
+
+  /// The greatest time so far. hledger checks in the order of dates, so these must not go back.
+  private var time = Int64.min
+  private var debit: BookEntry?
+
+  /// An empty journal.
+  package init() {}
+
+  /// Takes an entry that an earlier journal has.
+  package mutating func pass(_ entry: BookEntry) { time = max(time, entry.time.corrected) }
+
+  /// Takes the next entry. After the second of a step that moved money, returns its transaction.
+  package mutating func text(_ entry: BookEntry) -> String {
+    pass(entry)
+    guard entry.change != 0 else { return "" }
+    guard let debit = exchange(&debit, with: entry.change < 0 ? entry : nil) else { return "" }
+    let postings = [debit, entry].map { side in
+      let (key, code) = (side.account, side.account.currency.code)
+      let name = Self.escaped(key.text, keeping: "/").utf8.map { $0 == 0x2f ? 0x3a : $0 }
+      return "    \(String(decoding: name, as: UTF8.self))  \(key.money(side.change)) \(code)"
+        + " = \(key.money(side.sums.balance)) \(code)\n"
+    }
+    let note = entry.reference.isEmpty ? "" : " | " + Self.escaped(entry.reference, keeping: " /")
+    return "\n\(TimeText.text(nanoseconds: time).prefix(10)) (\(entry.sequence)) "
+      + "\(Self.escaped(entry.id, keeping: "/"))\(note)  ; step:\(entry.type)\n" + postings.joined()
+  }
+
+  /// All but letters, digits, `_.-@` and `keeping` as `%` and the hexadecimal digits of each byte.
+  private static func escaped(_ text: String, keeping: String) -> String {
+    var result = ""
+    for scalar in text.unicodeScalars {
+      let isPlain =
+        scalar.isASCII
+        ? (0x61...0x7a).contains(scalar.value | 0x20) || (0x30...0x39).contains(scalar.value)
+          || "_.-@".unicodeScalars.contains(scalar) || keeping.unicodeScalars.contains(scalar)
+        : scalar.properties.isAlphabetic
+      if isPlain {
+        result.unicodeScalars.append(scalar)
+      } else {
+        result += scalar.utf8.map { "%" + [$0].hexadecimal.uppercased() }.joined()
+      }
+    }
+    return result
+  }
+}

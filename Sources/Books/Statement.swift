@@ -1,0 +1,102 @@
+import HybridTime
+import JSONText
+package import Ledger
+
+/// The entries of one account in a period.
+///
+/// It begins with the first entry whose corrected time is at or after `from`, and ends before the
+/// first at or after `to`. So it has no gaps, and the next period's begins where it ends.
+package struct Statement: Sendable {
+  /// The forms in which it is written.
+  package enum Format: String, CaseIterable, Sendable {
+    case table, csv, json, html, camt053
+  }
+
+  /// Whose it is.
+  package let account: AccountKey
+  /// Nanoseconds since 1970.
+  package let period: Range<Int64>
+  /// The sums before its first entry.
+  package var opening: BookSums
+  /// In the order of the log.
+  package var entries: [BookEntry] = []
+  /// The entries that moved money, and whose true time may lie on the other side of a boundary.
+  package var uncertain: [BookEntry] = []
+  /// Whether an entry at or after the period's end was taken.
+  package private(set) var isOver = false
+
+  /// `opening`: the sums before the first entry that it will take.
+  package init(of account: AccountKey, period: Range<Int64>, opening: BookSums = BookSums()) {
+    (self.account, self.period, self.opening) = (account, period, opening)
+  }
+
+  /// Takes the account's next entry, which may lie before or after the period.
+  package mutating func take(_ entry: BookEntry) {
+    let (time, earliest, latest) = entry.time
+    isOver = isOver || time >= period.upperBound
+    let hasBegun = isOver || !entries.isEmpty || time >= period.lowerBound
+    if !hasBegun { opening = entry.sums } else if !isOver { entries.append(entry) }
+    guard entry.change != 0, let latest else { return }
+    let isAstride = [(period.lowerBound, hasBegun), (period.upperBound, isOver)].contains {
+      boundary, isAfter in isAfter ? earliest ?? .min < boundary : latest >= boundary
+    }
+    if isAstride { uncertain.append(entry) }
+  }
+
+  var closing: BookSums { entries.last?.sums ?? opening }
+
+  /// The number of its entries that moved money, and whose time no stamp proves.
+  var undatableCount: Int { entries.count { $0.change != 0 && $0.time.latest == nil } }
+
+  /// The text. `created`: now. `offset`: the seconds that a zone is ahead of UTC at a time; CSV and
+  /// JSON are in UTC.
+  package func text(
+    _ format: Format, created: Int64, guardsFormulas: Bool = true,
+    offset: @escaping (Int64) -> Int = { _ in 0 }
+  ) throws(StatementProblem) -> [UInt8] {
+    let zone = Zone(offset: offset)
+    switch format {
+    case .table: return Array(page(zone).text.utf8)
+    case .html: return Array(page(zone).html.utf8)
+    case .camt053: return Array(try BankStatement(self, zone).xml(created: created).utf8)
+    case .csv:
+      let header = Array(BookEntry.columns.joined(separator: ",").utf8)
+      return ([header] + entries.map { $0.csv(guardsFormulas: guardsFormulas) }).flatMap {
+        $0 + [0x0d, 0x0a]
+      }
+    case .json:
+      let members: JSONMembers = [
+        "account": account.text, "currency": account.currency.code,
+        "decimals": account.currency.exponent, "from": TimeText.exact(period.lowerBound),
+        "to": TimeText.exact(period.upperBound), "opening": opening.json(account),
+        "entries": entries, "closing": closing.json(account), "uncertain": uncertain,
+        "undatable_count": undatableCount,
+      ]
+      return members.bytes + [0x0a]
+    }
+  }
+}
+
+/// Why a statement cannot be written in a form.
+package struct StatementProblem: Error, Sendable {
+  /// For people.
+  package let sentence: String
+}
+
+/// Writes local times.
+struct Zone {
+  let offset: (Int64) -> Int
+
+  /// RFC 3339. `decimals`: of the seconds; nil for as many as it takes.
+  func text(_ time: Int64, decimals: Int? = nil) -> String {
+    let minutes = offset(time) / 60
+    let (shifted, isBeyond) = time.addingReportingOverflow(Int64(minutes) * 60_000_000_000)
+    let places =
+      decimals ?? [0, 3, 6].first { time % [1_000_000_000, 1_000_000, 1000][$0 / 3] == 0 }
+    let text = TimeText.text(nanoseconds: isBeyond ? time : shifted, decimals: places ?? 9)
+    guard minutes != 0, !isBeyond else { return text }
+    let (hours, rest) = abs(minutes).quotientAndRemainder(dividingBy: 60)
+    return text.dropLast() + (minutes < 0 ? "-" : "+")
+      + "\(hours / 10)\(hours % 10):\(rest / 10)\(rest % 10)"
+  }
+}

@@ -1,0 +1,107 @@
+import Ledger
+import PlainText
+
+/// A statement for people.
+struct StatementPage {
+  struct Section {
+    var heading = ""
+    /// Those that begin with `>` are aligned to the right.
+    var titles: [String] = []
+    var rows: [[String]] = []
+  }
+
+  let title: String
+  let sections: [Section]
+
+  var text: String {
+    let parts = sections.map { section in
+      var table = TextTable(
+        section.titles.map {
+          .init(String($0.trimmingPrefix(">")), $0.first == ">" ? .right : .left)
+        }
+      )
+      for row in section.rows { table.add(row.map { ReportText.safe(Array($0.utf8)) }) }
+      let lines = section.rows.isEmpty ? [] : table.lines()
+      return ([section.heading].filter { !$0.isEmpty } + lines).joined(separator: "\n")
+    }
+    return ([ReportText.safe(Array(title.utf8))] + parts).joined(separator: "\n\n") + "\n"
+  }
+
+  var html: String {
+    let parts = sections.map { section in
+      func row(_ tag: String, _ cells: [String]) -> String {
+        let all = zip(section.titles, cells).map { title, cell in
+          "<\(tag)\(title.first == ">" ? " class=\"n\"" : "")>\(Escaping.markup(cell))"
+        }
+        return "<tr>" + all.joined() + "\n"
+      }
+      let heading = section.heading.isEmpty ? "" : "<p>\(Escaping.markup(section.heading))</p>\n"
+      guard !section.rows.isEmpty else { return heading }
+      return heading + "<table><thead>" + row("th", section.titles.map { $0.filter { $0 != ">" } })
+        + "<tbody>" + section.rows.map { row("td", $0) }.joined() + "</table>\n"
+    }
+    return """
+      <!doctype html><html lang="en"><meta charset="utf-8"><title>\(Escaping.markup(title))</title>
+      <meta name="viewport" content="width=device-width"><style>
+      @page { margin: 15mm; @bottom-right { content: counter(page) " / " counter(pages) } }
+      body { font: 9pt/1.35 system-ui, sans-serif; max-width: 62rem; margin: auto; padding: 0 1em }
+      h1 { font-size: 1.6em } table { border-collapse: collapse; width: 100%; margin: 1.2em 0 }
+      td, th { padding: .25em .4em; text-align: left; vertical-align: top; unicode-bidi: isolate }
+      td { border-top: 1px solid #ccc; overflow-wrap: anywhere } th { border-bottom: 1px solid }
+      tr { break-inside: avoid }
+      .n { text-align: right; white-space: nowrap; font-variant-numeric: tabular-nums }
+      </style><h1>\(Escaping.markup(title))</h1>
+      \(parts.joined())
+      """
+  }
+}
+
+extension Statement {
+  func page(_ zone: Zone) -> StatementPage {
+    func money(_ units: Int128) -> String {
+      ReportText.grouped(units, decimals: account.currency.exponent)
+    }
+    func sums(_ name: String, _ time: Int64, _ sums: BookSums) -> [String] {
+      [name, zone.text(time)] + [sums.heldIn, sums.heldOut, sums.balance].map(money)
+    }
+    let ends = [
+      sums("Opening", period.lowerBound, opening), sums("Closing", period.upperBound, closing),
+    ]
+    let (credits, debits) = (entries.filter { $0.change > 0 }, entries.filter { $0.change < 0 })
+    var sections = [
+      StatementPage.Section(
+        titles: ["", "time", ">open holds for it", ">open holds on it", ">balance"], rows: ends),
+      .init(
+        heading: "\(ReportText.count(credits.count, "credit")) of "
+          + "\(money(credits.reduce(0) { $0 + $1.change })), and "
+          + "\(ReportText.count(debits.count, "debit")) of "
+          + "\(money(debits.reduce(0) { $0 - $1.change })).",
+        titles: [">no.", ">time", "operation", "type", "with", "reference", ">amount", ">balance"],
+        rows: entries.map {
+          ["\($0.number)", zone.text($0.time.corrected, decimals: 0), $0.id, $0.type, $0.other]
+            + [$0.reference, $0.change == 0 ? "" : money($0.change), money($0.sums.balance)]
+        }),
+    ]
+    if !uncertain.isEmpty {
+      sections.append(
+        .init(
+          heading: "These entries may truly lie on the other side of the beginning or of the end.",
+          titles: [">no.", "operation", ">not before", ">not after", "listed", ">amount"],
+          rows: uncertain.map { entry in
+            let times = [entry.time.earliest, entry.time.latest].map {
+              $0.map { zone.text($0, decimals: 6) } ?? "not known"
+            }
+            let isListed = ((entries.first?.number ?? 0)...(entries.last?.number ?? 0))
+              .contains(entry.number)
+            return ["\(entry.number)", entry.id] + times
+              + [isListed ? "yes" : "no", money(entry.change)]
+          }))
+    }
+    if undatableCount > 0 {
+      sections.append(
+        .init(heading: "Entries whose time only an unconfirmed clock gives: \(undatableCount)."))
+    }
+    return StatementPage(
+      title: "Statement of \(account.text) in \(account.currency.code)", sections: sections)
+  }
+}

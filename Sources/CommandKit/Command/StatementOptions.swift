@@ -1,0 +1,104 @@
+import ArgumentParser
+package import Books
+import Glibc
+import HybridTime
+import Ledger
+import PlainText
+
+/// What both commands for statements are asked.
+package struct StatementOptions: ParsableArguments {
+  /// The part of their help that they share.
+  package static let discussion = """
+    It has the opening balance, the numbered entries with the running balance, the closing \
+    balance, what open holds reserve, and the entries whose true time may lie on the other side \
+    of --from or --to. The next period's statement begins where it ends. Times are RFC 3339, \
+    or dates, which mean their beginning.
+    """
+
+  @Option(help: "The account's name.")
+  private var account: String
+
+  /// In capitals.
+  @Option(help: "The account's currency.", transform: { $0.uppercased() })
+  package var currency = "USD"
+
+  @Option(help: ArgumentHelp("The beginning of the period.", valueName: "time"))
+  private var from: String
+
+  @Option(help: ArgumentHelp("Its end, which is no part of it.", valueName: "time"))
+  private var to: String
+
+  @Option(help: "The time zone of dates and of times without one, such as Europe/Berlin.")
+  private var zone = "UTC"
+
+  @Flag(help: "In CSV, put no apostrophe before texts that begin with = + - or @.")
+  private var rawText = false
+
+  /// For the parser.
+  package init() {}
+
+  /// The account's name as the ledger has it.
+  package var name: String { NameText.trimmed(account) }
+
+  /// Makes the zone that of the process.
+  package func validate() throws {
+    guard !name.isEmpty else { throw ValidationError("name an account.") }
+    if zone != "UTC" {
+      guard !zone.contains(".."), Files.begins("/usr/share/zoneinfo/" + zone, with: "TZif") else {
+        throw ValidationError("--zone '\(zone.printable)' is not in /usr/share/zoneinfo.")
+      }
+    }
+    setenv("TZ", zone, 1)
+    tzset()
+    _ = try period()
+  }
+
+  /// Seconds by which the zone is ahead of UTC.
+  private static func offset(_ nanoseconds: Int64) -> Int {
+    var (seconds, local) = (Int(nanoseconds / 1_000_000_000), tm())
+    localtime_r(&seconds, &local)
+    return local.tm_gmtoff
+  }
+
+  /// Nanoseconds since 1970.
+  package func period() throws -> Range<Int64> {
+    let ends = try [from, to].map { text -> Int64 in
+      let written: Int64
+      do throws(TimeTextError) { written = try TimeText.nanoseconds(text) } catch {
+        throw ValidationError(error.sentence(text) + ".")
+      }
+      let local = #/\s*(\d{8}|\d{4}-\d\d-\d\d([Tt ][\d:.,]+)?)\s*/#
+      guard text.wholeMatch(of: local) != nil, abs(written / 2) < .max / 2 - 1 << 50 else {
+        return written
+      }
+      // Of the offsets before and after a change of the clocks, the first that gives this time.
+      let times = [-1, 1].map { days in
+        written - Int64(Self.offset(written + days * 86_400_000_000_000)) * 1_000_000_000
+      }
+      return times.first { $0 + Int64(Self.offset($0)) * 1_000_000_000 == written } ?? times[0]
+    }
+    guard ends[0] < ends[1] else { throw ValidationError("--from must be before --to.") }
+    return ends[0]..<ends[1]
+  }
+
+  /// Writes a statement to standard output.
+  package func show(_ statement: Statement, as format: Statement.Format) throws(CommandFailure) {
+    let now = Int64(time(nil)) * 1_000_000_000
+    do {
+      Terminal.data(
+        lines: try statement.text(
+          format, created: now, guardsFormulas: !rawText, offset: Self.offset)
+      )
+    } catch { throw CommandFailure(.refused, error.sentence + ".") }
+  }
+}
+
+extension Statement.Format: ExpressibleByArgument {}
+
+extension Files {
+  fileprivate static func begins(_ path: String, with mark: String) -> Bool {
+    guard let file = fopen(path, "re") else { return false }
+    defer { fclose(file) }
+    return mark.utf8.allSatisfy { fgetc(file) == $0 }
+  }
+}

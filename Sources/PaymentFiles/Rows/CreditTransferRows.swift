@@ -1,0 +1,214 @@
+import Bytes
+import Ledger
+import PlainText
+
+/// The payments of a customer credit transfer initiation (ISO 20022 pain.001).
+struct CreditTransferRows: RowSource {
+  /// Most payments of a file. Their ids are counted in memory.
+  private static let countMax = 1_000_000
+  private static let depthMax = 32
+  /// Decimals of a control sum.
+  private static let decimals = 17
+
+  /// An element with a count and a control sum: the message, or a block of one debtor.
+  private struct Totals {
+    var line = 0
+    var values: [String: [UInt8]] = [:]
+    var count = 0
+    var sum: Int128 = 0
+  }
+
+  private(set) var text: TextSource
+  private let options: ReadingOptions
+  private let reader: XMLReader
+  private let isPipe: Bool
+  /// The names of the open elements, and the text since the last tag.
+  private var path: [String] = []
+  private var pending: [UInt8] = []
+  private var isLeaf = false
+  /// The message, the block and the payment that are open, with their texts by path.
+  private var open: [Totals] = [Totals()]
+  private var repeats: [Digest256: Int] = [:]
+  private var rows: ArraySlice<FileRow> = []
+  private var isAtEnd = false
+  /// Empty lines before the XML, which its parser does not allow.
+  private var skippedLineCount = 0
+
+  init(_ source: TextSource, _ options: ReadingOptions, isPipe: Bool) throws(FileFault) {
+    (text, self.options, self.isPipe) = (source, options, isPipe)
+    reader = try XMLReader(isUTF8: source.encoding != SavedText.Encoding.utf8.rawValue)
+    while try text.peek()?.isBlank == true { _ = try text.next() }
+    skippedLineCount = text.line - 1
+  }
+
+  var isJSON: Bool { false }
+  var dialect: String { "ISO 20022 pain.001" }
+  var unreadColumns: [String] { [] }
+
+  /// A pipe is read to its end first, because only there the control sum is known to hold.
+  mutating func next() throws(FileFault) -> FileRow? {
+    while !isAtEnd, rows.isEmpty || isPipe {
+      let piece = try text.nextPiece()
+      isAtEnd = piece.isEmpty
+      for (line, event) in try reader.read(piece) { try take(event, line + skippedLineCount) }
+      if isAtEnd { try check(open[0], "GrpHdr/", "the file") }
+    }
+    return rows.popFirst()
+  }
+
+  /// The number of elements above those of the innermost of ``open``.
+  private var depth: Int { open.count + 1 }
+
+  private mutating func take(_ event: XMLReader.Event, _ line: Int) throws(FileFault) {
+    if case .text(let bytes) = event {
+      pending += bytes
+      guard pending.count > TextSource.rowByteCountMax else { return }
+      throw FileFault(line: line, "a text is too long for a payment.")
+    }
+    let value = Cell(bytes: exchange(&pending, with: [])).trimmed
+    if case .end = event, isLeaf {
+      try keep(value, at: path.dropFirst(depth).joined(separator: "/"), line)
+    } else if !value.isEmpty {
+      throw FileFault(line: line, "\(value.shown) stands between elements: remove it.")
+    }
+    guard case .start(let space, let name, let attributes) = event else {
+      isLeaf = false
+      if path.count == depth, open.count > 1 { try close(open.removeLast()) }
+      return path.removeLast(1)
+    }
+    if path.isEmpty { try Self.checkRoot(space, name) }
+    isLeaf = true
+    path.append(name)
+    guard path.count <= Self.depthMax else {
+      throw FileFault(line: line, "it is nested too deeply.")
+    }
+    if name == "PmtInf" || name == "CdtTrfTxInf" {
+      guard path.count == depth + 1, open.count == (name == "PmtInf" ? 1 : 2) else {
+        throw FileFault(line: line, "\(name) is not in its place.")
+      }
+      open.append(Totals(line: line))
+    } else if path.count == 3, name == "GrpHdr" {
+      open[0].line = line
+    } else if let place = attributes.firstIndex(of: "Ccy"), place.isMultiple(of: 2) {
+      let key = path.dropFirst(depth).joined(separator: "/") + "@Ccy"
+      try keep(Array(attributes[place + 1].utf8), at: key, line)
+    }
+  }
+
+  private static func checkRoot(_ space: String, _ root: String) throws(FileFault) {
+    guard root == "Document", space.contains("pain.001.") else {
+      throw FileFault(
+        "the file is XML or HTML, but no pain.001: its root is \(Array(root.utf8).shown) in"
+          + " \(Array(space.utf8).shown). Save the payments as CSV, JSON or pain.001.")
+    }
+  }
+
+  private static let once: Set<String> = [
+    "GrpHdr/MsgId", "GrpHdr/NbOfTxs", "GrpHdr/CtrlSum", "NbOfTxs", "CtrlSum", "PmtMtd",
+    "ReqdExctnDt", "ReqdExctnDt/Dt", "ReqdExctnDt/DtTm", "DbtrAcct/Id/IBAN", "DbtrAcct/Id/Othr/Id",
+    "PmtId/EndToEndId", "Amt/InstdAmt", "Amt/InstdAmt@Ccy", "Amt/EqvtAmt/Amt",
+    "Amt/EqvtAmt/Amt@Ccy", "Amt/EqvtAmt/CcyOfTrf", "CdtrAcct/Id/IBAN", "CdtrAcct/Id/Othr/Id",
+  ]
+  private static let remittance = ["RmtInf/Strd/CdtrRefInf/Ref", "RmtInf/Ustrd"]
+
+  private mutating func keep(_ value: [UInt8], at key: String, _ line: Int) throws(FileFault) {
+    guard Self.once.contains(key) || Self.remittance.contains(key) else { return }
+    let earlier = open[open.count - 1].values[key]
+    guard earlier == nil || !Self.once.contains(key) else {
+      throw FileFault(line: line, "\(key) is given twice.")
+    }
+    guard earlier?.count ?? 0 <= TextSource.rowByteCountMax else {
+      throw FileFault(line: line, "a text is too long for a payment.")
+    }
+    open[open.count - 1].values[key] = (earlier.map { $0 + [0x20] } ?? []) + value
+  }
+
+  /// An unsigned decimal of XML Schema in units of ``decimals``, and as a number of JSON.
+  private static func decimal(_ text: [UInt8], _ line: Int) throws(FileFault) -> (Int128, [UInt8]) {
+    let parts = text.trimmingPrefix([0x2b]).split(separator: 0x2e, omittingEmptySubsequences: false)
+    let (whole, fraction) = (parts[0].drop { $0 == 0x30 }, parts.dropFirst().first ?? [])
+    let digits = whole + fraction + repeatElement(0x30, count: max(decimals - fraction.count, 0))
+    guard parts.count <= 2, text.contains(where: \.isDigit), digits.allSatisfy(\.isDigit),
+      fraction.count <= decimals, whole.count <= 18, let units = Int128(Array(digits).text)
+    else { throw FileFault(line: line, "\(text.shown) is no amount: write it like 1250.50.") }
+    return (units, (whole.isEmpty ? [0x30] : whole) + (fraction.isEmpty ? [] : [0x2e] + fraction))
+  }
+
+  private func check(_ totals: Totals, _ prefix: String, _ name: String) throws(FileFault) {
+    let stated = totals.values[prefix + "NbOfTxs"]
+    guard stated != nil || prefix.isEmpty else { throw FileFault("the file has no NbOfTxs.") }
+    if let stated, Int(stated.text) != totals.count {
+      throw FileFault(
+        line: totals.line,
+        "NbOfTxs is \(stated.shown), but \(name) has \(ReportText.count(totals.count, "payment")).")
+    }
+    guard let sum = totals.values[prefix + "CtrlSum"],
+      try Self.decimal(sum, totals.line).0 != totals.sum
+    else { return }
+    var actual = ReportText.decimal(totals.sum, decimals: Self.decimals)
+    while actual.last == "0", actual.dropLast(3).contains(".") { actual.removeLast() }
+    throw FileFault(
+      line: totals.line, "CtrlSum is \(sum.shown), but the payments of \(name) add up to \(actual)."
+    )
+  }
+
+  private mutating func close(_ element: Totals) throws(FileFault) {
+    guard open.count == 2 else { return try check(element, "", "this PmtInf") }
+    let (line, own, block) = (element.line, element.values, open[1].values)
+    func required(_ value: [UInt8]?, _ name: String) throws(FileFault) -> [UInt8] {
+      guard let value, !value.isEmpty else {
+        throw FileFault(line: line, "this payment has no \(name).")
+      }
+      return value
+    }
+    try checkTerms(open[1])
+    let key = own["Amt/InstdAmt"] == nil ? "Amt/EqvtAmt/Amt" : "Amt/InstdAmt"
+    let (units, amount) = try Self.decimal(try required(own[key], "amount"), line)
+    let currency = try required(own[key + "@Ccy"], "currency")
+    if let other = own["Amt/EqvtAmt/CcyOfTrf"], other != currency {
+      throw FileFault(line: line, "it asks for \(currency.shown) to be changed to \(other.shown).")
+    }
+    for place in open.indices {
+      let (sum, isBeyond) = open[place].sum.addingReportingOverflow(units)
+      guard !isBeyond, open[place].count < Self.countMax else {
+        throw FileFault(line: line, "the file has too many payments: split it.")
+      }
+      (open[place].sum, open[place].count) = (sum, open[place].count + 1)
+    }
+    let sender = try required(block["DbtrAcct/Id/IBAN"] ?? block["DbtrAcct/Id/Othr/Id"], "DbtrAcct")
+    let receiver = try required(own["CdtrAcct/Id/IBAN"] ?? own["CdtrAcct/Id/Othr/Id"], "CdtrAcct")
+    let endToEnd = own["PmtId/EndToEndId"] ?? []
+    let message = try required(open[0].values["GrpHdr/MsgId"], "MsgId before it")
+    let named = sender + [0] + message + [0] + endToEnd
+    let digest = Digest256Hasher.digest(named.span.bytes)
+    repeats[digest, default: 0] += 1
+    var row = FileRow(line: line)
+    let id = "pain-\(digest.hexadecimal.prefix(32))-\(repeats[digest, default: 0])"
+    row[.transactionID] = Cell(bytes: Array(id.utf8))
+    row[.sender] = options.ignoredColumns.contains("sender") ? nil : Cell(bytes: sender)
+    row[.receiver] = Cell(bytes: receiver)
+    (row[.amount], row[.currency]) = (Cell(bytes: amount, kind: .number), Cell(bytes: currency))
+    let texts = Self.remittance.compactMap { own[$0] }.filter { !$0.isEmpty }
+    let reference = texts.isEmpty ? endToEnd : Array(texts.joined(separator: [0x20]))
+    // Lines and indentation inside an element are no part of the text.
+    row[.reference] = Cell(bytes: Array(reference.split { $0.isBlank }.joined(separator: [0x20])))
+    rows.append(row)
+  }
+
+  /// Throws unless the payments of a block are transfers that are due.
+  private func checkTerms(_ block: Totals) throws(FileFault) {
+    if let method = block.values["PmtMtd"], !["TRF", "TRA"].contains(method.text) {
+      throw FileFault(line: block.line, "PmtMtd is \(method.shown), and no transfer.")
+    }
+    guard !options.ignoredColumns.contains("ReqdExctnDt"),
+      let date = ["", "/Dt", "/DtTm"].compactMap({ block.values["ReqdExctnDt" + $0] }).first
+    else { return }
+    let day = Array(date.prefix(10))
+    let isDate = day.map { $0.isDigit ? 0x30 : $0 }.elementsEqual("0000-00-00".utf8)
+    guard !isDate || options.today.map({ $0 < day.text }) == true else { return }
+    throw FileFault(
+      line: block.line,
+      "ReqdExctnDt \(date.shown) " + (isDate ? "has not come" : "is no date")
+        + ". To pay now, say --ignore-column ReqdExctnDt.")
+  }
+}

@@ -1,0 +1,101 @@
+import SharedLibrary
+
+/// Reads XML in pieces, with Expat. A document type is refused, and with it all entities.
+final class XMLReader {
+  enum Event {
+    /// `attributes`: names and values in turn.
+    case start(space: String, name: String, attributes: [String])
+    case text([UInt8])
+    case end
+  }
+
+  private typealias Parser = OpaquePointer
+  private typealias Text = UnsafePointer<CChar>
+  private typealias Start = @convention(c) (UnsafeRawPointer, Text, UnsafePointer<Text?>) -> Void
+  private typealias End = @convention(c) (UnsafeRawPointer, Text) -> Void
+  private typealias Characters =
+    @convention(c) (UnsafeRawPointer, UnsafePointer<UInt8>, Int32) -> Void
+  private typealias DocumentType =
+    @convention(c) (UnsafeRawPointer, Text?, Text?, Text?, Int32) -> Void
+
+  private let parser: Parser
+  private let parse: @convention(c) (Parser, UnsafePointer<UInt8>?, Int32, Int32) -> Int32
+  private let stop: @convention(c) (Parser, UInt8) -> Int32
+  private let currentLine: @convention(c) (Parser) -> UInt
+  private let errorCode: @convention(c) (Parser) -> Int32
+  private let errorText: @convention(c) (Int32) -> Text?
+  private let free: @convention(c) (Parser) -> Void
+  private var events: [(line: Int, event: Event)] = []
+  private var hasDocumentType = false
+  /// Bytes since the last event: Expat keeps them, and older versions read them again each time.
+  private var silentByteCount = 0
+
+  /// `isUTF8`: the text was converted, so its declaration does not count.
+  init(isUTF8: Bool) throws(FileFault) {
+    guard let expat = SharedLibrary("libexpat.so.1"),
+      let create: @convention(c) (Text?, CChar) -> Parser? = expat["XML_ParserCreateNS"],
+      let setData: @convention(c) (Parser, UnsafeRawPointer) -> Void = expat["XML_SetUserData"],
+      let onElement: @convention(c) (Parser, Start, End) -> Void = expat["XML_SetElementHandler"],
+      let onText: @convention(c) (Parser, Characters) -> Void = expat[
+        "XML_SetCharacterDataHandler"],
+      let onType: @convention(c) (Parser, DocumentType) -> Void = expat[
+        "XML_SetStartDoctypeDeclHandler"],
+      let parse: @convention(c) (Parser, UnsafePointer<UInt8>?, Int32, Int32) -> Int32 = expat[
+        "XML_Parse"],
+      let stop: @convention(c) (Parser, UInt8) -> Int32 = expat["XML_StopParser"],
+      let currentLine: @convention(c) (Parser) -> UInt = expat["XML_GetCurrentLineNumber"],
+      let errorCode: @convention(c) (Parser) -> Int32 = expat["XML_GetErrorCode"],
+      let errorText: @convention(c) (Int32) -> Text? = expat["XML_ErrorString"],
+      let free: @convention(c) (Parser) -> Void = expat["XML_ParserFree"],
+      let parser = isUTF8 ? create("UTF-8", 0x0a) : create(nil, 0x0a)
+    else { throw FileFault("the file is XML, which needs the library Expat: install libexpat1.") }
+    (self.parser, self.parse, self.stop, self.free) = (parser, parse, stop, free)
+    (self.currentLine, self.errorCode, self.errorText) = (currentLine, errorCode, errorText)
+    setData(parser, Unmanaged.passUnretained(self).toOpaque())
+    onElement(
+      parser, { XMLReader.at($0).start($1, $2) }, { data, _ in XMLReader.at(data).add(.end) })
+    onText(parser) {
+      XMLReader.at($0).add(.text(Array(UnsafeBufferPointer(start: $1, count: Int($2)))))
+    }
+    onType(parser) { data, _, _, _, _ in
+      let reader = XMLReader.at(data)
+      reader.hasDocumentType = true
+      _ = reader.stop(reader.parser, 0)
+    }
+  }
+
+  deinit { free(parser) }
+
+  private static func at(_ data: UnsafeRawPointer) -> XMLReader {
+    Unmanaged.fromOpaque(data).takeUnretainedValue()
+  }
+
+  private func add(_ event: Event) { events.append((Int(currentLine(parser)), event)) }
+
+  private func start(_ name: Text, _ list: UnsafePointer<Text?>) {
+    let parts = String(cString: name).split(separator: "\n").map(String.init)
+    var attributes: [String] = []
+    while let text = list[attributes.count] { attributes.append(String(cString: text)) }
+    add(
+      .start(space: parts.count > 1 ? parts[0] : "", name: parts.last ?? "", attributes: attributes)
+    )
+  }
+
+  /// What the next piece completes. An empty piece is the end.
+  func read(_ piece: [UInt8]) throws(FileFault) -> [(line: Int, event: Event)] {
+    let isValid = parse(parser, piece, Int32(piece.count), piece.isEmpty ? 1 : 0) == 1
+    let line = Int(currentLine(parser))
+    guard !hasDocumentType else {
+      throw FileFault(line: line, "XML or HTML with a DOCTYPE is not read: pain.001 has none.")
+    }
+    guard isValid else {
+      let reason = errorText(errorCode(parser)).map { String(cString: $0) } ?? "unknown error"
+      throw FileFault(line: line, "the XML is malformed or cut off: \(reason).")
+    }
+    silentByteCount = events.isEmpty ? silentByteCount + piece.count : 0
+    guard silentByteCount <= 1 << 20 else {
+      throw FileFault(line: line, "a tag or a comment has more than 1 MiB.")
+    }
+    return exchange(&events, with: [])
+  }
+}

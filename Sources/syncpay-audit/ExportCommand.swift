@@ -1,0 +1,160 @@
+import ArgumentParser
+import Audit
+import Books
+import Bytes
+import CommandKit
+import Evidence
+import Glibc
+import HostFiles
+import JSONText
+import SegmentLog
+
+/// `syncpay-audit export`.
+struct ExportCommand: ParsableCommand {
+  enum Format: String, CaseIterable, ExpressibleByArgument {
+    case hledger, sqlite, csv, ndjson
+  }
+
+  static let configuration = CommandConfiguration(
+    commandName: "export",
+    abstract: "Write all entries for a bookkeeping tool or a database.",
+    discussion: """
+      The log is replayed up to its newest signed checkpoint, and must agree with it. PATH gets \
+      its name when it is complete. PATH.manifest then has the file's SHA-256 and that checkpoint. \
+      With --since, PATH has only the entries after an earlier export.
+
+      Exit status: 0 written; 1 the log contradicts the checkpoint; 2 a file could not be read or \
+      written; 3 the log is cut; 4 no checkpoint has enough signatures; 7 --since names an export \
+      of another log; 64 invalid command line, or PATH exists.
+
+      Example: syncpay-audit export data/node1 --to hledger --output 2026-12.journal
+      """)
+
+  @OptionGroup var log: LogArguments
+
+  @Option(help: "The file's format.")
+  var to: Format
+
+  @Option(help: ArgumentHelp("The file; it must not exist.", valueName: "path"))
+  var output: String
+
+  @Option(help: ArgumentHelp("The manifest of an earlier export.", valueName: "manifest"))
+  var since: String?
+
+  @Option(help: ArgumentHelp("Whose signatures count; default: the log's own.", valueName: "file"))
+  var policy: String?
+
+  @OptionGroup var text: TextOptions
+
+  func validate() throws {
+    for path in [output, output + ".manifest"] where Files.mayExist(path) {
+      throw ValidationError("\(path) exists; name another --output.")
+    }
+  }
+
+  private func failure(_ status: AuditStatus, _ sentence: String) -> ExitCode {
+    Terminal.complain(sentence)
+    return ExitCode(status)
+  }
+
+  /// The batch up to which the earlier export goes; zero without one.
+  private func earlierEnd(in log: AgreedLog<PosixFileSystem>) throws -> LogIndex {
+    guard let since else { return .zero }
+    guard let text = Files.small(since),
+      let note = (try? JSONDocument(parsing: Array(text.utf8)))?["checkpoint"]?.text,
+      let end = try? LogCheckpoint(SignedNote(parsing: note))
+    else { throw failure(.unreadable, "\(since) cannot be read, or is no manifest.") }
+    guard log.hash(at: end.index) == end.hash else {
+      throw failure(.otherLog, "\(since) is of another log, or of a longer one.")
+    }
+    return end.index
+  }
+
+  func run() throws {
+    let directories = log.directories
+    // Before the log: a running node signs only what that has already.
+    let signed = try syncpay_audit.run { () throws(AuditError) in
+      try SignedCheckpoints(beside: directories, policyPath: policy, in: hostFiles)
+    }
+    let log = try log.open()
+    defer { printNotes(log) }
+    let first = try earlierEnd(in: log)
+    let valid = signed.found.filter { $0.rejection == nil && $0.checkpoint.index >= first }
+    guard let newest = valid.max(by: { $0.checkpoint.index < $1.checkpoint.index }) else {
+      throw failure(.notSignedEnough, "no recent checkpoint beside the log has enough signatures.")
+    }
+    try syncpay_audit.run(log.requireEnd)
+    guard let hash = log.hash(at: newest.checkpoint.index) else {
+      throw failure(.cut, "the log ends before \(newest.path).")
+    }
+    guard hash == newest.checkpoint.hash else {
+      throw failure(.fault, "the log contradicts \(newest.path).")
+    }
+    let partial = "\(output).\(getpid()).partial"
+    let interruption = Interruption.onEnd { unlink(partial) }
+    defer { Interruption.perform(interruption) }
+    do {
+      let count = try write(log, after: first, through: newest, to: partial)
+      try publish(partial, count, after: first, newest)
+    } catch let problem as BookProblem {
+      throw failure(.unreadable, "\(output) cannot be written: \(problem.sentence).")
+    }
+  }
+
+  private var systemProblem: BookProblem { BookProblem(sentence: String(cString: strerror(errno))) }
+
+  /// Returns the number of entries.
+  private func write(
+    _ log: AgreedLog<PosixFileSystem>, after first: LogIndex, through end: FoundCheckpoint,
+    to path: String
+  ) throws -> Int {
+    let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o666)
+    guard descriptor >= 0 else { throw systemProblem }
+    defer { close(descriptor) }
+    let file: any BookFile =
+      to == .sqlite
+      ? try SQLiteBook(Files.absolute(path))
+      : TextBook(to, to: descriptor, guardsFormulas: !text.rawText)
+    var (count, problem) = (0, BookProblem?.none)
+    let digest = try syncpay_audit.run { () throws(AuditError) in
+      try log.forEachEntry(through: end.checkpoint.index) { entry, index in
+        if index > first { count += 1 }
+        do throws(BookProblem) { try file.take(entry, isNew: index > first) } catch {
+          problem = error
+        }
+        return problem == nil ? .proceed : .stop
+      }
+    }
+    if let problem { throw problem }
+    guard digest == end.checkpoint.ledgerDigest else {
+      throw failure(.fault, "the replayed ledger contradicts \(end.path).")
+    }
+    try file.finish()
+    guard fsync(descriptor) == 0 else { throw systemProblem }
+    return count
+  }
+
+  /// Gives the file its name, and writes its manifest.
+  private func publish(_ path: String, _ count: Int, after first: LogIndex, _ end: FoundCheckpoint)
+    throws
+  {
+    guard let digest = try? hostFiles.digest(path) else { throw systemProblem }
+    let manifest: JSONMembers = [
+      "format": to.rawValue, "file": String(output.split(separator: "/").last ?? ""),
+      "sha256": digest.hexadecimal, "entries": count, "after_index": first.rawValue,
+      "last_index": end.checkpoint.index.rawValue,
+      "last_sequence": end.checkpoint.lastSequence.rawValue, "checkpoint": end.note.text,
+    ]
+    try Interruption.deferred {
+      guard rename(path, output) == 0 else { throw systemProblem }
+      do { try Files.replace(output + ".manifest", with: manifest.bytes + [0x0a]) } catch {
+        unlink(output)
+        throw BookProblem(sentence: Files.reason(of: error))
+      }
+    }
+    Terminal.endProgress()
+    Terminal.line(
+      "\(output): \(count) entries, up to event \(end.checkpoint.lastSequence.rawValue), which "
+        + "\(end.signers.joined(separator: ", ")) signed.")
+  }
+}

@@ -1,0 +1,59 @@
+import ArgumentParser
+import Audit
+import Books
+import CommandKit
+import Ledger
+import SegmentLog
+
+/// `syncpay-audit statement`.
+struct StatementCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "statement",
+    abstract: "Write the statement of an account for a period, from the segments alone.",
+    discussion: StatementOptions.discussion + """
+       The log is replayed as far as it is certainly committed. The exit status is 1 if the \
+      account has no entry at all, or does not fit the format.
+
+      Example: syncpay-audit statement data/node1 --account alice --from 2026-11-01 --to 2026-12-01
+      """)
+
+  @OptionGroup var log: LogArguments
+  @OptionGroup var options: StatementOptions
+
+  @Option(help: "Output format.")
+  var format = Statement.Format.table
+
+  func run() throws {
+    let (period, log) = (try options.period(), try log.open())
+    defer { printNotes(log) }
+    var statement: Statement?
+    var others: Set<String> = []
+    try syncpay_audit.run { () throws(AuditError) in
+      _ = try log.forEachEntry(through: log.committed, of: Array(options.name.utf8)) { entry, _ in
+        let code = entry.account.currency.code
+        others.insert(code)
+        guard code == options.currency else { return .proceed }
+        if statement == nil { statement = Statement(of: entry.account, period: period) }
+        statement?.take(entry)
+        return .proceed
+      }
+      try log.requireEnd()
+    }
+    Terminal.endProgress()
+    if log.tailCount > 0 {
+      Terminal.complain("note: \(log.tailCount) batches are left out, as not certainly committed.")
+    }
+    do throws(CommandFailure) {
+      guard let statement else {
+        let hint =
+          others.isEmpty ? "" : "; it has some in " + others.sorted().joined(separator: ", ")
+        throw CommandFailure(
+          .refused, "\(options.name) has no entry in \(options.currency)\(hint).")
+      }
+      try options.show(statement, as: format)
+    } catch {
+      Terminal.complain(error.description)
+      throw ExitCode(AuditStatus.fault)
+    }
+  }
+}

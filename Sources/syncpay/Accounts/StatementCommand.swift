@@ -1,0 +1,49 @@
+import ArgumentParser
+import Books
+import CommandKit
+import HybridTime
+import Ledger
+import PlainText
+
+/// `syncpay statement`.
+struct StatementCommand: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "statement", abstract: "Write the statement of an account for a period.",
+    discussion: StatementOptions.discussion + """
+
+
+      Example: syncpay statement --account alice --from 2026-11-01 --to 2026-12-01 --as camt053
+      """)
+
+  @OptionGroup var reading: ReadOptions
+  @OptionGroup var options: StatementOptions
+
+  @Option(name: .customLong("as"), help: "The statement's form, instead of --format.")
+  var form: Statement.Format?
+
+  func perform() async throws {
+    let period = try options.period()
+    let found = try await reading.get(
+      "/v1/accounts/\(options.name.queryEncoded)/statement",
+      [
+        ("currency", options.currency), ("from", TimeText.exact(period.lowerBound)),
+        ("to", TimeText.exact(period.upperBound)),
+      ])
+    let unreadable = CommandFailure(.refused, "the node's answer is no statement.")
+    let letters = Array(options.currency.utf8)
+    guard letters.count == 3, let decimals = found["decimals"]?.integer,
+      let currency = Currency(letters: (letters[0], letters[1], letters[2]), exponent: decimals),
+      let opening = BookSums({ found["opening"]?[$0]?.text })
+    else { throw unreadable }
+    let key = AccountKey(name: Array(options.name.utf8), currency: currency)
+    func entries(_ name: String) throws -> [BookEntry] {
+      try (found[name]?.elements ?? []).map { row in
+        guard let entry = BookEntry(of: key, { row[$0]?.text }) else { throw unreadable }
+        return entry
+      }
+    }
+    var statement = Statement(of: key, period: period, opening: opening)
+    (statement.entries, statement.uncertain) = (try entries("entries"), try entries("uncertain"))
+    try options.show(statement, as: form ?? (reading.nodes.format == .json ? .json : .table))
+  }
+}
