@@ -52,6 +52,9 @@ func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
   .testTarget(name: name, dependencies: dependencies, swiftSettings: house)
 }
 
+/// The files of the console that are no Swift.
+let web = ["Web", "eslintrc.json", "tsconfig.json"]
+
 let package = Package(
   name: "syncpay",
   platforms: [.macOS(.v26)],
@@ -98,9 +101,7 @@ let package = Package(
     library("PlainText", ["CHost", "JSONText"]),
     library("Diagnosis", ["JSONText"]),
     .plugin(name: "ConsolePlugin", capability: .buildTool(), path: "Sources/ConsolePlugin"),
-    .target(
-      name: "Console", exclude: ["Web", "eslintrc.json", "tsconfig.json"], swiftSettings: house,
-      plugins: ["ConsolePlugin"]),
+    .target(name: "Console", exclude: web, swiftSettings: house, plugins: ["ConsolePlugin"]),
     library("ClockSync", ["Bytes", "HybridTime"]),
     library("Raft", ["Bytes"]),
     library("Telemetry"),

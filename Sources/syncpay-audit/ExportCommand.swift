@@ -143,7 +143,7 @@ struct ExportCommand: ParsableCommand {
       "format": to.rawValue, "file": String(output.split(separator: "/").last ?? ""),
       "sha256": digest.hexadecimal, "entries": count, "after_index": first.rawValue,
       "last_index": end.checkpoint.index.rawValue,
-      "last_sequence": end.checkpoint.lastSequence.rawValue, "checkpoint": end.note.text,
+      "last_sequence": end.checkpoint.lastSequence.rawValue, "checkpoint": end.note.description,
     ]
     try Interruption.deferred {
       guard rename(path, output) == 0 else { throw systemProblem }

@@ -76,10 +76,8 @@ private struct DemoShop {
 
   private func send(_ id: String, _ path: String, _ body: JSONDocument) async -> Bool {
     let request = NodeRequest.post(path, body.setting(["transaction_id"], to: .string(id)))
-    guard case .acknowledged = await payer.send(request, id: id, startingAt: count % nodeCount).0 else {
-      return false
-    }
-    return true
+    let result = await payer.send(request, id: id, startingAt: count % nodeCount).0
+    return if case .acknowledged = result { true } else { false }
   }
 
   private func payment(_ sender: String, _ receiver: String, cents: Int, _ reference: String)
