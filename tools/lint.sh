@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the linters: swift format; tsc and eslint for the console; ruff, mypy --strict outside Tests, and
-# shellcheck. The last three skip the files in .ci/unlinted. Installs what is missing.
+# Runs the linters: swift format; tsc and eslint for the console; shellcheck, ruff, and mypy --strict
+# outside Tests. The last three skip the files in .ci/unlinted. Installs what is missing.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh

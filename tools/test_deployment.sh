@@ -7,7 +7,7 @@ set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
-[ -n "${SYNCPAY_BIN:-}" ] || build_release
+[ -n "${SYNCPAY_BIN:-}" ] || build_release syncpayd syncpay syncpay-audit
 BIN=$(realpath "${SYNCPAY_BIN:-$BIN}")
 home=$PWD/.build/deployment
 PATH=$home/python/bin:$BIN:$PATH:$home/conda/bin:$PWD/.build/monitor-tools/root/usr/bin

@@ -4,6 +4,7 @@ import csv
 import datetime
 import hashlib
 import importlib.util
+import itertools
 import json
 import re
 import sqlite3
@@ -103,7 +104,7 @@ def test_statements_of_node_and_audit_are_equal_and_follow_each_other(shop):
         "2200-01-01",
     ]
     numbers, closing = [], {"balance": "0.00", "held_in": "0.00", "held_out": "0.00"}
-    for start, end in zip(cuts, cuts[1:], strict=False):
+    for start, end in itertools.pairwise(cuts):
         asked = [*account, f"--from={start}", f"--to={end}", "--zone=Europe/Berlin"]
         for form in ["table", "csv", "html", "json"]:
             text = shop.audit("statement", *asked, "--format", form)

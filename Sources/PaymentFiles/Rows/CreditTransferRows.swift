@@ -136,7 +136,9 @@ struct CreditTransferRows: RowSource {
 
   private func check(_ totals: Totals, _ prefix: String, _ name: String) throws(FileFault) {
     let stated = totals.values[prefix + "NbOfTxs"]
-    guard stated != nil || prefix.isEmpty else { throw FileFault("the file has no NbOfTxs.") }
+    guard stated != nil || prefix.isEmpty else {
+      throw FileFault("the file has no NbOfTxs, which pain.001 demands in GrpHdr.")
+    }
     if let stated, Int(stated.text) != totals.count {
       throw FileFault(
         line: totals.line,

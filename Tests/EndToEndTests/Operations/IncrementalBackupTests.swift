@@ -9,9 +9,8 @@ extension Cluster {
   /// The list of the backup, after `sha256sum` and a restore have accepted it.
   fileprivate func checkedBackup() throws -> String {
     try bash("rm -rf restored; cd backup; sha256sum --quiet -c SHA256SUMS")
-    let restored = try run(
-      "syncpay", ["restore", directory + "/backup", "--data", directory + "/restored", "--number=1"]
-    )
+    let paths = [directory + "/backup", "--data", directory + "/restored"]
+    let restored = try run("syncpay", ["restore", "--number=1"] + paths)
     try #require(restored.status == 0, "\(restored)")
     return try bash("cat backup/SHA256SUMS")
   }
