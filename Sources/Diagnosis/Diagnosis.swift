@@ -122,7 +122,7 @@ package struct Diagnosis {
     if status != "synchronized" {
       warning(.clocks, "its clock is \(status)", servers)
     } else if let bound = node["clock_bound_seconds"], let most = node["clock_tolerance_seconds"],
-      bound > most
+      most > 0, bound > most
     {
       warning(
         .clocks, "its bound of \(Int(bound * 1000)) ms is above the tolerance",

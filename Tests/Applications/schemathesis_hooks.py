@@ -14,6 +14,7 @@ BEYOND_SCHEMA = [
     ("ceiling_too_precise", ""),
     ("amount_invalid", "needs the field balancing"),
     ("parameter_invalid", "not both"),
+    ("parameter_invalid", "a later to"),
     ("parameter_invalid", "dry run of a list"),
     ("value_invalid", ""),
     # It depends on the cluster's state or settings.

@@ -19,7 +19,9 @@ import Testing
     return Diagnosis([node], voterCount: 3).findings.map { "\($0.level) \($0.check)" }
   }
 
-  @Test func `a healthy cluster has no findings`() { #expect(findings([:]).isEmpty) }
+  @Test func `a healthy cluster has no findings`() {
+    #expect(findings([:]).isEmpty && findings(["clock_tolerance_seconds": 0]).isEmpty)
+  }
 
   @Test(
     arguments: [

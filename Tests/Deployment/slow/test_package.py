@@ -108,5 +108,5 @@ def test_production_in_ten_minutes_works_as_written(lab, packages, tmp_path):
     print(output[4])
     for check in ["members", "certificates", "access", "backups"]:
         assert f"ok       {check}" in output[4]
-    assert "-10.00" in output[5] and "-10.00" in output[7] and "unauthenticated" in output[8]
+    assert "-10.00" in output[5] and "-10.00" in output[7] and "credentials_missing" in output[8]
     lab.expect_monitored("prometheus.yml")
