@@ -37,7 +37,10 @@ def test_the_overview_follows_payments_a_killed_leader_and_a_shifted_clock(start
     expect(card(page, "To mend")).to_contain_text("No backup was reported")
     expect(card(page, "Newest checkpoint")).to_contain_text(re.compile(r"node\d, node\d"))
     pay(url, "first")
-    expect(card(page, "Operations a second").locator(".heights")).to_have_text(re.compile("^[12]"))
+    # A point of the line that is not at the bottom.
+    expect(card(page, "Operations a second").locator(".chart > svg .line0")).to_have_attribute(
+        "d", re.compile(r",\d\d?\.")
+    )
     expect(card(page, "Time to the answer").locator(".chart > svg .line0")).to_have_attribute(
         "d", re.compile("^M")
     )
