@@ -105,7 +105,7 @@ let package = Package(
     library("ClockSync", ["Bytes", "HybridTime"]),
     library("Raft", ["Bytes"]),
     library("Telemetry"),
-    library("Ledger", ["CCacheLine", "Bytes", "HybridTime", "JSONText", "PlainText"]),
+    library("Ledger", ["CCacheLine", "Bytes", "Evidence", "HybridTime", "JSONText", "PlainText"]),
     library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
     library("SharedLibrary"),
     library(
@@ -209,7 +209,7 @@ let package = Package(
     tests("TelemetryTests", ["Telemetry"]),
     tests("ClockSyncTests", ["Bytes", "HybridTime", "ClockSync"]),
     tests("RaftTests", ["Bytes", "Raft"]),
-    tests("LedgerTests", ["Bytes", "HybridTime", "JSONText", "Ledger", "LedgerModel"]),
+    tests("LedgerTests", ["Bytes", "Evidence", "HybridTime", "JSONText", "Ledger", "LedgerModel"]),
     tests("SegmentLogTests", ["Bytes", "Evidence", "HybridTime", "SegmentLog", "HostFiles"]),
     tests(
       "PaymentFilesTests",

@@ -91,6 +91,20 @@ def a_floor_holds(cluster: Cluster) -> None:
         require(done.returncode == 1 and is_refused, f"pay at {node.name}: {done}")
 
 
+def checkpoints_cover_no_outcomes(cluster: Cluster) -> None:
+    """New nodes sign the same text as old ones."""
+    if cluster.first_level < 5:
+        for node in cluster.running():
+            status, text = node.get("/v1/checkpoint")
+            require(status == 200 and b"\noutcomes " not in text, f"{node.name} signs {text!r}")
+
+
+def checkpoints_cover_outcomes(cluster: Cluster) -> None:
+    """A majority signs the same tree of outcomes, also of the events before the upgrade."""
+    node = cluster.nodes[1]
+    cluster.wait_for("signed outcomes", lambda: b"\noutcomes " in node.get("/v1/checkpoint")[1])
+
+
 def every_node_has_the_new_level(cluster: Cluster) -> None:
     """The log has the level of the new version."""
     for node in cluster.running():
@@ -123,6 +137,7 @@ WHILE_MIXED: list[Check] = [
     finalize_names_an_old_member,
     a_long_address_is_refused,
     an_account_is_refused,
+    checkpoints_cover_no_outcomes,
     the_level_stays,
 ]
 # Run once, under load.
@@ -131,6 +146,7 @@ AFTER_FINALIZE: list[Check] = [
     an_old_node_cannot_join,
     a_long_address_is_logged,
     a_floor_holds,
+    checkpoints_cover_outcomes,
 ]
 
 

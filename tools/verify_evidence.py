@@ -3,7 +3,7 @@
 
 It follows only the specifications: C2SP signed-note, tlog-checkpoint, tlog-cosignature,
 tlog-policy, tlog-proof and tlog-witness (https://c2sp.org), and RFC 9162 section 2.1 for the
-proofs. Ed25519 comes from the package `cryptography`, SHA-256 from the standard library.
+proofs; and the page OutcomeTree.md. Ed25519 comes from the package `cryptography`, SHA-256 from the standard library.
 
     verify_evidence.py receipt RECEIPT POLICY [SUCCESSION]
     verify_evidence.py consistency OLD_CHECKPOINT PROOF POLICY [SUCCESSION]
@@ -11,9 +11,10 @@ proofs. Ed25519 comes from the package `cryptography`, SHA-256 from the standard
 
 SUCCESSION (GET /v1/succession) contains the signed membership changes since the policy was made.
 The script prints what is proven and exits with 0, or prints why it is not proven and exits with 1.
-If nothing could be checked (a file or the package is missing), it exits with 2.
+If nothing could be checked (a file or the package is missing), it exits with 2. A valid receipt of a
+request that was not applied gives 10.
 """
-import argparse, base64, hashlib, re, signal, struct, sys
+import argparse, base64, decimal, hashlib, io, re, signal, struct, sys
 
 try:
     from cryptography.exceptions import InvalidSignature
@@ -238,6 +239,14 @@ def checkpoint(text, chain):
         raise
 
 
+def witnessed(verifier, body, signatures):
+    """Whether a witness has signed a checkpoint, or its first three lines alone (Formats.md)."""
+    prefix = "syncpay/plain/"
+    plain = [(name[len(prefix):], *rest) for name, *rest in signatures if name.startswith(prefix)]
+    head = "".join(line + "\n" for line in body.split("\n")[:3])
+    return signed(verifier, body, signatures) or signed(verifier, head, plain)
+
+
 def verified(text, trust):
     """Verifies a checkpoint under one policy. Returns origin, size, root and witness names."""
     logs, members, quorum = trust
@@ -245,7 +254,7 @@ def verified(text, trust):
     origin, size, root = body.splitlines()[:3]
     if not any(log[0] == origin and signed(log, body, signatures) for log in logs):
         raise Unproven("it has no signature of a trusted log")
-    present = {n for n, m in members.items() if len(m) == 4 and signed(m, body, signatures)}
+    present = {n for n, m in members.items() if len(m) == 4 and witnessed(m, body, signatures)}
 
     def holds(name):
         member = members[name]
@@ -300,6 +309,42 @@ def consistency(old, size, path, root):
     return first, (second if not last else None)
 
 
+def outcome(record, sequence, text):
+    """Verifies a receipt's outcome (OutcomeTree.md). Returns its code and a line for each step."""
+    body, signatures = note(text)
+    heads = [line.split(" ") for line in body.split("\n")[3:] if line.startswith("outcomes ")]
+    if not heads or record[3] not in (1, 4, *range(12, 20)):
+        return None, []
+    size, root = int(heads[0][1]), base64.b64decode(heads[0][2], validate=True)
+    parts = [raw for name, mark, raw in signatures if (name, mark) == ("syncpay/outcome", b"out1")]
+    if len(parts) != 1:
+        raise Unproven("its outcome was removed, so it may hide a rejection")
+    rest, leaves = io.BytesIO(parts[0]), []
+    for _ in range(rest.read(1)[0]):
+        index, leaf = struct.unpack("<Q40s", rest.read(48))
+        path = [rest.read(32) for _ in range(rest.read(1)[0])]
+        if inclusion(sha256(b"\0", leaf), index, size, path) != root:
+            raise Unproven("an outcome is not in the signed tree")
+        leaves.append((index, *struct.unpack("<Q32s", leaf)))
+    statement = rest.read()
+    if not statement:
+        before = max((index for index, event, _ in leaves if event < sequence), default=-1)
+        after = min((index for index, event, _ in leaves if event > sequence), default=size)
+        if record[3] != 1 or before + 1 != after:
+            raise Unproven("its outcome was changed, so it may hide a rejection")
+        return 1, []
+    if [leaf[1:] for leaf in leaves] != [(sequence, sha256(b"syncpay outcome 1", record, statement))]:
+        raise Unproven("its outcome was changed, so it may hide a rejection")
+    rest, steps = io.BytesIO(statement[4:]), []
+    while fields := rest.read(22):
+        kind, _, moved, held, decimals, code = struct.unpack("<BBqqB3s", fields)
+        names = [rest.read(*struct.unpack("<H", rest.read(2))).decode() for _ in range(2)]
+        name = ("payment", "hold", "capture", "void", "expiry", "refund")[kind]
+        amount = decimal.Decimal(moved if kind in (0, 2, 5) else abs(held)).scaleb(-decimals)
+        steps.append(f"{name} of {amount:f} {code[::-1].decode()} from {names[0]!r} to {names[1]!r}")
+    return statement[0], steps
+
+
 def main(command, *files):
     count = 2 if command == "consistency" else 1
     text = [signed_text(name) for name in files[:count]]
@@ -316,7 +361,12 @@ def main(command, *files):
         path = [base64.b64decode(line, validate=True) for line in lines[3:]]
         if inclusion(sha256(b"\0", record), index, size, path) != root:
             raise Unproven("the event is not in the tree")
+        code, moves = outcome(record, index + 1, tail)
         print(f"proven: event {index + 1} of {size} of {origin}, signed by {', '.join(names)}")
+        verdicts = {None: "not covered by this receipt", 1: "applied", 2: "a repetition"}
+        print("outcome:", verdicts.get(code, f"rejected with code {code}"), *moves, sep="\n  " if moves else " ")
+        if code not in (None, 1):
+            sys.exit(10)
     elif command == "consistency":
         _, old, old_root, _ = checkpoint(text[0], trust)
         head, tail = text[1].split("\n\n", 1)
@@ -336,7 +386,7 @@ def arguments(parser):
     """Parses the command line: the command, then its files in the order of `main`."""
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     for name, purpose, files in (
-        ("receipt", "verify that a payment is in the log", ["receipt"]),
+        ("receipt", "verify that a payment is in the log, and its outcome", ["receipt"]),
         ("consistency", "verify that a log continues an older one", ["old_checkpoint", "proof"]),
         ("checkpoint", "verify the signatures of a checkpoint", ["checkpoint"]),
     ):

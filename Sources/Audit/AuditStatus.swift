@@ -24,6 +24,8 @@ package enum AuditStatus: Int32, CaseIterable, Sendable {
   case boundContradicted = 8
   /// A newer version of syncpay wrote a file or a record.
   case newerVersion = 9
+  /// A receipt is valid, and proves that its request was not applied.
+  case notApplied = 10
   /// The command was called wrongly.
   case usage = 64
 }

@@ -58,22 +58,39 @@ package struct MerkleForest: Sendable {
 }
 
 /// Makes proofs for one tree.
-///
-/// `leaves` returns the leaf hashes of a range within one tile. Each proof calls it a few times.
 package struct MerkleProver<Failure: Error> {
-  private let forest: MerkleForest
-  private let leaves: (Range<UInt64>) throws(Failure) -> [Digest256]
-  private let tile: (UInt64) -> Digest256?
+  private let known: (Range<UInt64>) throws(Failure) -> Digest256?
+
+  /// A prover that asks `known` for the hash over a range of leaves, and splits the range if that
+  /// returns nil. It must know single leaves.
+  package init(known: @escaping (Range<UInt64>) throws(Failure) -> Digest256?) {
+    self.known = known
+  }
 
   /// A prover that takes subtrees from `forest`. It asks `tile` for the tiles that are not there,
-  /// by their positions; if that returns nil, and for incomplete tiles, it uses `leaves`.
+  /// by their positions; if that returns nil, and for incomplete tiles, it uses `leaves`, which
+  /// returns the leaf hashes of a range within one tile. Each proof calls that a few times.
   package init(
     _ forest: MerkleForest, leaves: @escaping (Range<UInt64>) throws(Failure) -> [Digest256],
     tile: @escaping (UInt64) -> Digest256? = { _ in nil }
   ) {
-    self.forest = forest
-    self.tile = tile
-    self.leaves = leaves
+    known = { range throws(Failure) in
+      let count = UInt64(range.count)
+      let height = count.trailingZeroBitCount
+      if count == 1 << UInt64(height),
+        let whole = forest.subtree(start: range.lowerBound, height: height)
+      {
+        return whole
+      }
+      if count == MerkleTile.leafCount, let whole = tile(range.lowerBound / count) {
+        return whole
+      }
+      guard count <= MerkleTile.leafCount else { return nil }
+      var frontier = MerkleFrontier.empty
+      for leaf in try leaves(range) { frontier.append(leaf) }
+      precondition(frontier.size == count, "`leaves` returned the wrong number of hashes")
+      return frontier.root
+    }
   }
 
   /// The root of the first `size` leaves.
@@ -136,22 +153,7 @@ package struct MerkleProver<Failure: Error> {
   /// `MTH` of RFC 6962 §2.1. Precondition: the range begins at a position where a subtree of its
   /// size can begin.
   private func hash(_ range: Range<UInt64>) throws(Failure) -> Digest256 {
-    let count = UInt64(range.count)
-    let height = count.trailingZeroBitCount
-    if count == 1 << UInt64(height),
-      let whole = forest.subtree(start: range.lowerBound, height: height)
-    {
-      return whole
-    }
-    if count == MerkleTile.leafCount, let whole = tile(range.lowerBound / count) {
-      return whole
-    }
-    if count <= MerkleTile.leafCount {
-      var frontier = MerkleFrontier.empty
-      for leaf in try leaves(range) { frontier.append(leaf) }
-      precondition(frontier.size == count, "`leaves` returned the wrong number of hashes")
-      return frontier.root
-    }
+    if let whole = try known(range) { return whole }
     let middle = Self.middle(of: range)
     return MerkleHash.node(
       try hash(range.lowerBound..<middle), try hash(middle..<range.upperBound))

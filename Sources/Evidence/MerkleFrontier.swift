@@ -36,17 +36,23 @@ package struct MerkleFrontier: Hashable, Sendable {
   /// Costs one further hash on average.
   @discardableResult
   package mutating func append(_ leaf: Digest256) -> Digest256? {
+    var tile: Digest256?
+    append(leaf) { height, hash in if height == MerkleTile.height { tile = hash } }
+    return tile
+  }
+
+  /// Adds a leaf by its hash. `completed` gets the height and the hash of each inner node that is
+  /// complete with it, the lowest first.
+  package mutating func append(_ leaf: Digest256, completed: (Int, Digest256) -> Void) {
     var hash = leaf
     var level = 0
-    var tile: Digest256?
     while size >> UInt64(level) & 1 == 1, let left = hashes.popLast() {
       hash = MerkleHash.node(left, hash)
       level += 1
-      if level == MerkleTile.height { tile = hash }
+      completed(level, hash)
     }
     hashes.append(hash)
     size += 1
-    return tile
   }
 }
 

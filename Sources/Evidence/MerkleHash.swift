@@ -3,7 +3,7 @@ package import Bytes
 /// The hashes of a Merkle tree (RFC 6962 §2.1). Different prefixes ensure that a leaf and an inner
 /// node never have the same input.
 package enum MerkleHash {
-  private static let leafPrefix: UInt8 = 0
+  static let leafPrefix: UInt8 = 0
   private static let nodePrefix: UInt8 = 1
 
   /// The root of a tree without leaves: SHA-256 of no bytes.

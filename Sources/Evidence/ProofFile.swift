@@ -4,10 +4,13 @@ package import Bytes
 /// tlog-proof).
 package struct ProofFile: Hashable, Sendable {
   /// Most bytes of a file, with extra data, path and checkpoint.
-  package static let byteCountMax = 128 << 10
+  package static let byteCountMax = 256 << 10
   private static let head = "c2sp.org/tlog-proof@v1"
   private static let extraHead = "extra "
   private static let indexHead = "index "
+  private static let outcomeHead = "— syncpay/outcome "
+  /// In the place of a key's id.
+  private static let outcomeMark = Array("out1".utf8)
 
   /// Extra data, which the proof itself does not cover; here the event's record.
   package let extra: [UInt8]
@@ -17,6 +20,9 @@ package struct ProofFile: Hashable, Sendable {
   package let path: [Digest256]
   /// The signed checkpoint.
   package let checkpoint: SignedNote
+  /// What the ledger did with the event. It is the last line of the signatures, with a name that no
+  /// key has, so that other verifiers pass over it.
+  package var outcome: OutcomeProof?
 
   /// A file from its parts.
   package init(extra: [UInt8], index: UInt64, path: [Digest256], checkpoint: SignedNote) {
@@ -32,7 +38,18 @@ package struct ProofFile: Hashable, Sendable {
     guard text.utf8.count <= Self.byteCountMax, text.hasPrefix(Self.head + "\n"),
       let blank = text.firstRange(of: "\n\n")
     else { throw .malformedProof }
-    checkpoint = try SignedNote(parsing: String(text[blank.upperBound...]))
+    var note = text[blank.upperBound...]
+    // With the largest group, this line alone is longer than a note may be.
+    if let start = note.firstRange(of: "\n" + Self.outcomeHead) {
+      guard let end = note[start.upperBound...].firstIndex(of: "\n"),
+        note.index(after: end) == note.endIndex,
+        let bytes = [UInt8](base64: String(note[start.upperBound..<end])),
+        bytes.starts(with: Self.outcomeMark)
+      else { throw .malformedProof }
+      outcome = try OutcomeProof(decoding: Array(bytes.dropFirst(Self.outcomeMark.count)))
+      note.removeSubrange(start.lowerBound..<end)
+    }
+    checkpoint = try SignedNote(parsing: String(note))
     var lines = text[..<blank.lowerBound].split(
       separator: "\n", omittingEmptySubsequences: false)[...]
     lines.removeFirst()
@@ -61,7 +78,8 @@ package struct ProofFile: Hashable, Sendable {
     if !extra.isEmpty { lines.append(Self.extraHead + extra.base64) }
     lines.append("\(Self.indexHead)\(index)")
     lines += path.map(\.bytes.base64)
-    return lines.map { $0 + "\n" }.joined() + "\n" + checkpoint.description
+    let last = outcome.map { Self.outcomeHead + (Self.outcomeMark + $0.bytes).base64 + "\n" }
+    return lines.map { $0 + "\n" }.joined() + "\n" + checkpoint.description + (last ?? "")
   }
 
   /// Verifies that a trusted log has `leaf` (an event's record) at ``index``. Returns the verified

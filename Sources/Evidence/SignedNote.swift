@@ -35,6 +35,8 @@ package enum EvidenceError: Error, Hashable, Sendable {
   case superseded
   /// The event is not in the checkpoint's tree, or not at the stated position.
   case notIncluded
+  /// The checkpoint covers outcomes, but the receipt lacks that of its event or states another.
+  case outcomeUnproven
   /// A newer version wrote the file, or the signed event in it. The clause says what shows it.
   case newerVersion(String)
 }
@@ -57,6 +59,7 @@ package struct SignedNote: Hashable, Sendable {
   /// Most signatures of a note.
   package static let signatureCountMax = 100
   private static let signatureMark = "— "
+  private static let plainPrefix = "syncpay/plain/"
   private static let newline = UInt8(ascii: "\n")
 
   /// One signature line below the text.
@@ -123,6 +126,25 @@ package struct SignedNote: Hashable, Sendable {
     guard !signatures.contains(where: { $0.name == signature.name && $0.keyID == signature.keyID })
     else { return }
     signatures.append(signature)
+  }
+
+  /// The first three lines of a checkpoint, with the signatures that were made under these alone.
+  package var plain: SignedNote {
+    let lines = text.utf8.split(separator: Self.newline, omittingEmptySubsequences: false)
+    return SignedNote(
+      text: lines.prefix(3).map { String(decoding: $0, as: UTF8.self) + "\n" }.joined(),
+      signatures: signatures.filter { $0.name.utf8.starts(with: Self.plainPrefix.utf8) }.map {
+        let name = String(decoding: $0.name.utf8.dropFirst(Self.plainPrefix.count), as: UTF8.self)
+        return Signature(name: name, keyID: $0.keyID, bytes: $0.bytes)
+      })
+  }
+
+  /// Adds a signature under ``plain``. It gets a name that no key has, so that other verifiers do
+  /// not take it for a false one.
+  package mutating func add(plain signature: Signature) {
+    add(
+      Signature(
+        name: Self.plainPrefix + signature.name, keyID: signature.keyID, bytes: signature.bytes))
   }
 
   /// The note as text.

@@ -206,9 +206,10 @@ package struct TrustPolicy: Hashable, Sendable {
     var witnesses: [(name: String, time: UInt64)] = []
     var present: Set<Name> = []
     for name in names {
-      guard case .witness(let key)? = members[name],
-        let time = try key.time(ofSignatureUnder: note)
-      else { continue }
+      guard case .witness(let key)? = members[name] else { continue }
+      let underAll = try key.time(ofSignatureUnder: note)
+      let underPlain = try key.time(ofSignatureUnder: note.plain)
+      guard let time = underAll ?? underPlain else { continue }
       witnesses.append((name.text, time))
       present.insert(name)
     }

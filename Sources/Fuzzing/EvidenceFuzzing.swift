@@ -1,5 +1,6 @@
 import Bytes
 import Evidence
+import Ledger
 import SegmentLog
 
 /// Fuzzing of evidence texts: notes, checkpoints, proof files, policies and keys.
@@ -35,6 +36,10 @@ enum EvidenceFuzzing {
     if let proof = try? ProofFile(parsing: text) {
       precondition(isSame(proof.description, text), "a parsed proof is written unchanged")
       checkSigned(proof)
+      if let bytes = proof.outcome?.statement, let read = try? OutcomeStatement(decoding: bytes) {
+        let again = try? OutcomeStatement(decoding: read.bytes)
+        precondition(again == read, "a written outcome is read as the same")
+      }
     }
     if let file = try? ConsistencyFile(parsing: text) {
       precondition(

@@ -25,10 +25,19 @@ enum EvidenceSeeds {
       note.add(signature)
     }
     let proofs = [0, 3, size - 1].map { index in
-      ProofFile(
-        extra: records[Int(index)], index: index, path: prover.inclusion(of: index, size: size),
-        checkpoint: note
-      ).description
+      let (record, path) = (records[Int(index)], prover.inclusion(of: index, size: size))
+      var proof = ProofFile(extra: record, index: index, path: path, checkpoint: note)
+      let account = AccountKey(name: [0x61], currency: .usd)
+      let statement = OutcomeStatement(
+        Rejection(.applied), steps: [.init(sender: account, receiver: account, minorUnits: 5)]
+      ).bytes
+      let leaf = OutcomeLeaf(
+        sequence: index + 1, record: record.span.bytes, statement: statement.span.bytes)
+      if index > 0 {
+        proof.outcome = OutcomeProof(
+          branches: [OutcomeProof.Branch(index: 1, leaf: leaf, path: path)], statement: statement)
+      }
+      return proof.description
     }
     let policy = policy(signers.map(\.key))
     let log = LogCheckpoint(

@@ -184,16 +184,18 @@ public final class LedgerClient: Sendable {
     try await read(.get("/v1/trust-policy")) { $0.text }
   }
 
-  /// The proof that an operation is in the signed log, as text to keep, after it has been verified
-  /// under a ``trustPolicy()``.
+  /// The proof of an operation's outcome, as text to keep, after it has been verified under a
+  /// ``trustPolicy()``. Throws for a rejected operation, unless `anyOutcome` is set.
   public func receipt(
-    _ id: String, policy: String
+    _ id: String, policy: String, anyOutcome: Bool = false
   ) async throws(ClientError) -> (text: String, verified: VerifiedReceipt) {
-    let request = NodeRequest.get("/v1/payments/\(id.queryEncoded)/receipt")
+    let name = id.queryEncoded
+    let request = NodeRequest.get(
+      anyOutcome ? "/v1/receipts/\(name)" : "/v1/payments/\(name)/receipt")
     let text = try await read(request, wait: .seconds(2)) { $0.text }
     var why = "it is of another operation"
     do {
-      let verified = try VerifiedReceipt(receipt: text, policy: policy)
+      let verified = try VerifiedReceipt(receipt: text, policy: policy, anyOutcome: anyOutcome)
       if verified.transactionID == id { return (text, verified) }
     } catch { why = error.description }
     throw .refused(

@@ -4,13 +4,32 @@ import Evidence
 import Ledger
 import PlainText
 
-/// A payment proved by a receipt: it is in the log that the trusted nodes have signed. That does
-/// not prove that the ledger applied it: the log also has rejected payments.
+/// An operation proved by a receipt: it is in the log that the trusted nodes have signed, with this
+/// ``outcome``.
 ///
 /// Verification needs only the receipt and the public keys of the nodes:
 /// `GET /v1/payments/{id}/receipt` and `GET /v1/trust-policy`, saved at a time when the nodes were
 /// trusted.
 public struct VerifiedReceipt: Sendable {
+  /// What an applied operation did to two accounts.
+  public struct Step: Hashable, Sendable {
+    /// `payment`, `hold`, `capture`, `void` or `refund`.
+    public let type: String
+    /// The account with the debit.
+    public let sender: String
+    /// The account with the credit.
+    public let receiver: String
+    /// What it moved, reserved or released, as a decimal number.
+    public let amount: String
+    /// The code of its currency.
+    public let currency: String
+  }
+
+  /// `applied`, `duplicate`, or the code of the rejection. Nil if the receipt does not prove it: it
+  /// is from before feature level 5, or no client sent the event.
+  public let outcome: String?
+  /// What the ledger did, if the outcome is `applied`.
+  public let steps: [Step]
   /// The sequence number of the payment's event in the log.
   public let sequence: UInt64
   /// A sentence that describes the payment.
@@ -20,9 +39,14 @@ public struct VerifiedReceipt: Sendable {
   /// The nodes whose signatures count, by their names in the policy.
   public let signers: [String]
 
-  /// Verifies a receipt. Throws if the receipt does not prove its event. A byte order mark and
-  /// other line ends, as mail and Windows leave them, do not matter.
+  /// Verifies a receipt. Throws if the receipt does not prove its event, or proves that it was not
+  /// applied. A byte order mark and other line ends, as mail and Windows leave them, do not matter.
   public init(receipt: String, policy: String) throws(SyncpayError) {
+    try self.init(receipt: receipt, policy: policy, anyOutcome: false)
+  }
+
+  /// The same. With `anyOutcome`, a proven rejection is no error.
+  public init(receipt: String, policy: String, anyOutcome: Bool) throws(SyncpayError) {
     let receipt = SavedText.lines(Array(receipt.utf8)) ?? receipt
     let policy = SavedText.lines(Array(policy.utf8)) ?? policy
     let report: ReceiptReport
@@ -30,6 +54,16 @@ public struct VerifiedReceipt: Sendable {
       report = try ReceiptReport(receipt, under: try TrustPolicy(parsing: policy))
     } catch {
       throw SyncpayError(description: error.sentence)
+    }
+    guard anyOutcome || !report.isNotApplied else {
+      throw SyncpayError(description: report.verdict)
+    }
+    outcome = report.outcome?.decision.code.name
+    steps = (report.outcome?.steps ?? []).map {
+      Step(
+        type: $0.type.name, sender: String(decoding: $0.sender.name, as: UTF8.self),
+        receiver: String(decoding: $0.receiver.name, as: UTF8.self), amount: $0.amount,
+        currency: $0.sender.currency.code)
     }
     sequence = report.sequence.rawValue
     sentence = report.event.content.text

@@ -119,7 +119,7 @@ package struct MemberTrust: Sendable {
     case .untrustedLog, .tooFewSignatures: break
     case .malformedNote, .malformedCheckpoint, .malformedProof, .malformedKey, .malformedPolicy,
       .falseSignature, .otherLog, .notConsistent, .unreadable, .malformedSuccession, .outOfDate,
-      .superseded, .notIncluded, .newerVersion, .unverifiableWitness:
+      .superseded, .notIncluded, .outcomeUnproven, .newerVersion, .unverifiableWitness:
       throw first
     }
     let prefix = LogCheckpoint.origin(of: log.cluster) + "/node"

@@ -14,16 +14,17 @@ struct VerifyReceiptCommand: ParsableCommand {
       (C2SP tlog-policy) states whose signatures count and how many are needed. Use your own copy, \
       saved from GET /v1/trust-policy at a time when you trusted the nodes.
 
-      The receipt proves that the event is in the log, unchanged, at its position. It does not \
-      prove that the payment was applied. Nodes issue receipts only for applied payments, and a \
-      replay of the log shows the outcome (syncpay-audit ledger).
+      The receipt proves that the event is in the log, unchanged, at its position, and what the \
+      ledger did with it: applied with these amounts, or rejected with this code. A receipt from \
+      before feature level 5 does not prove the outcome, and the verdict says so.
 
       If members have changed since the policy was saved, --succession gives the signed changes \
       that lead to the current members.
 
       Exit status: 0 proved, 1 not proved, 2 a file could not be read, 4 fewer signatures than the \
       policy requires, 5 the policy is out of date and no signed changes lead to the members who \
-      signed, 7 the receipt belongs to another log than the policy, 9 a newer version wrote it.
+      signed, 7 the receipt belongs to another log than the policy, 9 a newer version wrote it, \
+      10 proved, but the request was not applied.
 
       Examples:
         curl -s http://127.0.0.1:5001/v1/payments/invoice-1/receipt > receipt.txt
@@ -60,5 +61,6 @@ struct VerifyReceiptCommand: ParsableCommand {
     try syncpay_audit.run { () throws(AuditError) in
       try report.write(format, to: text.writer())
     }
+    if report.isNotApplied { throw ExitCode(AuditStatus.notApplied.rawValue) }
   }
 }

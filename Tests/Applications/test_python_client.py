@@ -1,4 +1,5 @@
 import os
+import re
 import signal
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
@@ -6,6 +7,7 @@ from decimal import Decimal
 import pytest
 import syncpay as s
 from conftest import BIN, ROOT, certificate, run
+from syncpay.outcomes import CODES, Step
 
 
 def kind(outcome):
@@ -59,6 +61,41 @@ def test_a_receipt_is_verified_and_no_changed_one_is(start):
     for pair in (unsigned, policy), (text, other), (text, ""):
         with pytest.raises(s.Unproven):
             s.verify_receipt(*pair)
+
+
+def test_a_receipt_proves_the_outcome_and_cannot_hide_a_rejection(start):
+    with s.Client(start().urls[1]) as client:
+        hold = s.hold("a", "zoë", "5.000", currency="KWD")
+        plain, capture, late = s.payment("a", "b", "1.50"), s.capture(hold.id), s.void(hold.id)
+        poor = s.payment("wallet", "b", 1)
+        client.send_all([plain, hold, capture, late, s.open_account("wallet", floor=0), poor])
+        policy = client.trust_policy()
+        with pytest.raises(s.Refused, match="not_applied"):
+            client.receipt(poor.id, policy)
+        paid, captured, voided, unpaid = (
+            client.receipt(one.id, policy, any_outcome=True) for one in (plain, capture, late, poor)
+        )
+    assert paid.steps == (Step("payment", "a", "b", Decimal("1.50"), "USD"),)
+    assert captured.steps == (Step("capture", "a", "zoë", Decimal(5), "KWD"),)
+    assert [one.outcome for one in (paid, captured, voided, unpaid)] == [
+        "applied", "applied", "hold_captured", "insufficient_funds"
+    ]  # fmt: skip
+    with pytest.raises(s.Unproven, match="not applied"):
+        s.verify_receipt(unpaid.text, policy)
+    bare = unpaid.text[: unpaid.text.rindex("— ")]
+    for forged in bare, bare + paid.text.splitlines()[-1], bare + captured.text.splitlines()[-1]:
+        with pytest.raises(s.Unproven, match="hide a rejection|not in the signed tree"):
+            s.verify_receipt(forged, policy, any_outcome=True)
+
+
+def test_the_client_and_the_console_know_the_ledgers_codes():
+    source = (ROOT / "Sources/Ledger/State/Outcome.swift").read_text()
+    names = dict(re.findall(r'case \.(\w+): "(\w+)"', source))
+    numbers = re.findall(r"case (\w+) = (\d+)", source)
+    assert CODES == {int(number): names[case] for case, number in numbers if case != "noted"}
+    script = (ROOT / "Sources/Console/Web/evidence.js").read_text()
+    listed = re.search("rejections = `(.*?)`", script, re.S)[1].split()
+    assert listed == [name for number, name in CODES.items() if number >= 16]
 
 
 def test_lists_and_the_feed_go_on_when_their_node_is_killed(start):

@@ -4,6 +4,7 @@ import base64
 import os
 import re
 
+import httpx
 from acts import card, click, get, pay, post, syncpay, visit
 from Applications.conftest import ROOT, eventually
 from playwright.sync_api import expect
@@ -36,7 +37,7 @@ def test_a_receipt_verifies_under_the_pinned_policy_and_not_for_another_payment(
     visit(page, url, "operation", id="first")
     proven = "Verified in this browser.*Amount12.34 USDFrombankToannReferencerent.*node., node."
     expect(card(page, "Receipt")).to_contain_text(re.compile(proven))
-    page.route("**/receipt", lambda route: route.fulfill(body=receipt))
+    page.route("**/receipts/*", lambda route: route.fulfill(body=receipt))
     page.reload()
     expect(card(page, "Receipt")).to_contain_text("the receipt of another operation")
 
@@ -76,7 +77,7 @@ def test_offline_every_type_verifies_and_no_change_does(start, page):
         receipt.replace(lines[1][6:], base64.b64encode(record).decode()),
         receipt.replace(lines[3] + "\n", ""),
         receipt.replace("\nbatch ", "\nbatch 1"),
-        re.sub(r"— \S+/node\d .*\n", "", receipt) + (lines[-2] + "\n") * 3,
+        re.sub(r"— \S+/node\d .*\n", "", receipt) + (lines[-3] + "\n") * 3,
         receipt[: len(receipt) // 3],
         "<html>",
     ]
@@ -85,6 +86,33 @@ def test_offline_every_type_verifies_and_no_change_does(start, page):
     pay(other, "sweep")
     forged = get(other, "/v1/payments/sweep/receipt").text
     assert "no log of the policy" in offline(page, receipt=forged, policy=policy)
+
+
+def test_offline_a_receipt_shows_its_outcome_and_cannot_hide_a_rejection(start, page):
+    url = start().urls[0]
+    pay(url, "plain")
+    post(url, "/v1/accounts", "open", account="wallet", floor="0")
+    post(url, "/v1/holds", "hold", sender="ann", receiver="zoë", amount="0.07")
+    post(url, "/v1/holds/hold/void", "void")
+    request = {"transaction_id": "poor", "sender": "wallet", "receiver": "shop", "amount": "1"}
+    assert httpx.post(url + "/v1/payments", json=request).status_code > 400
+    policy = eventually(lambda: get(url, "/v1/trust-policy").text)
+    plain, void, poor = (
+        get(url, f"/v1/receipts/{id}").text for id in ("plain", "void", "poor")
+    )
+    assert "the ledger applied it" in offline(page, receipt=plain, policy=policy)
+    assert "void of 0.07 USD from ann to zoë" in offline(page, receipt=void, policy=policy)
+    assert offline(page, receipt=poor, policy=policy).startswith(
+        "✕ Verified: the ledger did not apply it (insufficient_funds)"
+    )
+    bare = poor[: poor.rindex("— ")]
+    for forged in bare, bare + plain.splitlines()[-1], bare + void.splitlines()[-1]:
+        assert offline(page, receipt=forged, policy=policy).startswith("✕ Not proven")
+    old = {
+        "receipt": (ROOT / "data/cluster/receipt.txt").read_text(),
+        "policy": (ROOT / "data/cluster/node1/evidence/policy").read_text(),
+    }
+    assert "does not prove that it was applied" in offline(page, **old)
 
 
 def test_an_old_policy_needs_the_succession_after_all_keys_have_changed(start, page):

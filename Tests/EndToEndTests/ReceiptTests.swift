@@ -137,6 +137,55 @@ extension EndToEnd {
       }
     }
 
+    @Test func `a receipt proves its outcome, and none can hide a rejection`() async throws {
+      try await withCluster(["segment.bytes_max": 65_536]) { cluster in
+        let folder = try Folder()
+        let node = cluster.nodes[0]
+        let long = String(repeating: "😀", count: 100)
+        let member = #"{"type":"payment","sender":"\#(long)","receiver":"\#(long.dropLast())","#
+        let members = Array(repeating: member + #""amount":"1"}"#, count: 64)
+        let operations = [
+          ("plain", #""payment","sender":"a","receiver":"b","amount":"5""#),
+          ("open", #""open_account","account":"wallet","floor":"0""#),
+          ("poor", #""payment","sender":"wallet","receiver":"b","amount":"5""#),
+          ("hold", #""hold","sender":"a","receiver":"b","amount":"7""#),
+          ("capture", #""capture","hold":"hold""#),
+          ("group", #""group","operations":[\#(members.joined(separator: ","))]"#),
+        ]
+        for (id, rest) in operations {
+          let body = #"[{"transaction_id":"\#(id)","type":\#(rest)}]"#
+          let reply = try node.post(body, to: "/v1/operations")
+          try #require(reply.status == 200, "\(reply.body)")
+        }
+        _ = try await load(cluster, label: "later", total: 2_000, clients: 30)
+        try cluster.restart(node)
+        try cluster.waitForAgreement()
+        let policy = try folder.write(try text(node, "/v1/trust-policy"), "policy")
+        func verify(_ receipt: String) throws -> (status: Int32, json: JSON?) {
+          let path = try folder.write(receipt, "receipt")
+          let audit = try run(
+            "syncpay-audit", ["verify-receipt", path, "--policy", policy, "--format", "json"])
+          if let second = try SecondVerifier.run(["receipt", path, policy]) {
+            #expect(second.status == audit.status, "\(second)")
+          }
+          return (audit.status, try? JSON(audit.output))
+        }
+        let receipts = try operations.map { try text(node, "/v1/receipts/\($0.0)") }
+        let results = try receipts.map(verify)
+        #expect(results.map(\.status) == [0, 0, 10, 0, 0, 0])
+        #expect(results[2].json?["outcome"].string == "insufficient_funds")
+        let amounts = results.map { $0.json?["steps"].array.map { $0["amount"].string } }
+        let ones = Array(repeating: "1.00", count: 64)
+        #expect(amounts == [["5.00"], [], [], ["7.00"], ["7.00"], ones])
+        #expect(try node.get("/v1/payments/poor/receipt").status == 409)
+        let bare = receipts[2].split(separator: "\n", omittingEmptySubsequences: false).dropLast(2)
+          .map { $0 + "\n" }.joined()
+        for other in [""] + receipts.prefix(2).map({ $0.split(separator: "\n").last! + "\n" }) {
+          #expect(try verify(bare + other).status == 1)
+        }
+      }
+    }
+
     @Test func `without a majority no new receipts are signed, and older ones remain valid`()
       async throws
     {

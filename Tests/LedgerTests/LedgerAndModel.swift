@@ -11,6 +11,8 @@ struct LedgerAndModel: ~Copyable {
   var model = ModelLedger()
   /// Takes the records, for a ledger that evicts ids.
   var log: LoggedRecords?
+  /// The records of all events.
+  private(set) var records: [[UInt8]] = []
   let seed: UInt64
   /// The stamp of the next batch.
   var now = stamp()
@@ -27,6 +29,10 @@ struct LedgerAndModel: ~Copyable {
     let first = model.events.count
     try model.apply(bytes, stamp: now)
     defer { log?.append(bytes) }
+    var cursor = RecordCursor(bytes.span.bytes)
+    while let record = try cursor.next(in: bytes.span.bytes) {
+      records.append(Array(bytes[record.bytes]))
+    }
     let events = model.events[first...]
     var outcomes: [Outcome] = []
     ledger.listsEntries = listsEntries

@@ -1,4 +1,5 @@
 import Bytes
+import Evidence
 import Glibc
 import HybridTime
 import Ledger
@@ -68,6 +69,7 @@ import Testing
       let made = isPlain ? [] : event.lines
       try #require(steps.flatMap { [$0.type, $0.type] } == made.map(\.type))
     }
+    try compareOutcomes(pair, at: sequences)
     let all = model.events.indices.suffix(3_000).map { EventSequence(UInt64($0 + 1)) }
     rejections = pair.ledger.rejections(at: all)
     let decisions = try rejections?.decisions(in: all[0]...all[all.count - 1]) ?? []
@@ -81,6 +83,40 @@ import Testing
       [Int($0.sequence.rawValue), Int(($0.rejection?.code ?? .applied).rawValue), $0.steps.count]
     }
     try #require(found == expected, "seed \(seed)")
+  }
+
+  /// Proves the outcomes of events, and compares them with the model.
+  private func compareOutcomes(_ pair: borrowing LedgerAndModel, at sequences: [EventSequence])
+    throws
+  {
+    let (head, made) = (pair.ledger.outcomeHead, pair.ledger.outcomeHistory)
+    let tree = try #require(made)
+    func hasLeaf(_ event: ModelLedger.Event) -> Bool {
+      guard let operation = event.operation else { return false }
+      return event.code != .applied || !(operation.event(stamp: stamp()) is Payment)
+    }
+    try #require(head.size == UInt64(pair.model.events.count(where: hasLeaf)))
+    var rejections = pair.ledger.rejections(at: sequences)
+    for sequence in sequences.prefix(20) + sequences.suffix(20) {
+      let model = pair.model
+      let event = try #require(model[sequence])
+      let record = pair.records[Int(sequence.rawValue) - 1]
+      let steps = (try rejections?.steps(at: sequence) ?? []).compactMap { pair.ledger.named($0) }
+      let branches = try tree.branches(for: sequence, size: head.size)
+      func isProven(_ statement: [UInt8]) -> Bool {
+        let proof = OutcomeProof(branches: branches, statement: statement)
+        return
+          (try? proof.verify(sequence: sequence.rawValue, record: record.span.bytes, under: head))
+          != nil
+      }
+      let statement = OutcomeStatement(
+        Rejection(event.code, of: event.party, member: event.member),
+        steps: steps.map { .init($0) })
+      try #require(try OutcomeStatement(decoding: statement.bytes) == statement)
+      try #require(isProven(statement.bytes) == hasLeaf(event), "\(sequence): \(event)")
+      try #require(isProven([]) != hasLeaf(event), "\(sequence): \(event)")
+      try #require(!isProven(OutcomeStatement(Rejection(.holdsFull)).bytes))
+    }
   }
 
   /// `SYNCPAY_OPERATIONS` sets the number of operations.

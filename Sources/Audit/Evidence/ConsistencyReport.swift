@@ -94,7 +94,7 @@ extension AuditError {
     case .otherLog: return .otherLog
     case .newerVersion: return .newerVersion
     case .falseSignature, .notIncluded, .notConsistent, .malformedProof, .malformedNote,
-      .malformedCheckpoint, .superseded:
+      .malformedCheckpoint, .superseded, .outcomeUnproven:
       return .fault
     case .malformedKey, .malformedPolicy, .malformedSuccession, .unreadable: return .unreadable
     }

@@ -14,6 +14,9 @@ package struct ReceiptReport: Sendable {
   package let sequence: EventSequence
   /// The event.
   package let event: LogEvent
+  /// What the ledger did with it; nil if no client sent it, or if the checkpoint covers no
+  /// outcomes.
+  package let outcome: OutcomeStatement?
   /// The checkpoint that the trusted keys have signed.
   package let checkpoint: LogCheckpoint
   /// The signers' names in the policy, and the time of each signature in seconds since 1970.
@@ -51,7 +54,35 @@ package struct ReceiptReport: Sendable {
     witnesses = trusted.witnesses.map { ($0.name, $0.time) }
     sequence = EventSequence(proof.index + 1)
     event = try Self.event(in: leaf)
+    outcome = try Self.outcome(of: event, proof, trusted.checkpoint)
   }
+
+  /// The outcome of an event that is proven to be in the log.
+  private static func outcome(
+    of event: LogEvent, _ proof: ProofFile, _ checkpoint: Checkpoint
+  ) throws(EvidenceError) -> OutcomeStatement? {
+    guard let head = try OutcomeTreeHead(among: checkpoint.extensions), event.operation != nil
+    else { return nil }
+    guard let outcome = proof.outcome else { throw .outcomeUnproven }
+    let record = proof.extra
+    try outcome.verify(sequence: proof.index + 1, record: record.span.bytes, under: head)
+    guard outcome.statement.isEmpty else {
+      do { return try OutcomeStatement(decoding: outcome.statement) } catch {
+        throw .newerVersion("its outcome is unknown")
+      }
+    }
+    guard event.content is Payment, let draft = event.operation?.payment() else {
+      throw .outcomeUnproven
+    }
+    let step = OutcomeStatement.Step(
+      sender: AccountKey(name: draft.sender, currency: draft.currency),
+      receiver: AccountKey(name: draft.receiver, currency: draft.currency),
+      minorUnits: draft.amountMinorUnits)
+    return OutcomeStatement(Rejection(.applied), steps: [step])
+  }
+
+  /// Whether the receipt proves that its request changed nothing.
+  package var isNotApplied: Bool { outcome.map { $0.decision.code != .applied } ?? false }
 
   /// Decodes a proven record. No bytes are one whole record in both formats, so the length field
   /// shows which one the receipt has.
@@ -79,6 +110,11 @@ package struct ReceiptReport: Sendable {
           ? "" : ", clock \(stamp.reading.status.name)"),
       "The bound is relative to \(stamp.reading.reference.explanation).",
     ]
+    for step in outcome?.steps ?? [] {
+      lines.append(
+        "applied: \(step.type.name) of \(step.amount) \(step.sender.currency.code) from "
+          + "\(ReportText.safe(step.sender.name)) to \(ReportText.safe(step.receiver.name))")
+    }
     lines.append(
       "It is event \(sequence.rawValue) of the "
         + "\(ReportText.grouped(checkpoint.lastSequence.rawValue)) up to batch "
@@ -95,20 +131,31 @@ package struct ReceiptReport: Sendable {
 }
 
 extension ReceiptReport: Report {
-  package var title: (heading: String, kind: String) { ("Receipt", "proof of inclusion") }
+  package var title: (heading: String, kind: String) {
+    ("Receipt", outcome == nil ? "proof of inclusion" : "proof of the outcome")
+  }
 
   package var sections: [ReportSection] {
     [
       ReportSection(role: .summary, sentences: lines), ReportSection(role: .facts, table: facts),
-      provenance?.section, ReportSection(role: .verdict(.good), sentences: [verdict]),
+      provenance?.section,
+      ReportSection(role: .verdict(isNotApplied ? .wrong : .good), sentences: [verdict]),
     ].compactMap(\.self)
   }
 
-  /// A receipt has the record and not its outcome, and the log also has rejected operations.
-  private var verdict: String {
-    event.operation == nil
-      ? "Proven: this event is in the signed log."
-      : "Proven: this request is in the signed log. Not proven: that the ledger applied it."
+  /// What is proven, as a sentence.
+  package var verdict: String {
+    guard event.operation != nil else { return "Proven: this event is in the signed log." }
+    guard let decision = outcome?.decision else {
+      return "Proven: this request is in the signed log. Not proven: that the ledger applied it."
+    }
+    return switch decision.code {
+    case .applied: "Proven: the ledger applied this request."
+    case .duplicate: "Proven: this request repeated an earlier one, and changed nothing."
+    default:
+      "Proven: the ledger rejected this request (\(decision.code.name)"
+        + (decision.member.map { ", member \($0)" } ?? "") + "). It changed nothing."
+    }
   }
 
   /// The proven facts as one row.
@@ -140,12 +187,14 @@ extension ReceiptReport: Report {
       ("size", .number(checkpoint.lastSequence.rawValue)),
       ("root", .text(checkpoint.root.bytes.base64)),
       ("witnesses", .text(witnesses.map(\.name).joined(separator: " "))),
+      ("outcome", .text(outcome?.decision.code.name ?? "")),
     ]
     return ReportTable(cells.map { ($0.0, .left) }, [cells.map(\.1)])
   }
 
   package var json: JSONMembers {
-    ["proven": true, "proves": "inclusion", "sequence": sequence] + payment
+    ["proven": true, "proves": outcome == nil ? "inclusion" : "outcome", "sequence": sequence]
+      + payment + (outcome?.json ?? [:])
       + [
         "checkpoint": [
           "origin": checkpoint.checkpoint.origin, "index": checkpoint.index,
@@ -175,5 +224,20 @@ extension ReceiptReport: Report {
       "bound": String(stamp.reading.boundNanoseconds), "status": stamp.reading.status.name,
       "reference": stamp.reading.reference.name,
     ]
+  }
+}
+
+extension OutcomeStatement {
+  fileprivate var json: JSONMembers {
+    ["outcome": decision.code.name] + (decision.member.map { ["member": $0] } ?? [:])
+      + [
+        "steps": steps.map { step -> JSONMembers in
+          [
+            "type": step.type.name, "sender": ReceivedText(step.sender.name),
+            "receiver": ReceivedText(step.receiver.name), "amount": step.amount,
+            "currency": step.sender.currency.code,
+          ]
+        }
+      ]
   }
 }

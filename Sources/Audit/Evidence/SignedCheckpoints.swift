@@ -41,8 +41,8 @@ extension FoundCheckpoint {
 
 /// The signed checkpoints that were found, and the policy they are evaluated under.
 package struct SignedCheckpoints: Sendable {
-  /// Maximum size of a checkpoint or policy file, in bytes.
-  private static let fileByteCountMax = 64 << 10
+  /// Maximum size of a checkpoint, a policy or a receipt, in bytes. UTF-16 doubles it.
+  private static let fileByteCountMax = 2 * ProofFile.byteCountMax
 
   /// The trust policy; nil if none was given and none lies beside the logs.
   package private(set) var policy: TrustPolicy?
@@ -333,6 +333,9 @@ extension EvidenceError {
     case .notIncluded:
       "this receipt does not prove it: the event or the proof was changed, or they do not belong "
         + "together"
+    case .outcomeUnproven:
+      "this receipt does not prove its outcome: that part was removed or changed, so it may hide a "
+        + "rejection"
     case .notConsistent: "it does not prove that the older log is a prefix of the newer one"
     case .unreadable: "it cannot be read as text"
     case .malformedSuccession: "it is not a file of signed membership changes"

@@ -104,6 +104,9 @@ extension LogVerification {
     guard let ledger else { return nil }
     if ledger.digest != checkpoint.ledgerDigest { return "the ledger digest differs" }
     if ledger.members != checkpoint.members { return "the members differ" }
+    if let signed = try? OutcomeTreeHead(among: checkpoint.otherLines), signed != ledger.outcomes {
+      return "the outcomes differ"
+    }
     return nil
   }
 }
@@ -115,7 +118,8 @@ extension EvidenceError {
     case .falseSignature: true
     case .malformedNote, .malformedCheckpoint, .malformedProof, .malformedKey, .malformedPolicy,
       .malformedSuccession, .untrustedLog, .otherLog, .tooFewSignatures, .notConsistent,
-      .unreadable, .superseded, .outOfDate, .notIncluded, .newerVersion, .unverifiableWitness:
+      .unreadable, .superseded, .outOfDate, .notIncluded, .newerVersion, .unverifiableWitness,
+      .outcomeUnproven:
       false
     }
   }

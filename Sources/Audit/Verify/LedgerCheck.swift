@@ -9,6 +9,8 @@ struct LedgerMark: Hashable, Sendable {
   let digest: Digest256
   /// The last membership change up to that batch.
   let members: MembersReference?
+  /// The tree of outcomes.
+  let outcomes: OutcomeTreeHead
 }
 
 /// What the ledger showed of one segment.
@@ -119,7 +121,8 @@ struct LedgerCheck: ~Copyable {
     }
     applied[current].last = index
     if marking.contains(index) {
-      replay.marks[index] = LedgerMark(digest: state.digest, members: membersReference)
+      replay.marks[index] = LedgerMark(
+        digest: state.digest, members: membersReference, outcomes: state.outcomeHead)
     }
   }
 

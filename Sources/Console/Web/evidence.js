@@ -1,6 +1,6 @@
 // Verifies a receipt with WebCrypto, and reads its record. It follows C2SP (signed-note, tlog-checkpoint,
-// tlog-cosignature, tlog-policy, tlog-proof), RFC 9162 and the page Ledger.md. It imports nothing,
-// because tools/verify_receipt.html has a copy.
+// tlog-cosignature, tlog-policy, tlog-proof), RFC 9162 and the pages Ledger.md and OutcomeTree.md.
+// It imports nothing, because tools/verify_receipt.html has a copy.
 
 /**
  * @typedef {{name: string, id: string, kind: number, key: Uint8Array}} Key
@@ -9,7 +9,8 @@
  * @typedef {{text: string, origin: string, size: bigint, root: string, batch: bigint,
  *   members: ?{event: bigint, hash: string}, signatures: {name: string, bytes: Uint8Array}[]}} Checkpoint
  * @typedef {{type: string, id: string, facts: [string, string][]}} LoggedRecord
- * @typedef {{record: LoggedRecord, event: bigint, checkpoint: Checkpoint, signers: string[]}} Proven
+ * @typedef {{code: string, steps: string[]}} Outcome
+ * @typedef {{record: LoggedRecord, event: bigint, checkpoint: Checkpoint, signers: string[], outcome: ?Outcome}} Proven
  */
 
 export class Unproven extends Error {}
@@ -136,12 +137,17 @@ async function hasSigned({ name, id, kind, key }, { text, signatures }) {
 async function signers(checkpoint, { logs, quorum }) {
   const own = logs.filter(({ name }) => name === checkpoint.origin);
   demand((await Promise.all(own.map((key) => hasSigned(key, checkpoint)))).includes(true), "no log of the policy has signed it");
+  // A witness may have signed the first three lines alone.
+  const plain = {
+    ...checkpoint, text: `${checkpoint.text.split("\n", 3).join("\n")}\n`,
+    signatures: checkpoint.signatures.flatMap(({ name, bytes }) => name.startsWith("syncpay/plain/") ? [{ name: name.slice(14), bytes }] : []),
+  };
   /** @type {Set<string>} */
   const names = new Set();
   /** @param {Member} member @returns {Promise<boolean>} */
   async function holds(member) {
     if ("of" in member) return (await Promise.all(member.of.map(holds))).filter(Boolean).length >= member.least;
-    const signed = await hasSigned(member, checkpoint);
+    const signed = await hasSigned(member, checkpoint) || await hasSigned(member, plain);
     if (signed) names.add(member.name.replace(`${checkpoint.origin}/`, ""));
     return signed;
   }
@@ -149,13 +155,15 @@ async function signers(checkpoint, { logs, quorum }) {
   return [...names].sort();
 }
 
-/** Reads the fields of a record, after its length and its kind. */
+/** Reads fields one after the other. */
 class Reader {
-  /** @param {Uint8Array} record */
-  constructor(record) {
-    this.rest = record;
-    demand(this.integer(3) === record.length - 4, "the record has a wrong length");
-    this.kind = this.integer(1);
+  /** @param {Uint8Array} bytes */
+  constructor(bytes) { this.rest = bytes; }
+
+  /** The kind of a record, after its length. */
+  kind() {
+    demand(this.integer(3) === this.rest.length - 1, "the record has a wrong length");
+    return this.integer(1);
   }
 
   /** @param {number} count */
@@ -168,6 +176,9 @@ class Reader {
 
   /** @param {number} count Of bytes. */
   integer(count) { return this.bytes(count).reduceRight((sum, byte) => sum * 256 + byte, 0); }
+
+  /** A signed integer of 64 bits. */
+  long() { return new DataView(this.bytes(8).slice().buffer).getBigInt64(0, true); }
 
   varint() {
     for (let value = 0n, shift = 0n; ; shift += 7n) {
@@ -217,13 +228,14 @@ const types = {
 /** @param {Uint8Array} bytes @returns {LoggedRecord} */
 function readRecord(bytes) {
   const reader = new Reader(bytes);
-  const type = types[reader.kind];
+  const kind = reader.kind();
+  const type = types[kind];
   demand(type, "the record is no operation that this verifier knows");
   const flags = reader.integer(1);
   reader.skipStamp();
   /** @type {[string, string][]} */
   const facts = [];
-  if (reader.kind === 1) {
+  if (kind === 1) {
     facts.push(["Amount", `${decimal(reader.varint(), flags >> 2 & 7)} ${reader.text(reader.bytes(3))}`]);
     const id = reader.id(!!(flags & 1));
     facts.push(["From", reader.text()], ["To", reader.text()]);
@@ -235,13 +247,13 @@ function readRecord(bytes) {
   for (let list = flags & 2 ? 2 : 0; list > 0; list--) {
     for (let count = reader.integer(1); count > 0; count--) reader.text();
   }
-  if ([14, 15].includes(reader.kind)) {
+  if ([14, 15].includes(kind)) {
     const [currency, decimals] = [reader.text(reader.bytes(3)), reader.integer(1)];
     facts.push(["From", reader.text()], ["To", reader.text()]);
     const amount = `${decimal(reader.varint(), decimals)} ${currency}`;
     facts.unshift(["Amount", reader.integer(1) ? `at most ${amount}` : amount]);
-  } else if ([16, 17, 18].includes(reader.kind)) facts.push(["Of", reader.text(reader.short())]);
-  else if ([4, 12].includes(reader.kind)) facts.push(["Currency", reader.text(reader.bytes(4).subarray(0, 3))], ["Account", reader.text()]);
+  } else if ([16, 17, 18].includes(kind)) facts.push(["Of", reader.text(reader.short())]);
+  else if ([4, 12].includes(kind)) facts.push(["Currency", reader.text(reader.bytes(4).subarray(0, 3))], ["Account", reader.text()]);
   return { type, id, facts };
 }
 
@@ -251,7 +263,7 @@ function readRecord(bytes) {
  */
 async function policyAfter(record, origin, first) {
   const reader = new Reader(record);
-  demand(reader.kind === 5, "a step of the succession is no change of members");
+  demand(reader.kind() === 5, "a step of the succession is no change of members");
   reader.skipStamp();
   const list = (/** @type {() => any} */ read) => Array.from({ length: reader.integer(1) }, read);
   const [voters] = [0, 1, 2].map(() => list(() => reader.integer(2)));
@@ -301,6 +313,72 @@ async function policyFor({ members, batch }, text, succession) {
 }
 
 /**
+ * Whether a path leads from a leaf to the root of a tree (RFC 9162, 2.1.3.2).
+ * @param {Uint8Array} leaf @param {bigint} index @param {Uint8Array[]} path @param {{size: bigint, root: string}} tree
+ */
+async function isIncluded(leaf, index, path, { size, root }) {
+  let [node, last, hash] = [index, size - 1n, await sha256([0], leaf)];
+  for (const sibling of path) {
+    demand(last > 0n && sibling.length === 32, "the path is malformed");
+    if (node % 2n || node === last) {
+      hash = await sha256([1], sibling, hash);
+      while (node && node % 2n === 0n) [node, last] = [node / 2n, last / 2n];
+    } else hash = await sha256([1], hash, sibling);
+    [node, last] = [node / 2n, last / 2n];
+  }
+  return index >= 0n && index < size && last === 0n && toBase64(hash) === root;
+}
+
+const rejections = `transaction_id_reused balance_overflow same_account currency_exponent_mismatch accounts_full insufficient_funds
+  unknown_account account_frozen account_closed above_ceiling account_exists version_differs balance_not_zero currency_exists
+  hold_unknown hold_captured hold_voided hold_expired amount_too_precise above_hold payment_unknown above_refundable holds_full
+  holds_open`.split(/\s+/);
+
+/** @param {Uint8Array} statement @returns {Outcome} */
+function readStatement(statement) {
+  const reader = new Reader(statement);
+  const [number] = reader.bytes(4);
+  const steps = [];
+  while (reader.rest.length) {
+    const type = ["payment", "hold", "capture", "void", "expiry", "refund"][reader.bytes(2)[0]];
+    const [moved, held, decimals] = [reader.long(), reader.long(), reader.integer(1)];
+    const currency = reader.text(reader.bytes(3).slice().reverse());
+    const [sender, receiver] = [0, 1].map(() => reader.text(reader.bytes(reader.integer(2))));
+    const units = type === "hold" ? held : type === "void" ? -held : moved;
+    steps.push(`${type} of ${decimal(units, decimals)} ${currency} from ${sender} to ${receiver}`);
+  }
+  return { code: ["applied", "duplicate"][number - 1] ?? rejections[number - 16] ?? `code ${number}`, steps };
+}
+
+/**
+ * What the ledger did with a client's record; null if the checkpoint covers no outcomes.
+ * @param {Uint8Array} record @param {bigint} event @param {Checkpoint} checkpoint @returns {Promise<?Outcome>}
+ */
+async function provenOutcome(record, event, { text, signatures }) {
+  const head = text.split("\n").slice(3).find((line) => line.startsWith("outcomes "))?.split(" ");
+  if (!head) return null;
+  const tree = { size: natural(head[1]), root: head[2] };
+  const reader = new Reader(signatures.find(({ name }) => name === "syncpay/outcome")?.bytes ?? new Uint8Array(4));
+  const hidden = "its outcome was removed or changed, so it may hide a rejection";
+  demand(reader.text(reader.bytes(4)) === "out1", hidden);
+  let [before, after, own] = [-1n, tree.size, ""];
+  for (let count = reader.integer(1); count > 0; count--) {
+    const [index, leaf] = [reader.long(), reader.bytes(40)];
+    demand(await isIncluded(leaf, index, Array.from({ length: reader.integer(1) }, () => reader.bytes(32)), tree), hidden);
+    const sequence = new Reader(leaf).long();
+    if (sequence < event) before = index;
+    else if (sequence > event) after = index;
+    else own = hex(leaf.subarray(8));
+  }
+  if (!reader.rest.length) {
+    demand(record[3] === 1 && before + 1n === after, hidden);
+    return { code: "applied", steps: [] };
+  }
+  demand(own === hex(await sha256(utf8("syncpay outcome 1"), record, reader.rest)), hidden);
+  return readStatement(reader.rest);
+}
+
+/**
  * Throws Unproven unless the receipt's record is in a log that the policy's keys have signed.
  * @param {string} receipt @param {string} policy @param {string} succession
  * @returns {Promise<Proven>}
@@ -311,25 +389,25 @@ export async function verifyReceipt(receipt, policy, succession = "") {
   demand(parts, "the text is not a receipt");
   const [record, index, checkpoint] = [fromBase64(parts[1]), natural(parts[2]), readCheckpoint(parts[4])];
   const names = await signers(checkpoint, await policyFor(checkpoint, policy, succession));
-  // RFC 9162, 2.1.3.2.
-  let [node, last, hash] = [index, checkpoint.size - 1n, await sha256([0], record)];
-  for (const sibling of parts[3].split("\n").slice(0, -1).map(fromBase64)) {
-    demand(last > 0n && sibling.length === 32, "the path is malformed");
-    if (node % 2n || node === last) {
-      hash = await sha256([1], sibling, hash);
-      while (node && node % 2n === 0n) [node, last] = [node / 2n, last / 2n];
-    } else hash = await sha256([1], hash, sibling);
-    [node, last] = [node / 2n, last / 2n];
-  }
-  demand(index < checkpoint.size && last === 0n && toBase64(hash) === checkpoint.root, "the record is not in the signed log");
-  return { record: readRecord(record), event: index + 1n, checkpoint, signers: names };
+  const path = parts[3].split("\n").slice(0, -1).map(fromBase64);
+  demand(await isIncluded(record, index, path, checkpoint), "the record is not in the signed log");
+  const event = index + 1n;
+  return { record: readRecord(record), event, checkpoint, signers: names, outcome: await provenOutcome(record, event, checkpoint) };
 }
+
+/**
+ * What is proven, as a clause.
+ * @param {Proven} proven
+ */
+export const conclusion = ({ outcome }) => !outcome ? "the record is in the signed log. This receipt does not prove that it was applied"
+  : outcome.code === "applied" ? "the ledger applied it" : `the ledger did not apply it (${outcome.code})`;
 
 /**
  * What is proven, as names with values.
  * @param {Proven} proven @returns {[string, string][]}
  */
-export const describe = ({ record, event, checkpoint, signers }) => [
+export const describe = ({ record, event, checkpoint, signers, outcome }) => [
   ["Id", record.id], ["Type", record.type], ...record.facts,
+  ...(outcome?.steps ?? []).map((step) => /** @type {[string, string]} */ (["Applied", step])),
   ["Event", `${event} of ${checkpoint.size}`], ["Signed by", signers.join(", ") || checkpoint.origin],
 ];

@@ -102,6 +102,6 @@ export async function operation(query, signal) {
       time(shown.event.stamp)),
     shown.operations && members(shown, holds),
     !!shown.entries?.length && card("Entries", entryTable(shown.entries)),
-    columns(await family(shown, holds, signal), isApplied && receiptCard(id, signal)),
+    columns(await family(shown, holds, signal), receiptCard(id, signal)),
   ];
 }

@@ -2,7 +2,7 @@
 
 import { Problem, optional, request } from "./api.js";
 import { banner, button, card, columns, facts, field, fill, form, given, h, heading, link, note, refresh, save } from "./dom.js";
-import { Unproven, describe, fingerprint, verifyReceipt } from "./evidence.js";
+import { Unproven, conclusion, describe, fingerprint, verifyReceipt } from "./evidence.js";
 
 const policyName = "syncpay.policy";
 
@@ -13,7 +13,7 @@ async function verdict(text, id) {
   try {
     const proven = await verifyReceipt(text, policy, await optional(request("v1/succession")) ?? "");
     if (id !== undefined && proven.record.id !== id) throw new Unproven("it is the receipt of another operation");
-    return [banner("good", "Verified in this browser: the record is in the signed log."),
+    return [banner(proven.outcome?.code === "applied" ? "good" : "warning", `Verified in this browser: ${conclusion(proven)}.`),
       facts(describe(proven).map(([name, value]) => [name, given(value)]))];
   } catch (error) {
     if (!(error instanceof Unproven || error instanceof Problem)) throw error;
@@ -27,7 +27,7 @@ async function verdict(text, id) {
  */
 export function receiptCard(id, signal) {
   const place = h("div", { class: "stack" }, note("Waiting for a signed checkpoint…"));
-  request(`v1/payments/${encodeURIComponent(id)}/receipt`, {}, { signal }).then(
+  request(`v1/receipts/${encodeURIComponent(id)}`, {}, { signal }).then(
     async (text) => fill(place, ...await verdict(text, id), h("p", {}, button("Save the receipt", () => save(`${id}.receipt`, text)))),
     (error) => fill(place, banner("warning", given(error.message))));
   return card("Receipt", place);

@@ -1,4 +1,5 @@
 import Bytes
+import Evidence
 import HybridTime
 
 /// The entries and rejections of all events: of the open segment in memory, and of each earlier one
@@ -25,6 +26,8 @@ struct LedgerResults: ~Copyable {
   var stretches: [TimeStretch] = []
   /// The sums of the open segment's rows with rejections. Only their number means something.
   var rejectionSums = AccountSums()
+  /// The tree of outcomes. It grows also if no results are kept.
+  var outcomes = OutcomeTree()
   /// The runs of stamps in the last batch.
   private(set) var lastRuns: [StampRun] = []
 
@@ -33,7 +36,7 @@ struct LedgerResults: ~Copyable {
     (copy.storage, copy.sealed, copy.unwritten) = (storage, sealed, unwritten)
     copy.links = links.copy()
     copy.rows = rows.copy()
-    copy.stretches = stretches
+    (copy.stretches, copy.outcomes) = (stretches, outcomes)
     return copy
   }
 
@@ -41,6 +44,9 @@ struct LedgerResults: ~Copyable {
   var writtenCount: Int {
     unwritten.first { !$0.isWritten }.map { $0.facts.number - 1 } ?? sealed.count
   }
+
+  /// Number of leaves that the segments in ``sealed`` have in the tree of outcomes.
+  var sealedLeafCount: UInt64 { sealed.last?.facts.leaves.upperBound ?? 0 }
 
   func links(of key: Int) -> SegmentLinks { key < links.count ? links[key] : SegmentLinks() }
 
@@ -111,10 +117,12 @@ struct LedgerResults: ~Copyable {
       links[key] = links[key].adding(number)
     }
     let segment = SealedResults(
-      SegmentFacts(number: number, times: times, digest: digest),
+      SegmentFacts(
+        number: number, times: times, digest: digest,
+        leaves: sealedLeafCount..<outcomes.frontier.size),
       unwritten: UnwrittenResults(
         rows.takeBytes(), keys: keys, stretches: stretches,
-        steps: steps.parts(changedFrom: UInt32(number))))
+        steps: steps.parts(changedFrom: UInt32(number)), outcomePages: outcomes.takePages()))
     (stretches, rejectionSums) = ([], AccountSums())
     sealed.append(segment)
     unwritten.removeAll(where: \.isWritten)

@@ -18,7 +18,7 @@ struct ResultsFile {
   static let checkOffset = pageByteCount - 8
   /// "SPRESULT" as a little-endian word.
   private static let magic: UInt64 = 0x544c_5553_4552_5053
-  private static let version: UInt64 = 3
+  private static let version: UInt64 = 4
   private static let trailerByteCount = 6 * 8
 
   private let file: any DerivedFile
@@ -26,6 +26,8 @@ struct ResultsFile {
   /// The pages with steps. Those before them have rows.
   private let stepPages: Range<UInt64>
   private let stretchCount: Int
+  /// The tree of outcomes has the pages after those with steps.
+  private var pageCount: UInt64 { stepPages.upperBound + segment.outcomePageCount }
 
   /// Opens the results of a segment. Throws if the file has others.
   init(_ file: any DerivedFile, of segment: SegmentFacts) throws(DerivedFileProblem) {
@@ -63,13 +65,13 @@ struct ResultsFile {
 
   /// Checks every part.
   func checkAll() throws(DerivedFileProblem) {
-    for page in 0..<stepPages.upperBound { _ = try checked(part: page, count: Self.checkOffset) }
+    for page in 0..<pageCount { _ = try checked(part: page, count: Self.checkOffset) }
     _ = try stretches()
   }
 
   /// The segment's stretches, in order.
   func stretches() throws(DerivedFileProblem) -> [TimeStretch] {
-    let bytes = try checked(part: stepPages.upperBound, count: stretchCount * TimeStretch.byteCount)
+    let bytes = try checked(part: pageCount, count: stretchCount * TimeStretch.byteCount)
     var (reader, stretches) = (ByteReader(0..<bytes.count), [TimeStretch]())
     do throws(DecodeError) {
       for _ in 0..<stretchCount {
@@ -77,6 +79,11 @@ struct ResultsFile {
       }
     } catch { throw .damaged }
     return stretches
+  }
+
+  /// A page of the segment's part of the tree of outcomes.
+  func outcomePage(_ number: Int) throws(DerivedFileProblem) -> [UInt8] {
+    try checked(part: stepPages.upperBound + UInt64(number), count: Self.checkOffset).dropLast(8)
   }
 
   /// Finds a row by bisection over the pages.
@@ -270,9 +277,9 @@ struct ResultsWriter: ~Copyable {
     piece.bytes.removeAll(keepingCapacity: true)
   }
 
-  /// Writes the steps, the stretches and the trailer, and makes the file durable.
+  /// Writes the steps, the outcomes, the stretches and the trailer, and makes the file durable.
   consuming func finish(
-    _ steps: some Sequence<StepFacts>, _ stretches: [TimeStretch]
+    _ steps: some Sequence<StepFacts>, _ outcomePages: [[UInt8]], _ stretches: [TimeStretch]
   ) throws(DerivedFileProblem) {
     if lastKey >= 0 { finishPage() }
     let rowPageCount = pageCount
@@ -286,12 +293,18 @@ struct ResultsWriter: ~Copyable {
       used += item.count
     }
     if used > 0 { finishPage() }
+    let stepPages = rowPageCount..<pageCount
+    for outcomes in outcomePages {
+      page.copyBytes(from: outcomes)
+      used = outcomes.count
+      finishPage()
+    }
     var times = ByteWriter()
     for stretch in stretches { stretch.encode(into: &times) }
     times.bytes.withUnsafeBytes { append($0) }
     piece.append(
       contentsOf: ResultsFile.trailer(
-        of: segment, stepPages: rowPageCount..<pageCount, stretchCount: stretches.count))
+        of: segment, stepPages: stepPages, stretchCount: stretches.count))
     flush()
     if let failure { throw failure }
     try file.sync()

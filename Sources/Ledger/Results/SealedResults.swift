@@ -9,6 +9,16 @@ struct SegmentFacts: Sendable {
   let times: TimeStretch
   /// The ledger's digest after it.
   let digest: Digest256
+  /// Its leaves in the tree of outcomes.
+  let leaves: Range<UInt64>
+
+  /// Number of pages that these take.
+  var outcomePageCount: UInt64 {
+    let byteCount =
+      OutcomeTree.byteCount(size: leaves.upperBound)
+      - OutcomeTree.byteCount(size: leaves.lowerBound)
+    return (byteCount + UInt64(OutcomeTree.pageByteCount) - 1) / UInt64(OutcomeTree.pageByteCount)
+  }
 
   /// The check of a part of its file: the first eight bytes of SHA-256 over the digest, the part's
   /// number and its bytes. So no part of another file, or from another place, passes.
@@ -38,11 +48,14 @@ final class UnwrittenResults: @unchecked Sendable {
   let stretches: [TimeStretch]
   /// The steps that changed in the segment, among others; ascending.
   private let steps: [[StepFacts]]
+  /// Its part of the tree of outcomes.
+  let outcomePages: [[UInt8]]
 
   init(
     _ bytes: consuming FlatStorage<UInt8>, keys: [Key], stretches: [TimeStretch],
-    steps: [[StepFacts]]
+    steps: [[StepFacts]], outcomePages: [[UInt8]]
   ) {
+    self.outcomePages = outcomePages
     self.steps = steps
     self.bytes = bytes
     self.keys = keys
@@ -65,7 +78,8 @@ final class UnwrittenResults: @unchecked Sendable {
   func write(to file: any DerivedFile, of segment: SegmentFacts) throws(DerivedFileProblem) {
     var writer = ResultsWriter(file, of: segment)
     for key in keys { writer.write(key: key.key, key.links, rows(key)) }
-    try writer.finish(steps.joined().lazy.filter { $0.segment == segment.number }, stretches)
+    try writer.finish(
+      steps.joined().lazy.filter { $0.segment == segment.number }, outcomePages, stretches)
   }
 }
 
@@ -117,6 +131,13 @@ final class SealedResults: Sendable {
   func stretches(in storage: any DerivedFileStorage) throws(DerivedFileProblem) -> [TimeStretch] {
     if let results = unwritten.withLock({ $0 }) { return results.stretches }
     return try read(storage) { file throws(DerivedFileProblem) in try file.stretches() }
+  }
+
+  func outcomePage(
+    _ number: Int, in storage: any DerivedFileStorage
+  ) throws(DerivedFileProblem) -> [UInt8] {
+    if let results = unwritten.withLock({ $0 }) { return results.outcomePages[number] }
+    return try read(storage) { file throws(DerivedFileProblem) in try file.outcomePage(number) }
   }
 
   /// The facts of an event's steps at the end of this segment, if they changed in it.

@@ -1,9 +1,11 @@
 import Bytes
+import Evidence
 
 /// The results in a snapshot: items that each begin with a u8 for their form.
 extension LedgerResults {
   private enum Item: UInt8 {
-    /// A segment that has ended: its stretch, and the ledger's digest after it.
+    /// A segment that has ended: its stretch, the ledger's digest after it, and the number of its
+    /// leaves as a varint.
     case segment = 1
     /// A varint key and its links.
     case links
@@ -11,8 +13,10 @@ extension LedgerResults {
     case stretch
     /// A varint key and a row of the open segment.
     case row
-    /// The last item.
+    /// The last item: the frontier of the tree of outcomes.
     case end
+    /// A page of the open segment's part of that tree, after its length as a varint.
+    case outcomes
   }
 
   borrowing func write<E: Error>(
@@ -30,6 +34,7 @@ extension LedgerResults {
       try item(.segment) {
         segment.facts.times.encode(into: &$0)
         $0.append(contentsOf: segment.facts.digest.bytes)
+        $0.varint(UInt64(segment.facts.leaves.count))
       }
     }
     let segmentCount = sealed.count
@@ -49,7 +54,17 @@ extension LedgerResults {
         }
       }
     }
-    try item(.end) { _ in }
+    for page in outcomes.pages {
+      try item(.outcomes) {
+        $0.varint(UInt64(page.count))
+        $0.append(contentsOf: page)
+      }
+    }
+    let frontier = outcomes.frontier
+    try item(.end) {
+      $0.varint(frontier.size)
+      for hash in frontier.hashes { $0.append(contentsOf: hash.bytes) }
+    }
     try pieces.finish(emit)
   }
 
@@ -68,8 +83,18 @@ extension LedgerResults {
       case .segment:
         let times = try nextStretch(&reader, in: piece)
         let digest = Digest256(at: try reader.skip(Digest256.byteCount).lowerBound, in: piece)
+        let (first, count) = (sealedLeafCount, try reader.varint(in: piece))
+        guard first <= head.counts.events, count <= head.counts.events - first else {
+          throw .invalidField("results.leaves", offset: reader.offset)
+        }
         sealed.append(
-          SealedResults(SegmentFacts(number: sealed.count + 1, times: times, digest: digest)))
+          SealedResults(
+            SegmentFacts(
+              number: sealed.count + 1, times: times, digest: digest, leaves: first..<first + count)
+          ))
+      case .outcomes:
+        let count = min(try reader.varint(in: piece), UInt64(OutcomeTree.pageByteCount))
+        outcomes.append(piece.extracting(try reader.skip(Int(count))).withUnsafeBytes(Array.init))
       case .links:
         let key = try key()
         while links.count <= key { links.append(SegmentLinks()) }
@@ -82,11 +107,27 @@ extension LedgerResults {
           rows.add(entry, key: key)
           if key == Self.rejectionsKey { rejectionSums = entry.sums }
         }
-      case .end where item == itemCount: return true
+      case .end where item == itemCount:
+        outcomes.frontier = try frontier(&reader, in: piece, head)
+        return true
       case .end, nil: throw .invalidField("results.item", offset: reader.offset - 1)
       }
     }
     return false
+  }
+
+  private func frontier(
+    _ reader: inout ByteReader, in piece: borrowing RawSpan, _ head: LedgerSnapshotHead
+  ) throws(DecodeError) -> MerkleFrontier {
+    let size = try reader.varint(in: piece)
+    var hashes: [Digest256] = []
+    for _ in 0..<size.nonzeroBitCount {
+      hashes.append(Digest256(at: try reader.skip(Digest256.byteCount).lowerBound, in: piece))
+    }
+    guard size >= sealedLeafCount, size <= head.counts.events,
+      let frontier = MerkleFrontier(size: size, hashes: hashes)
+    else { throw .invalidField("results.outcomes", offset: reader.offset) }
+    return frontier
   }
 
   /// Reads a stretch that must follow all that were read.

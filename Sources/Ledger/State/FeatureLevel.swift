@@ -10,9 +10,10 @@
 /// | 2 | principals, API keys |
 /// | 3 | every node checks records against the log's level, and takes requests to raise it |
 /// | 4 | addresses and principals of over 64 bytes; all operations but plain payments |
+/// | 5 | checkpoints cover outcomes; nodes sign their plain form for witnesses |
 public enum FeatureLevel {
   /// The level of this version.
-  public static let current: Int64 = 4
+  public static let current: Int64 = 5
 
   /// The level of a log in which no event has set one.
   package static let first: Int64 = 1
@@ -24,6 +25,8 @@ public enum FeatureLevel {
   package static let longTexts: Int64 = 4
   /// All operations but plain payments, expiries, and their roles and rules.
   package static let accounts: Int64 = 4
+  /// The tree of outcomes in checkpoints, and signatures under their first three lines alone.
+  package static let outcomes: Int64 = 5
 
   /// The limits of addresses, names and principals, ascending, each with the level that allows it.
   private static let textLimits: [(byteCountMax: Int, level: Int64)] = [

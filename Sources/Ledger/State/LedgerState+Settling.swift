@@ -109,7 +109,7 @@ extension LedgerState {
     let sequence = EventSequence(lastSequence.next.rawValue + UInt64(index))
     if event.hasID {
       let kind = event.isEnveloped ? type(of: content(of: event, in: records)).kind : .payment
-      outcome = settle(event, kind, sequence, in: records, &accumulator)
+      outcome = settle(index, kind, sequence, in: records, &accumulator)
       operationCounts[kind, outcome.code] += 1
       isPayment = kind.isPayment
     } else if event.isExpiry {
@@ -123,13 +123,16 @@ extension LedgerState {
 
   /// Applies an operation, unless its id is known.
   private mutating func settle(
-    _ event: DecodedEvent, _ kind: EventKind, _ sequence: EventSequence,
+    _ index: Int, _ kind: EventKind, _ sequence: EventSequence,
     in records: borrowing RawSpan, _ accumulator: inout OutcomeAccumulator
   ) -> Outcome {
+    let event = decoded[index]
     let location = transactions.locate(event.key, at: event.position)
     let earlier = event.answer > 0 ? pastAnswers[Int(event.answer) - 1] : location.entry
     guard earlier.isEmpty || canary.contains(.appliesAgain) else {
-      return earlier.fingerprint == event.fingerprint
+      let isSame = earlier.fingerprint == event.fingerprint
+      addLeaf(Rejection(isSame ? .duplicate : .idReused), nil, at: index, in: records)
+      return isSame
         ? Outcome(.duplicate, originalCode: earlier.code, original: earlier.sequence)
         : Outcome(.idReused, originalCode: .idReused, original: earlier.sequence)
     }
@@ -150,6 +153,7 @@ extension LedgerState {
     } catch {
       outcome = Outcome(error)
       if results.isKept { results.add(error, at: sequence) }
+      addLeaf(error, nil, at: index, in: records)
     }
     if earlier.isEmpty {
       transactions.insert(
@@ -161,6 +165,7 @@ extension LedgerState {
     if outcome.code == .applied {
       commit(overlay)
       if results.isKept, event.isEnveloped { results.addApplied(overlay) }
+      if event.isEnveloped { addLeaf(Rejection(.applied), overlay, at: index, in: records) }
     }
     spareOverlay = overlay
     return outcome

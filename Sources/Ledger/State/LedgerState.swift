@@ -198,6 +198,7 @@ package struct LedgerState: ~Copyable, Sendable {
       results.noteTimes(of: batch, records, expiries)
       results.rows.reserve(keyCount: accounts.count + 1)
     }
+    results.outcomes.beginBatch()
     takeTime(of: batch.stamp)
     movements.removeAll(keepingCapacity: true)
     var accumulator = OutcomeAccumulator()

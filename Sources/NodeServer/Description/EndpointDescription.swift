@@ -105,6 +105,8 @@ struct EndpointDescription {
       Self("get_transaction", .anyOf(["Operation", "Payment", "Outcome"].map(APISchema.named)))
     case "GET /get_ledger": Self("get_ledger", "Balances")
     case "GET /v1/payments/{id}/receipt": Self("get_receipt", "text/plain", "C2SP tlog-proof")
+    case "GET /v1/receipts/{id}":
+      Self("get_operation_receipt", "text/plain", "C2SP tlog-proof")
     case "GET /v1/checkpoint": Self("get_checkpoint", "text/plain", "C2SP tlog-checkpoint")
     case "GET /v1/consistency": Self("get_consistency", "text/plain", "As in C2SP tlog-witness")
     case "GET /v1/trust-policy": Self("get_trust_policy", "text/plain", "C2SP tlog-policy")

@@ -41,7 +41,7 @@ package struct FeatureSet: Sendable {
   /// The features of this version.
   package init() {}
 
-  /// The lines of checkpoints that this node knows after those of the first level.
+  /// The invented lines of checkpoints that this node knows.
   var checkpointLines: [CheckpointLine] {
     guard let trial, trial.level <= level else { return [] }
     return [CheckpointLine(text: trial.line, featureLevel: trial.level)]

@@ -238,7 +238,8 @@ package struct AppliedState: ~Copyable {
   /// Only the log's level at that batch selects them. A node that signed another text than the
   /// others, because it knows more, would be outvoted and halt.
   var laterCheckpointLines: [String] {
-    features.checkpointLines.filter { $0.featureLevel <= ledger.cluster.policy[.featureLevel] }
-      .map(\.text)
+    let level = ledger.cluster.policy[.featureLevel]
+    return (level >= FeatureLevel.outcomes ? [ledger.outcomeHead.line] : [])
+      + features.checkpointLines.filter { $0.featureLevel <= level }.map(\.text)
   }
 }

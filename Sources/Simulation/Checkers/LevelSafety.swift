@@ -64,9 +64,10 @@ struct LevelSafety {
   /// Checks the lines of a signed checkpoint.
   func holds(_ checkpoint: LogCheckpoint) throws(Violation) {
     let level = levels[checkpoint.hash] ?? FeatureLevel.first
-    guard checkpoint.otherLines != (level >= Self.trial.level ? [Self.trial.line] : []) else {
-      return
-    }
+    let expected =
+      (level >= FeatureLevel.outcomes ? ["outcomes"] : [])
+      + (level >= Self.trial.level ? [Self.trial.line] : [])
+    guard checkpoint.otherLines.map({ String($0.prefix { $0 != " " }) }) != expected else { return }
     throw Violation(
       "a checkpoint's text follows from the log's level",
       "batch \(checkpoint.index.rawValue) of level \(level) has \(checkpoint.otherLines)")

@@ -194,9 +194,14 @@ class Client:
         """The public keys whose signatures count. Save them when you trust the nodes."""
         return str(self.get("/v1/trust-policy"))
 
-    def receipt(self, id: str, policy: str) -> Receipt:
-        """The proof that an operation is in the signed log, verified under a trust policy."""
-        receipt = verify_receipt(self.get(f"/v1/payments/{_segment(id)}/receipt"), policy)
+    def receipt(self, id: str, policy: str, *, any_outcome: bool = False) -> Receipt:
+        """The proof that an operation was applied, verified under a trust policy.
+
+        With `any_outcome`, a rejected operation has one too.
+        """
+        name = _segment(id)
+        text = self.get(f"/v1/receipts/{name}" if any_outcome else f"/v1/payments/{name}/receipt")
+        receipt = verify_receipt(text, policy, any_outcome=any_outcome)
         if receipt.transaction_id != id:
             raise Unproven("the receipt is of another operation")
         return receipt

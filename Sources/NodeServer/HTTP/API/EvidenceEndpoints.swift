@@ -9,8 +9,16 @@ extension Endpoint {
   static let evidence = [
     Endpoint(
       "GET", "/v1/payments/{id}/receipt", for: [.readEvents, .audit],
-      "proves that a payment is in the log",
-      receipt),
+      "proves that an operation was applied"
+    ) { request, node async throws(HTTPProblem) in
+      try await receipt(request, node, ofRejection: false)
+    },
+    Endpoint(
+      "GET", "/v1/receipts/{id}", for: [.readEvents, .audit],
+      "proves that an operation was applied, or that it was rejected"
+    ) { request, node async throws(HTTPProblem) in
+      try await receipt(request, node, ofRejection: true)
+    },
     Endpoint(
       "GET", "/v1/checkpoint", for: [.readEvents, .audit, .backup],
       "returns the newest signed checkpoint"
@@ -75,8 +83,8 @@ extension Endpoint {
     },
   ]
 
-  @Sendable private static func receipt(
-    _ request: EndpointRequest, _ node: NodeResources
+  private static func receipt(
+    _ request: EndpointRequest, _ node: NodeResources, ofRejection: Bool
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let id = try TransactionID(given: request.name)
     // A limited party gets the same steps, and so the same errors, whether or not the id exists.
@@ -90,14 +98,12 @@ extension Endpoint {
     switch found.known {
     case .applied(let sequence):
       try await node.require(request.party, mayRead: sequence, id, .linearizable)
-      do throws(EvidenceRefusal) {
-        return HTTPAnswer(text: try await node.evidence.receipt(sequence).description)
-      } catch {
-        throw HTTPProblem(error)
-      }
+      return HTTPAnswer(text: try await node.receipt(sequence).description)
     case .rejected(let sequence, let code):
       try await node.require(request.party, mayRead: sequence, id, .linearizable)
-      throw .notApplied(code)
+      let proof = ofRejection ? try await node.receipt(sequence) : nil
+      guard let proof, proof.outcome != nil else { throw .notApplied(code) }
+      return HTTPAnswer(text: proof.description)
     case .unknown:
       throw found.isPending ? .unsigned : .transactionUnknown(id.text, .linearizable)
     }
@@ -118,5 +124,37 @@ extension Endpoint {
     } catch {
       throw HTTPProblem(error)
     }
+  }
+}
+
+extension NodeResources {
+  /// The receipt of the first operation with an id, with its outcome if the checkpoint covers that.
+  fileprivate func receipt(_ sequence: EventSequence) async throws(HTTPProblem) -> ProofFile {
+    var proof: ProofFile
+    do throws(EvidenceRefusal) { proof = try await evidence.receipt(sequence) } catch {
+      throw HTTPProblem(error)
+    }
+    let lines = (try? Checkpoint(parsing: proof.checkpoint.text))?.extensions ?? []
+    guard let head = try? OutcomeTreeHead(among: lines) else { return proof }
+    let (tree, rejections) = try await withLedger {
+      ($0.outcomeHistory, $0.rejections(at: [sequence]))
+    }
+    // After a start, the stored checkpoint may be ahead of the ledger.
+    guard let tree, tree.size >= head.size else { throw .unsigned }
+    let (branches, rejection, entries) = try await readFiles(isLong: false) { _ in
+      var history = rejections
+      return (
+        try tree.branches(for: sequence, size: head.size), try history?.rejection(at: sequence),
+        try history?.steps(at: sequence) ?? []
+      )
+    }
+    var statement: [UInt8] = []
+    if branches.contains(where: { $0.leaf.sequence == sequence.rawValue }) {
+      let named = try await withLedger { ledger in entries.compactMap { ledger.named($0) } }
+      statement =
+        OutcomeStatement(rejection ?? Rejection(.applied), steps: named.map { .init($0) }).bytes
+    }
+    proof.outcome = OutcomeProof(branches: branches, statement: statement)
+    return proof
   }
 }

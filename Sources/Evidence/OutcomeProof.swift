@@ -1,0 +1,152 @@
+package import Bytes
+
+/// A leaf of the tree of outcomes. That tree has one for each record of a client but the plain
+/// payments that were applied, in the order of the log.
+package struct OutcomeLeaf: Hashable, Sendable {
+  /// Size of a leaf.
+  package static let byteCount = 8 + Digest256.byteCount
+  private static let tag = Array("syncpay outcome 1".utf8)
+
+  /// The record's number in the log, from 1.
+  package let sequence: UInt64
+  /// The hash of the record and its outcome. It discloses neither.
+  package let digest: Digest256
+
+  /// The leaf of a record. `statement`: what the ledger did with it.
+  package init(sequence: UInt64, record: borrowing RawSpan, statement: borrowing RawSpan) {
+    var hasher = Digest256Hasher()
+    hasher.update(Self.tag.span.bytes)
+    hasher.update(record)
+    hasher.update(statement)
+    (self.sequence, digest) = (sequence, hasher.finalize())
+  }
+
+  /// Reads what ``encode(into:)`` wrote.
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    sequence = try reader.integer(UInt64.self, in: bytes)
+    digest = Digest256(at: try reader.skip(Digest256.byteCount).lowerBound, in: bytes)
+  }
+
+  /// Appends the sequence as a little-endian u64, and the digest.
+  package func encode(into writer: inout ByteWriter) {
+    writer.integer(sequence)
+    digest.withBytes { writer.append(contentsOf: $0) }
+  }
+
+  /// Its hash in the tree.
+  package var hash: Digest256 {
+    var hasher = Digest256Hasher()
+    withUnsafeBytes(of: MerkleHash.leafPrefix) { hasher.update($0) }
+    withUnsafeBytes(of: sequence.littleEndian) { hasher.update($0) }
+    hasher.update(digest)
+    return hasher.finalize()
+  }
+}
+
+/// The size and the root of the tree of outcomes, which a line of a checkpoint states.
+package struct OutcomeTreeHead: Hashable, Sendable {
+  private static let word = "outcomes"
+
+  /// Number of leaves.
+  package let size: UInt64
+  /// The root.
+  package let root: Digest256
+
+  /// The head of a tree.
+  package init(_ tree: MerkleFrontier) { (size, root) = (tree.size, tree.root) }
+
+  /// The head among the extension lines of a checkpoint; nil if they have none.
+  package init?(among lines: [String]) throws(EvidenceError) {
+    let found = lines.map { $0.split(separator: " ", omittingEmptySubsequences: false) }
+      .filter { $0.first == Self.word[...] }
+    guard let words = found.first else { return nil }
+    guard found.count == 1, words.count == 3, let size = DecimalLine.number(words[1]),
+      let root = Digest256(base64: words[2])
+    else { throw .malformedCheckpoint }
+    (self.size, self.root) = (size, root)
+  }
+
+  /// Its line in a checkpoint.
+  package var line: String { "\(Self.word) \(size) \(root.bytes.base64)" }
+}
+
+/// Proves what the ledger did with a record: by its leaf, or by the leaves between which its leaf
+/// would be.
+package struct OutcomeProof: Hashable, Sendable {
+  /// A leaf with its place in the tree.
+  package struct Branch: Hashable, Sendable {
+    let index: UInt64
+    /// The leaf.
+    package let leaf: OutcomeLeaf
+    let path: [Digest256]
+
+    /// A leaf at `index`, with its audit path.
+    package init(index: UInt64, leaf: OutcomeLeaf, path: [Digest256]) {
+      (self.index, self.leaf, self.path) = (index, leaf, path)
+    }
+  }
+
+  /// The record's leaf; or else the last one before it and the first one after it, if they exist.
+  package let branches: [Branch]
+  /// What the record's leaf covers besides the record; empty if there is no such leaf.
+  package let statement: [UInt8]
+
+  /// A proof from its parts.
+  package init(branches: [Branch], statement: [UInt8]) {
+    (self.branches, self.statement) = (branches, statement)
+  }
+
+  /// Reads ``bytes``.
+  package init(decoding whole: [UInt8]) throws(EvidenceError) {
+    let bytes = whole.span.bytes
+    var (reader, branches) = (ByteReader(bytes), [Branch]())
+    do throws(DecodeError) {
+      for _ in 0..<(try reader.integer(UInt8.self, in: bytes)) {
+        let index = try reader.integer(UInt64.self, in: bytes)
+        let leaf = try OutcomeLeaf(from: &reader, in: bytes)
+        var path: [Digest256] = []
+        for _ in 0..<(try reader.integer(UInt8.self, in: bytes)) {
+          path.append(Digest256(at: try reader.skip(Digest256.byteCount).lowerBound, in: bytes))
+        }
+        branches.append(Branch(index: index, leaf: leaf, path: path))
+      }
+    } catch { throw .malformedProof }
+    self.init(branches: branches, statement: Array(whole[reader.offset...]))
+  }
+
+  /// The number of branches as a u8; for each its index as a u64, its leaf, the number of hashes
+  /// in its path as a u8, and these; then the statement.
+  package var bytes: [UInt8] {
+    var writer = ByteWriter()
+    writer.integer(UInt8(branches.count))
+    for branch in branches {
+      writer.integer(branch.index)
+      branch.leaf.encode(into: &writer)
+      writer.integer(UInt8(branch.path.count))
+      for hash in branch.path { writer.append(contentsOf: hash.bytes) }
+    }
+    return writer.bytes + statement
+  }
+
+  /// Verifies that the tree has the ``statement`` for this record, or no leaf for it if the
+  /// statement is empty.
+  package func verify(
+    sequence: UInt64, record: borrowing RawSpan, under head: OutcomeTreeHead
+  ) throws(EvidenceError) {
+    let areIncluded = branches.allSatisfy {
+      MerkleProofs.isIncluded(
+        $0.leaf.hash, at: $0.index, size: head.size, root: head.root, path: $0.path)
+    }
+    guard areIncluded else { throw .outcomeUnproven }
+    guard statement.isEmpty else {
+      let leaf = OutcomeLeaf(sequence: sequence, record: record, statement: statement.span.bytes)
+      guard branches.map(\.leaf) == [leaf] else { throw .outcomeUnproven }
+      return
+    }
+    let before = branches.filter { $0.leaf.sequence < sequence }
+    let after = branches.filter { $0.leaf.sequence > sequence }
+    guard before.count <= 1, after.count <= 1, before + after == branches,
+      before.first.map({ $0.index + 1 }) ?? 0 == after.first?.index ?? head.size
+    else { throw .outcomeUnproven }
+  }
+}

@@ -1,0 +1,136 @@
+package import Bytes
+
+/// What the ledger did with a client's record, as a receipt proves it (<doc:OutcomeTree>).
+package struct OutcomeStatement: Hashable, Sendable {
+  /// What an applied operation did to two accounts.
+  package struct Step: Hashable, Sendable {
+    /// What the step does.
+    package let type: StepType
+    /// The position in its group of the member that made it; nil outside a group.
+    package let member: Int?
+    /// The account with the debit.
+    package let sender: AccountKey
+    /// The account with the credit.
+    package let receiver: AccountKey
+    /// What moved, minor units.
+    package let minorUnits: Int64
+    /// The change of what is held, minor units.
+    package let heldChange: Int64
+
+    /// A plain payment, or a step of a payment with an envelope.
+    package init(sender: AccountKey, receiver: AccountKey, minorUnits: Int64) {
+      (type, member, heldChange) = (.payment, nil, 0)
+      (self.sender, self.receiver, self.minorUnits) = (sender, receiver, minorUnits)
+    }
+
+    /// The step of an entry.
+    package init(_ named: NamedEntry) {
+      let step = named.entry.step
+      (type, member, heldChange) = (named.entry.type, step?.member, step?.heldChange ?? 0)
+      (sender, receiver, minorUnits) = (named.sender, named.receiver, named.entry.minorUnits)
+    }
+
+    /// What it moved, reserved or released, as a decimal number.
+    package var amount: String {
+      let units = type.movesMoney ? Int128(minorUnits) : Int128(heldChange.magnitude)
+      return String(
+        decoding: Amount.formatted(minorUnits: units, exponent: sender.currency.exponent),
+        as: UTF8.self)
+    }
+
+    fileprivate init(
+      from reader: inout ByteReader, in bytes: borrowing RawSpan
+    ) throws(DecodeError) {
+      let number = try reader.choice(upTo: StepType.refund.rawValue, in: bytes)
+      type = StepType(rawValue: number) ?? .payment
+      let mark = try reader.integer(UInt8.self, in: bytes)
+      member = mark == 0 ? nil : Int(mark) - 1
+      minorUnits = try reader.integer(Int64.self, in: bytes)
+      heldChange = try reader.integer(Int64.self, in: bytes)
+      guard let currency = Currency(packed: try reader.integer(UInt32.self, in: bytes)) else {
+        throw .invalidField("outcome.currency", offset: reader.offset - 4)
+      }
+      func account() throws(DecodeError) -> AccountKey {
+        let name = try reader.skip(Int(try reader.integer(UInt16.self, in: bytes)))
+        return AccountKey(
+          name: bytes.extracting(name).withUnsafeBytes { [UInt8]($0) }, currency: currency)
+      }
+      (sender, receiver) = (try account(), try account())
+    }
+  }
+
+  /// The code, and for a rejection who is at fault.
+  package let decision: Rejection
+  /// The steps in their order; none unless the operation was applied.
+  package let steps: [Step]
+
+  /// A statement from its parts.
+  package init(_ decision: Rejection, steps: [Step] = []) {
+    (self.decision, self.steps) = (decision, steps)
+  }
+
+  /// Reads ``bytes``.
+  package init(decoding whole: [UInt8]) throws(DecodeError) {
+    let bytes = whole.span.bytes
+    var (reader, steps) = (ByteReader(bytes), [Step]())
+    guard let decision = Rejection(word: Int64(try reader.integer(UInt32.self, in: bytes))) else {
+      throw .invalidField("outcome.code", offset: 0)
+    }
+    while !reader.isAtEnd { steps.append(try Step(from: &reader, in: bytes)) }
+    self.init(decision, steps: steps)
+  }
+
+  /// What a leaf covers. HAZARD: nodes sign a hash of these bytes, so they must stay as they are.
+  package var bytes: [UInt8] {
+    var writer = ByteWriter()
+    writer.decision(decision)
+    for step in steps {
+      writer.step(step.type, step.member, step.minorUnits, step.heldChange, step.sender.currency)
+      writer.party(step.sender.name)
+      writer.party(step.receiver.name)
+    }
+    return writer.bytes
+  }
+}
+
+extension ByteWriter {
+  fileprivate mutating func decision(_ decision: Rejection) { integer(UInt32(decision.word)) }
+
+  fileprivate mutating func step(
+    _ type: StepType, _ member: Int?, _ moved: Int64, _ heldChange: Int64, _ currency: Currency
+  ) {
+    integer(type.rawValue)
+    integer(UInt8(member.map { $0 + 1 } ?? 0))
+    integer(moved)
+    integer(heldChange)
+    integer(currency.packed)
+  }
+
+  fileprivate mutating func party(_ name: some Collection<UInt8>) {
+    integer(UInt16(name.count))
+    append(contentsOf: name)
+  }
+}
+
+extension LedgerState {
+  /// Adds the leaf of the batch's event at `index`. `overlay`: what it did, once that is committed.
+  mutating func addLeaf(
+    _ decision: Rejection, _ overlay: Overlay?, at index: Int, in records: borrowing RawSpan
+  ) {
+    var writer = results.outcomes.takeWriter()
+    writer.decision(decision)
+    if let overlay {
+      for (slot, entry) in overlay.entries where entry.side == .credit {
+        let sender = entry.step?.sender ?? overlay.number(of: overlay.entries[0].slot)
+        writer.step(
+          entry.type, entry.step?.member, entry.minorUnits, entry.step?.heldChange ?? 0,
+          accounts.accounts[sender].currency)
+        writer.party(accounts.name(sender))
+        writer.party(accounts.name(overlay.number(of: slot)))
+      }
+    }
+    results.outcomes.add(
+      writer, at: index, in: records, sequence: lastSequence.next.rawValue + UInt64(index),
+      isKept: results.isKept)
+  }
+}
