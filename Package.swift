@@ -155,7 +155,7 @@ let package = Package(
         "SegmentLog", "Trust", "Telemetry", "Certificates", "PlainText", "Console", "Diagnosis",
         "Books",
         "HostFiles", "Replica", "NodeRuntime", nioCore, nioPosix, nioHTTP1, nioSSL,
-        x509, jwt, hummingbird, lifecycle,
+        x509, jwt, hummingbird, httpClient, lifecycle,
         logging, configuration,
       ]),
     library(
@@ -184,7 +184,7 @@ let package = Package(
       [
         "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence", "Ledger",
         "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit", x509,
-        "Diagnosis", "Books", arguments, crypto,
+        "Diagnosis", "Books", "Trust", arguments, crypto, nioCore, nioPosix, nioHTTP1,
       ]),
     command(
       "syncpay-audit",

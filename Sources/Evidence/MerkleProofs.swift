@@ -37,9 +37,18 @@ package enum MerkleProofs {
       guard path.isEmpty, oldSize <= size else { return false }
       return oldSize == 0 ? oldRoot == MerkleHash.empty : oldRoot == root
     }
+    return roots(from: oldSize, oldRoot, to: size, path: path).map { $0 == (oldRoot, root) }
+      ?? false
+  }
+
+  /// The roots of the older and the newer tree to which a consistency proof leads; nil if it has a
+  /// wrong length. Precondition: `0 < oldSize < size`.
+  static func roots(
+    from oldSize: UInt64, _ oldRoot: Digest256, to size: UInt64, path: [Digest256]
+  ) -> (old: Digest256, new: Digest256)? {
     // If the old tree is perfect, the path omits its root: add it as the first node.
     let nodes = oldSize.nonzeroBitCount == 1 ? [oldRoot] + path : path
-    guard let first = nodes.first else { return false }
+    guard let first = nodes.first else { return nil }
     var (node, last) = (oldSize - 1, size - 1)
     while node & 1 == 1 {
       node >>= 1
@@ -47,7 +56,7 @@ package enum MerkleProofs {
     }
     var (oldHash, hash) = (first, first)
     for sibling in nodes.dropFirst() {
-      guard last > 0 else { return false }
+      guard last > 0 else { return nil }
       if node & 1 == 1 || node == last {
         oldHash = MerkleHash.node(sibling, oldHash)
         hash = MerkleHash.node(sibling, hash)
@@ -58,7 +67,7 @@ package enum MerkleProofs {
       node >>= 1
       last >>= 1
     }
-    return last == 0 && oldHash == oldRoot && hash == root
+    return last == 0 ? (oldHash, hash) : nil
   }
 
   /// Skips the levels at which the node is the last one and has no sibling.

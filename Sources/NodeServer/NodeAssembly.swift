@@ -102,7 +102,8 @@ struct NodeAssembly: Sendable {
       met: { scrub.met($0) })
     let disk = DiskWatch(settings, loop: loop, pool: pools.readers, logger: logger)
     let evidence = ReceiptService(
-      startupEvidence, reader: reader, pool: pools.evidence, proofs: pools.proofs, logger: logger,
+      startupEvidence, witnesses: settings.witnesses, reader: reader, pool: pools.evidence,
+      proofs: pools.proofs, logger: logger,
       met: { scrub.met($0) })
     let names = MemberNames(recovered.formerMembers + recovered.members)
     let journal = JournalService(settings, loop: loop, pool: pools.evidence, logger: logger)
@@ -328,6 +329,10 @@ extension NodeAssembly {
           group.addTask { try await serve(node, administration, nil, httpGroup) { _ in } }
         }
         if let tokens { group.addTask { await tokens.watch(logger) } }
+        if !settings.witnesses.isEmpty {
+          let service = WitnessService(environment.evidence, logger: logger)
+          group.addTask { await service.run(on: httpGroup) }
+        }
         // The first failure ends both servers. `waitForAll()` would wait for the other one.
         for try await _ in group {}
       }

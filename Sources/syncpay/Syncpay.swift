@@ -24,7 +24,7 @@ struct Syncpay: AsyncParsableCommand {
       PayCommand.self, TransactionsCommand.self, ExportCommand.self, BalanceCommand.self,
       AccountsCommand.self, CurrenciesCommand.self, HoldCommand.self, CaptureCommand.self,
       VoidCommand.self, HoldsCommand.self, RefundCommand.self, GroupCommand.self, ShowCommand.self,
-      StatementCommand.self, EventsCommand.self, RelayCommand.self,
+      StatementCommand.self, EventsCommand.self, RelayCommand.self, WitnessCommand.self,
       StatusCommand.self, DoctorCommand.self,
       ClockCommand.self,
       MembersCommand.self, LeaderCommand.self, PolicyCommand.self, AccessCommand.self,

@@ -73,6 +73,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has no recent signed checkpoint."}
+      - alert: SyncpayWitnessSilent
+        expr: syncpay_witness_age_seconds > 300
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.witness }} does not cosign for {{ $labels.instance }}."}
       - alert: SyncpayClockBound
         expr: syncpay_clock_bound_seconds > (syncpay_clock_tolerance_seconds > 0)
         for: 10m

@@ -209,6 +209,19 @@ tests:
     alert_rule_test: [{alertname: SyncpayCheckpointOld, eval_time: 30m}]
   - interval: 1m
     input_series:
+      - {series: 'syncpay_witness_age_seconds{job="syncpay",instance="a",witness="w"}', values: 0+60x60}
+    alert_rule_test:
+      - alertname: SyncpayWitnessSilent
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a, witness: w}
+            exp_annotations: {summary: "w does not cosign for a."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_witness_age_seconds{job="syncpay",instance="a",witness="w"}', values: 59x60}
+    alert_rule_test: [{alertname: SyncpayWitnessSilent, eval_time: 30m}]
+  - interval: 1m
+    input_series:
       - {series: 'syncpay_clock_bound_seconds{job="syncpay",instance="a"}', values: 0.5x60}
       - {series: 'syncpay_clock_tolerance_seconds{job="syncpay",instance="a"}', values: 0.1x60}
     alert_rule_test:

@@ -27,6 +27,8 @@ package struct EvidenceDirectory<FileSystem: LogFileSystem>: Sendable {
   private static var policyFileName: String { "policy" }
   /// The newest checkpoint. Checkpoints of segment ends are named by their batches.
   private static var newestFileName: String { "newest.checkpoint" }
+  /// See ``Evidence/WitnessedCheckpoints``.
+  private static var witnessedFileName: String { "witnessed" }
   private static var partialSuffix: String { ".partial" }
   private static var asideSuffix: String { ".unreadable" }
   private static var fileByteCountMax: Int { SuccessionStep.byteCountMax }
@@ -127,6 +129,14 @@ package struct EvidenceDirectory<FileSystem: LogFileSystem>: Sendable {
       try write(text, LogCheckpoint.fileName(at: signed.checkpoint.index))
     }
     if isNewest { try write(text, Self.newestFileName, isSynced: false) }
+  }
+
+  /// The text of the checkpoints that outside witnesses have cosigned; nil if there is none.
+  package func witnessed() throws(EvidenceProblem) -> String? { try read(Self.witnessedFileName) }
+
+  /// Stores these checkpoints. Not synced, because the next ones follow within a second.
+  package func write(_ witnessed: WitnessedCheckpoints) throws(EvidenceProblem) {
+    try write(witnessed.description, Self.witnessedFileName, isSynced: false)
   }
 
   /// The stored steps of the succession of members, ascending by event. `setAside` receives the

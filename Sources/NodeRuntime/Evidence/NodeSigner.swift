@@ -29,6 +29,9 @@ package struct NodeSigner: Sendable {
     try witness.sign(message: message)
   }
 
+  /// Signs a text as the log only.
+  fileprivate func signAsLog(_ text: String) -> SignedNote.Signature? { try? log.sign(text) }
+
   /// Signs a checkpoint twice: as the log, and as a witness that saw it at `unixSeconds` (seconds
   /// since 1970).
   func sign(_ checkpoint: LogCheckpoint, unixSeconds: UInt64) throws(EvidenceError) -> SignedNote {
@@ -87,6 +90,14 @@ package struct NodeKeyRing: Sendable {
     rest.evidence.removeFirst(position)
     rest.seeds.removeSubrange(1..<1 + position)
     return rest
+  }
+
+  /// The first three lines of a checkpoint that this node has signed, for witnesses that refuse
+  /// more. All keys sign as the log, and none as a witness: that satisfies no policy's quorum.
+  package func plainForm(of note: SignedNote) -> SignedNote {
+    let text = note.plain.text
+    return SignedNote(
+      text: text, signatures: ([identity] + evidence).compactMap { $0.signAsLog(text) })
   }
 
   /// Signs a checkpoint with the identifying key and with those of `publicKeys` that are in this

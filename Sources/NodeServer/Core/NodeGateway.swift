@@ -204,7 +204,8 @@ extension NodeGateway: MetricsResource {
       ledger: try? await core.withLedger(isLong: true) {
         ($0.totals(), $0.operationsByOutcome, $0.openResultsByteCount, $0.holdCounts)
       },
-      identity: identity, backupSeconds: backups.seconds,
+      witnesses: environment.evidence.witnesses.standings, identity: identity,
+      backupSeconds: backups.seconds,
       monotonicNanoseconds: environment.hostTime().monotonicNanoseconds)
     return NodeMetrics.families(scrape)
   }

@@ -30,6 +30,8 @@ final class ReceiptService: Sendable {
   /// second.
   private static let waitMilliseconds = 5000
   private static let waitStepMilliseconds = 25
+  /// The part of that time in which it also waits for witnesses, milliseconds.
+  private static let witnessWaitMilliseconds = 3000
 
   /// Number of stored checkpoints that are checked before other jobs may use the thread.
   private static let checkedTogether = 16
@@ -73,6 +75,8 @@ final class ReceiptService: Sendable {
 
   /// Identity of the cluster whose log is signed.
   let cluster: ClusterID
+  /// The outside witnesses, and what they have cosigned.
+  let witnesses: WitnessBoard
   private let node: NodeID
   private let directory: EvidenceDirectory<PosixFileSystem>
   private let prover: EventProver<PosixFileSystem>
@@ -86,9 +90,11 @@ final class ReceiptService: Sendable {
   /// Creates the service. `pool` must be started and have one thread. `met` receives all read
   /// errors.
   init(
-    _ startupEvidence: StartupEvidence, reader: LogReader<PosixFileSystem>, pool: NIOThreadPool,
+    _ startupEvidence: StartupEvidence, witnesses: [WitnessAddress],
+    reader: LogReader<PosixFileSystem>, pool: NIOThreadPool,
     proofs: NIOThreadPool, logger: Logger, met: @escaping @Sendable (LogError) -> Void
   ) {
+    self.witnesses = WitnessBoard(witnesses)
     cluster = startupEvidence.cluster
     node = startupEvidence.node
     directory = startupEvidence.directory
@@ -102,6 +108,35 @@ final class ReceiptService: Sendable {
         policy: startupEvidence.policy, steps: startupEvidence.steps, keys: startupEvidence.keys,
         newest: startupEvidence.newest))
     self.pool.submit { [self] _ in findGap() }
+    guard let text = try? directory.witnessed() else { return }
+    // After a forced start, the file may have checkpoints of a history that is given up.
+    let last = startupEvidence.newest?.checkpoint.index ?? .zero
+    changeWitnessed {
+      $0 = WitnessedCheckpoints(parsing: text, witnesses: witnesses.map(\.key)) {
+        (try? LogCheckpoint($0))?.index ?? last.next <= last
+      }
+    }
+  }
+
+  /// This node's private keys, from any thread.
+  var keys: NodeKeyRing { state.withLock { $0.keys } }
+
+  /// Stores a checkpoint that a witness has cosigned.
+  func keep(_ note: SignedNote, cosignedBy witness: NoteKey) {
+    changeWitnessed { $0.add(note, cosignedBy: witness) }
+  }
+
+  /// Changes and stores the cosigned checkpoints. Those of former members go, because the present
+  /// policy may not trust them.
+  private func changeWitnessed(_ change: (inout WitnessedCheckpoints) -> Void) {
+    let members = newest?.checkpoint.members
+    _ = witnesses.change {
+      change(&$0)
+      $0.keep { (try? LogCheckpoint($0))?.members == members }
+    }
+    write { [directory, witnesses] () throws(EvidenceProblem) in
+      try directory.write(witnesses.change { _ in })
+    }
   }
 
   /// The trust policy as of the newest checkpoint, from any thread. Nil if the log does not name
@@ -116,15 +151,18 @@ final class ReceiptService: Sendable {
 
   /// Stores a checkpoint that a majority has signed.
   func signed(_ signed: CosignedCheckpoint) {
+    var hasOtherMembers = false
     let (isNewest, policy) = state.withLock { state -> (Bool, TrustPolicy?) in
       if let newest = state.newest, newest.checkpoint.index > signed.checkpoint.index {
         return (false, nil)
       }
+      hasOtherMembers = state.newest?.checkpoint.members != signed.checkpoint.members
       state.newest = (signed.checkpoint, signed.note)
       guard let policy = signed.policy, policy != state.policy else { return (true, nil) }
       state.policy = policy
       return (true, policy)
     }
+    if hasOtherMembers, !witnesses.standings.isEmpty { changeWitnessed { _ in } }
     guard isNewest || signed.endsSegment else { return }
     write { [directory] () throws(EvidenceProblem) in
       // The policy is written first, so that it is never older than the newest checkpoint.
@@ -323,8 +361,8 @@ final class ReceiptService: Sendable {
     }
   }
 
-  /// The proof that an event is in the log, under the newest checkpoint. Waits for a checkpoint
-  /// that covers the event.
+  /// The proof that an event is in the log, under the checkpoint with the most witnesses, or else
+  /// the newest. Waits for one that covers the event.
   func receipt(_ sequence: EventSequence) async throws(EvidenceRefusal) -> ProofFile {
     for step in 0...Self.waitMilliseconds / Self.waitStepMilliseconds {
       if step > 0 {
@@ -333,13 +371,18 @@ final class ReceiptService: Sendable {
         }
       }
       guard let newest, newest.checkpoint.lastSequence >= sequence else { continue }
-      let size = newest.checkpoint.lastSequence.rawValue
+      let (witnessed, isComplete) = witnesses.best(covering: sequence.rawValue)
+      guard isComplete || step * Self.waitStepMilliseconds >= Self.witnessWaitMilliseconds else {
+        continue
+      }
+      let note = witnessed ?? newest.note
+      let size = ((try? LogCheckpoint(note)) ?? newest.checkpoint).lastSequence.rawValue
       let proof = try await proving { prover throws(LogError) in
         try prover.inclusion(of: sequence, size: size)
       }
       return ProofFile(
         extra: proof.record, index: sequence.rawValue - 1, path: proof.path,
-        checkpoint: newest.note)
+        checkpoint: note)
     }
     throw .unsigned
   }

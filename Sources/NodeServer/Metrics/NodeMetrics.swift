@@ -25,6 +25,7 @@ struct Scrape: Sendable {
       totals: [AccountTotal], operations: [(type: String, code: OutcomeCode, count: UInt64)],
       openResultsByteCount: Int, holds: HoldCounts
     )?
+  let witnesses: [WitnessBoard.Standing]
   let identity: NodeIdentity
   /// See ``LastBackup/seconds``.
   let backupSeconds: Int64
@@ -53,7 +54,8 @@ struct NodeMetric: Sendable {
 /// All metrics of a node. To add a metric, add an element to one of the lists.
 package enum NodeMetrics {
   static let all: [NodeMetric] =
-    identity + requests + security + payments + raft + log + evidence + clocks + upkeep + process
+    identity + requests + security + payments + raft + log + evidence + witnesses + clocks + upkeep
+    + process
 
   /// Output of `syncpayd --metrics`.
   package static var text: String { MetricText.list(all.map(\.metric)) }

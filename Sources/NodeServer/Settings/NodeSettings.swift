@@ -55,6 +55,8 @@ package struct NodeSettings: Sendable {
   package var isLogJSON = false
   /// Whether the node serves the console.
   package var hasConsole = true
+  /// The outside witnesses.
+  var witnesses: [WitnessAddress] = []
   /// Address that the HTTP listener binds.
   package var httpHost: String
   /// Address at which clients reach this node.

@@ -260,6 +260,10 @@ extension SettingKey {
   static let healthDown = SettingKey(
     "health.down_milliseconds", .integer(default: 5000, 200...600_000),
     "A peer that is silent for longer is down.")
+  static let evidenceWitnesses = SettingKey(
+    "evidence.witnesses", .list(default: []),
+    "Outside witnesses (C2SP tlog-witness) as URL#KEY, at most 8. The node submits its checkpoints"
+      + " to them, and puts their cosignatures into receipts.")
   static let timeServers = SettingKey(
     "time.servers", .list(default: []),
     "NTP servers as host or host:port. None: the nodes agree on cluster time among themselves.")
@@ -342,7 +346,8 @@ extension SettingKey {
     pendingMax, answerMilliseconds, resendMilliseconds, heartbeat, electionMin, electionMax,
     lease, batchEvents, batchBytes, batchesInFlight, batchInlineBytes, segmentBytes,
     compressionLevel, cacheBytes, heldPayments, idFilterBytes,
-    snapshotEvents, storageReserve, scrubBytes, scrubPause, healthSuspect, healthDown, timeServers,
+    snapshotEvents, storageReserve, scrubBytes, scrubPause, healthSuspect, healthDown,
+    evidenceWitnesses, timeServers,
     timeServerPollMin, timeServerPollMax, timeServe, timeServePort, timeKernel, timeJournal,
     journalMegabytes,
     timePeerPoll,

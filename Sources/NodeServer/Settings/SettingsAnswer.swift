@@ -46,6 +46,7 @@ extension NodeSettings {
     case SettingKey.httpInsecure.name: isHTTPInsecure
     case SettingKey.httpAdvertise.name: "\(clientAddress)"
     case SettingKey.timeServers.name: timeServers.map(\.description)
+    case SettingKey.evidenceWitnesses.name: witnesses.map(\.description)
     case SettingKey.timeServe.name: timeBind != nil
     case SettingKey.timeKernel.name: usesKernelClock
     case SettingKey.timeJournal.name: keepsJournal

@@ -82,6 +82,7 @@ package struct SettingsLoader: Sendable {
       integers: integers)
     settings.isLogJSON = try await isLogJSON()
     settings.hasConsole = try await boolean(.httpConsole)
+    settings.witnesses = try WitnessAddress.all(try await list(.evidenceWitnesses))
     settings.pins = try Self.pins(texts)
     settings.peerTLS = try await peerTLS()
     settings.isPeerInsecure = try await boolean(.peerInsecure)

@@ -1,0 +1,212 @@
+"""Nodes with outside witnesses: ours, one of another make, and ones that misbehave."""
+
+import base64
+import hashlib
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import httpx
+import pytest
+import syncpay as s
+from conftest import BIN, ROOT, eventually, run
+
+OTHER = ROOT / ".build/witness/bin/aics-witness"
+
+
+def get(url):
+    return httpx.get(url, trust_env=False, timeout=30)
+
+
+def free_address():
+    with socket.create_server(("127.0.0.1", 0)) as held:
+        return f"127.0.0.1:{held.getsockname()[1]}"
+
+
+def count(node, witness, result):
+    series = f'witness_submissions_total{{witness="{witness}",result="{result}"}}'
+    return float(get(node + "/metrics").text.split(series)[1].split()[0])
+
+
+@pytest.fixture
+def spawn(tmp_path):
+    """Starts a program whose output goes to a file, and ends it after the test."""
+    processes = []
+
+    def spawn(name, *command):
+        with open(tmp_path / name, "w") as log:
+            processes.append(subprocess.Popen(command, stdout=log, stderr=log, cwd=tmp_path))
+        return processes[-1]
+
+    yield spawn
+    for process in processes:
+        process.kill()
+        process.wait()
+
+
+def own_witness(spawn, directory, address):
+    """Its process, and its entry for the nodes."""
+    command = "witness --name audit --policy nodes.txt --state state --listen".split()
+    process = spawn("witness.log", f"{BIN}/syncpay", *command, address)
+    log = directory / "witness.log"
+    return process, eventually(lambda: re.search(r"witnesses=(\S+)\n", log.read_text()))[1]
+
+
+def save_policy(cluster, directory):
+    policy = eventually(lambda: re.match(r"(?s).*node3.*", get(cluster.urls[0] + "/v1/trust-policy").text))
+    (directory / "nodes.txt").write_text(policy[0])
+    return policy[0]
+
+
+def restart(cluster, entries, *flags):
+    cluster.settings = ["evidence.witnesses=" + ",".join(entries)]
+    for n in range(3):
+        cluster.kill(n)
+    for n in range(3):
+        cluster.start(n, "syncpayd", *flags)
+    eventually(lambda: all(map(cluster.is_ready, cluster.urls)))
+
+
+def requiring(policy, *entries):
+    keys = {entry.split("#")[1].split("+")[0]: entry.split("#")[1] for entry in entries}
+    lines = [f"witness {name} {key}" for name, key in keys.items()]
+    lines += [f"group both all members {' '.join(keys)}", "quorum both"]
+    return policy.replace("quorum members", "\n".join(lines))
+
+
+def test_receipts_have_the_cosignatures_of_both_forms_also_after_a_restart(start, spawn, tmp_path):
+    cluster, address = start(), free_address()
+    policy = save_policy(cluster, tmp_path)
+    ours, own_entry = own_witness(spawn, tmp_path, free_address())
+    key = re.search(r"other\+\S+", run(OTHER, "init", "--name", "other", cwd=tmp_path))[0]
+    for log in re.findall(r"^log (\S+)", policy, re.M):
+        run(OTHER, "add-log", "--origin", log.split("+")[0], "--vkey", log, cwd=tmp_path)
+    other = spawn("other.log", OTHER, "serve", "--listen", address)
+    entries = own_entry, f"http://{address}#{key}"
+    restart(cluster, entries)
+    eventually(lambda: all(count(url, "other", "cosigned") for url in cluster.urls))
+    strict = requiring(policy, *entries)
+    (tmp_path / "strict.txt").write_text(strict)
+    for url in cluster.urls:
+        with s.Client(url) as client:
+            client.send(payment := s.payment("a", "b", 1))
+            receipt = client.receipt(payment.id, strict)
+    assert {"audit", "other"} < set(receipt.signers) and receipt.outcome == "applied"
+    assert "\n— audit " in receipt.text and "\n— syncpay/plain/other " in receipt.text
+    without = re.sub("— syncpay/plain/other .*\n", "", receipt.text)
+    for text, statuses in (receipt.text, (0, 0)), (without, (4, 1)):
+        (tmp_path / "receipt").write_text(text)
+        audit = f"{BIN}/syncpay-audit", "verify-receipt", "receipt", "--policy", "strict.txt"
+        run(*audit, status=statuses[0], cwd=tmp_path)
+        second = sys.executable, ROOT / "tools/verify_evidence.py", "receipt", "receipt"
+        run(*second, "strict.txt", status=statuses[1], cwd=tmp_path)
+    (tmp_path / "seen").write_text(get(own_entry.split("#")[0] + "/checkpoint").text)
+    verify = f"{BIN}/syncpay-audit", "verify", cluster.directory / "node2", "--checkpoint", "seen"
+    run(*verify, "--policy", "nodes.txt", cwd=tmp_path)
+
+    for witness in ours, other:
+        witness.kill()
+    restart(cluster, entries)
+    with s.Client(cluster.urls[2]) as client:
+        assert client.receipt(payment.id, strict).signers
+        client.send(later := s.payment("a", "b", 1))
+        assert client.receipt(later.id, policy).outcome == "applied"
+        with pytest.raises(s.Unproven):
+            client.receipt(later.id, strict)
+
+
+def test_a_fork_from_a_restored_backup_is_refused_and_reported(start, spawn, tmp_path):
+    cluster, address = start(), free_address()
+    policy, node = save_policy(cluster, tmp_path), cluster.urls[0]
+    witness, entry = own_witness(spawn, tmp_path, address)
+    restart(cluster, [entry])
+    run(f"{BIN}/syncpay", "backup", tmp_path / "backup", "--node", node)
+    with s.Client(node) as client:
+        # The size must not be a power of two, whose proofs cannot show the other history.
+        lost = client.send_all([s.payment("a", "b", 1) for _ in range(600)])[-1]
+        client.receipt(lost.transaction_id, requiring(policy, entry))
+    witness.kill()
+    witness.wait()
+    for n in range(3):
+        cluster.kill(n)
+        data = cluster.directory / f"node{n}"
+        shutil.copy(data / "evidence/key", tmp_path / "key")
+        shutil.rmtree(data)
+        restore = "restore", "backup", "--data", data, "--number", str(n + 1), "--key", "key"
+        run(f"{BIN}/syncpay", *restore, "--policy", "nodes.txt", cwd=tmp_path)
+    assert own_witness(spawn, tmp_path, address)[1] == entry
+    seen = get(f"http://{address}/checkpoint").text
+    restart(cluster, [entry], "--vouch-for-log")
+    eventually(lambda: count(node, "audit", "ahead"))
+    assert get(f"http://{address}/health").status_code == 200
+    with s.Client(node) as client:
+        other = client.send_all([s.payment("a", "c", 1) for _ in range(1000)])[-1]
+        eventually(lambda: count(node, "audit", "inconsistent"))
+        with pytest.raises(s.Unproven):
+            client.receipt(other.transaction_id, requiring(policy, entry))
+    assert "FORK" in (tmp_path / "witness.log").read_text()
+    assert get(f"http://{address}/health").status_code == 409
+    assert get(f"http://{address}/checkpoint").text == seen
+    proof = "consistency", "state/fork.before", "state/fork", "--policy", "nodes.txt"
+    assert "does not prove" in run(f"{BIN}/syncpay-audit", *proof, status=1, cwd=tmp_path)
+
+    (tmp_path / "copy").mkdir()
+    shutil.copy(tmp_path / "state/key", tmp_path / "copy")
+    (tmp_path / "copy/checkpoint").write_text(seen[:-20])
+    command = "witness --name audit --policy nodes.txt --state copy".split()
+    assert "damaged" in run(f"{BIN}/syncpay", *command, status=1, cwd=tmp_path)
+
+
+def test_witnesses_that_hang_or_lie_hold_up_nothing_and_show_in_the_metrics(start, spawn, tmp_path):
+    cluster, is_over = start(), threading.Event()
+    policy, node = save_policy(cluster, tmp_path), cluster.urls[0]
+    good = own_witness(spawn, tmp_path, free_address())[1]
+
+    class Bad(BaseHTTPRequestHandler):
+        def do_POST(self):
+            self.rfile.read(int(self.headers["content-length"]))
+            name = self.path.split("/")[1]
+            if name == "hangs":
+                is_over.wait()
+            body = {"huge": "x" * 100_000, "lies": "— lies " + "A" * 102 + "==\n"}.get(name, "")
+            self.send_response(404 if name == "stranger" else 200)
+            self.send_header("content-length", str(len(body.encode())))
+            self.end_headers()
+            self.wfile.write(body.encode())
+
+        def log_message(self, *_):
+            pass
+
+    results = {"hangs": "unreachable", "lies": "invalid", "huge": "invalid", "stranger": "refused"}
+    with ThreadingHTTPServer(("127.0.0.1", 0), Bad) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            base = f"http://127.0.0.1:{server.server_port}"
+            restart(cluster, [good, *(f"{base}/{name}#{made_up_key(name)}" for name in results)])
+            with s.Client(node) as client:
+                client.send(payment := s.payment("a", "b", 1))
+                eventually(lambda: all(count(node, *pair) for pair in results.items()))
+                assert "audit" in client.receipt(payment.id, requiring(policy, good)).signers
+            cluster.processes[0].terminate()
+            assert cluster.processes[0].wait(60) == 0
+        finally:
+            is_over.set()
+            server.shutdown()
+
+
+def made_up_key(name):
+    raw = b"\4" + hashlib.sha256(name.encode()).digest()
+    id = hashlib.sha256(name.encode() + b"\n" + raw).hexdigest()[:8]
+    return f"{name}+{id}+{base64.b64encode(raw).decode()}"
+
+
+@pytest.mark.parametrize("entry", ["http://127.0.0.1:1", "ftp://h#KEY", "http://127.0.0.1:1#w+0+A"])
+def test_a_wrong_entry_is_named_at_the_start(entry, tmp_path):
+    settings = "node.id=1", "cluster.members=1=127.0.0.1:1", "evidence.witnesses=" + entry
+    flags = [f"--set={one.replace('KEY', made_up_key('w'))}" for one in settings]
+    done = subprocess.run([f"{BIN}/syncpayd", *flags], capture_output=True, cwd=tmp_path, check=False)
+    assert done.returncode != 0 and b"evidence.witnesses: " in done.stderr
