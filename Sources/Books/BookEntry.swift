@@ -26,18 +26,31 @@ package struct BookEntry: Sendable {
   /// Its corrected time, and the interval that stamps prove; nanoseconds since 1970.
   package var time: (corrected: Int64, earliest: Int64?, latest: Int64?) = (0, nil, nil)
 
+  /// The hold that it makes or changes, and the signed change of what that reserves.
+  var held: (name: StepName?, id: StepID?, change: Int128)?
+
   /// An empty entry.
   package init(of account: AccountKey) { self.account = account }
 
-  /// An entry of an operation. `corrected`: the time of its event.
+  /// An entry of an operation. `corrected`: the time of its event. Of an expiry, `expired` is its
+  /// hold, and `operation` may be that which made the hold.
   package init(
-    _ named: NamedEntry, of operation: ClientOperation?, corrected: Int64, _ moment: PaymentMoment
+    _ named: NamedEntry, of operation: ClientOperation?, expired: StepID?, corrected: Int64,
+    _ moment: PaymentMoment
   ) {
     let entry = named.entry
     (account, number, sequence) = (named.account, entry.number, entry.sequence.rawValue)
     (type, other) = (entry.type.name, String(decoding: named.otherAccount.name, as: UTF8.self))
     (change, sums) = (entry.change, BookSums(entry.sums))
     time = (corrected, moment.earliest, moment.latest)
+    if let step = entry.step, step.heldChange != 0 {
+      let id = expired ?? StepID(entry.sequence, member: step.member)
+      let content = operation?.content.members.dropFirst(step.member ?? 0).first
+      let used = (content as? CaptureOperation)?.hold ?? (content as? VoidOperation)?.hold
+      let own = operation.map { StepName($0.id, member: id.member) }
+      let change = Int128(entry.side == .credit ? step.heldChange : -step.heldChange)
+      held = (expired == nil ? used ?? own : own, id, change)
+    }
     guard let operation, entry.type != .expiry else { return }
     id = operation.id.text
     reference = String(

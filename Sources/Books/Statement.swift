@@ -22,6 +22,8 @@ package struct Statement: Sendable {
   package var entries: [BookEntry] = []
   /// The entries that moved money, and whose true time may lie on the other side of a boundary.
   package var uncertain: [BookEntry] = []
+  /// The holds that reserve money at its end, the oldest first.
+  package var openHolds: [OpenHold] = []
   /// Whether an entry at or after the period's end was taken.
   package private(set) var isOver = false
 
@@ -43,7 +45,13 @@ package struct Statement: Sendable {
     if isAstride { uncertain.append(entry) }
   }
 
-  var closing: BookSums { entries.last?.sums ?? opening }
+  /// What holds reserve at its end that are not in ``openHolds``, minor units.
+  var unlistedHeld: Int128 {
+    openHolds.reduce(closing.heldIn + closing.heldOut) { $0 - abs($1.remaining) }
+  }
+
+  /// The sums after its last entry.
+  package var closing: BookSums { entries.last?.sums ?? opening }
 
   /// The number of its entries that moved money, and whose time no stamp proves.
   var undatableCount: Int { entries.count { $0.change != 0 && $0.time.latest == nil } }
@@ -70,7 +78,8 @@ package struct Statement: Sendable {
         "decimals": account.currency.exponent, "from": TimeText.exact(period.lowerBound),
         "to": TimeText.exact(period.upperBound), "opening": opening.json(account),
         "entries": entries, "closing": closing.json(account), "uncertain": uncertain,
-        "undatable_count": undatableCount,
+        "undatable_count": undatableCount, "open_holds": openHolds.map(\.json),
+        "held_unlisted": account.money(unlistedHeld),
       ]
       return members.bytes + [0x0a]
     }

@@ -82,6 +82,20 @@ extension Statement {
             + [$0.reference, $0.change == 0 ? "" : money($0.change), money($0.sums.balance)]
         }),
     ]
+    if !openHolds.isEmpty {
+      sections.append(
+        .init(
+          heading: "These holds are open at the end.",
+          titles: [">no.", ">time", "operation", "with", "reference", ">remaining"],
+          rows: openHolds.map { hold in
+            let made = hold.entry
+            return ["\(made.number)", zone.text(made.time.corrected, decimals: 0), made.id]
+              + [made.other, made.reference, money(hold.remaining)]
+          }))
+    }
+    if unlistedHeld != 0 {
+      sections.append(.init(heading: "Older open holds reserve \(money(unlistedHeld))."))
+    }
     if !uncertain.isEmpty {
       sections.append(
         .init(

@@ -28,6 +28,7 @@ struct StatementCommand: ParsableCommand {
     defer { printNotes(log) }
     var statement: Statement?
     var others: Set<String> = []
+    var holds = OpenHolds()
     try syncpay_audit.run { () throws(AuditError) in
       _ = try log.forEachEntry(through: log.committed, of: Array(options.name.utf8)) { entry, _ in
         let code = entry.account.currency.code
@@ -35,10 +36,12 @@ struct StatementCommand: ParsableCommand {
         guard code == options.currency else { return .proceed }
         if statement == nil { statement = Statement(of: entry.account, period: period) }
         statement?.take(entry)
+        if statement?.isOver == false { holds.take(entry) }
         return .proceed
       }
       try log.requireEnd()
     }
+    statement?.openHolds = holds.all
     Terminal.endProgress()
     if log.tailCount > 0 {
       Terminal.complain("note: \(log.tailCount) batches are left out, as not certainly committed.")

@@ -112,6 +112,10 @@ def test_statements_of_node_and_audit_are_equal_and_follow_each_other(shop):
         found = json.loads(text)
         assert found["opening"] == closing
         closing = found["closing"]
+        remaining = [Decimal(hold["remaining"]) for hold in found["open_holds"]]
+        assert sum(one for one in remaining if one > 0) == Decimal(closing["held_in"])
+        assert sum(-one for one in remaining if one < 0) == Decimal(closing["held_out"])
+        assert all(hold["entry"]["type"] == "hold" for hold in found["open_holds"])
         numbers += [entry["number"] for entry in found["entries"]]
         # The time of such a cut is within that entry's interval.
         astride = {entry["number"] for entry in moved if entry["time"] in (start, end)}

@@ -14,7 +14,7 @@ extension AgreedLog {
     let ledger = try replay(through: limit, listsEntries: true) {
       header, records, _, ledger throws(AuditError) in
       var (cursor, next) = (RecordCursor(records), header.firstSequence.rawValue)
-      var event: (operation: ClientOperation?, stamp: Stamp)?
+      var event: (operation: ClientOperation?, stamp: Stamp, expired: StepID?)?
       // A step makes two entries: the sender's, then the receiver's.
       for place in stride(from: 0, to: ledger.entries.count - 1, by: 2) {
         let pair = ledger.entries[place...place + 1]
@@ -26,14 +26,16 @@ extension AgreedLog {
             next += 1
             guard next > sequence else { continue }
             let operation = try ClientRecord(record, in: records)?.operation(in: records)
-            event = (operation, try record.stamp(in: records))
+            let expiry = operation == nil ? try record.content(in: records) as? HoldExpiry : nil
+            event = (operation, try record.stamp(in: records), expiry?.hold)
           }
         }
-        guard let (operation, stamp) = event else { continue }
+        guard let (operation, stamp, expired) = event else { continue }
         let moment = PaymentMoment(stamp, batchStamp: header.stamp)
         for (key, made) in zip(keys, pair) where name == nil || key.name == name {
           let named = NamedEntry(made.entry, sender: keys[0], receiver: keys[1])
-          let entry = BookEntry(named, of: operation, corrected: stamp.correctedNanoseconds, moment)
+          let entry = BookEntry(
+            named, of: operation, expired: expired, corrected: stamp.correctedNanoseconds, moment)
           if case .stop = visit(entry, header.index) { return .stop }
         }
       }

@@ -146,6 +146,10 @@ extension APISchema {
         "to": moment, "opening": sums, "entries": array(entry), "closing": sums,
         "uncertain": array(entry, "They may truly lie on the other side of from or to"),
         "undatable_count": integer("Entries that moved money, and whose time no stamp proves"),
+        "open_holds": array(
+          object("", ["entry": entry, "remaining": money]),
+          "The holds that reserve money at the end; negative if it is the account's"),
+        "held_unlisted": money,
       ])
   }
 

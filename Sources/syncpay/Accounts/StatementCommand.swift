@@ -44,6 +44,12 @@ struct StatementCommand: OperatorCommand {
     }
     var statement = Statement(of: key, period: period, opening: opening)
     (statement.entries, statement.uncertain) = (try entries("entries"), try entries("uncertain"))
+    statement.openHolds = try (found["open_holds"]?.elements ?? []).map { row in
+      guard let entry = BookEntry(of: key, { row["entry"]?[$0]?.text }),
+        let hold = OpenHold(entry, remaining: row["remaining"]?.text)
+      else { throw unreadable }
+      return hold
+    }
     try options.show(statement, as: form ?? (reading.nodes.format == .json ? .json : .table))
   }
 }

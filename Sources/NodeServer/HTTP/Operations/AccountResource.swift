@@ -27,6 +27,8 @@ struct LoggedOperation: Sendable {
   let sequence: EventSequence
   let index: LogIndex
   let stamp: Stamp
+  /// If the event is an expiry: its hold, which ``operation`` has made.
+  var expired: StepID?
 }
 
 /// Reads operations from the log. It keeps the last batch, so neighbours cost little.
@@ -55,6 +57,7 @@ struct OperationReader {
       let record = records.dropFirst(Int(sequence.rawValue - header.firstSequence.rawValue)).first
     else { throw LogError.failed }
     let (operation, stamp): (ClientOperation, Stamp)
+    var expired: StepID?
     if let client = try ClientRecord(record, in: bytes.span.bytes) {
       (operation, stamp) = (client.operation(in: bytes.span.bytes), client.stamp)
     } else if case .expiry(let expiry) = try LogEvent(record, in: bytes.span.bytes),
@@ -63,11 +66,12 @@ struct OperationReader {
       (operation, stamp) = (
         try self.operation(at: expiry.hold.sequence).logged.operation, expiry.stamp
       )
+      expired = expiry.hold
     } else {
       throw LogError.failed
     }
     let logged = LoggedOperation(
-      operation: operation, sequence: sequence, index: header.index, stamp: stamp)
+      operation: operation, sequence: sequence, index: header.index, stamp: stamp, expired: expired)
     return (logged, PaymentMoment(stamp, batchStamp: header.stamp))
   }
 }

@@ -67,14 +67,39 @@ extension Endpoint {
           + "syncpay-audit statement", field: "to")
     }
     var statement = Statement(of: key, period: period, opening: BookSums(sums[0]))
+    var holds = OpenHolds()
     while !numbers.isEmpty {
-      let found = try await node.entries(numbers.prefix(4096), of: key)
+      let found = try await entries(numbers.prefix(4096), of: key, node)
       numbers = numbers.dropFirst(found.count)
-      for item in found {
-        let (operation, time) = (item.logged.operation, item.logged.stamp.correctedNanoseconds)
-        statement.take(BookEntry(item.named, of: operation, corrected: time, item.moment))
+      for entry in found {
+        statement.take(entry)
+        if !statement.isOver { holds.take(entry) }
       }
     }
+    // Back from the period, until the holds that were found explain what is held.
+    let held = statement.closing.heldIn + statement.closing.heldOut
+    var earlier = (1..<sums[0].entryCount + 1).suffix(Int(statementCountMax))
+    while holds.reserved < held, !earlier.isEmpty {
+      var (part, found) = (earlier.suffix(512), [BookEntry]())
+      earlier = earlier.dropLast(part.count)
+      while !part.isEmpty {
+        let more = try await entries(part, of: key, node)
+        (part, found) = (part.dropFirst(more.count), found + more)
+      }
+      for entry in found.reversed() { holds.take(entry) }
+    }
+    statement.openHolds = holds.all
     return statement
+  }
+
+  /// The first of these entries, at least one.
+  private static func entries(
+    _ numbers: Range<UInt64>, of key: AccountKey, _ node: NodeResources
+  ) async throws(HTTPProblem) -> [BookEntry] {
+    try await node.entries(numbers, of: key).map { item in
+      BookEntry(
+        item.named, of: item.logged.operation, expired: item.logged.expired,
+        corrected: item.logged.stamp.correctedNanoseconds, item.moment)
+    }
   }
 }
