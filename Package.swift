@@ -98,6 +98,7 @@ let package = Package(
     library("HybridTime", ["Bytes"]),
     library("Evidence", ["Bytes", crypto]),
     library("JSONText", ["Bytes"]),
+    library("ArrowStream", ["Bytes"]),
     library("PlainText", ["CHost", "JSONText"]),
     library("Diagnosis", ["JSONText"]),
     .plugin(name: "ConsolePlugin", capability: .buildTool(), path: "Sources/ConsolePlugin"),
@@ -131,7 +132,7 @@ let package = Package(
       "Audit",
       [
         "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "ClockSync", "Ledger",
-        "SegmentLog", "OldPayments", "FormatOne", "Trust", "Timeline", "Books",
+        "SegmentLog", "OldPayments", "FormatOne", "Trust", "Timeline", "Books", "ArrowStream",
       ]),
     library(
       "SyncpayKit",

@@ -26,6 +26,8 @@ package enum AuditStatus: Int32, CaseIterable, Sendable {
   case newerVersion = 9
   /// A receipt is valid, and proves that its request was not applied.
   case notApplied = 10
+  /// The claims of a segment are false. That says nothing against the log.
+  case falseClaims = 11
   /// The command was called wrongly.
   case usage = 64
 }

@@ -24,6 +24,21 @@ package struct MerkleFrontier: Hashable, Sendable {
     self.init(size: size, hashes)
   }
 
+  /// Reads what ``encode(into:)`` wrote.
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    (size, hashes) = (try reader.varint(in: bytes), [])
+    guard size < 1 << 62 else { throw .invalidField("tree.size", offset: reader.offset) }
+    for _ in 0..<size.nonzeroBitCount {
+      hashes.append(Digest256(at: try reader.skip(Digest256.byteCount).lowerBound, in: bytes))
+    }
+  }
+
+  /// Appends the size as a varint, and the hashes.
+  package func encode(into writer: inout ByteWriter) {
+    writer.varint(size)
+    for hash in hashes { writer.append(contentsOf: hash.bytes) }
+  }
+
   /// The tree's root.
   package var root: Digest256 {
     guard var root = hashes.last else { return MerkleHash.empty }

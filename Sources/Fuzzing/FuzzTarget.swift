@@ -19,6 +19,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
   case paymentFile = "payment-file"
   /// A page of a segment's results.
   case results
+  /// The ledger's part of a segment's claims.
+  case claims
 
   /// Decodes `bytes` and checks the properties that must hold for every input.
   public func run(_ bytes: UnsafeRawBufferPointer) {
@@ -32,6 +34,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .formatOne: FormatOneFuzzing.run(input)
     case .paymentFile: PaymentFileFuzzing.run(input)
     case .results: ResultsFuzzing.run(input)
+    case .claims: ClaimsFuzzing.run(input)
     }
   }
 
@@ -46,6 +49,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .formatOne: FormatOneSeeds.all
     case .paymentFile: PaymentFileSeeds.all
     case .results: ResultsFuzzing.seeds
+    case .claims: ClaimsFuzzing.seeds
     }
   }
 }

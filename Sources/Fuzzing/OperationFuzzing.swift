@@ -32,7 +32,7 @@ enum OperationFuzzing {
       "an operation written as JSON is accepted as the same operation")
   }
 
-  private static func operation(_ bytes: [UInt8]) -> ClientOperation? {
+  static func operation(_ bytes: [UInt8]) -> ClientOperation? {
     guard let fields = try? OperationFields(json: bytes.span.bytes) else { return nil }
     return try? ClientOperation(fields, rules: PaymentRules()) { TransactionID(high: 1, low: 2) }
   }

@@ -171,14 +171,14 @@ enum FailureCondition: String, ExpressibleByArgument, CaseIterable {
   case violation
 }
 
-private func toleranceArgument(_ text: String) throws -> ClockTolerance {
+func toleranceArgument(_ text: String) throws -> ClockTolerance {
   guard let nanoseconds = DurationText.nanoseconds(text), nanoseconds > 0 else {
     throw ValidationError("\"\(text)\" is not a duration: write 100us, 1ms or 50ms.")
   }
   return ClockTolerance(name: text, nanoseconds: nanoseconds)
 }
 
-private func profileArgument(_ text: String) throws -> ClockTolerance {
+func profileArgument(_ text: String) throws -> ClockTolerance {
   guard let profile = ClockTolerance.profiles.first(where: { $0.name == text }) else {
     let names = ClockTolerance.profiles.map(\.name).joined(separator: ", ")
     throw ValidationError("There is no profile \"\(text)\"; there are \(names).")

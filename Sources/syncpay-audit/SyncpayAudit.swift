@@ -37,6 +37,7 @@ struct SyncpayAudit: AsyncParsableCommand {
       TimelineCommand.self, LedgerCommand.self, SkewCommand.self, VerifyCommand.self,
       VerifyReceiptCommand.self, ConsistencyCommand.self, ReplayCommand.self, ArchiveCommand.self,
       FindCommand.self, MeasurementsCommand.self, StatementCommand.self, ExportCommand.self,
+      SegmentCommand.self, CheckpointsCommand.self,
     ])
 }
 

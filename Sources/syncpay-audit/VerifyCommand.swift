@@ -66,6 +66,18 @@ struct VerifyCommand: ParsableCommand {
   @Flag(help: "Exit with status 6 unless signatures were checked with your own --policy.")
   var requireSignatures = false
 
+  @Option(
+    help: ArgumentHelp(
+      "Also write what each segment needs to be replayed alone, for 'segment' and Spark.",
+      valueName: "directory"))
+  var writeClaims: String?
+
+  func validate() throws {
+    guard writeClaims == nil || shared.directories.count == 1 && since == nil else {
+      throw ValidationError("--write-claims needs one directory, and no --since.")
+    }
+  }
+
   func run() throws {
     let start = ContinuousClock.now
     var report = try syncpay_audit.run { () throws(AuditError) in
@@ -74,7 +86,7 @@ struct VerifyCommand: ParsableCommand {
       options.checkpointPaths = checkpoint
       options.successionPaths = succession
       options.requiresSignatures = requireSignatures
-      options.sincePath = since
+      (options.sincePath, options.claimsPath) = (since, writeClaims)
       return try VerifyReport(
         shared.directories, options, in: GivenFiles(hostFiles), meter: Terminal.meter())
     }

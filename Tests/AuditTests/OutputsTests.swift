@@ -153,7 +153,7 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     let listed = rows.map { "\($0.field) \($0.cells[0])" }
     #expect(listed == AuditStatus.allCases.map { "\($0.rawValue) `\($0)`" })
     #expect(
-      Set(AuditStatus.allCases.map(\.rawValue)) == Set([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 64]))
+      Set(AuditStatus.allCases.map(\.rawValue)) == Set([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 64]))
   }
 
   @Test func `every field of ledger, statement and replay is in the table, and no other`() throws {

@@ -8,7 +8,7 @@ enum Rules {
     "CLZ4": 0, "CHost": 0, "CCacheLine": 0, "CSHA256": 0, "CSipHash": 0, "Bytes": 1,
     "BuildInfo": 1, "CommitPlugin": 8, "Console": 1, "ConsolePlugin": 8, "Diagnosis": 3,
     "SharedLibrary": 1, "Books": 4,
-    "HybridTime": 2, "JSONText": 2,
+    "HybridTime": 2, "JSONText": 2, "ArrowStream": 2,
     "ClockSync": 2,
     "Raft": 2,
     "Evidence": 2, "Telemetry": 2, "PlainText": 2,

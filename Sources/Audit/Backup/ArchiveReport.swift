@@ -47,6 +47,13 @@ package struct ArchiveReport: Sendable {
       evidenceCount = try filing { () throws(FileError) in
         try EvidenceArchive(files, from: log.data, to: target).copy(through: last.lastIndex)
       }
+      let claims = "\(target)/\(SegmentClaims.directoryName)"
+      let names = (try? files.list(claims)) ?? []
+      if !names.contains(where: { $0.contains(NumberedFileName.text(last.lastIndex, suffix: ".")) })
+      {
+        _ = LogVerification(
+          directory: target, isLedger: true, in: files, meter: meter, claims: claims)
+      }
     }
   }
 

@@ -76,7 +76,8 @@ package enum BackupLayout {
 
 /// A copy of a log up to a signed checkpoint. It holds `log/` with the segments, `checkpoint`,
 /// `trust-policy`, `succession` (only if there are signed membership changes) and `SHA256SUMS`,
-/// which is written last. The directory gets its final name only when it is complete.
+/// which is written last; and `claims/`. The directory gets its final name only when it is
+/// complete.
 package struct BackupDirectory<Files: LogFileSystem> {
   private let making: PartialDirectory<Files>
   private let files: Files
@@ -152,9 +153,11 @@ package struct BackupDirectory<Files: LogFileSystem> {
       if try files.openIfPresent(successionPath) != nil { try files.remove(successionPath) }
       if let succession { try files.replace(successionPath, Array(succession.utf8)) }
     }
+    // The list leaves the claims out: earlier versions refuse a list with names that they lack.
     _ = try files.prove(
       log, checkpoint: checkpointPath, policy: policyPath,
-      succession: succession.map { _ in successionPath }, after: earlier, meter: meter)
+      succession: succession.map { _ in successionPath }, after: earlier,
+      claims: "\(partial)/\(SegmentClaims.directoryName)", meter: meter)
     try backing { () throws(FileError) in
       var lines: [String] = []
       let segments = try files.list(log)

@@ -72,9 +72,10 @@ extension LogFileSystem {
   /// continues an `earlier` backup, it verifies only the hashes from that one's checkpoint on.
   func prove(
     _ log: String, checkpoint: String, policy: String, succession: String?,
-    after earlier: EarlierBackup? = nil, meter: ProgressMeter
+    after earlier: EarlierBackup? = nil, claims: String? = nil, meter: ProgressMeter
   ) throws(BackupProblem) -> LogVerification {
     var options = VerifyOptions()
+    options.claimsPath = claims
     options.sincePath = earlier?.checkpointPath
     options.checkpointPaths = [checkpoint]
     options.policyPath = policy

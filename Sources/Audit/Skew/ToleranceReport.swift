@@ -106,7 +106,7 @@ package struct ToleranceReport: Sendable {
   package private(set) var violations: [ToleranceViolation] = []
 
   /// Whether the next payment of the node can belong to the last violation.
-  private var isOpen = false
+  private(set) var isOpen = false
 
   /// A report without payments.
   init(_ tolerance: ClockTolerance) { self.tolerance = tolerance }
@@ -122,10 +122,10 @@ package struct ToleranceReport: Sendable {
   }
 
   /// Takes the next payment of one node, in the order in which the node stamped them. `bound`: its
-  /// narrowed bound.
-  mutating func take(_ sample: SkewSample, _ bound: NarrowedBound) {
+  /// narrowed bound, if that is known.
+  mutating func take(_ sample: SkewSample, _ bound: NarrowedBound?) {
     paymentCount += 1
-    if bound.isExternal, bound.reach <= tolerance.nanoseconds { tightenedCount += 1 }
+    if let bound, bound.isExternal, bound.reach <= tolerance.nanoseconds { tightenedCount += 1 }
     guard let reason = reason(sample) else {
       coveredCount += 1
       isOpen = false

@@ -20,6 +20,8 @@ struct SegmentReplay: Sendable {
   /// Whether ``fault`` is a record of a newer version. That is no fault of the log, but the ledger
   /// stops there too.
   fileprivate(set) var isNewer = false
+  /// Whether ``fault`` is a digest in the footer that differs from the ledger's.
+  fileprivate(set) var isContradicted = false
   /// The state of the ledger after each batch that a checkpoint covers.
   fileprivate(set) var marks: [LogIndex: LedgerMark] = [:]
   /// The records of the membership changes.
@@ -52,8 +54,12 @@ struct LedgerCheck: ~Copyable {
   /// Fewest bytes that most payments take in a segment. For more payments, memory is not reserved.
   private static var paymentByteCountMin: UInt64 { 16 }
 
-  private var state: LedgerState
-  private var outcomes: [Outcome] = []
+  /// The ledger.
+  private(set) var state: LedgerState
+  /// Those of the last batch.
+  private(set) var outcomes: [Outcome] = []
+  /// Takes the claims of each segment; nil if they are not wanted.
+  var claims: ClaimsWriter?
   /// The last membership change.
   private var membersReference: MembersReference?
   private let complete: () -> LedgerState
@@ -64,7 +70,7 @@ struct LedgerCheck: ~Copyable {
   /// The segments that were begun, each with its last batch that was applied.
   private var applied: [(segment: ScannedSegment, last: LogIndex)] = []
   /// What the current segment has shown so far, and the ledger's digest before it.
-  private var replay = SegmentReplay()
+  private(set) var replay = SegmentReplay()
   private var before = Digest256.zero
 
   /// Creates a check that begins with an empty ledger, which may keep only the newest ids.
@@ -78,6 +84,7 @@ struct LedgerCheck: ~Copyable {
     self.results = results
     (self.directory, self.marking, self.complete) = (directory, marking, complete)
     if let results { _ = self.state.keepResults(in: results, isReadable: false) }
+    noteMembers()
   }
 
   /// The ledger's digest.
@@ -94,6 +101,7 @@ struct LedgerCheck: ~Copyable {
   }
 
   private mutating func collectKeys(of segment: ScannedSegment) {
+    if claims != nil { state.beginNotingUse() }
     guard let footer = segment.footer else { return }
     let countMax = UInt64(segment.bytes.byteCount) / Self.paymentByteCountMin
     state.collectKeys(
@@ -131,13 +139,18 @@ struct LedgerCheck: ~Copyable {
     var result = replay
     defer { replay = SegmentReplay(fault: result.fault ?? check.fault, isNewer: result.isNewer) }
     let keys = state.takeKeys()
+    if result.fault == nil, check.summary.batchCount > 0, let tree = check.tree?.before {
+      claims?.write(
+        SegmentClaims(lastIndex: check.summary.lastIndex, tree: tree, ledger: state.claims()),
+        for: check.segment.id)
+    }
     guard result.fault == nil, case .sealed(let footer)? = check.tail else { return result }
     let reason = contradiction(footer)
     let fault = fault(
       in: check.segment, at: check.summary.byteCount, check.summary.lastIndex,
       reason ?? SegmentCheck.otherIndex)
     if reason != nil {
-      result.fault = fault
+      (result.fault, result.isContradicted) = (fault, true)
     } else if let keys {
       result.index = IndexCheck(keys: keys, footer: footer, fault: fault)
     }

@@ -85,6 +85,14 @@ package struct LogVerification: Sendable {
 
   private init(directory: String) { self.directory = directory }
 
+  /// The findings of one segment, as if the log before it had been right.
+  init(
+    of result: SegmentResult, in directory: String, _ scanner: SegmentScanner<some LogFileSystem>
+  ) {
+    self.init(directory: directory)
+    merge(result, scanner)
+  }
+
   /// Re-reads the log in `directory`.
   ///
   /// - `isLedger`: the records are replicated events. Each one is decoded, and the ledger is
@@ -92,17 +100,20 @@ package struct LogVerification: Sendable {
   /// - `marking`: the batches that checkpoints cover.
   /// - `since`: the batch to begin at. Segments before its own are not read.
   /// - `recentIDCount`: number of the newest transaction ids with which the ledger begins.
+  /// - `claims`: the directory for the claims of the segments that are replayed.
   init(
     directory: String, isLedger: Bool, marking: Set<LogIndex> = [], since: LogIndex? = nil,
     in files: some LogFileSystem, meter: ProgressMeter,
-    recentIDCount: Int = LedgerState.recentIDCountDefault
+    recentIDCount: Int = LedgerState.recentIDCountDefault, claims: String? = nil
   ) {
     self.init(directory: directory)
+    let writer = claims.map { ClaimsWriter(to: $0, in: files) }
     do throws(LogError) {
-      try read(files, marking, since, isLedger, meter, recentIDCount)
+      try read(files, marking, since, isLedger, meter, recentIDCount, writer)
     } catch {
       stop(at: error)
     }
+    failure = failure ?? writer?.failure.map { AuditError.file($0).description }
     otherNotes += forcedNotes
   }
 
@@ -145,7 +156,7 @@ package struct LogVerification: Sendable {
 
   private mutating func read(
     _ files: some LogFileSystem, _ marking: Set<LogIndex>, _ since: LogIndex?, _ isLedger: Bool,
-    _ meter: ProgressMeter, _ recentIDCount: Int
+    _ meter: ProgressMeter, _ recentIDCount: Int, _ claims: ClaimsWriter?
   ) throws(LogError) {
     let scanner = SegmentScanner(files, directory: directory, copiesUnsealed: true)
     var ids = try scanner.segments()
@@ -159,13 +170,14 @@ package struct LogVerification: Sendable {
       min(last, LedgerState.sequenceMax).rawValue
       + scanner.byteCount(of: ids.suffix(1)) / LedgerState.eventByteCount
     let past = SealedTransactions(directory: directory, in: files, ids, before: last)
-    let ledger =
+    var ledger =
       isRebuilding
       ? LedgerCheck(
         LedgerState(for: eventCount, recentIDCount: recentIDCount, seed: files.hashSeed),
         directory: directory, marking: marking,
         results: ComparedResults(ofLog: directory, in: files),
         complete: { LedgerState(for: eventCount, of: past, in: files) }) : nil
+    ledger?.claims = claims
     self = VerificationPipeline(self, in: files, scanner, isLedger: isLedger, rebuilding: ledger)
       .run(CheckedParts(ids, after: self, scanner, marking: marking, meter))
   }

@@ -30,7 +30,7 @@ package struct NodeVerification: Sendable {
   /// Re-reads a directory. The journal is read first, so that a running node's log contains every
   /// batch that its journal names.
   init(
-    _ directory: String, marking: Set<LogIndex>, since: LogIndex?,
+    _ directory: String, marking: Set<LogIndex>, since: LogIndex?, claims: String?,
     _ files: some LogFileSystem, _ meter: ProgressMeter
   ) {
     do throws(AuditError) {
@@ -48,7 +48,7 @@ package struct NodeVerification: Sendable {
       backupFault = LogFault(backup: source.label, in: files)
       log = LogVerification(
         directory: source.log, isLedger: true, marking: marking, since: since, in: files,
-        meter: meter)
+        meter: meter, claims: claims)
       failure = nil
     } catch {
       label = LogSource.withoutTrailingSlashes(directory)
@@ -162,6 +162,8 @@ package struct VerifyOptions {
   package var sincePath: String?
   /// Whether the exit status reports a failure if no signature could be checked.
   package var requiresSignatures = false
+  /// The directory that gets the ``SegmentClaims`` of the one log; nil if they are not wanted.
+  package var claimsPath: String?
 
   /// The defaults.
   package init() {}
@@ -255,7 +257,8 @@ package struct VerifyReport: Sendable {
     var nodes = directories.filter { seen.insert(LogSource.withoutTrailingSlashes($0)).inserted }
       .map { directory in
         NodeVerification(
-          directory, marking: marking, since: since?.checkpoint.index, files, meter
+          directory, marking: marking, since: since?.checkpoint.index, claims: options.claimsPath,
+          files, meter
         )
       }
     // The logs name the members, so signatures can be evaluated now.

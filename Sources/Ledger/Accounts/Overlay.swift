@@ -127,7 +127,8 @@ package struct Overlay: Sendable {
 
   /// Rejects a further open hold if the rule of the cluster allows none.
   func checkRoomForHold(over ledger: borrowing LedgerState) throws(Rejection) {
-    guard ledger.steps.openHoldCount + holdCountChange < ledger.cluster.policy[.openHoldsMax] else {
+    let count = ledger.steps.openHoldCount + ledger.hidden.openHoldCount + holdCountChange
+    guard count < ledger.cluster.policy[.openHoldsMax] else {
       throw Rejection(.holdsFull)
     }
   }
@@ -146,7 +147,8 @@ package struct Overlay: Sendable {
 
   /// Rejects `count` new accounts if the ledger has no room for them.
   func checkRoom(for count: Int, over ledger: borrowing LedgerState) throws(Rejection) {
-    guard ledger.accounts.count + opened.count + count <= AccountTable.countMax else {
+    let present = ledger.accounts.count + ledger.hidden.accountCount
+    guard present + opened.count + count <= AccountTable.countMax else {
       throw Rejection(.accountsFull)
     }
   }

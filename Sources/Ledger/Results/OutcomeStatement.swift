@@ -47,9 +47,7 @@ package struct OutcomeStatement: Hashable, Sendable {
       member = mark == 0 ? nil : Int(mark) - 1
       minorUnits = try reader.integer(Int64.self, in: bytes)
       heldChange = try reader.integer(Int64.self, in: bytes)
-      guard let currency = Currency(packed: try reader.integer(UInt32.self, in: bytes)) else {
-        throw .invalidField("outcome.currency", offset: reader.offset - 4)
-      }
+      let currency = try reader.packedCurrency(in: bytes)
       func account() throws(DecodeError) -> AccountKey {
         let name = try reader.skip(Int(try reader.integer(UInt16.self, in: bytes)))
         return AccountKey(

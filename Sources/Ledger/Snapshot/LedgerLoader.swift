@@ -184,7 +184,7 @@ extension TransactionEntry {
   }
 
   /// Whether the code is a possible outcome of a new id.
-  fileprivate var isStorable: Bool {
+  var isStorable: Bool {
     guard let code = OutcomeCode(rawValue: codeNumber) else { return false }
     return code == .applied || code.isRejection && code != .idReused
   }

@@ -61,10 +61,7 @@ extension LedgerResults {
       }
     }
     let frontier = outcomes.frontier
-    try item(.end) {
-      $0.varint(frontier.size)
-      for hash in frontier.hashes { $0.append(contentsOf: hash.bytes) }
-    }
+    try item(.end) { frontier.encode(into: &$0) }
     try pieces.finish(emit)
   }
 
@@ -108,26 +105,15 @@ extension LedgerResults {
           if key == Self.rejectionsKey { rejectionSums = entry.sums }
         }
       case .end where item == itemCount:
-        outcomes.frontier = try frontier(&reader, in: piece, head)
+        outcomes.frontier = try MerkleFrontier(from: &reader, in: piece)
+        guard (sealedLeafCount...head.counts.events).contains(outcomes.frontier.size) else {
+          throw .invalidField("results.outcomes", offset: reader.offset)
+        }
         return true
       case .end, nil: throw .invalidField("results.item", offset: reader.offset - 1)
       }
     }
     return false
-  }
-
-  private func frontier(
-    _ reader: inout ByteReader, in piece: borrowing RawSpan, _ head: LedgerSnapshotHead
-  ) throws(DecodeError) -> MerkleFrontier {
-    let size = try reader.varint(in: piece)
-    var hashes: [Digest256] = []
-    for _ in 0..<size.nonzeroBitCount {
-      hashes.append(Digest256(at: try reader.skip(Digest256.byteCount).lowerBound, in: piece))
-    }
-    guard size >= sealedLeafCount, size <= head.counts.events,
-      let frontier = MerkleFrontier(size: size, hashes: hashes)
-    else { throw .invalidField("results.outcomes", offset: reader.offset) }
-    return frontier
   }
 
   /// Reads a stretch that must follow all that were read.

@@ -130,6 +130,7 @@ extension LedgerState {
     let location = transactions.locate(event.key, at: event.position)
     let earlier = event.answer > 0 ? pastAnswers[Int(event.answer) - 1] : location.entry
     guard earlier.isEmpty || canary.contains(.appliesAgain) else {
+      noteUse(of: earlier, at: sequence)
       let isSame = earlier.fingerprint == event.fingerprint
       addLeaf(Rejection(isSame ? .duplicate : .idReused), nil, at: index, in: records)
       return isSame
@@ -147,7 +148,7 @@ extension LedgerState {
           appliedWithSender: overlay.entries[0].entry.sums.balance,
           receiver: overlay.entries[1].entry.sums.balance)
       } else {
-        accumulator.mix(overlay, of: kind)
+        accumulator.mix(overlay, of: kind, hidden)
         if let first = overlay.entries.first { outcome = Outcome(moved: first.entry.statedUnits) }
       }
     } catch {
@@ -155,6 +156,7 @@ extension LedgerState {
       if results.isKept { results.add(error, at: sequence) }
       addLeaf(error, nil, at: index, in: records)
     }
+    noteUse(of: overlay)
     if earlier.isEmpty {
       transactions.insert(
         TransactionEntry(
@@ -180,7 +182,7 @@ extension LedgerState {
     overlay.reset(for: sequence)
     guard expiry.apply(to: &overlay, over: self) else { return Outcome(.noted) }
     commit(overlay)
-    accumulator.mix(overlay, of: .expiry)
+    accumulator.mix(overlay, of: .expiry, hidden)
     return Outcome(moved: overlay.entries[0].entry.statedUnits)
   }
 
@@ -206,7 +208,7 @@ extension LedgerState {
   }
 
   /// What an event with an id asks for.
-  private func content(
+  func content(
     of event: DecodedEvent, in records: borrowing RawSpan
   ) -> any OperationContent {
     if event.isEnveloped { return operations[Int(event.amount)].content }

@@ -66,6 +66,12 @@ package struct LedgerState: ~Copyable, Sendable {
   var movements: [Entry] = []
   /// The entries and rejections of all events.
   var results = LedgerResults()
+  /// What the open segment has used of the ledger before it; nil if that is not noted.
+  var used: UsedFacts?
+  /// Nil unless this ledger was made from claims.
+  var claimed: ClaimedPayments?
+  /// What it then lacks.
+  var hidden = HiddenFacts()
   /// Per currency code: 1 + the exponent that its first account or its definition fixed; else 0.
   var exponents: FlatStorage<UInt8>
   /// The currencies in ``exponents``, in no order.
@@ -181,6 +187,7 @@ package struct LedgerState: ~Copyable, Sendable {
     // If this fails, nothing has changed: the same batch can be applied later.
     try resolveOld(in: records, readsFiles: readsFiles)
     try resolveOriginals(readsFiles: readsFiles)
+    try noteUse()
     phase = .prepared(batch)
   }
 
@@ -218,6 +225,7 @@ package struct LedgerState: ~Copyable, Sendable {
       }
       if collector.isCollecting { collectNames(first..<end, in: records) }
     }
+    keepStatedPayments(outcomes[offset...], in: records)
     if collector.isCollecting {
       collector.endBatch(decoded.elements, operations, from: firstSequence, in: records)
     }

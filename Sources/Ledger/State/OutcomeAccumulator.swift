@@ -33,7 +33,9 @@ struct OutcomeAccumulator {
 
   /// Adds the next event, an applied operation with an envelope: a word with its kind, then all
   /// that it left in the overlay.
-  mutating func mix(_ overlay: borrowing Overlay, of kind: EventKind) {
+  mutating func mix(
+    _ overlay: borrowing Overlay, of kind: EventKind, _ hidden: borrowing HiddenFacts
+  ) {
     mix(UInt64(OutcomeCode.applied.rawValue) | UInt64(kind.rawValue) << 24)
     for currency in overlay.currencies { mix(UInt64(currency.packed)) }
     var writer = ByteWriter(capacity: 128)
@@ -46,7 +48,7 @@ struct OutcomeAccumulator {
     }
     for facts in overlay.steps {
       writer.bytes.removeAll(keepingCapacity: true)
-      facts.encode(into: &writer)
+      facts.renumbered { hidden.number($0) }.encode(into: &writer)
       mix(HashMixer.hash(0..<writer.count, in: writer.bytes.span.bytes, seed: 0))
     }
   }

@@ -80,6 +80,7 @@ extension LedgerState {
   /// (`readsFiles`), throws ``LedgerError/mustReadFiles`` instead.
   mutating func resolveOriginals(readsFiles: Bool) throws(LedgerError) {
     if !originals.isEmpty { originals = [:] }
+    guard claimed == nil else { return resolveClaimedOriginals() }
     let searches = operations.isEmpty ? [] : originalSearches(for: operations)
     guard !searches.isEmpty else { return }
     guard readsFiles, past != nil else { throw .mustReadFiles }

@@ -33,7 +33,7 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
   /// Of a hold: the corrected time of its batch, nanoseconds since 1970.
   package internal(set) var madeNanoseconds: Int64 = 0
   private var deadline = Int64.max
-  private let senderNumber, receiverNumber: UInt32
+  private var senderNumber, receiverNumber: UInt32
   /// Of a hold; 0 if it never expires.
   package internal(set) var timeoutSeconds: UInt32 = 0
   /// Hold, payment or capture.
@@ -61,6 +61,15 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
   package var remainingUnits: Int64 { state == .open ? minorUnits - usedUnits : 0 }
   /// When a hold's time is over, nanoseconds since 1970; nil until its timeout has started.
   package var deadlineNanoseconds: Int64? { deadline == .max ? nil : deadline }
+
+  /// The same with other numbers for its accounts, and without ``segment`` and ``revision``.
+  @inline(__always)
+  func renumbered(_ number: (Int) -> UInt32) -> StepFacts {
+    var facts = self
+    (facts.senderNumber, facts.receiverNumber) = (number(sender), number(receiver))
+    (facts.segment, facts.revision) = (0, 0)
+    return facts
+  }
 
   /// Starts the timeout of a hold, if it has one. `latest`: the latest that it can be now.
   mutating func startTimeout(at latest: Int64) {

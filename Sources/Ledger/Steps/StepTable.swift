@@ -148,6 +148,9 @@ struct StepTable: Sendable {
 
   // MARK: Timeouts
 
+  /// The open holds whose timeouts wait.
+  var unstartedHolds: [StepID] { unstarted.filter { self[$0]?.isOpenHold == true } }
+
   /// Starts the timeouts that wait. `latest`: the latest that it can be now.
   mutating func startTimeouts(at latest: Int64) {
     guard !unstarted.isEmpty else { return }

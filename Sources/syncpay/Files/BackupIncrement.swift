@@ -28,7 +28,10 @@ struct BackupIncrement {
     do { earlier = try EarlierBackup(path, in: PosixFileSystem()) } catch {
       throw CommandFailure(error.isOfNewerVersion ? .newerVersion : .refused, error.sentence)
     }
-    let own = [BackupLayout.listName, "log", "checkpoint", "trust-policy", "succession"]
+    let own = [
+      BackupLayout.listName, SegmentClaims.directoryName, "log", "checkpoint", "trust-policy",
+      "succession",
+    ]
     if let other = try? PosixFileSystem().list(path).first(where: { !own.contains($0) }) {
       throw CommandFailure(.refused, "\(other) in \(given) is no part of a backup; move it away.")
     }
@@ -50,6 +53,12 @@ struct BackupIncrement {
     for name in earlier.sealed.keys
     where Glibc.link("\(earlier.path)/\(name)", "\(partial)/\(name)") != 0 {
       throw Self.failure("\(name) cannot get a hard link in \(partial)")
+    }
+    // Claims can be made again, so a failure does no harm.
+    let claims = SegmentClaims.directoryName
+    try? Files.makeDirectory("\(partial)/\(claims)")
+    for name in (try? PosixFileSystem().list("\(earlier.path)/\(claims)")) ?? [] {
+      _ = Glibc.link("\(earlier.path)/\(claims)/\(name)", "\(partial)/\(claims)/\(name)")
     }
   }
 

@@ -1,0 +1,112 @@
+import ArrowStream
+import Bytes
+import HybridTime
+import JSONText
+import Ledger
+import SegmentLog
+
+/// What the stamps of one segment say about each node's clock.
+struct SegmentClocks {
+  private final class Node {
+    /// By value, how many stamps have it.
+    var offsets: [Int64: Int64] = [:]
+    /// The same of the bounds.
+    var bounds: [Int64: Int64] = [:]
+    var statuses: [ClockStatus: Int64] = [:]
+    var epochs: Set<UInt32> = []
+    var tolerance: ToleranceReport?
+    /// Whether its first payment is outside the tolerance.
+    var beginsOutside = false
+  }
+
+  /// Most violations of a node that are listed for a segment.
+  private static let violationCountMax = 1000
+
+  private let tolerance: ClockTolerance?
+  private var nodes: [NodeID: Node] = [:]
+
+  init(tolerance: ClockTolerance?) { self.tolerance = tolerance }
+
+  /// Takes the stamps of a batch.
+  mutating func take(_ header: BatchHeader, _ records: borrowing RawSpan) throws(DecodeError) {
+    var (cursor, sequence) = (RecordCursor(records), header.firstSequence)
+    // Most records have the reading of the one before.
+    var run: (stamp: Stamp, node: Node, count: Int64)?
+    while let record = try cursor.next(in: records) {
+      let stamp = try record.stamp(in: records)
+      if run?.stamp.reading != stamp.reading || run?.stamp.node != stamp.node {
+        count(run)
+        run = (stamp, node(stamp.node), 0)
+      }
+      run?.count += 1
+      if tolerance != nil, record.isPayment, let node = run?.node {
+        node.tolerance?.take(SkewSample(stamp, sequence: sequence, isPayment: true), nil)
+        if node.tolerance?.paymentCount == 1 { node.beginsOutside = node.tolerance?.isOpen == true }
+      }
+      sequence = sequence.next
+    }
+    count(run)
+  }
+
+  private mutating func node(_ id: NodeID) -> Node {
+    if let known = nodes[id] { return known }
+    let node = Node()
+    node.tolerance = tolerance.map(ToleranceReport.init)
+    nodes[id] = node
+    return node
+  }
+
+  private func count(_ run: (stamp: Stamp, node: Node, count: Int64)?) {
+    guard let (stamp, node, count) = run else { return }
+    node.offsets[0 &- stamp.reading.correctionNanoseconds, default: 0] += count
+    node.bounds[stamp.reading.boundNanoseconds, default: 0] += count
+    node.statuses[stamp.reading.status, default: 0] += count
+    node.epochs.insert(stamp.reading.epoch)
+  }
+
+  /// The table `clocks`: how many stamps of a node have an offset, or a bound.
+  static func table() -> ArrowTable {
+    ArrowTable(
+      "clocks", [("node", .integer), ("figure", .text), ("value", .integer), ("stamps", .integer)])
+  }
+
+  func fill(_ table: ArrowTable) {
+    for (id, node) in nodes.sorted(by: { $0.key < $1.key }) {
+      for (figure, counts) in [("offset_ns", node.offsets), ("bound_ns", node.bounds)] {
+        for (value, count) in counts.sorted(by: { $0.key < $1.key }) {
+          table.integer(Int64(id.rawValue))
+          table.text(figure)
+          table.integer(value)
+          table.integer(count)
+        }
+      }
+    }
+  }
+
+  /// The other figures, for each node.
+  var json: [JSONMembers] {
+    nodes.sorted { $0.key < $1.key }.map { id, node in
+      let statuses = ClockStatus.allCases.compactMap { status in
+        node.statuses[status].map { ["status": status.name, "stamps": $0] as JSONMembers }
+      }
+      return ["node": id.rawValue, "statuses": statuses, "epochs": node.epochs.sorted()]
+        + (node.tolerance.map { ["tolerance": Self.json($0, node.beginsOutside)] } ?? [:])
+    }
+  }
+
+  private static func json(_ report: ToleranceReport, _ beginsOutside: Bool) -> JSONMembers {
+    let isWhole = report.violations.count <= violationCountMax
+    let violations = report.violations.prefix(violationCountMax).map { one -> JSONMembers in
+      [
+        "reason": one.reason.rawValue, "from": one.start, "to": one.end, "payments": one.count,
+        "sequence_first": one.sequences.lowerBound, "sequence_last": one.sequences.upperBound,
+        "bound_max_ns": one.boundMax,
+      ]
+    }
+    return [
+      "name": report.tolerance.name, "tolerance_ns": report.tolerance.nanoseconds,
+      "payments": report.paymentCount, "covered": report.coveredCount, "violations": violations,
+      "begins_outside": beginsOutside, "ends_outside": report.isOpen && isWhole,
+    ]
+  }
+}

@@ -1,0 +1,57 @@
+import Bytes
+import HybridTime
+import Ledger
+
+/// Fuzzing of a segment's claims. A ledger is made from the input, and replays a segment that uses
+/// accounts, holds, payments and ids of the one before.
+enum ClaimsFuzzing {
+  private static let requests = [
+    [
+      #""a","type":"payment","sender":"ann","receiver":"bob","amount":"9""#,
+      #""b","type":"hold","sender":"ann","receiver":"bob","amount":"9","timeout_seconds":5"#,
+      #""c","type":"open_account","account":"eve","floor":"0","ceiling":"50""#,
+    ],
+    [
+      #""a","type":"payment","sender":"ann","receiver":"bob","amount":"9""#,
+      #""d","type":"capture","hold":"b","amount":"2""#, #""e","type":"refund","payment":"a""#,
+      #""f","type":"payment","sender":"bob","receiver":"eve","amount":"all","balancing":"sender""#,
+      #""g","type":"change_account","account":"eve","state":"closed""#,
+    ],
+  ]
+
+  static func run(_ input: [UInt8]) {
+    guard var ledger = try? LedgerState(claims: input.span.bytes, seed: 1) else { return }
+    apply(requests[1], to: &ledger)
+    ledger.forEachUsedAccount { _, _, _, _ in }
+    ledger.forEachUsedEvent { _, _ in }
+    ledger.forEachIDRows { _ in }
+    let again = ledger.claims()
+    precondition(
+      (try? LedgerState(claims: again.span.bytes, seed: 1)) != nil, "what was used is valid claims")
+  }
+
+  static var seeds: [[UInt8]] {
+    guard var ledger = try? LedgerState(claims: RawSpan(), seed: 1) else { return [] }
+    return requests.map { segment in
+      ledger.beginNotingUse()
+      apply(segment, to: &ledger)
+      return ledger.claims()
+    }
+  }
+
+  private static func apply(_ requests: [String], to ledger: inout LedgerState) {
+    var writer = ByteWriter()
+    for request in requests {
+      let text = #"{"transaction_id":\#(request)}"#
+      guard let operation = OperationFuzzing.operation(Array(text.utf8)) else {
+        preconditionFailure("\(text) is valid")
+      }
+      operation.encode(stamp: Samples.stamp(1), into: &writer)
+    }
+    let batch = BatchContext(
+      firstSequence: ledger.lastSequence.next, count: UInt64(requests.count), hash: .zero,
+      stamp: Samples.stamp(2))
+    var outcomes: [Outcome] = []
+    try? ledger.apply(batch, records: writer.bytes.span.bytes, outcomes: &outcomes)
+  }
+}

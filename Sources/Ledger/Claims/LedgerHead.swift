@@ -1,0 +1,100 @@
+import Bytes
+import Evidence
+
+/// All of a ledger but its accounts, steps and ids.
+package struct LedgerHead: Sendable {
+  let lastSequence: EventSequence
+  let digest: Digest256
+  let cluster: ClusterFacts
+  /// Ascending.
+  let currencies: [Currency]
+  let counts: LedgerCounts
+  let movementCount, accountCount, openHoldCount, unstartedCount: UInt64
+  let outcomes: MerkleFrontier
+
+  /// Its parts with their names, each in one canonical form.
+  package var parts: [(name: String, bytes: [UInt8])] {
+    func part(_ name: String, _ fill: (inout ByteWriter) -> Void) -> (String, [UInt8]) {
+      var writer = ByteWriter()
+      fill(&writer)
+      return (name, writer.bytes)
+    }
+    let numbers = [
+      lastSequence.rawValue, counts.applied, counts.duplicates, counts.rejected, counts.noted,
+      movementCount, accountCount, openHoldCount, unstartedCount,
+    ]
+    return [
+      ("digest", digest.bytes), part("rules") { cluster.encode(into: &$0) },
+      part("currencies") { for currency in currencies { $0.integer(currency.packed) } },
+      part("counts") { for number in numbers { $0.integer(number) } },
+      part("outcomes") { outcomes.encode(into: &$0) },
+    ]
+  }
+}
+
+extension LedgerHead {
+  /// Reads the ``parts`` at these ranges.
+  init(_ parts: [Range<Int>], in bytes: borrowing RawSpan) throws(DecodeError) {
+    guard parts.count == 5, parts[0].count == Digest256.byteCount else {
+      throw .invalidField("claims.head", offset: 0)
+    }
+    digest = Digest256(at: parts[0].lowerBound, in: bytes)
+    cluster = try ClusterFacts(decoding: bytes.extracting(parts[1]))
+    var (reader, currencies) = (ByteReader(parts[2]), [Currency]())
+    while !reader.isAtEnd { currencies.append(try reader.packedCurrency(in: bytes)) }
+    self.currencies = currencies
+    reader = ByteReader(parts[3])
+    var numbers: [UInt64] = []
+    for _ in 0..<9 { numbers.append(try reader.integer(UInt64.self, in: bytes)) }
+    guard numbers.allSatisfy({ $0 <= LedgerState.sequenceMax.rawValue }),
+      numbers[6] <= UInt64(AccountTable.countMax),
+      zip(currencies, currencies.dropFirst()).allSatisfy({ $0.codeIndex < $1.codeIndex })
+    else { throw .invalidField("claims.counts", offset: parts[3].lowerBound) }
+    lastSequence = EventSequence(numbers[0])
+    var counts = LedgerCounts()
+    (counts.events, counts.applied, counts.duplicates) = (numbers[0], numbers[1], numbers[2])
+    (counts.rejected, counts.noted) = (numbers[3], numbers[4])
+    self.counts = counts
+    (movementCount, accountCount) = (numbers[5], numbers[6])
+    (openHoldCount, unstartedCount) = (numbers[7], numbers[8])
+    reader = ByteReader(parts[4])
+    outcomes = try MerkleFrontier(from: &reader, in: bytes)
+  }
+}
+
+extension ByteReader {
+  mutating func packedCurrency(in bytes: borrowing RawSpan) throws(DecodeError) -> Currency {
+    guard let currency = Currency(packed: try integer(UInt32.self, in: bytes)) else {
+      throw .invalidField("currency", offset: offset - 4)
+    }
+    return currency
+  }
+}
+
+/// What a ledger that was made from claims lacks of the whole one.
+struct HiddenFacts: Sendable {
+  /// For each claimed account, its number in the whole ledger.
+  var numbers: [UInt32] = []
+  /// Number of the accounts that it lacks.
+  var accountCount = 0
+  /// Number of the open holds that it lacks.
+  var openHoldCount = 0
+
+  /// The number in the whole ledger of an account of this one.
+  @inline(__always)
+  func number(_ own: Int) -> UInt32 {
+    own < numbers.count ? numbers[own] : UInt32(truncatingIfNeeded: own + accountCount)
+  }
+}
+
+extension LedgerState {
+  /// All of this ledger but its accounts, steps and ids.
+  package var head: LedgerHead {
+    LedgerHead(
+      lastSequence: lastSequence, digest: digest, cluster: cluster, currencies: currencies.sorted(),
+      counts: counts, movementCount: steps.movementCount,
+      accountCount: UInt64(accounts.count + hidden.accountCount),
+      openHoldCount: UInt64(steps.openHoldCount + hidden.openHoldCount),
+      unstartedCount: UInt64(steps.unstartedHolds.count), outcomes: results.outcomes.frontier)
+  }
+}

@@ -1,0 +1,150 @@
+import Bytes
+
+/// A transaction key as a key of dictionaries.
+struct IDKey: Hashable {
+  let high, low: UInt64
+  let isText: Bool
+
+  init(_ key: TransactionKey) { (high, low, isText) = (key.high, key.low, key.isText) }
+
+  var key: TransactionKey { TransactionKey(high: high, low: low, isText: isText) }
+}
+
+/// What a refund reads of a payment's record. All zeros for another operation.
+struct StatedPayment: Hashable {
+  /// The accounts' numbers in the whole ledger.
+  var sender: UInt32 = 0, receiver: UInt32 = 0
+  var minorUnits: Int64 = 0
+}
+
+/// What a segment has read of the ledger before it, and what it found absent (<doc:SegmentClaims>).
+struct UsedFacts: Sendable {
+  /// An id of an earlier segment that this one repeats or refers to.
+  struct KnownID {
+    /// Empty if no earlier event has the id.
+    let entry: TransactionEntry
+    /// The first event that needed it.
+    let usedAt: EventSequence
+    /// Nil unless a refund read it.
+    var payment: StatedPayment?
+  }
+
+  let head: LedgerHead
+  /// By account, whether it is in ``accounts``. The segment has opened all further accounts.
+  var isUsed: [Bool]
+  var accounts: [(number: Int, opening: AccountState)] = []
+  /// Accounts that did not exist when an operation asked for them.
+  var absent: Set<AccountKey> = []
+  /// The steps of earlier events, as they were before the segment.
+  var steps: [EventSequence: [StepFacts]] = [:]
+  var ids: [IDKey: KnownID] = [:]
+
+  /// Precondition: if the account is not noted yet, the segment has not changed it.
+  @inline(__always)
+  mutating func note(_ number: Int, in table: borrowing AccountTable) {
+    guard number < isUsed.count, !isUsed[number] else { return }
+    isUsed[number] = true
+    accounts.append((number, table.state(number)))
+  }
+}
+
+extension LedgerState {
+  /// From now on, notes what the events use of the ledger as it is now. Precondition: it keeps all
+  /// steps in memory.
+  package mutating func beginNotingUse() {
+    precondition(!evictsSteps)
+    var used = UsedFacts(head: head, isUsed: Array(repeating: false, count: accounts.count))
+    // Any batch may start their timeouts.
+    for hold in steps.unstartedHolds { noteSteps(of: hold.sequence, in: &used) }
+    self.used = used
+  }
+
+  private func noteSteps(of sequence: EventSequence, in used: inout UsedFacts) {
+    guard sequence <= used.head.lastSequence, used.steps[sequence] == nil else { return }
+    let all = Array(steps.all(of: sequence))
+    used.steps[sequence] = all
+    for facts in all {
+      used.note(facts.sender, in: accounts)
+      used.note(facts.receiver, in: accounts)
+    }
+  }
+
+  /// Notes what the prepared batch will use, as far as its records show it.
+  mutating func noteUse() throws(LedgerError) {
+    guard var used = used.take() else { return }
+    defer { self.used = used }
+    for expiry in expiries { noteSteps(of: expiry.hold.sequence, in: &used) }
+    for (index, event) in decoded.elements.enumerated() {
+      if let (sender, receiver) = event.parties.numbers {
+        used.note(sender, in: accounts)
+        used.note(receiver, in: accounts)
+      } else if event.isEnveloped {
+        let sequence = EventSequence(lastSequence.next.rawValue + UInt64(index))
+        for reference in operations[Int(event.amount)].content.references {
+          try note(reference.id, at: sequence, in: &used)
+        }
+      }
+    }
+  }
+
+  private func note(
+    _ id: TransactionID, at sequence: EventSequence, in used: inout UsedFacts
+  ) throws(LedgerError) {
+    let key = TransactionKey(id)
+    let position = transactions.position(key)
+    var entry = transactions.locate(key, at: position).entry
+    if entry.isEmpty, old.evictedThrough > .zero, old.mayContain(key, at: position) {
+      var place: Int?
+      do throws(TransactionHistoryError) {
+        entry = try oldTransactions?.entry(of: id, key, at: position, near: &place) ?? .empty
+      } catch {
+        throw LedgerError(error)
+      }
+    }
+    guard entry.sequence <= used.head.lastSequence else { return }
+    var known = used.ids[IDKey(key)] ?? UsedFacts.KnownID(entry: entry, usedAt: sequence)
+    defer { used.ids[IDKey(key)] = known }
+    guard !entry.isEmpty, entry.code == .applied else { return }
+    noteSteps(of: entry.sequence, in: &used)
+    // Once the payment has facts, a search no longer reads its record.
+    guard let original = originals[id], known.payment == nil || original.payment != nil else {
+      return
+    }
+    known.payment = stated(original.payment)
+    for account in original.payment?.accounts ?? [] {
+      if let number = accounts.find(account.name, account.currency) {
+        used.note(number, in: accounts)
+      }
+    }
+  }
+
+  func stated(_ payment: PaymentOperation?) -> StatedPayment {
+    guard let payment, let sender = accounts.find(payment.sender.name, payment.sender.currency),
+      let receiver = accounts.find(payment.receiver.name, payment.receiver.currency)
+    else { return StatedPayment() }
+    return StatedPayment(
+      sender: hidden.number(sender), receiver: hidden.number(receiver),
+      minorUnits: payment.minorUnits)
+  }
+
+  /// Notes the accounts that an operation has asked for. Precondition: it is not committed yet.
+  mutating func noteUse(of overlay: borrowing Overlay) {
+    guard var used = used.take() else { return }
+    for slot in overlay.slots {
+      if let number = slot.number, number < accounts.count {
+        used.note(number, in: accounts)
+      } else {
+        used.absent.insert(slot.key)
+      }
+    }
+    self.used = used
+  }
+
+  /// Notes that an event repeats an id.
+  mutating func noteUse(of earlier: TransactionEntry, at sequence: EventSequence) {
+    guard let before = used?.head.lastSequence, earlier.sequence <= before,
+      used?.ids[IDKey(earlier.key)] == nil
+    else { return }
+    used?.ids[IDKey(earlier.key)] = UsedFacts.KnownID(entry: earlier, usedAt: sequence)
+  }
+}
