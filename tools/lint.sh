@@ -6,7 +6,7 @@ set -euo pipefail
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 
-python_tools=(ruff==0.17.8 mypy==2.5.0 httpx==0.28.1 cryptography==51.0.1)
+python_tools=(ruff==0.17.8 mypy==2.5.0 httpx==0.28.1 cryptography==51.0.1 numpy==2.4.6)
 environment=.build/lint
 
 # checked ENDING: prints the project's files with this ending, without those in .ci/unlinted.
@@ -29,8 +29,8 @@ if [ ${#python[@]} -gt 0 ]; then
     "${python[@]}" || status=1
 fi
 if [ ${#typed[@]} -gt 0 ]; then
-  "$environment/bin/mypy" --strict --follow-imports silent --cache-dir "$environment/cache" \
-    "${typed[@]}" || status=1
+  "$environment/bin/mypy" --config-file .ci/mypy.ini --strict --follow-imports silent \
+    --cache-dir "$environment/cache" "${typed[@]}" || status=1
 fi
 tsc -p Sources/Console || status=1
 # Debian's eslint needs the path if node is not Debian's.

@@ -9,10 +9,11 @@
 #     clients   payments by real HTTP clients, directly and through nginx
 #     install   a fresh clone: installation, the demo, a package that uses SyncpayKit
 #     deployment   the package, the image, and clusters from them; needs root
+#     spark     the audit on Spark with two executors, also from an S3-compatible store
 set -euo pipefail
 
-usage() { sed -n '2,11s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
-all=(debug worlds chaos fuzz upgrade clients install deployment)
+usage() { sed -n '2,12s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
+all=(debug worlds chaos fuzz upgrade clients install deployment spark)
 for check in "$@"; do
   case $check in -h | --help) usage && exit 0 ;; esac
   [[ " ${all[*]} " == *" $check "* ]] || { usage >&2 && exit 64; }
@@ -37,6 +38,7 @@ for check in "$@"; do
     clients) tools/test_clients.sh ;;
     install) tools/test_install.sh ;;
     deployment) tools/test_deployment.sh --slow ;;
+    spark) tools/test_segments.sh --spark ;;
   esac
   say "test_slow: $check passed after $SECONDS s."
 done

@@ -94,7 +94,7 @@ def test_the_client_and_the_console_know_the_ledgers_codes():
     numbers = re.findall(r"case (\w+) = (\d+)", source)
     assert CODES == {int(number): names[case] for case, number in numbers if case != "noted"}
     script = (ROOT / "Sources/Console/Web/evidence.js").read_text()
-    listed = re.search("rejections = `(.*?)`", script, re.S)[1].split()
+    listed = re.search("rejections = `(.*?)`", script, re.DOTALL)[1].split()
     assert listed == [name for number, name in CODES.items() if number >= 16]
 
 

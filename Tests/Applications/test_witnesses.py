@@ -50,14 +50,25 @@ def spawn(tmp_path):
 
 def own_witness(spawn, directory, address):
     """Its process, and its entry for the nodes."""
-    command = "witness --name audit --policy nodes.txt --state state --listen".split()
+    command = [
+        "witness",
+        "--name",
+        "audit",
+        "--policy",
+        "nodes.txt",
+        "--state",
+        "state",
+        "--listen",
+    ]
     process = spawn("witness.log", f"{BIN}/syncpay", *command, address)
     log = directory / "witness.log"
     return process, eventually(lambda: re.search(r"witnesses=(\S+)\n", log.read_text()))[1]
 
 
 def save_policy(cluster, directory):
-    policy = eventually(lambda: re.match(r"(?s).*node3.*", get(cluster.urls[0] + "/v1/trust-policy").text))
+    policy = eventually(
+        lambda: re.match(r"(?s).*node3.*", get(cluster.urls[0] + "/v1/trust-policy").text)
+    )
     (directory / "nodes.txt").write_text(policy[0])
     return policy[0]
 
@@ -83,7 +94,7 @@ def test_receipts_have_the_cosignatures_of_both_forms_also_after_a_restart(start
     policy = save_policy(cluster, tmp_path)
     ours, own_entry = own_witness(spawn, tmp_path, free_address())
     key = re.search(r"other\+\S+", run(OTHER, "init", "--name", "other", cwd=tmp_path))[0]
-    for log in re.findall(r"^log (\S+)", policy, re.M):
+    for log in re.findall(r"^log (\S+)", policy, re.MULTILINE):
         run(OTHER, "add-log", "--origin", log.split("+")[0], "--vkey", log, cwd=tmp_path)
     other = spawn("other.log", OTHER, "serve", "--listen", address)
     entries = own_entry, f"http://{address}#{key}"
@@ -157,7 +168,7 @@ def test_a_fork_from_a_restored_backup_is_refused_and_reported(start, spawn, tmp
     (tmp_path / "copy").mkdir()
     shutil.copy(tmp_path / "state/key", tmp_path / "copy")
     (tmp_path / "copy/checkpoint").write_text(seen[:-20])
-    command = "witness --name audit --policy nodes.txt --state copy".split()
+    command = ["witness", "--name", "audit", "--policy", "nodes.txt", "--state", "copy"]
     assert "damaged" in run(f"{BIN}/syncpay", *command, status=1, cwd=tmp_path)
 
 
@@ -208,5 +219,7 @@ def made_up_key(name):
 def test_a_wrong_entry_is_named_at_the_start(entry, tmp_path):
     settings = "node.id=1", "cluster.members=1=127.0.0.1:1", "evidence.witnesses=" + entry
     flags = [f"--set={one.replace('KEY', made_up_key('w'))}" for one in settings]
-    done = subprocess.run([f"{BIN}/syncpayd", *flags], capture_output=True, cwd=tmp_path, check=False)
+    done = subprocess.run(
+        [f"{BIN}/syncpayd", *flags], capture_output=True, cwd=tmp_path, check=False
+    )
     assert done.returncode != 0 and b"evidence.witnesses: " in done.stderr

@@ -1,0 +1,201 @@
+"""A log on a file system or in an object store, and the program that reads its segments."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+import pyarrow as pa
+from pyarrow import fs
+
+PROGRAM = "syncpay-audit"
+UNREADABLE, USAGE = 2, 64
+Json = dict[str, Any]
+
+
+class AuditError(Exception):
+    """Ends a command with an exit status of `syncpay-audit`."""
+
+    def __init__(self, sentence: str, status: int = UNREADABLE) -> None:
+        super().__init__(sentence, status)
+        self.sentence, self.status = sentence, status
+
+    def __str__(self) -> str:
+        return self.sentence
+
+
+def find_program(given: str | None = None) -> str:
+    found = shutil.which(given or PROGRAM)
+    if not found:
+        raise AuditError(f"{given or PROGRAM} was not found: install syncpay, or name the program")
+    return os.path.abspath(found)
+
+
+@dataclass(frozen=True)
+class Place:
+    """A path on a file system of pyarrow."""
+
+    files: Any
+    path: str
+
+    @staticmethod
+    def of(text: str) -> "Place":
+        if "://" not in text:
+            return Place(fs.LocalFileSystem(), os.path.abspath(text))
+        endpoint = os.environ.get("AWS_ENDPOINT_URL")
+        if text.startswith("s3://") and endpoint:
+            region = os.environ.get("AWS_REGION", "us-east-1")
+            store = fs.S3FileSystem(endpoint_override=endpoint, region=region)
+            return Place(store, text.removeprefix("s3://").rstrip("/"))
+        return Place(*fs.FileSystem.from_uri(text))
+
+    @property
+    def is_local(self) -> bool:
+        return isinstance(self.files, fs.LocalFileSystem)
+
+    def __truediv__(self, name: str) -> "Place":
+        return Place(self.files, f"{self.path}/{name}")
+
+    def sizes(self) -> dict[str, int]:
+        """The sizes of the files in this directory, by name; none if it does not exist."""
+        found = self.files.get_file_info(fs.FileSelector(self.path, allow_not_found=True))
+        return {one.base_name: one.size or 0 for one in found if one.type != fs.FileType.Directory}
+
+    def fetch(self, directory: str) -> str:
+        """A local path with this file's name and content."""
+        if self.is_local:
+            return self.path
+        os.makedirs(directory, exist_ok=True)
+        target = f"{directory}/{self.path.rpartition('/')[2]}"
+        with self.files.open_input_file(self.path) as source, open(target, "wb") as copy:
+            shutil.copyfileobj(source, copy, 8 << 20)
+        return target
+
+
+@dataclass(frozen=True)
+class Segment:
+    file: Place
+    size: int
+    first_index: int
+    # The first batch of the next one.
+    successor: int | None
+    claims: Place | None = None
+    # The last batch that the claims are for.
+    claimed_index: int = 0
+
+    def first_sequence(self) -> int:
+        """By its header, which is not checked here."""
+        with self.file.files.open_input_file(self.file.path) as file:
+            return int.from_bytes(file.read_at(8, 40), "little") or 1 << 63
+
+    def read(
+        self, program: str, tables: Iterable[str], options: Sequence[str] = ()
+    ) -> Iterator[tuple[str, Any]]:
+        """The record batches of these tables, each with its table's name. Last is `summary`."""
+        with tempfile.TemporaryDirectory() as folder, tempfile.TemporaryFile() as errors:
+            command = [program, "segment", self.file.fetch(folder), *options]
+            command += [f"--table={table}" for table in (*tables, "summary")]
+            command += [f"--successor={self.successor}"] if self.successor else []
+            command += [f"--claims={self.claims.fetch(folder)}"] if self.claims else []
+            with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors) as child:
+                name = ""
+                try:
+                    while name != "summary":
+                        with pa.ipc.open_stream(child.stdout) as stream:
+                            name = stream.schema.metadata[b"table"].decode()
+                            yield from ((name, batch) for batch in stream)
+                except (pa.ArrowInvalid, OSError) as error:
+                    child.kill()
+                    errors.seek(0)
+                    reason = errors.read(2000).decode(errors="replace").strip() or error
+                    raise AuditError(f"{self.file.path}: {reason}") from error
+
+
+def summary_of(batch: Any) -> Json:
+    found: Json = json.loads(batch["json"][0].as_py())
+    return found
+
+
+class Log:
+    """A data directory, a backup or an archive."""
+
+    def __init__(self, path: str, program: str, evidence_options: Sequence[str] = ()) -> None:
+        self.root, self.program = Place.of(path), program
+        folder = self.root / "log"
+        if not (sizes := folder.sizes()):
+            folder, sizes = self.root, self.root.sizes()
+        names = sorted(name for name in sizes if re.fullmatch(r"\d{20}\.lz4", name))
+        if not names:
+            raise AuditError(f"{path} has no segments")
+        firsts = [int(name[:20]) for name in names]
+        self.segments = [
+            Segment(folder / name, sizes[name], first, successor)
+            for name, first, successor in zip(names, firsts, [*firsts[1:], None], strict=True)
+        ]
+        self.take_claims(self.root / "claims")
+        self.evidence = self._evidence(evidence_options)
+
+    def _evidence(self, options: Sequence[str]) -> Json:
+        with tempfile.TemporaryDirectory() as copy:
+            if not self.root.is_local:
+                for segment in self.segments[-2:]:
+                    segment.file.fetch(f"{copy}/log")
+                beside = {"checkpoint", "trust-policy", "succession", "hardstate"}
+                for name in beside & set(self.root.sizes()):
+                    (self.root / name).fetch(copy)
+                # A data directory has a private key there.
+                for name in set((self.root / "evidence").sizes()) - {"key"}:
+                    (self.root / "evidence" / name).fetch(f"{copy}/evidence")
+            directory = self.root.path if self.root.is_local else copy
+            command = [self.program, "checkpoints", directory, *options]
+            done = subprocess.run(command, capture_output=True, text=True, check=False)
+            if done.returncode:
+                sentence = done.stderr.strip().removeprefix(PROGRAM + ": ")
+                raise AuditError(sentence, done.returncode)
+            found: Json = json.loads(done.stdout.replace(copy, self.root.path))
+        # Only a replay from the start can compare a checkpoint of format 1 with a converted log.
+        if "checkpoint" in (self.root / "format-1").sizes():
+            raise AuditError("this backup was converted from format 1: use syncpay-audit verify")
+        old = f"{self.root.path}/format-1/"
+        found["checkpoints"] = [c for c in found["checkpoints"] if not c["path"].startswith(old)]
+        return found
+
+    def take_claims(self, directory: Place) -> None:
+        """Uses the claims in a directory, where they reach at least as far as the known ones."""
+        matches = (re.fullmatch(r"(\d{20})-(\d{20})\.claims", name) for name in directory.sizes())
+        newest = {int(one[1]): one for one in sorted(filter(None, matches), key=lambda one: one[0])}
+        for place, segment in enumerate(self.segments):
+            if (one := newest.get(segment.first_index)) and int(one[2]) >= segment.claimed_index:
+                claims = directory / one[0]
+                self.segments[place] = replace(segment, claims=claims, claimed_index=int(one[2]))
+
+    def lacks_claims(self, through: int) -> bool:
+        needed = [one for one in self.segments if 1 < one.first_index <= through]
+        return bool(needed) and (
+            any(one.claims is None for one in needed) or needed[-1].claimed_index < through
+        )
+
+    def make_claims(self, directory: str, options: Sequence[str] = ()) -> Json:
+        """Makes all claims in one pass, which verifies the log too. Returns its report."""
+        command = [self.program, "verify", self.root.path, "--write-claims", directory, *options]
+        done = subprocess.run(
+            [*command, "--format=json"], stdout=subprocess.PIPE, text=True, check=False
+        )
+        if not done.stdout:
+            raise AuditError(f"{self.root.path} could not be verified", done.returncode)
+        self.take_claims(Place.of(directory))
+        report: Json = json.loads(done.stdout)
+        return report
+
+    def signed_end(self) -> Json:
+        """The newest checkpoint with enough signatures."""
+        trusted = [one for one in self.evidence["checkpoints"] if not one["rejection"]]
+        if not trusted:
+            raise AuditError("no checkpoint beside the log has enough signatures", 4)
+        newest: Json = max(trusted, key=lambda one: int(one["index"]))
+        return newest
