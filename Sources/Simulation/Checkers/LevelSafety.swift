@@ -80,7 +80,9 @@ struct LevelSafety {
     var needed = FeatureLevel.first
     while let record = try? cursor.next(in: span) {
       if record.kind == .access { needed = max(needed, FeatureLevel.access) }
-      if record.isFromClient, record.kind != .payment { needed = FeatureLevel.accounts }
+      if record.isFromClient, record.kind != .payment {
+        needed = max(needed, FeatureLevel.accounts)
+      }
       if trial.isNeededBy(record, span) { needed = trial.level }
     }
     return needed

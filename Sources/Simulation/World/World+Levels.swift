@@ -77,9 +77,9 @@ extension World {
   /// Whether a host's version knows these operations. If it does, they count as a request for the
   /// level that they need.
   func accepts(_ requests: [ClientOperation], at host: SimulatedHost) -> Bool {
-    guard requests.contains(where: \.needsPresentLevel) else { return true }
-    guard host.level == FeatureLevel.current else { return false }
-    checks.levels.request(FeatureLevel.current)
+    let needed = requests.map(\.simulatedLevel).max() ?? FeatureLevel.first
+    guard needed <= host.level else { return false }
+    checks.levels.request(needed)
     return true
   }
 
@@ -102,8 +102,8 @@ extension SimulatedHost {
 }
 
 extension ClientOperation {
-  /// Whether only the present version of a simulated node knows such an operation.
-  var needsPresentLevel: Bool {
-    featureLevel == FeatureLevel.current || payment()?.currency == LevelSafety.trialCurrency
+  /// The level that it needs in a world, where one currency is an invented feature.
+  var simulatedLevel: Int64 {
+    payment()?.currency == LevelSafety.trialCurrency ? LevelSafety.trial.level : featureLevel
   }
 }
