@@ -1,6 +1,7 @@
 import CommandKit
 import Glibc
 import Histogram
+import Ledger
 import NIOCore
 import NIOPosix
 import PlainText
@@ -12,6 +13,7 @@ struct BatchesSettings: Sendable {
   /// Payments per request.
   var batchEvents = 8192
   var form = BatchForm.packed
+  var load = PaymentLoad.real
   /// Connections that make single payments at the same time.
   var singles = 0
   var accounts = 10_000
@@ -44,8 +46,13 @@ struct BatchesSettings: Sendable {
 /// Measures payments per second if clients send thousands of them together.
 struct BatchesBenchmark: Sendable {
   private let settings: BatchesSettings
+  /// The API key of the clients of a real load.
+  private let key: APIKeyText?
 
-  init(_ settings: BatchesSettings) { self.settings = settings }
+  init(_ settings: BatchesSettings) {
+    var random = SystemRandomNumberGenerator()
+    (self.settings, key) = (settings, settings.load == .real ? APIKeyText(using: &random) : nil)
+  }
 
   /// What the clients of one run saw.
   private struct Tally: Sendable {
@@ -59,7 +66,8 @@ struct BatchesBenchmark: Sendable {
       try await LoopbackNodes.running(
         LoopbackNodes.Plan(
           count: settings.replicas, daemon: settings.daemon, hasTLS: settings.hasTLS,
-          overrides: settings.overrides), on: group
+          checksKeys: key != nil, overrides: settings.overrides),
+        on: group
       ) { try await measure($0, on: group) }
     }
   }
@@ -71,7 +79,8 @@ struct BatchesBenchmark: Sendable {
       name: "batches",
       settings: [
         .count("replicas", settings.replicas), .count("batch_events", settings.batchEvents),
-        .text("form", settings.form.rawValue), .count("singles", settings.singles),
+        .text("form", settings.form.rawValue), .text("load", settings.load.rawValue),
+        .count("singles", settings.singles),
         .count("accounts", settings.accounts), .flag("floors", settings.hasFloors),
         .flag("tls", settings.hasTLS),
         .count("runs", settings.runs), .real("run_seconds", settings.runSeconds, decimals: 2),
@@ -79,7 +88,14 @@ struct BatchesBenchmark: Sendable {
     let before = try await NodeState.ask(nodes.addresses, on: group)
     let leaders = zip(nodes.addresses, before).filter(\.1.isLeader).map(\.0)
     let targets = leaders + nodes.addresses.filter { !leaders.contains($0) }
+    if let key { try await nodes.admit(key, rule: "pay=customers/") }
     if settings.hasFloors { try await openAccounts(at: targets[0], on: group) }
+    // After such a read, a node knows the key.
+    for target in targets {
+      let connection = try await RequestConnection.open(target, on: group.next())
+      defer { connection.close() }
+      _ = try await connection.send("GET /v1/currencies?consistency=linearizable")
+    }
     var total = 0
     let (rowCount, runs) = settings.listsRuns ? (settings.runs, 1) : (1, settings.runs)
     for clients in settings.clients {
@@ -107,10 +123,11 @@ struct BatchesBenchmark: Sendable {
         .count("payments", total), .real("bytes_per_payment", stored, decimals: 1),
         .count("elections", terms[1] - terms[0]),
       ] + nodes.resultsFields
-    section.limits = [
+    let ofCompact: [Field] = [
       .count("payments_per_second_min", 500_000), .count("turn_cpu_ms_max", 5),
-      .count("bytes_per_payment_max", 55), .count("elections_max", 0),
+      .count("bytes_per_payment_max", 55),
     ]
+    section.limits = (settings.load == .compact ? ofCompact : []) + [.count("elections_max", 0)]
     section.notes.append(
       "Bytes are those of log and index on one replica; a merge of id files briefly takes up to 8 "
         + "more. The limits hold for packed batches of 8,192 and three replicas on two cores.")
@@ -124,7 +141,7 @@ struct BatchesBenchmark: Sendable {
     defer { connection.close() }
     for first in stride(from: 0, to: settings.accounts, by: 4096) {
       let list = (first..<min(first + 4096, settings.accounts)).map {
-        #"{"type":"open_account","account":"account-\#(100_000 + $0)","floor":-1e12}"#
+        #"{"type":"open_account","account":"\#(settings.load.name($0))","floor":-1e12}"#
       }
       let answer = try await connection.send(
         "POST /v1/operations", "[\(list.joined(separator: ","))]")
@@ -228,7 +245,8 @@ struct BatchesBenchmark: Sendable {
   ) async throws -> Tally {
     var tally = Tally()
     var batches = BatchRequests(
-      to: target, as: settings.form, count: settings.batchEvents, accounts: settings.accounts,
+      to: target, as: settings.form, load: settings.load, key: key?.text,
+      count: settings.batchEvents, accounts: settings.accounts,
       seed: settings.seed, stream: UInt64.random(in: 0...UInt64.max))
     let connection = try await RequestConnection.open(target, on: group.next())
     defer { connection.close() }

@@ -1,5 +1,7 @@
+import Bytes
 import CommandKit
 import Glibc
+import Ledger
 import NIOCore
 import PlainText
 import Synchronization
@@ -27,6 +29,8 @@ final class LoopbackNodes: Sendable {
     var configs: String?
     /// Whether the nodes use TLS with each other and with clients.
     var hasTLS = false
+    /// Whether requests with an API key are checked.
+    var checksKeys = false
     /// Settings as `key=value`. They take precedence over all others.
     var overrides: [String] = []
     /// Called before the nodes start, with the parent of their data directories (`node1` and so
@@ -84,11 +88,32 @@ final class LoopbackNodes: Sendable {
       let own = Self.settings(
         number, directory.path, http: http[number - 1], peers: ports.suffix(plan.count))
       let tls = plan.hasTLS ? BenchTLS.settings(number, in: directory.path) : []
-      return [daemon] + file + (own + tls + plan.overrides).flatMap { ["--set", $0] }
+      let socket = "admin.socket=\(directory.path)/node\(number).sock"
+      let keys = plan.checksKeys ? ["http.authentication=optional", socket] : []
+      return [daemon] + file + (own + tls + keys + plan.overrides).flatMap { ["--set", $0] }
     }
     let processes = ProcessTable()
     self.processes = processes
     token = Interruption.onEnd { processes.end() }
+  }
+
+  /// Gives a principal one rule and an API key. Precondition: the plan checks keys.
+  func admit(_ key: APIKeyText, rule: String) async throws {
+    guard let socket = NodeAddress(typed: "unix:\(directory.path)/node1.sock") else { return }
+    let changes: [JSONDocument] = [
+      ["action": "set", "principal": "client", "rules": .array([.string(rule)])],
+      [
+        "action": "add_key", "principal": "client", "id": .string(APIKey.text(ofID: key.id)),
+        "secret_sha256": .string(key.hash.hexadecimal),
+      ],
+    ]
+    try await NodeClient.with { client in
+      for change in changes {
+        let answer = try await client.send(
+          .post("/v1/access", change), to: socket, within: .seconds(30))
+        guard answer.isSuccess else { throw CommandFailure(.refused, answer.sentence) }
+      }
+    }
   }
 
   /// Starts a node that does not run.

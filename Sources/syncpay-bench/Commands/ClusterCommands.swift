@@ -186,6 +186,10 @@ struct BatchesCommand: AsyncParsableCommand {
       Starts its own loopback cluster. Each client sends its next batch when the last one is \
       answered. Every payment is durable on a majority before its batch is answered. At the end \
       all nodes must have exactly the acknowledged payments.
+
+      A real payment has a UUID as text, names like customers/8f14e45f/wallet and a reference. \
+      Accounts have floors, and one is in half of all payments. Clients use an API key and TLS. A \
+      compact one has an id of 16 bytes and short names.
       """)
 
   @OptionGroup var shared: SharedOptions
@@ -202,8 +206,11 @@ struct BatchesCommand: AsyncParsableCommand {
   @Option(help: "Payments per batch, at most 8192.")
   var events = BatchesSettings().batchEvents
 
-  @Option(help: "Number of accounts.")
-  var accounts = BatchesSettings().accounts
+  @Option(help: "The payments: real or compact.")
+  var load = BatchesSettings().load
+
+  @Option(help: "Number of accounts; default: 100,000, and 10,000 for a compact load.")
+  var accounts: Int?
 
   @Flag(help: "Every account has a floor.")
   var floors = false
@@ -227,7 +234,8 @@ struct BatchesCommand: AsyncParsableCommand {
   var daemon: String?
 
   func validate() throws {
-    guard (1...9).contains(replicas), (1...8192).contains(events), (2...899_999).contains(accounts),
+    guard (1...9).contains(replicas), (1...8192).contains(events),
+      (2...899_999).contains(accounts ?? 2),
       seconds > 0, seconds <= 3_600, (1...100).contains(runs), (0...10_000).contains(singles),
       (1...64).contains(clients ?? 1)
     else { throw ValidationError("A number is out of range.") }
@@ -238,19 +246,19 @@ struct BatchesCommand: AsyncParsableCommand {
 
   func run() async throws {
     var settings = shared.toy ? .toy : BatchesSettings()
-    settings.form = form
+    (settings.form, settings.load) = (form, load)
     if !shared.toy {
       settings.singles = singles
       settings.listsRuns = eachRun
       if let clients { settings.clients = [clients] }
       settings.batchEvents = events
-      settings.accounts = accounts
-      settings.hasFloors = floors
+      settings.accounts = accounts ?? (load == .real ? 100_000 : 10_000)
+      settings.hasFloors = floors || load == .real
       settings.runSeconds = seconds
       settings.runs = runs
     }
     settings.replicas = replicas
-    settings.hasTLS = tls
+    settings.hasTLS = tls || load == .real
     settings.daemon = daemon
     settings.seed = shared.seed
     let benchmark = BatchesBenchmark(settings)

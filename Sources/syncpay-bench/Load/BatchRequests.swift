@@ -19,73 +19,93 @@ enum BatchForm: String, ExpressibleByArgument, CaseIterable, Sendable {
   }
 }
 
-/// Requests with many payments. Each has new transaction ids; accounts and amounts are drawn once.
+/// Requests with many payments. Each has new transaction ids; amounts are drawn once, and so are
+/// the accounts of a compact load.
 struct BatchRequests {
+  /// Where the parts of a payment begin in the request's body.
+  private struct Places {
+    var id = 0
+    /// Of sender, receiver and reference.
+    var texts = (0, 0, 0)
+  }
+
   /// Payments per request.
   let count: Int
   private let form: BatchForm
-  private var request: [UInt8]
+  private let load: PaymentLoad
+  private let accounts: Int
+  private var request: [UInt8] = []
   private var headByteCount = 0
-  /// Offset of each payment's id in the request.
-  private var ids: [Int] = []
+  private var places: [Places] = []
   private var random: SeededGenerator
 
   /// `stream` separates the random choices of different clients.
   init(
-    to target: NodeAddress, as form: BatchForm = .packed, count: Int, accounts: Int, seed: UInt64,
-    stream: UInt64
+    to target: NodeAddress, as form: BatchForm = .packed, load: PaymentLoad = .compact,
+    key: String? = nil, count: Int, accounts: Int, seed: UInt64, stream: UInt64
   ) {
-    self.count = count
-    self.form = form
+    (self.count, self.form, self.load, self.accounts) = (count, form, load, accounts)
     random = SeededGenerator(seed: seed &* 1_000_003 &+ stream)
-    var body = ByteWriter(capacity: count * 160)
+    var body = ByteWriter(capacity: count * 240)
     if form == .packed {
       body.append(contentsOf: PackedPayments.magic)
       body.integer(UInt32(count))
     }
     for number in 0..<count {
       let cents = 100 + Int(random.next() % 100_000)
-      let sender = Int(random.next() % UInt64(accounts))
-      let receiver = (sender + 1 + Int(random.next() % UInt64(accounts - 1))) % accounts
-      let names = [sender, receiver].map { "account-\(100_000 + $0)" }
-      if form == .packed {
-        ids.append(Self.pack(cents, names, into: &body))
-      } else {
-        let start = number == 0 && form == .json ? "[" : ""
-        body.append(contentsOf: #"\#(start){"transaction_id":""#.utf8)
-        ids.append(body.count)
-        let (units, rest) = cents.quotientAndRemainder(dividingBy: 100)
-        let amount = "\(units).\(rest < 10 ? "0" : "")\(rest)"
-        let end = form == .ndjson ? "\n" : number == count - 1 ? "]" : ","
-        body.append(
-          contentsOf: (String(repeating: "0", count: TransactionID.compactTextByteCount)
-            + #"","sender":"\#(names[0])","receiver":"\#(names[1])","amount":\#(amount)}\#(end)"#)
-            .utf8)
-      }
+      let (sender, receiver) = load.parties(among: accounts, &random)
+      let texts =
+        [load.name(sender), load.name(receiver)] + (load == .real ? [PaymentLoad.reference] : [])
+      if form == .json { body.append(contentsOf: (number == 0 ? "[" : ",").utf8) }
+      places.append(
+        form == .packed ? pack(cents, texts, into: &body) : write(cents, texts, into: &body))
+      if form == .ndjson { body.append(contentsOf: "\n".utf8) }
     }
+    if form == .json { body.append(contentsOf: "]".utf8) }
     let head =
       "POST /v1/payments HTTP/1.1\r\nHost: \(target.authority)\r\n"
+      + (key.map { "Authorization: Bearer \($0)\r\n" } ?? "")
       + "Content-Type: \(form.contentType)\r\nContent-Length: \(body.count)\r\n\r\n"
     request = Array(head.utf8) + body.bytes
     headByteCount = head.utf8.count
-    for position in ids.indices { ids[position] += headByteCount }
   }
 
-  /// Appends a payment in the packed form. Returns the offset of its id.
-  private static func pack(_ cents: Int, _ names: [String], into body: inout ByteWriter) -> Int {
+  private var idByteCount: Int {
+    load == .real ? 36 : form == .packed ? 16 : TransactionID.compactTextByteCount
+  }
+
+  /// Appends a payment in the packed form.
+  private func pack(_ cents: Int, _ texts: [String], into body: inout ByteWriter) -> Places {
     let start = body.count
     body.integer(UInt16(0))
-    body.integer(UInt8(0))
+    body.integer(UInt8(load == .real ? 3 : 0))
     body.varint(UInt64(cents))
     body.append(contentsOf: "USD".utf8)
+    if load == .real { body.integer(UInt8(idByteCount)) }
     let id = body.count
-    body.append(contentsOf: [UInt8](repeating: 0, count: 16))
-    for name in names {
-      body.varint(UInt64(name.utf8.count))
-      body.append(contentsOf: name.utf8)
+    body.append(contentsOf: repeatElement(0, count: idByteCount))
+    let starts = texts.map { text in
+      body.varint(UInt64(text.utf8.count))
+      body.append(contentsOf: text.utf8)
+      return body.count - text.utf8.count
     }
     body.patch(UInt16(body.count - start - 2), at: start)
-    return id
+    return Places(id: id, texts: (starts[0], starts[1], starts[starts.count - 1]))
+  }
+
+  /// Appends a payment as JSON.
+  private func write(_ cents: Int, _ texts: [String], into body: inout ByteWriter) -> Places {
+    let fields = zip(
+      ["transaction_id", "sender", "receiver", "reference"],
+      [String(repeating: "0", count: idByteCount)] + texts)
+    body.append(contentsOf: "{".utf8)
+    let starts = fields.map { name, text in
+      body.append(contentsOf: #""\#(name)":"\#(text)","#.utf8)
+      return body.count - text.utf8.count - 2
+    }
+    let (units, rest) = cents.quotientAndRemainder(dividingBy: 100)
+    body.append(contentsOf: #""amount":\#(units).\#(rest < 10 ? "0" : "")\#(rest)}"#.utf8)
+    return Places(id: starts[0], texts: (starts[1], starts[2], starts[starts.count - 1]))
   }
 
   /// The next request.
@@ -102,16 +122,23 @@ struct BatchRequests {
 
   private mutating func draw() {
     var text: [UInt8] = []
-    request.withUnsafeMutableBytes { bytes in
-      for offset in ids {
-        let (high, low) = (random.next(), random.next())
-        if form == .packed {
-          bytes.storeBytes(of: high, toByteOffset: offset, as: UInt64.self)
-          bytes.storeBytes(of: low, toByteOffset: offset + 8, as: UInt64.self)
+    let (digits, order) = (PaymentLoad.nameDigitsOffset, PaymentLoad.reference.utf8.count - 8)
+    request.withUnsafeMutableBytes { whole in
+      let bytes = UnsafeMutableRawBufferPointer(rebasing: whole[headByteCount...])
+      for place in places {
+        if load == .real {
+          bytes.storeUUID(at: place.id, &random)
+          let (sender, receiver) = load.parties(among: accounts, &random)
+          bytes.store(digitsOf: PaymentLoad.digits(ofAccount: sender), at: place.texts.0 + digits)
+          bytes.store(digitsOf: PaymentLoad.digits(ofAccount: receiver), at: place.texts.1 + digits)
+          bytes.store(digitsOf: UInt32(random.next() >> 32), at: place.texts.2 + order)
+        } else if form == .packed {
+          bytes.storeBytes(of: random.next(), toByteOffset: place.id, as: UInt64.self)
+          bytes.storeBytes(of: random.next(), toByteOffset: place.id + 8, as: UInt64.self)
         } else {
           text.removeAll(keepingCapacity: true)
-          TransactionID.appendText(high: high, low: low, to: &text)
-          bytes[offset..<offset + text.count].copyBytes(from: text)
+          TransactionID.appendText(high: random.next(), low: random.next(), to: &text)
+          bytes[place.id..<place.id + text.count].copyBytes(from: text)
         }
       }
     }
