@@ -42,6 +42,14 @@ static inline uint32_t syncpay_bytes_in_range(const void *bytes, uint8_t first, 
 #endif
 }
 
+// Whether `count` bytes, at least one, are all from `first` to `last`. Reads up to 15 bytes more.
+static inline _Bool syncpay_all_in_range(const void *bytes, int64_t count, uint8_t first, uint8_t last) {
+  const char *next = (const char *)bytes;
+  for (; count > 16; next += 16, count -= 16)
+    if (syncpay_bytes_in_range(next, first, last) != 0xffff) return 0;
+  return __builtin_ctz(~syncpay_bytes_in_range(next, first, last)) >= count;
+}
+
 // Reads eight bytes, and replaces those from number `count` on by zeros. `count` is from -8 to 16.
 static inline uint64_t syncpay_word_within(const void *bytes, int64_t count) {
   static const uint64_t masks[4] = {~0ull, ~0ull, 0, 0};

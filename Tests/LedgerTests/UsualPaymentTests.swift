@@ -30,23 +30,25 @@ import Testing
   }
 
   private func randomPayment(_ random: inout SeededGenerator) throws -> AnyEvent {
-    func name(_ random: inout SeededGenerator) -> String {
-      let letters = "abcdefghijklmnopqrstuvwxyz 0123456789~é"
-      return "x"
-        + String(
-          (0..<Int.random(in: 0...18, using: &random)).map { _ in
-            letters.randomElement(using: &random) ?? "a"
-          }) + "x"
+    func name(_ random: inout SeededGenerator, most: Int = 97) -> String {
+      let letters = "abcdefghijklmnopqrstuvwxyz 0123456789~" + (random.next() % 4 == 0 ? "é" : "")
+      let count = Int.random(in: 0...(Bool.random(using: &random) ? 18 : most), using: &random)
+      return "x" + String((0..<count).map { _ in letters.randomElement(using: &random) ?? "a" })
+        + "x"
     }
-    let isText = Int.random(in: 0..<8, using: &random) == 0
-    let id = isText ? name(&random).replacing(" ", with: "-").replacing("é", with: "e") : nil
+    // One bit turns the last kind into the text of a compact id, which a record must not have.
+    let ids = [
+      nil, name(&random).replacing(" ", with: "-").replacing("é", with: "e"),
+      "txo_" + TransactionID(high: random.next(), low: 1).text.dropFirst(4),
+    ]
+    let id = ids[Int.random(in: ids.indices, using: &random)]
     var payment = try draft(
       id ?? TransactionID(high: random.next(), low: random.next()).text,
       "\(1 + number(19, &random))", "s" + name(&random), "r" + name(&random),
       ["USD", "JPY", "KWD"].randomElement(using: &random) ?? "USD",
-      reference: Int.random(in: 0..<8, using: &random) == 0 ? name(&random) : nil)
+      reference: Bool.random(using: &random) ? name(&random, most: 198) : nil)
     if Int.random(in: 0..<3, using: &random) == 0 {
-      payment.principal = "key-\(number(60, &random))"
+      payment.principal = String(repeating: "k", count: .random(in: 1...70, using: &random))
     }
     return .payment(Payment(draft: payment, stamp: randomStamp(&random)))
   }
@@ -69,6 +71,9 @@ import Testing
         var cursor = RecordCursor(records.span.bytes)
         if cursor.skipUsualPayments(in: records.span.bytes) > 0 {
           #expect(isAccepted && cursor.offset == bytes.count, "seed \(seed): \(bytes)")
+          let level = try TransferView(record, in: bytes.span.bytes).featureLevel(
+            in: bytes.span.bytes)
+          #expect(level == 1)
           skipCount += 1
         }
       }

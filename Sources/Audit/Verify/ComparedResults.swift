@@ -35,7 +35,7 @@ final class ComparedResults: DerivedFileStorage {
     func sync() {}
 
     var differs: Bool {
-      guard let stored else { return false }
+      guard let stored, !stored.isResultsOfOtherVersion else { return false }
       return state.withLock { $0.differs || (try? stored.size()) != $0.byteCount }
     }
   }

@@ -4,8 +4,9 @@ import CCacheLine
 /// A payment record in its usual form, read with few branches: every node reads each payment twice,
 /// to check and to apply it.
 ///
-/// Usual are compact ids, names of at most 16 ASCII characters and no reference. ``TransferView``
-/// reads all other records, and says what is wrong with a damaged one. ``Payment`` has the format.
+/// Usual are those whose texts are ASCII, with a reference of at most 127 characters.
+/// ``TransferView`` reads all other records, and says what is wrong with a damaged one. ``Payment``
+/// has the format.
 struct UsualPayment {
   /// Minor units.
   let amount: Int64
@@ -16,6 +17,10 @@ struct UsualPayment {
   /// Offset of the sender's name in the window.
   private let senderStart: Int
   private let senderCount, receiverCount: Int
+  /// Length of the id's text; 0 for a compact id.
+  private let idCount: Int
+  /// Offset in the window after the receiver's name, or after the reference.
+  private let textsEnd: Int
 
   @inline(__always) private var receiverStart: Int { senderStart &+ senderCount &+ 1 }
   @inline(__always) var sender: Range<Int> { window.range(at: senderStart, count: senderCount) }
@@ -29,9 +34,16 @@ struct UsualPayment {
     window.head(at: receiverStart, count: receiverCount)
   }
 
-  /// The key of the id, which precedes the sender's length.
-  @inline(__always) var key: TransactionKey {
-    TransactionKey(
+  /// The text of the id, which precedes the sender's length; empty for a compact id.
+  @inline(__always) var idText: Range<Int> {
+    window.range(at: senderStart &- 1 &- idCount, count: idCount)
+  }
+
+  /// The key of the id. `records`: those that the payment was read from.
+  @inline(__always)
+  func key(in records: borrowing RawSpan) -> TransactionKey {
+    guard idCount == 0 else { return TransactionKey(text: records.extracting(idText)) }
+    return TransactionKey(
       high: window.word(at: senderStart &- 17).byteSwapped,
       low: window.word(at: senderStart &- 9).byteSwapped, isText: false)
   }
@@ -39,10 +51,12 @@ struct UsualPayment {
   /// The same as ``TransferView/fingerprint(in:)``.
   @inline(__always) var fingerprint: UInt64 {
     HashMixer.hash(
-      Range(uncheckedBounds: (senderStart &- 1, receiverStart &+ receiverCount)),
+      Range(uncheckedBounds: (senderStart &- 1, textsEnd)),
       seed: HashMixer.fingerprintSeed(amount: amount, currency: currency), window.word)
   }
 
+  /// "txn_", with which the text of a compact id begins.
+  private static var compactPrefix: UInt32 { 0x5f6e_7874 }
   /// Offset of the clock's epoch, after flags, clock and node.
   private static let epochOffset = 3
 
@@ -51,10 +65,10 @@ struct UsualPayment {
   init?(at offset: Int, in bytes: borrowing RawSpan) {
     guard let window = RecordWindow(ofRecordAt: offset, in: bytes) else { return nil }
     self.window = window
-    // Flags, clock and node, one byte each; neither a text id, a reference nor an era.
+    // Flags, clock and node, one byte each; no era.
     let opening = UInt32(truncatingIfNeeded: window.word(at: 0))
     let exponent = opening >> UInt32(TransferView.exponentShift) & 7
-    guard opening & 0x0080_f0c3 == 0, opening & 0x0c00 != 0x0c00,
+    guard opening & 0x0080_f0c0 == 0, opening & 0x0c00 != 0x0c00,
       exponent <= UInt32(Currency.exponentMax),
       let epochByteCount = Self.epochByteCount(in: window)
     else { return nil }
@@ -71,21 +85,38 @@ struct UsualPayment {
       return nil
     }
     self.currency = currency
-    senderStart = code &+ 20
-    guard let sender = Self.textCount(at: senderStart, lowest: 0x20, in: window),
-      let receiver = Self.textCount(at: senderStart &+ sender &+ 1, lowest: 0x20, in: window)
+    if opening & UInt32(TransferView.flagTextID) == 0 {
+      (idCount, senderStart) = (0, code &+ 20)
+    } else {
+      guard let count = window.textCount(at: code &+ 4, TransactionID.textByteCountMax, from: 0x21),
+        count != TransactionID.compactTextByteCount
+          || UInt32(truncatingIfNeeded: window.word(at: code &+ 4)) != Self.compactPrefix
+      else { return nil }
+      (idCount, senderStart) = (count, code &+ 5 &+ count)
+    }
+    let most = NameText.nameScalarCountMax
+    guard let sender = window.textCount(at: senderStart, most, from: 0x20),
+      let receiver = window.textCount(at: senderStart &+ sender &+ 1, most, from: 0x20)
     else { return nil }
     (senderCount, receiverCount) = (sender, receiver)
     var bodyCount = senderStart &+ sender &+ 1 &+ receiver
-    if opening & UInt32(TransferView.flagPrincipal) != 0 {
-      guard let principal = Self.textCount(at: bodyCount &+ 1, lowest: 0x21, in: window)
-      else { return nil }
-      bodyCount &+= 1 &+ principal
+    if opening & UInt32(TransferView.flagReference) != 0 {
+      // The length of a longer one has two bytes.
+      guard let count = window.textCount(at: bodyCount &+ 1, 127, from: 0x20) else { return nil }
+      bodyCount &+= 1 &+ count
     }
-    let header = window.header
-    guard Int(header) == Int(EventKind.payment.rawValue) << 24 &+ bodyCount else { return nil }
+    textsEnd = bodyCount
+    if opening & UInt32(TransferView.flagPrincipal) != 0 {
+      // A longer one needs a feature level.
+      guard
+        let count = window.textCount(
+          at: bodyCount &+ 1, ClusterMember.shortTextByteCountMax, from: 0x21)
+      else { return nil }
+      bodyCount &+= 1 &+ count
+    }
+    guard bodyCount == window.bodyCount else { return nil }
     // From the header, so that the processor can begin the next record before this one is read.
-    end = window.offset &+ Int(header & 0xff_ffff)
+    end = window.offset &+ window.bodyCount
   }
 
   /// Length of a LEB128 integer of at most four bytes in its shortest form; nil if it is another.
@@ -98,40 +129,44 @@ struct UsualPayment {
     guard stops != 0, top == 7 || word >> (top & 24) & 0x7f != 0 else { return nil }
     return Int(truncatingIfNeeded: top >> 3) + 1
   }
-
-  /// Length of the text at `start`, if it has 1 to 16 ASCII characters from `lowest` to 0x7E.
-  @inline(__always)
-  private static func textCount(at start: Int, lowest: UInt8, in window: RecordWindow) -> Int? {
-    let count = Int(window.word(at: start &- 1) & 0xff)
-    let validCount = (~window.bits(at: start, from: lowest, to: 0x7e)).trailingZeroBitCount
-    return count >= 1 && count <= validCount ? count : nil
-  }
 }
 
-/// The first bytes of a record's body, and what follows it. Their bounds are checked once instead
-/// of at each read, which saves a third of the instructions. Valid as long as the records are.
+/// The body of a payment's record, and what follows it. Their bounds are checked once instead of at
+/// each read, which saves a third of the instructions. Valid as long as the records are.
 private struct RecordWindow {
-  /// No read of a usual payment ends later, even where a damaged one has its greatest lengths: 15
-  /// bytes before the integers, 16 of these, 19 of currency and id, and three texts of 17. The last
-  /// records of a batch have no window.
-  private static let byteCount = 15 + 16 + 19 + 3 * 17
+  /// No read ends further behind the body, even where a damaged one has its greatest lengths: 15
+  /// bytes before the integers, 16 of these, 19 of currency and id, and a word. The last record of
+  /// a batch has no window.
+  private static var slackByteCount: Int { 15 + 16 + 19 + 8 }
 
   private let start: UnsafeRawPointer
   /// Offset of the body in the records.
   let offset: Int
+  /// Length of the body.
+  let bodyCount: Int
 
   @inline(__always)
   init?(ofRecordAt offset: Int, in bytes: borrowing RawSpan) {
-    guard offset >= 0, bytes.byteCount &- offset >= Record.headerByteCount + Self.byteCount,
-      let base = bytes.withUnsafeBytes({ $0.baseAddress })
-    else { return nil }
+    let room = bytes.byteCount &- offset &- (Record.headerByteCount + Self.slackByteCount)
+    guard offset >= 0, room >= 0, let base = bytes.withUnsafeBytes({ $0.baseAddress }) else {
+      return nil
+    }
+    let header = UInt32(littleEndian: (base + offset).loadUnaligned(as: UInt32.self))
+    bodyCount = Int(header & 0xff_ffff)
+    guard header >> 24 == EventKind.payment.rawValue, bodyCount <= room else { return nil }
     self.offset = offset &+ Record.headerByteCount
     start = base + self.offset
   }
 
-  /// The record's length and kind.
-  @inline(__always) var header: UInt32 {
-    UInt32(littleEndian: (start - Record.headerByteCount).loadUnaligned(as: UInt32.self))
+  /// Length of the text at `offset`, after its length of one byte. Nil unless it lies in the body,
+  /// and has 1 to `countMax` ASCII characters from `lowest` to 0x7E.
+  @inline(__always)
+  func textCount(at offset: Int, _ countMax: Int, from lowest: UInt8) -> Int? {
+    let count = Int(word(at: offset &- 1) & 0xff)
+    guard count >= 1, count <= countMax, offset &+ count <= bodyCount,
+      syncpay_all_in_range(start + offset, Int64(count), lowest, 0x7e)
+    else { return nil }
+    return count
   }
 
   /// The range in the records of some bytes of the window.
@@ -140,24 +175,24 @@ private struct RecordWindow {
     Range(uncheckedBounds: (self.offset &+ offset, self.offset &+ offset &+ count))
   }
 
-  /// The head of a name of at most 16 bytes.
+  /// The head of a name.
   @inline(__always)
   func head(at offset: Int, count: Int) -> NameHead {
-    assert(offset >= 0 && offset + NameHead.byteCount <= Self.byteCount)
-    return NameHead(at: start + offset, count: count)
+    assert(offset >= 0 && offset + NameHead.byteCount <= bodyCount + Self.slackByteCount)
+    return NameHead(at: start + offset, count: min(count, NameHead.byteCount))
   }
 
   /// Eight bytes as a little-endian word.
   @inline(__always)
   func word(at offset: Int) -> UInt64 {
-    assert(offset >= 0 && offset + 8 <= Self.byteCount)
+    assert(offset >= 0 && offset + 8 <= bodyCount + Self.slackByteCount)
     return UInt64(littleEndian: start.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
   }
 
   /// Which of 16 bytes are from `first` to `last`: one bit for each, the lowest for the first.
   @inline(__always)
   func bits(at offset: Int, from first: UInt8, to last: UInt8) -> UInt32 {
-    assert(offset >= 0 && offset + 16 <= Self.byteCount)
+    assert(offset >= 0 && offset + 16 <= bodyCount + Self.slackByteCount)
     return syncpay_bytes_in_range(start + offset, first, last)
   }
 }

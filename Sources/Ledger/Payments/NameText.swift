@@ -27,6 +27,7 @@ public enum NameText {
 
   /// An account name: `bytes` without White_Space at both ends; 1–100 scalars, none forbidden.
   public static func accountName(_ bytes: [UInt8]) throws(NameProblem) -> [UInt8] {
+    if isAccountName(0..<bytes.count, in: bytes.span.bytes) { return bytes }
     let range = try trimmedRange(bytes.span.bytes)
     guard !range.isEmpty else { throw .empty }
     try check(range, in: bytes.span.bytes, scalarCountMax: nameScalarCountMax)
@@ -43,24 +44,12 @@ public enum NameText {
   /// Whether the bytes at `range` are an account name as ``accountName(_:)`` returns it.
   @inline(__always)
   static func isAccountName(_ range: Range<Int>, in bytes: borrowing RawSpan) -> Bool {
-    guard (1...nameScalarCountMax).contains(range.count), isPlain(range, in: bytes) else {
+    guard (1...nameScalarCountMax).contains(range.count), bytes.isASCII(range, from: 0x20) else {
       return isOtherAccountName(range, in: bytes)
     }
     let first = bytes.unsafeLoad(fromByteOffset: range.lowerBound, as: UInt8.self)
     let last = bytes.unsafeLoad(fromByteOffset: range.upperBound - 1, as: UInt8.self)
     return first != 0x20 && last != 0x20
-  }
-
-  /// Whether a text that is not empty has only ASCII from 0x20 to 0x7E.
-  @inline(__always)
-  private static func isPlain(_ range: Range<Int>, in bytes: borrowing RawSpan) -> Bool {
-    var start = range.lowerBound
-    while range.upperBound - start > TextWords.byteCountMax {
-      guard TextWords.isPlain(TextWords.word(at: start, in: bytes)) else { return false }
-      start += 8
-    }
-    let rest = start..<range.upperBound
-    return TextWords(rest, in: bytes).areASCII(from: 0x20, count: rest.count)
   }
 
   @inline(never)
@@ -75,13 +64,14 @@ public enum NameText {
 
   /// Whether the bytes at `range` are a reference as ``reference(_:)`` returns it.
   static func isReference(_ range: Range<Int>, in bytes: borrowing RawSpan) -> Bool {
-    (1...referenceScalarCountMax).contains(range.count) && isPlain(range, in: bytes)
+    (1...referenceScalarCountMax).contains(range.count) && bytes.isASCII(range, from: 0x20)
       || (try? check(range, in: bytes, scalarCountMax: referenceScalarCountMax)) != nil
   }
 
   /// A reference, unchanged: at most 200 scalars, none forbidden. Nil if it is empty.
   public static func reference(_ bytes: [UInt8]) throws(NameProblem) -> [UInt8]? {
     guard !bytes.isEmpty else { return nil }
+    if isReference(0..<bytes.count, in: bytes.span.bytes) { return bytes }
     try check(
       0..<bytes.count, in: bytes.span.bytes, scalarCountMax: referenceScalarCountMax)
     return bytes
@@ -136,23 +126,17 @@ public enum NameText {
   static func isStorable(
     _ range: Range<Int>, in bytes: borrowing RawSpan, scalarCountMax: Int
   ) -> Bool {
-    if range.count <= min(TextWords.byteCountMax, scalarCountMax) {
-      let words = TextWords(range, in: bytes)
-      if !range.isEmpty, words.areASCII(from: 0x20, count: range.count) { return true }
-    }
-    return isLongStorable(range, in: bytes, scalarCountMax: scalarCountMax)
+    range.count <= scalarCountMax && bytes.isASCII(range, from: 0x20)
+      || isOtherStorable(range, in: bytes, scalarCountMax: scalarCountMax)
   }
 
   @inline(never)
-  private static func isLongStorable(
+  private static func isOtherStorable(
     _ range: Range<Int>, in bytes: borrowing RawSpan, scalarCountMax: Int
   ) -> Bool {
     var offset = range.lowerBound
     let end = range.upperBound
-    while offset + 8 <= end, TextWords.isPlain(TextWords.word(at: offset, in: bytes)) {
-      offset += 8
-    }
-    var scalarCount = offset - range.lowerBound
+    var scalarCount = 0
     while offset < end {
       guard let (scalar, length) = scalar(at: offset, end: end, in: bytes),
         scalar >= 0x20, scalar != 0x7f

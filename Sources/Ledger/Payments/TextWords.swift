@@ -1,4 +1,5 @@
 import Bytes
+import CCacheLine
 
 /// The first and the last eight bytes of a text, as little-endian words. They overlap if the text
 /// has fewer than 16 bytes; a text of fewer than eight is in both, with zeros above it.
@@ -62,12 +63,6 @@ struct TextWords: BitwiseCopyable, Equatable {
       & 0x8080_8080_8080_8080 == 0
   }
 
-  /// Whether the eight bytes of a word are all ASCII from 0x20 to 0x7E.
-  @inline(__always)
-  static func isPlain(_ word: UInt64) -> Bool {
-    others(word, 0x2020_2020_2020_2020) & 0x8080_8080_8080_8080 == 0
-  }
-
   /// Sets the top bit of a byte if some byte is below that of `lowest`, 0x7F or not ASCII.
   @inline(__always)
   private static func others(_ word: UInt64, _ lowest: UInt64) -> UInt64 {
@@ -82,6 +77,20 @@ struct TextWords: BitwiseCopyable, Equatable {
 }
 
 extension RawSpan {
+  /// Whether the bytes at `range` are all ASCII from `lowest` to 0x7E.
+  @inline(__always)
+  func isASCII(_ range: Range<Int>, from lowest: UInt8) -> Bool {
+    guard range.count > TextWords.byteCountMax else {
+      return range.isEmpty || TextWords(range, in: self).areASCII(from: lowest, count: range.count)
+    }
+    return extracting(range).withUnsafeBytes { text in
+      guard let start = text.baseAddress else { return false }
+      // The last 16 bytes overlap those before, so nothing beyond them is read.
+      return syncpay_all_in_range(start, Int64(text.count & ~15), lowest, 0x7e)
+        && syncpay_bytes_in_range(start + (text.count - 16), lowest, 0x7e) == 0xffff
+    }
+  }
+
   /// Whether the texts at two ranges are equal. Both lie within the span.
   @inline(__always)
   func hasEqual(_ left: Range<Int>, _ right: Range<Int>) -> Bool {

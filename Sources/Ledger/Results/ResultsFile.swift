@@ -17,9 +17,9 @@ struct ResultsFile {
   /// Where a page has its check.
   static let checkOffset = pageByteCount - 8
   /// "SPRESULT" as a little-endian word.
-  private static let magic: UInt64 = 0x544c_5553_4552_5053
-  private static let version: UInt64 = 4
-  private static let trailerByteCount = 6 * 8
+  fileprivate static let magic: UInt64 = 0x544c_5553_4552_5053
+  fileprivate static let version: UInt64 = 4
+  fileprivate static let trailerByteCount = 6 * 8
 
   private let file: any DerivedFile
   private let segment: SegmentFacts
@@ -312,6 +312,17 @@ struct ResultsWriter: ~Copyable {
 }
 
 extension DerivedFile {
+  /// Whether these are results in another version's format. A node of this one replaces them.
+  package var isResultsOfOtherVersion: Bool {
+    guard let size = try? size(), size >= ResultsFile.trailerByteCount,
+      let head = try? bytes(at: size - UInt64(ResultsFile.trailerByteCount), 16)
+    else { return false }
+    let words = [0, 8].map {
+      head.span.bytes.unsafeLoadUnaligned(fromByteOffset: $0, as: UInt64.self)
+    }
+    return words[0] == ResultsFile.magic && words[1] != ResultsFile.version
+  }
+
   fileprivate func bytes(at offset: UInt64, _ count: Int) throws(DerivedFileProblem) -> [UInt8] {
     var bytes = [UInt8](repeating: 0, count: count)
     let failure = bytes.withUnsafeMutableBytes { buffer -> DerivedFileProblem? in

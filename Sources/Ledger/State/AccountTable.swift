@@ -85,11 +85,27 @@ struct AccountTable: ~Copyable {
   @inline(__always)
   func prefetchPlace(_ hash: UInt32) { positions.prefetch(Int(hash & mask)) }
 
+  /// The account that a hash most likely means: in its first slot, or else in the next one.
+  @inline(__always)
+  private func likely(_ hash: UInt32) -> Int? {
+    let (first, second) = (positions[Int(hash & mask)], positions[Int((hash &+ 1) & mask)])
+    let position = UInt32(truncatingIfNeeded: first >> 32) == hash ? first : second
+    return position == 0 ? nil : Int(truncatingIfNeeded: position & 0xffff_ffff) &- 1
+  }
+
   /// Requests the account that this hash most likely means. Reads its hash table slot.
   @inline(__always)
   func prefetchAccount(_ hash: UInt32) {
-    let position = positions[Int(hash & mask)]
-    if position != 0 { accounts.prefetch(Int(truncatingIfNeeded: position & 0xffff_ffff) - 1) }
+    if let number = likely(hash) { accounts.prefetch(number) }
+  }
+
+  /// Requests the stored name that a long one is most likely compared with. Reads its account.
+  @inline(__always)
+  func prefetchName(_ name: AccountName) {
+    guard name.place.count > NameHead.byteCount, let number = likely(name.hash) else { return }
+    let offset = accounts[number].nameOffset
+    names.prefetch(offset)
+    names.prefetch(offset, byteOffset: name.place.count &- 1)
   }
 
   /// Requests an account.

@@ -139,7 +139,14 @@ struct NameHasher {
   func name(
     _ range: Range<Int>, in records: borrowing RawSpan, _ currency: Currency
   ) -> AccountName {
-    let head = NameHead(range, in: records)
+    name(range, NameHead(range, in: records), in: records, currency)
+  }
+
+  /// The same if its head is known.
+  @inline(__always)
+  func name(
+    _ range: Range<Int>, _ head: NameHead, in records: borrowing RawSpan, _ currency: Currency
+  ) -> AccountName {
     guard range.count > NameHead.byteCount else { return name(range, head, currency) }
     let hash = HashMixer.hash(range, in: records, seed: secret(currency))
     return AccountName(
@@ -148,7 +155,7 @@ struct NameHasher {
 
   /// The same for a name that has no more than its head. Both factors of the product are secret.
   @inline(__always)
-  func name(_ range: Range<Int>, _ head: NameHead, _ currency: Currency) -> AccountName {
+  private func name(_ range: Range<Int>, _ head: NameHead, _ currency: Currency) -> AccountName {
     let hash =
       HashMixer.fold(head.first ^ secret(currency), head.second ^ second) &* HashMixer.multiplier0
     return AccountName(

@@ -42,15 +42,16 @@ extension LedgerState {
       let currency = payment.currency
       names.appendWithinCapacity(
         PartyNames(
-          sender: accounts.hasher.name(payment.sender, payment.senderHead, currency),
+          sender: accounts.hasher.name(payment.sender, payment.senderHead, in: records, currency),
           currency: currency,
-          receiver: accounts.hasher.name(payment.receiver, payment.receiverHead, currency),
+          receiver: accounts.hasher.name(
+            payment.receiver, payment.receiverHead, in: records, currency),
           event: UInt32(truncatingIfNeeded: decoded.count)))
-      let key = payment.key
+      let key = payment.key(in: records)
       decoded.appendWithinCapacity(
         DecodedEvent(
           position: transactions.position(key), fingerprint: payment.fingerprint,
-          amount: payment.amount, key: key, hasID: true))
+          amount: payment.amount, key: key, hasID: true, id: RecordRange(payment.idText)))
       next = payment.end
     }
     offset = next
@@ -126,6 +127,10 @@ extension LedgerState {
       for payment in round {
         accounts.prefetchAccount(payment.sender.hash)
         accounts.prefetchAccount(payment.receiver.hash)
+      }
+      for payment in round {
+        accounts.prefetchName(payment.sender)
+        accounts.prefetchName(payment.receiver)
       }
     }
     var kept = first

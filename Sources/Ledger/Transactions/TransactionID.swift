@@ -111,11 +111,7 @@ public struct TransactionID: Hashable, Sendable {
   }
 
   static func isVisibleASCII(_ range: Range<Int>, in bytes: borrowing RawSpan) -> Bool {
-    for offset in range {
-      let byte = bytes.unsafeLoad(fromByteOffset: offset, as: UInt8.self)
-      if byte < 0x21 || byte > 0x7e { return false }
-    }
-    return true
+    bytes.isASCII(range, from: 0x21)
   }
 
   /// Crockford's base 32: no I, L, O, U.
