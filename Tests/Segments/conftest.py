@@ -30,7 +30,9 @@ def made(tmp_path_factory):
     """A stopped node's directory, its backup, and the answers that clients got."""
     directory = tmp_path_factory.mktemp("log")
     size = max(65_536, OPERATIONS // 10)
-    cluster = Cluster(directory, 1 if OPERATIONS else 3, [f"segment.bytes_max={size}"], None)
+    # A node does not log the repetition of an id that has left its memory.
+    settings = [f"segment.bytes_max={size}", f"ledger.payments_in_memory={OPERATIONS + 10**6}"]
+    cluster = Cluster(directory, 1 if OPERATIONS else 3, settings, None)
     try:
         for n in range(cluster.count):
             cluster.start(n)

@@ -33,7 +33,7 @@ def judge(path, *options, change=lambda summaries: None):
         for _, block in joins.blocks_of(name, some, 3):
             is_chained = name != "ids"
             false += (
-                joins.join_chained(joins.unpack([block]))[0]
+                joins.join_chained(name, joins.unpack([block]))[0]
                 if is_chained
                 else joins.join_ids([block])
             )

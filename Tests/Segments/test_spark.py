@@ -138,7 +138,7 @@ def test_the_data_source_and_the_export_have_the_same_rows(job, spark, made, tmp
         assert rows == sorted(map(repr, files.drop("day").collect())) and len(rows) > 300
         # A filter must not stay with the frame.
         assert 0 < frame.where("type = 'hold'").count() < frame.count() == len(rows)
-        assert frame.rdd.getNumPartitions() < 6
+        assert frame.rdd.getNumPartitions() < len(list((backup / "log").iterdir())) // 2
         query = (
             f"select sum(amount) from '{out}/{table}/*/*' where sequence between {first} and {last}"
         )

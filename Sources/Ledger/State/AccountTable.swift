@@ -85,11 +85,10 @@ struct AccountTable: ~Copyable {
   @inline(__always)
   func prefetchPlace(_ hash: UInt32) { positions.prefetch(Int(hash & mask)) }
 
-  /// The account that a hash most likely means: in its first slot, or else in the next one.
+  /// The account that a hash most likely means: the one in its first slot.
   @inline(__always)
   private func likely(_ hash: UInt32) -> Int? {
-    let (first, second) = (positions[Int(hash & mask)], positions[Int((hash &+ 1) & mask)])
-    let position = UInt32(truncatingIfNeeded: first >> 32) == hash ? first : second
+    let position = positions[Int(hash & mask)]
     return position == 0 ? nil : Int(truncatingIfNeeded: position & 0xffff_ffff) &- 1
   }
 

@@ -25,11 +25,7 @@ TASK_BYTES = BUCKET_BYTES = 64 << 20
 # Rows that a task gathers before it sends them.
 GATHERED_ROWS = 1 << 20
 BLOCKS = "bucket int, kind string, block binary"
-JOINED = {
-    "ids": None,
-    "steps": [*joins.CHAINED, "at"],
-    "accounts": [*joins.CHAINED, "at", *joins.BALANCES],
-}
+JOINED = ("ids", "steps", "accounts")
 Block = tuple[int, str, bytes]
 
 
@@ -83,6 +79,11 @@ class Replay:
     # The batches that checkpoints cover, ascending.
     marks: list[int]
     bucket_count: int
+    keeps_balances: bool
+
+    def _columns(self, table: str) -> list[str]:
+        has_balances = self.keeps_balances and table == "accounts"
+        return [*joins.CHAINED, "at", *(joins.BALANCES if has_balances else [])]
 
     def __call__(self, segments: list[Segment]) -> Iterator[Any]:
         gathered: dict[str, list[Any]] = defaultdict(list)
@@ -103,9 +104,9 @@ class Replay:
                 ]
             )
             for name, batch in batches:
-                if len(batch) and (columns := JOINED[name]):
+                if len(batch) and name != "ids":
                     at = pa.repeat(summary["first_sequence"], len(batch))
-                    gathered[name].append(batch.append_column("at", at).select(columns))
+                    gathered[name].append(batch.append_column("at", at).select(self._columns(name)))
                 elif len(batch):
                     gathered[name].append(batch)
             count = sum(len(batch) for batches in gathered.values() for batch in batches)
@@ -127,7 +128,7 @@ def _join(bucket: Any, keeps_balances: bool) -> Any:
     for name in "steps", "accounts":
         if not blocks[name]:
             continue
-        found, last = joins.join_chained(joins.unpack(blocks.pop(name)))
+        found, last = joins.join_chained(name, joins.unpack(blocks.pop(name)))
         false += found
         if name == "accounts" and keeps_balances:
             results.append((0, "balances", joins.pack(last.select(joins.BALANCES).drop_null())))
@@ -150,7 +151,9 @@ def replay(spark: Any, log: Log, through: int, keeps_balances: bool = False) -> 
     least = 2 * spark.sparkContext.defaultParallelism
     count = max(least, sum(one.size for one in log.segments) // BUCKET_BYTES)
     marks = sorted({one["index"] for one in log.evidence["checkpoints"]})
-    blocks = _map(spark, log.segments, BLOCKS, Replay(log.program, through, marks, count))
+    blocks = _map(
+        spark, log.segments, BLOCKS, Replay(log.program, through, marks, count, keeps_balances)
+    )
     buckets = blocks.repartition(count, "bucket").groupBy("bucket")
     joined = Joined()
     results = buckets.applyInArrow(lambda bucket: _join(bucket, keeps_balances), BLOCKS).collect()

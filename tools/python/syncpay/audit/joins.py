@@ -110,28 +110,29 @@ def _false_id(row: Any, first: Any) -> FalseClaim:
     return FalseClaim(event, f"event {event} uses false facts of event {other}", False)
 
 
-def join_chained(table: Any) -> tuple[list[FalseClaim], Any]:
+def join_chained(name: str, table: Any) -> tuple[list[FalseClaim], Any]:
     """Each opening equals the closing before it, and the first is absent.
 
     `at` is an event of each row's segment. Also returns the last row of each key.
     """
-    table = table.sort_by([(name, "ascending") for name in ("hash", "key", "at")])
-    keys, closings = (table[name].combine_chunks() for name in ("key", "closing"))
+    table = table.sort_by([(column, "ascending") for column in ("hash", "key", "at")])
+    keys, closings = (table[column].combine_chunks() for column in ("key", "closing"))
     continues = pc.equal(keys[1:], keys[:-1])
     earlier = pa.concat_arrays([pa.array([b""]), pc.if_else(continues, closings[:-1], b"")])
     wrong = table.append_column("earlier", earlier).filter(pc.not_equal(table["opening"], earlier))
-    found = [_false_link(row) for row in wrong.sort_by("at").slice(0, FINDINGS_MAX).to_pylist()]
+    earliest = wrong.sort_by("at").slice(0, FINDINGS_MAX).to_pylist()
+    found = [_false_link(name, row) for row in earliest]
     return found, table.filter(pa.concat_arrays([pc.invert(continues), pa.array([True])]))
 
 
-def _false_link(row: dict[str, Any]) -> FalseClaim:
+def _false_link(table: str, row: dict[str, Any]) -> FalseClaim:
     claimed, true = row["opening"], row["earlier"]
     is_changed = claimed != row["closing"]
-    if "account" not in row:
+    if table == "steps":
         event = int.from_bytes(row["key"], "big")
         what = "is taken for absent" if not claimed else "has other facts than before"
         return FalseClaim(row["at"], f"the hold or payment of event {event} {what}", is_changed)
-    name = f"the account {row['account']!r} in {row['currency']}"
+    name = f"the account {row['key'][4:].decode()!r} in {row['key'][3:0:-1].decode()}"
     # The balance follows the account's number.
     if claimed and true and claimed[4:20] != true[4:20]:
         return FalseClaim(row["at"], f"{name} opens with another balance than it had", is_changed)
