@@ -121,6 +121,7 @@ extension ReplicaDriver {
     snapshot.appliedHash = replica.state.lastHash
     snapshot.ledgerDigest = replica.state.ledgerDigest
     snapshot.counts = replica.state.counts
+    snapshot.access = replica.state.cluster.access
     snapshot.pendingCount = replica.pendingCount
     snapshot.isDraining = replica.isDraining
   }
