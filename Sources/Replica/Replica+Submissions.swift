@@ -218,10 +218,12 @@ extension Replica {
     while pendingRecords.hasUnsent {
       var events = ForwardedEvents(term: raft.term, count: 0, records: [], mayRepeat: false)
       pendingRecords.send(tick: tick) { pending in
-        // Only a bulk group may be so long, and it is sent alone.
+        // Only a bulk group may be so long, and it is sent alone. Of a frame with repetitions the
+        // leader leaves out what it knows: a record sent for the first time would get no result.
         guard
           events.records.isEmpty
             || !sequencer.isBulk(byteCount: events.records.count + pending.records.count)
+              && events.mayRepeat == (pending.sentTick != nil)
         else { return false }
         if events.records.isEmpty {
           events.records = pending.records

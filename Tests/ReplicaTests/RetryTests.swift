@@ -65,6 +65,30 @@ import Testing
     }
   }
 
+  @Test func `a retry that arrives during an election does not wait for a timeout`() {
+    for place in 0..<2 {
+      let cluster = SimulatedReplicas(count: 3, seed: 21) { $0.resendTicks = 1000 }
+      let leader = cluster.runUntilLed()!
+      cluster.run(ticks: 20)
+      let others = cluster.ids.filter { $0 != leader }
+      cluster.severed = Set(others.map { [$0, leader] })
+      _ = cluster.submit(draft(1, cents: 1000), at: leader)
+      cluster.run(ticks: 5)
+      cluster.severed.formUnion(others.flatMap { [[leader, $0], others, others.reversed()] })
+      // This one goes to the lost leader, and so is sent again later.
+      let sentBefore = cluster.submit(draft(2), at: others[place])
+      while cluster.boxes[others[place]]!.replica.raft.leader != nil { cluster.run(ticks: 1) }
+      let retry = cluster.submit(draft(1, cents: 1000), at: others[place])
+      cluster.severed.subtract([others, others.reversed()])
+      cluster.run(ticks: 200)
+      guard case .duplicate = cluster.settled[retry], case .applied = cluster.settled[sentBefore]
+      else {
+        Issue.record("\([cluster.settled[retry], cluster.settled[sentBefore]])")
+        continue
+      }
+    }
+  }
+
   @Test func `another payment with an ID in doubt does not get the first one's result`() {
     let (cluster, sender) = clusterWithDoubt()
     let token = cluster.submit(draft(1, cents: 2000), at: sender)
