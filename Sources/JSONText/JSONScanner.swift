@@ -262,6 +262,8 @@ extension JSONScanner {
     offset += 1
     let start = offset
     var hasEscapes = false
+    offset = skipPlainWords(
+      from: start, end: start + min(end - start, limits.stringByteCountMax), in: bytes)
     while true {
       guard offset < end else { throw JSONError(.unexpectedEnd, at: offset) }
       guard offset - start <= limits.stringByteCountMax else {

@@ -58,7 +58,8 @@ public struct JSONString: Hashable, Sendable {
 
   /// The string with escapes decoded.
   public func text(in bytes: borrowing RawSpan) -> String {
-    String(decoding: utf8(in: bytes), as: UTF8.self)
+    guard !hasEscapes else { return String(decoding: utf8(in: bytes), as: UTF8.self) }
+    return bytes.extracting(range).withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
   }
 
   /// Whether the decoded string equals `name`. Allocates only if there are escapes.
@@ -66,7 +67,10 @@ public struct JSONString: Hashable, Sendable {
     precondition(name.hasPointerRepresentation)
     let wanted = UnsafeRawBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
     guard hasEscapes else {
-      return bytes.extracting(range).withUnsafeBytes { $0.elementsEqual(wanted) }
+      return range.count == wanted.count
+        && bytes.extracting(range).withUnsafeBytes { text in
+          wanted.indices.reduce(0) { $0 | (text[$1] ^ wanted[$1]) } == 0
+        }
     }
     return utf8(in: bytes).elementsEqual(wanted)
   }

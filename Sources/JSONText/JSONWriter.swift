@@ -127,7 +127,7 @@ public struct JSONWriter: Sendable {
 extension JSONWriter {
   private mutating func quote(_ text: borrowing RawSpan) {
     let end = text.byteCount
-    var (offset, plain) = (0, 0)
+    var (offset, plain) = (skipPlainWords(from: 0, end: end, in: text), 0)
     while offset < end, plainLength(at: offset, end: end, in: text) == 1 { offset += 1 }
     guard offset < end else {
       return text.withUnsafeBytes { text in write(atMost: end + 2) { $0.quoted(text) } }

@@ -50,9 +50,10 @@ extension String {
 
 extension Unicode.Scalar {
   fileprivate var isInvisible: Bool {
+    guard !isASCII else { return value < 0x20 || value == 0x7f }
     switch properties.generalCategory {
-    case .control, .format, .lineSeparator, .paragraphSeparator: true
-    default: false
+    case .control, .format, .lineSeparator, .paragraphSeparator: return true
+    default: return false
     }
   }
 }
