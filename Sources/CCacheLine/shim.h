@@ -1,4 +1,4 @@
-// What Swift cannot say to the processor about one cache line.
+// What Swift cannot say to the processor about one cache line, and to the kernel about pages.
 #include <stdint.h>
 
 // Asks for a cache line, without waiting for it. Any address is allowed.
@@ -67,4 +67,16 @@ static inline uint64_t syncpay_load_word(const uint64_t *word) {
 // Sets bits of a word that other threads may be reading, but not changing.
 static inline void syncpay_set_bits(uint64_t *word, uint64_t bits) {
   __atomic_store_n(word, __atomic_load_n(word, __ATOMIC_RELAXED) | bits, __ATOMIC_RELAXED);
+}
+
+// Moves a mapping to the place of a longer one, with its pages. Returns 0 if that is not possible.
+// Swift cannot call mremap(2), whose arguments vary.
+static inline int syncpay_move_pages(void *from, __SIZE_TYPE__ size, void *to, __SIZE_TYPE__ longer) {
+#if defined(__linux__)
+  extern void *mremap(void *, __SIZE_TYPE__, __SIZE_TYPE__, int, ...);
+  const int may_move = 1, fixed = 2;
+  return mremap(from, size, longer, may_move | fixed, to) == to;
+#else
+  return 0;
+#endif
 }

@@ -19,10 +19,14 @@ package struct APIKeyText: Hashable, Sendable {
 
   /// Parses a key; nil if it does not have the form of one.
   package init?(_ text: String) {
-    let parts = text.split(separator: "_", omittingEmptySubsequences: false)
-    guard text.hasPrefix(Self.start), parts.count == 3, parts[1].utf8.count == 16,
-      parts[2].utf8.count == 64, [UInt8](hexadecimal: String(parts[2])) != nil,
-      [UInt8](hexadecimal: String(parts[1])) != nil, let id = UInt64(parts[1], radix: 16)
+    let (bytes, first) = (Array(text.utf8), Self.start.utf8.count)
+    func areDigits(_ part: ArraySlice<UInt8>) -> Bool {
+      part.allSatisfy { $0 &- 0x30 < 10 || ($0 | 0x20) &- 0x61 < 6 }
+    }
+    guard bytes.count == first + 16 + 1 + 64, bytes.starts(with: Self.start.utf8),
+      bytes[first + 16] == UInt8(ascii: "_"), areDigits(bytes[first..<first + 16]),
+      areDigits(bytes.suffix(64)),
+      let id = UInt64(String(decoding: bytes[first..<first + 16], as: UTF8.self), radix: 16)
     else { return nil }
     self.text = text
     self.id = id

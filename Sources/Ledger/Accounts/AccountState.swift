@@ -13,6 +13,12 @@ package struct AccountKey: Hashable, Sendable, Comparable {
     self.currency = currency
   }
 
+  /// Hashes the name at once: an array would hash each byte by itself.
+  package func hash(into hasher: inout Hasher) {
+    name.withUnsafeBytes { hasher.combine(bytes: $0) }
+    hasher.combine(currency.packed)
+  }
+
   /// Orders by the bytes of the name, then by currency.
   package static func < (left: AccountKey, right: AccountKey) -> Bool {
     left.name == right.name

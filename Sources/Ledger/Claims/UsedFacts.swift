@@ -93,7 +93,7 @@ extension LedgerState {
     let key = TransactionKey(id)
     let position = transactions.position(key)
     var entry = transactions.locate(key, at: position).entry
-    if entry.isEmpty, old.evictedThrough > .zero, old.mayContain(key, at: position) {
+    if entry.isEmpty, old.evictedThrough > .zero, old.mayContain(id, at: position) {
       var place: Int?
       do throws(TransactionHistoryError) {
         entry = try oldTransactions?.entry(of: id, key, at: position, near: &place) ?? .empty

@@ -122,6 +122,12 @@ extension [SubmittedRecords] {
   /// The same for any operation.
   package mutating func append(_ operation: ClientOperation) { append(operation.parts) }
 
+  /// The same for the flags and the payload of a plain payment.
+  mutating func append(flags: UInt8, _ payload: borrowing RawSpan) {
+    if last?.hasRoom(for: payload.byteCount) != true { append(SubmittedRecords()) }
+    self[count - 1].append(flags: flags, payload)
+  }
+
   private mutating func append(_ parts: (kind: EventKind, flags: UInt8, payload: [UInt8])) {
     let payload = parts.payload
     if last?.hasRoom(for: payload.count) != true { append(SubmittedRecords()) }
@@ -141,9 +147,9 @@ extension SubmittedRecords {
     }
   }
 
-  /// The keys of the IDs, in order.
-  var keys: [TransactionKey] {
-    map(plain: TransactionKey.init(payload:flags:in:)) { TransactionKey($0.id) }
+  /// The keys and times of the IDs, in order.
+  var keys: [(key: TransactionKey, time: IDTime?)] {
+    map(plain: TransactionKey.timed) { (TransactionKey($0.id), IDTime($0.id)) }
   }
 
   /// A value for each record, in order. `plain` gets the payload and the flags of a plain payment.

@@ -23,7 +23,7 @@ package struct OldTransactionFiles: Sendable {
   package func search(for id: TransactionID) -> OldTransactionSearch? {
     let key = TransactionKey(id)
     let position = key.position(seed: seed)
-    guard ids.mayContain(key), IDFilterView(filter).contains(position) else { return nil }
+    guard ids.mayContain(IDTime(id)), IDFilterView(filter).contains(position) else { return nil }
     return OldTransactionSearch(id: id, key: key, position: position, files: self)
   }
 
@@ -104,7 +104,9 @@ extension OldTransactionFiles {
   /// New ids that ascend with time are never suspected, so among them a single old one counts.
   package func mayHaveMany(of records: SubmittedRecords) -> Bool {
     let view = IDFilterView(filter)
-    let positions = records.keys.filter(ids.mayContain).map { $0.position(seed: seed) }
+    let positions = records.keys.filter { ids.mayContain($0.time) }.map {
+      $0.key.position(seed: seed)
+    }
     var suspectCount = 0
     for index in positions.indices {
       if index.isMultiple(of: LedgerState.lookahead) {
@@ -126,7 +128,7 @@ extension OldTransactionFiles {
     for (place, identity) in zip(payments.indices, payments) {
       let key = TransactionKey(identity.id)
       let position = key.position(seed: seed)
-      guard ids.mayContain(key), view.contains(position) else { continue }
+      guard ids.mayContain(IDTime(identity.id)), view.contains(position) else { continue }
       let known = Precheck(
         try entry(of: identity.id, key, at: position, near: &file),
         fingerprint: identity.fingerprint)

@@ -17,9 +17,19 @@ struct OldTransactions: ~Copyable, Sendable {
   private var filter: IDFilter?
   private var filterView = IDFilterView(nil)
   /// The last event whose transaction was removed from memory.
-  var evictedThrough = EventSequence.zero
+  var evictedThrough = EventSequence.zero {
+    didSet {
+      while let oldest = keptIDs.first, oldest.first <= evictedThrough {
+        evictedIDs.formUnion(keptIDs.removeFirst().ids)
+      }
+    }
+  }
   /// The ids of the transactions up to that event.
   var evictedIDs = EvictedIDs()
+  /// The ids of all events. A ledger from a snapshot takes them all for evicted.
+  var allIDs = EvictedIDs()
+  /// The ids of later events, in parts from an event on. An entry in memory has no room for a time.
+  private var keptIDs: [(first: EventSequence, ids: EvictedIDs)] = []
   private var storage: (any DerivedFileStorage)?
   /// Most bytes of the filter.
   private var filterByteCountMax = 0
@@ -104,7 +114,7 @@ struct OldTransactions: ~Copyable, Sendable {
   func image() -> OldTransactions {
     var image = OldTransactions()
     image.evictedThrough = evictedThrough
-    image.evictedIDs = evictedIDs
+    image.allIDs = allIDs
     image.storage = storage
     return image
   }
@@ -128,16 +138,27 @@ struct OldTransactions: ~Copyable, Sendable {
     filterView = IDFilterView(filter)
   }
 
-  /// Requests the memory of the filter that ``mayContain(_:at:)`` will read.
-  @inline(__always)
-  func prefetch(_ key: TransactionKey, at position: UInt64) {
-    if evictedIDs.mayContain(key) { filterView.prefetch(position) }
+  /// Notes the ids of the batch that begins at `first`. Those of about `eventCount` successive
+  /// events count as evicted together.
+  mutating func note(_ ids: EvictedIDs, from first: EventSequence, eventCount: Int) {
+    allIDs.formUnion(ids)
+    guard let last = keptIDs.last?.first, first.rawValue - last.rawValue < eventCount else {
+      return keptIDs.append((first, ids))
+    }
+    keptIDs[keptIDs.count - 1].ids.formUnion(ids)
   }
 
-  /// Whether a transaction with this key may have been removed from memory.
+  /// Requests the memory that ``filterContains(_:)`` will read.
   @inline(__always)
-  func mayContain(_ key: TransactionKey, at position: UInt64) -> Bool {
-    evictedIDs.mayContain(key) && filterView.contains(position)
+  func prefetch(_ position: UInt64) { filterView.prefetch(position) }
+
+  /// Whether an id at this position may be in a file.
+  @inline(__always)
+  func filterContains(_ position: UInt64) -> Bool { filterView.contains(position) }
+
+  /// Whether a transaction with this id may have been removed from memory.
+  func mayContain(_ id: TransactionID, at position: UInt64) -> Bool {
+    evictedIDs.mayContain(IDTime(id)) && filterView.contains(position)
   }
 
   /// The files as they are now. `onlyOldest`: a deliberate fault for the simulator.

@@ -74,6 +74,7 @@ package struct OperationFields: Hashable, Sendable {
   private mutating func read(
     _ scanner: inout JSONScanner, _ bytes: borrowing RawSpan
   ) throws(JSONError) {
+    members.reserveCapacity(8)
     while let key = try scanner.member(in: bytes) {
       let (name, offset) = (key.text(in: bytes), key.range.lowerBound - 1)
       guard self[name] == nil else { throw JSONError(.duplicateKey, at: offset) }
@@ -121,10 +122,19 @@ package struct OperationFields: Hashable, Sendable {
   }
 
   /// The value of a member; nil if it is absent.
-  subscript(name: String) -> Value? { members.first { $0.name == name }?.value }
+  subscript(name: String) -> Value? {
+    let count = name.utf8.count
+    return members.firstIndex { $0.name.utf8.count == count && $0.name == name }.map {
+      members[$0].value
+    }
+  }
 
   /// The value of a member; nil if it is absent or null.
-  func given(_ name: String) -> Value? { self[name] == .null ? nil : self[name] }
+  func given(_ name: String) -> Value? {
+    let value = self[name]
+    if case .null? = value { return nil }
+    return value
+  }
 
   /// Adds a field that the request has outside its body, in `place`. Throws if the body says
   /// something else.

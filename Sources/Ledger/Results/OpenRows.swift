@@ -149,11 +149,16 @@ struct RowChain {
   var places: some Sequence<RowPlace> {
     sequence(state: last) { next in
       guard next.start != 0 else { return nil }
-      defer {
-        next = buffer.loadUnaligned(fromByteOffset: next.start - RowPlace.size, as: RowPlace.self)
-      }
+      defer { next = place(before: next) }
       return next
     }
+  }
+
+  /// The row before any one in the buffer with the same key.
+  @inline(__always)
+  func place(before place: RowPlace) -> RowPlace {
+    guard place.start != 0 else { return place }
+    return buffer.loadUnaligned(fromByteOffset: place.start - RowPlace.size, as: RowPlace.self)
   }
 
   /// The head of a row, and a reader of its entries.

@@ -77,7 +77,20 @@ final class UnwrittenResults: @unchecked Sendable {
 
   func write(to file: any DerivedFile, of segment: SegmentFacts) throws(DerivedFileProblem) {
     var writer = ResultsWriter(file, of: segment)
-    for key in keys { writer.write(key: key.key, key.links, rows(key)) }
+    // Each row is far from the one before it. Those of the next keys are requested one by one.
+    var ahead = [RowPlace](repeating: OpenRows.Tail().place, count: 8)
+    for (place, key) in keys.enumerated() {
+      let rows = rows(key)
+      for lane in ahead.indices { ahead[lane] = rows.place(before: ahead[lane]) }
+      if place + ahead.count < keys.count {
+        ahead[place % ahead.count] = keys[place + ahead.count].lastRow
+      }
+      for row in ahead {
+        bytes.prefetch(row.start, byteOffset: -RowPlace.size)
+        bytes.prefetch(row.end)
+      }
+      writer.write(key: key.key, key.links, rows)
+    }
     try writer.finish(
       steps.joined().lazy.filter { $0.segment == segment.number }, outcomePages, stretches)
   }

@@ -86,7 +86,7 @@ extension LedgerState {
     }
     self.exponents = exponents
     old.evictedThrough = head.evictedThrough
-    old.evictedIDs = head.evictedIDs
+    (old.evictedIDs, old.allIDs) = (head.evictedIDs, head.evictedIDs)
     counts = head.counts
     lastSequence = head.lastSequence
     digest = head.digest

@@ -4,7 +4,7 @@ import Bytes
 /// be checked and read separately.
 package enum LedgerSnapshot {
   /// The format version in the first piece.
-  static let version: UInt8 = 13
+  static let version: UInt8 = 14
   /// Most bytes of one piece.
   package static let pieceByteCountMax = 1 << 20
   /// Size of a piece's header: kind, zeros, and number of items.
@@ -43,7 +43,7 @@ struct LedgerSnapshotHead {
   var evictedThrough: EventSequence
   var evictedIDs: EvictedIDs
 
-  static let byteCount = 8 + 8 + 8 + 32 + 5 * 8 + 4 * 8 + Currency.codeCount
+  static let byteCount = 8 + 8 + 8 + 32 + 5 * 8 + 3 * 8 + Currency.codeCount + EvictedIDs.byteCount
 }
 
 extension LedgerSnapshotHead {
@@ -55,7 +55,7 @@ extension LedgerSnapshotHead {
     accountCount = UInt64(ledger.accounts.count)
     transactionCount = UInt64(ledger.transactions.count)
     evictedThrough = ledger.old.evictedThrough
-    evictedIDs = ledger.old.evictedIDs
+    evictedIDs = ledger.old.allIDs
   }
 
   func encode(exponents: borrowing FlatStorage<UInt8>) -> [UInt8] {
@@ -69,11 +69,12 @@ extension LedgerSnapshotHead {
     digest.withBytes { writer.append(contentsOf: $0) }
     for count in [
       counts.events, counts.applied, counts.duplicates, counts.rejected, counts.noted,
-      accountCount, transactionCount, evictedThrough.rawValue, evictedIDs.highMax,
+      accountCount, transactionCount, evictedThrough.rawValue,
     ] {
       writer.integer(count)
     }
     exponents.withElements { writer.append(contentsOf: $0) }
+    evictedIDs.encode(into: &writer)
     assert(writer.count == Self.byteCount)
     return writer.bytes
   }
@@ -100,8 +101,6 @@ extension LedgerSnapshotHead {
     accountCount = try reader.integer(UInt64.self, in: piece)
     transactionCount = try reader.integer(UInt64.self, in: piece)
     evictedThrough = EventSequence(try reader.integer(UInt64.self, in: piece))
-    evictedIDs = EvictedIDs(highMax: try reader.integer(UInt64.self, in: piece))
-    try check(byteCount: byteCount)
     for code in 0..<Currency.codeCount {
       let mark = try reader.integer(UInt8.self, in: piece)
       guard mark <= UInt8(Currency.exponentMax + 1) else {
@@ -109,6 +108,8 @@ extension LedgerSnapshotHead {
       }
       exponents[code] = mark
     }
+    evictedIDs = try EvictedIDs(from: &reader, in: piece)
+    try check(byteCount: byteCount)
   }
 
   /// Rejects counts that the pieces' total size cannot hold, and counts that contradict each other.

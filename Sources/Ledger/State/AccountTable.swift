@@ -85,10 +85,15 @@ struct AccountTable: ~Copyable {
   @inline(__always)
   func prefetchPlace(_ hash: UInt32) { positions.prefetch(Int(hash & mask)) }
 
-  /// The account that a hash most likely means: the one in its first slot.
+  /// The account that a hash most likely means: the first one with that hash.
   @inline(__always)
   private func likely(_ hash: UInt32) -> Int? {
-    let position = positions[Int(hash & mask)]
+    var slot = hash & mask
+    var position = positions[Int(slot)]
+    while UInt32(truncatingIfNeeded: position >> 32) != hash, position != 0 {
+      slot = (slot &+ 1) & mask
+      position = positions[Int(slot)]
+    }
     return position == 0 ? nil : Int(truncatingIfNeeded: position & 0xffff_ffff) &- 1
   }
 

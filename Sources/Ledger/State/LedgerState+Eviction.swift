@@ -1,4 +1,5 @@
 import Bytes
+import HybridTime
 
 extension LedgerState {
   /// The ledger as it is now, to be written on another thread while this one goes on.
@@ -120,21 +121,47 @@ extension LedgerState {
   /// Removes about `countMax` of the oldest transactions from memory, none after event `last`. All
   /// entries of one event go together.
   private mutating func evict(_ countMax: Int, through last: EventSequence) {
-    var (left, ids) = (countMax, old.evictedIDs)
+    var left = countMax
     while true {
       let (oldest, end) = (transactions.recent.oldest, left > 0 ? last : old.evictedThrough)
       let evicted = oldest.prefix(max(left, 1)).prefix { $0.sequence <= end }
       guard let newest = evicted.last else { break }
-      for entry in evicted { ids.insert(entry.key) }
       old.evictedThrough = newest.sequence
       left -= evicted.count
       transactions.removeOldest(evicted.count)
     }
-    old.evictedIDs = ids
   }
 
   /// Fewest transactions in a new file of ids.
   private var minimumForFile: Int { reportFileCount ?? max(16, recentCount / 4) }
+
+  /// How far the time in an id may be ahead of its batch and still count as the present.
+  private static let aheadMillisecondsMax: Int64 = 1000
+  /// The ids in memory are noted in so many parts.
+  private static let keptPartCount = 16
+
+  /// Notes the times of the batch's ids, and fills ``suspects``.
+  @inline(never)
+  mutating func noteIDs(in records: borrowing RawSpan, at stamp: Stamp) {
+    let milliseconds = stamp.correctedNanoseconds / 1_000_000 + Self.aheadMillisecondsMax
+    let (present, evicted) = (UInt64(clamping: milliseconds) << 16, old.evictedIDs)
+    var ids = EvictedIDs()
+    suspects.removeAll()
+    suspects.grow(toHold: decoded.count + 1)
+    for (index, event) in decoded.elements.enumerated() where event.hasID {
+      let time: IDTime?
+      if !event.key.isText {
+        time = IDTime(compact: event.key.high)
+      } else if event.isEnveloped {
+        time = IDTime(operations[Int(event.amount)].id)
+      } else {
+        time = IDTime(text: records.extracting(event.id.range))
+      }
+      if let time { ids.insert(time, present: present) }
+      suspects.appendWithinCapacity(UInt32(truncatingIfNeeded: index), if: evicted.mayContain(time))
+    }
+    old.note(ids, from: lastSequence.next, eventCount: recentCount / Self.keptPartCount)
+  }
 
   /// Searches the files for all ids of the batch that may be old, before the ledger changes. If it
   /// must not read files (`readsFiles`), throws ``LedgerError/mustReadFiles`` instead.
@@ -143,21 +170,17 @@ extension LedgerState {
   ) throws(LedgerError) {
     pastAnswers.removeAll(keepingCapacity: true)
     guard old.evictedThrough > .zero, !canary.contains(.forgetsOldIDs) else { return }
-    let evicted = old.evictedIDs
-    guard decoded.elements.contains(where: { $0.hasID && evicted.mayContain($0.key) }) else {
-      return
-    }
     var files: OldTransactionFiles?
     var place: Int?
-    for index in 0..<decoded.count {
-      if index.isMultiple(of: Self.lookahead) {
+    for number in 0..<suspects.count {
+      if number.isMultiple(of: Self.lookahead) {
         // Several at a time, for the same reason as in `prefetchRound`.
-        for next in index..<min(index + Self.lookahead, decoded.count) {
-          old.prefetch(decoded[next].key, at: decoded[next].position)
+        for next in suspects.elements[number...].prefix(Self.lookahead) {
+          old.prefetch(decoded[Int(next)].position)
         }
       }
-      guard decoded[index].hasID, old.mayContain(decoded[index].key, at: decoded[index].position)
-      else { continue }
+      let index = Int(suspects[number])
+      guard old.filterContains(decoded[index].position) else { continue }
       let event = decoded[index]
       guard transactions.locate(event.key, at: event.position).entry.isEmpty else { continue }
       guard readsFiles, !forgets else { throw .mustReadFiles }

@@ -7,7 +7,7 @@ extension LedgerState {
     let key = TransactionKey(id)
     let position = transactions.position(key)
     let entry = transactions.locate(key, at: position).entry
-    guard entry.isEmpty, old.mayContain(key, at: position), let files = oldTransactions else {
+    guard entry.isEmpty, old.mayContain(id, at: position), let files = oldTransactions else {
       return .known(entry)
     }
     return .search(OldTransactionSearch(id: id, key: key, position: position, files: files))

@@ -53,6 +53,8 @@ extension LedgerState {
   /// dozen. Precondition: twice ``prefetchDistance`` events follow.
   @inline(__always)
   private mutating func prefetchAccounts(after event: UnsafePointer<DecodedEvent>) {
+    // Among so many requests, that for the id's round has often been dropped.
+    transactions.prefetch(event[Self.prefetchDistance].position)
     if let (sender, receiver) = event[Self.prefetchDistance].parties.numbers {
       accounts.prefetch(sender)
       accounts.prefetch(receiver)

@@ -85,6 +85,8 @@ package struct LedgerState: ~Copyable, Sendable {
   var decoded = FlatStorage<DecodedEvent>(capacity: 64)
   /// The account names of those payments among them that have no account numbers.
   var names = FlatStorage<PartyNames>(capacity: 64)
+  /// The indexes of those among them whose ids are not new by their time.
+  var suspects = FlatStorage<UInt32>(capacity: 64)
   /// The operations among them that have an envelope.
   var operations: [ClientOperation] = []
   /// Memory for the next operation's overlay.
@@ -185,6 +187,7 @@ package struct LedgerState: ~Copyable, Sendable {
       }
     }
     // If this fails, nothing has changed: the same batch can be applied later.
+    noteIDs(in: records, at: batch.stamp)
     try resolveOld(in: records, readsFiles: readsFiles)
     try resolveOriginals(readsFiles: readsFiles)
     try noteUse()

@@ -64,7 +64,9 @@ extension LedgerState {
         let position = transactions.position(key)
         let entry = transactions.locate(key, at: position).entry
         if entry.isEmpty {
-          guard old.evictedThrough > .zero, old.mayContain(key, at: position) else { continue }
+          guard old.evictedThrough > .zero, old.mayContain(reference.id, at: position) else {
+            continue
+          }
           searches.append(
             OriginalSearch(id: reference.id, place: .old(oldTransactions, stepArchive), past: past))
         } else if entry.code == .applied, reference.mayBePayment, !steps.has(entry.sequence) {

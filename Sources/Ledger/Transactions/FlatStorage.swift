@@ -1,3 +1,4 @@
+import Bytes
 import CCacheLine
 
 #if canImport(Glibc)
@@ -9,8 +10,8 @@ import CCacheLine
 /// A growable buffer of plain values with a single owner.
 ///
 /// Why not `Array`: it checks on every write whether its storage is shared, and it copies when it
-/// grows. This type grows by `realloc`, which for large blocks moves pages instead of bytes. Every
-/// access is bounds-checked.
+/// grows. A long buffer of this type is in ``LargePages``, and grows by moving these instead of
+/// bytes. Every access is bounds-checked.
 struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
   /// The first element begins a cache line, so that no element of that size lies in two.
   private static var lineByteCount: Int { 64 }
@@ -26,7 +27,7 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
   init(capacity: Int = 16) {
     self.capacity = max(capacity, 1)
     count = 0
-    (base, gap) = Self.allocate(nil, self.capacity)
+    (base, gap) = Self.allocate(self.capacity)
   }
 
   /// A buffer of `count` elements that all equal `value`.
@@ -36,18 +37,28 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
     self.count = count
   }
 
-  deinit { free(UnsafeMutableRawPointer(base) - gap) }
+  deinit { Self.release(base, gap, capacity) }
 
-  private static func allocate(
-    _ old: UnsafeMutableRawPointer?, _ capacity: Int
-  ) -> (base: UnsafeMutablePointer<Element>, gap: Int) {
-    let (byteCount, isTooLarge) = capacity.multipliedReportingOverflow(
-      by: MemoryLayout<Element>.stride)
-    guard !isTooLarge, let raw = realloc(old, byteCount + lineByteCount) else {
-      preconditionFailure("out of memory")
-    }
+  /// Number of large pages of a buffer; 0 if it is shorter than one, and in the heap.
+  private static func pageCount(_ capacity: Int) -> Int {
+    let byteCount = capacity * MemoryLayout<Element>.stride
+    return byteCount < LargePages.byteCount ? 0 : (byteCount - 1) / LargePages.byteCount + 1
+  }
+
+  private static func allocate(_ capacity: Int) -> (base: UnsafeMutablePointer<Element>, gap: Int) {
+    let pageCount = pageCount(capacity)
+    guard
+      let raw = pageCount > 0
+        ? LargePages.map(count: pageCount)
+        : malloc(capacity * MemoryLayout<Element>.stride + lineByteCount)
+    else { preconditionFailure("out of memory") }
     let gap = -Int(bitPattern: raw) & (lineByteCount - 1)
     return ((raw + gap).bindMemory(to: Element.self, capacity: capacity), gap)
+  }
+
+  private static func release(_ base: UnsafeMutableRawPointer, _ gap: Int, _ capacity: Int) {
+    let pageCount = pageCount(capacity)
+    if pageCount > 0 { LargePages.unmap(base, count: pageCount) } else { free(base - gap) }
   }
 
   @inline(__always)
@@ -100,12 +111,17 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
 
   @inline(never)
   private mutating func reallocate(_ newCapacity: Int) {
-    let oldGap = gap
+    let old = (base: base, gap: gap, capacity: capacity)
     capacity = newCapacity
-    (base, gap) = Self.allocate(UnsafeMutableRawPointer(base) - gap, capacity)
-    guard gap != oldGap else { return }
-    memmove(
-      base, UnsafeRawPointer(base) - gap + oldGap, count * MemoryLayout<Element>.stride)
+    (base, gap) = Self.allocate(capacity)
+    let sizes = [old.capacity, capacity].map { UInt(Self.pageCount($0) * LargePages.byteCount) }
+    if sizes[0] > 0 {
+      guard syncpay_move_pages(old.base, sizes[0], base, sizes[1]) == 0 else { return }
+      // A failed move may have removed the new mapping, whose place another thread may have now.
+      (base, gap) = Self.allocate(capacity)
+    }
+    base.update(from: old.base, count: count)
+    Self.release(old.base, old.gap, old.capacity)
   }
 
   /// Removes and returns the last element; nil if there is none.

@@ -117,7 +117,8 @@ public struct TransactionID: Hashable, Sendable {
   /// Crockford's base 32: no I, L, O, U.
   private static let digits = Array("0123456789ABCDEFGHJKMNPQRSTVWXYZ".utf8)
 
-  private static let values: [UInt8] = {
+  /// The value of each digit; 255 for other bytes.
+  static let values: [UInt8] = {
     var table = [UInt8](repeating: 255, count: 256)
     for (value, digit) in digits.enumerated() { table[Int(digit)] = UInt8(value) }
     return table

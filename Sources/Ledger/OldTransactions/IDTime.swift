@@ -1,0 +1,62 @@
+/// The time with which an id begins. It is a function of the id alone, so ids with different times
+/// are different, whether or not they are true.
+struct IDTime {
+  /// Milliseconds since 1970 in the top 48 bits.
+  let value: UInt64
+  let isText: Bool
+
+  /// The times that count in a text: from 2004 to 2109. Few random texts have one.
+  static var millisecondsPlausible: Range<UInt64> { 1 << 40..<1 << 42 }
+
+  /// Of the compact id with this upper half.
+  @inline(__always)
+  init(compact high: UInt64) { (value, isText) = (high, false) }
+
+  init?(_ id: TransactionID) {
+    switch id.form {
+    case .compact(let high, _): self.init(compact: high)
+    case .text(let text): self.init(text: text.span.bytes)
+    }
+  }
+
+  /// Of a text that ends with a UUID of version 7 (RFC 9562 §5.7), with or without hyphens, or with
+  /// a ULID; in either case of letters. Nil for other texts.
+  @inline(__always)
+  init?(text: borrowing RawSpan) {
+    let end = text.byteCount
+    func byte(_ offset: Int) -> UInt8 { text.unsafeLoad(fromByteOffset: offset, as: UInt8.self) }
+    func beginsWord(_ offset: Int) -> Bool {
+      guard offset > 0 else { return offset == 0 }
+      return (byte(offset - 1) | 0x20) &- 0x61 >= 26 && byte(offset - 1) &- 0x30 >= 10
+    }
+    let time: UInt64?
+    if end >= 36, byte(end - 23) == UInt8(ascii: "-") {
+      guard byte(end - 22) == UInt8(ascii: "7") else { return nil }
+      time = Self.number(end - 36..<end - 23, in: text, bitCount: 4)
+    } else if beginsWord(end - 26) {
+      time = Self.number(end - 26..<end - 16, in: text, bitCount: 5)
+    } else if beginsWord(end - 32), byte(end - 20) == UInt8(ascii: "7") {
+      time = Self.number(end - 32..<end - 20, in: text, bitCount: 4)
+    } else {
+      return nil
+    }
+    guard let time, Self.millisecondsPlausible.contains(time) else { return nil }
+    (value, isText) = (time << 16, true)
+  }
+
+  /// The value of hexadecimal digits (4 bits) or Crockford's (5 bits), without hyphens.
+  private static func number(
+    _ range: Range<Int>, in text: borrowing RawSpan, bitCount: UInt64
+  ) -> UInt64? {
+    let values = TransactionID.values
+    var number: UInt64 = 0
+    for offset in range {
+      let byte = text.unsafeLoad(fromByteOffset: offset, as: UInt8.self)
+      guard byte != UInt8(ascii: "-") else { continue }
+      let digit = UInt64(values[Int(byte >= 0x61 ? byte - 0x20 : byte)])
+      guard digit &>> bitCount == 0 else { return nil }
+      number = number &<< bitCount | digit
+    }
+    return number
+  }
+}

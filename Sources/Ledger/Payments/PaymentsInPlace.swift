@@ -1,0 +1,77 @@
+import Bytes
+
+/// The places of a payment's fields in a request, where they stand without escapes.
+package struct PaymentRanges {
+  /// Fields that are present. The amount is decimal text.
+  package var amount, sender, receiver, id: Range<Int>
+  /// Nil if absent.
+  package var currency, reference: Range<Int>?
+
+  /// A payment without a currency and a reference.
+  package init(amount: Range<Int>, sender: Range<Int>, receiver: Range<Int>, id: Range<Int>) {
+    (self.amount, self.sender, self.receiver, self.id) = (amount, sender, receiver, id)
+  }
+}
+
+/// Encodes the payments of a list from the request's bytes, without a copy of each field.
+package struct PaymentsInPlace {
+  /// The payments so far, in order.
+  package var submissions: [SubmittedRecords] = []
+  private let rules: PaymentRules
+  /// As in a record; empty without one.
+  private let principal: [UInt8]
+  private var payload = ByteWriter(capacity: 512)
+
+  /// No payments yet. `principal`: who sent them.
+  package init(rules: PaymentRules, principal: String?) {
+    var name = ByteWriter()
+    if let principal { ClusterMember.encode(principal, into: &name) }
+    (self.rules, self.principal) = (rules, name.bytes)
+  }
+
+  /// Adds the record that ``PaymentDraft`` would give, and returns its id. Adds nothing and returns
+  /// nil if a field is not valid as it stands: the draft then trims it, or says what is wrong.
+  package mutating func add(_ fields: PaymentRanges, in bytes: borrowing RawSpan) -> TransactionID?
+  {
+    var currency: Currency? = .usd
+    if let code = fields.currency {
+      currency =
+        (try? Currency(iso4217: bytes.extracting(code)))
+        ?? rules.currency(bytes.extracting(code).withUnsafeBytes { [UInt8]($0) })
+    }
+    guard let currency,
+      let amount = try? Amount.minorUnits(
+        of: bytes.extracting(fields.amount), currency: currency,
+        limit: rules.amountLimit(currency)),
+      NameText.isAccountName(fields.sender, in: bytes),
+      NameText.isAccountName(fields.receiver, in: bytes),
+      !bytes.hasEqual(fields.sender, fields.receiver),
+      let id = try? TransactionID(validating: bytes.extracting(fields.id))
+    else { return nil }
+    var flags = UInt8(truncatingIfNeeded: currency.exponent) << TransferView.exponentShift
+    if id.compactBits == nil { flags |= TransferView.flagTextID }
+    payload.bytes.removeAll(keepingCapacity: true)
+    payload.varint(UInt64(amount))
+    let letters = currency.letters
+    payload.integer(UInt16(letters.0) | UInt16(letters.1) << 8)
+    payload.integer(letters.2)
+    id.encode(into: &payload)
+    append(fields.sender, in: bytes)
+    append(fields.receiver, in: bytes)
+    if let reference = fields.reference {
+      guard !reference.isEmpty, NameText.isReference(reference, in: bytes) else { return nil }
+      flags |= TransferView.flagReference
+      append(reference, in: bytes)
+    }
+    if !principal.isEmpty { flags |= TransferView.flagPrincipal }
+    payload.append(contentsOf: principal)
+    let record = payload.bytes
+    submissions.append(flags: flags, record.span.bytes)
+    return id
+  }
+
+  private mutating func append(_ text: Range<Int>, in bytes: borrowing RawSpan) {
+    payload.varint(UInt64(text.count))
+    bytes.extracting(text).withUnsafeBytes { payload.append(contentsOf: $0) }
+  }
+}
