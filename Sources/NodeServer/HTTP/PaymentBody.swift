@@ -29,7 +29,7 @@ package enum PaymentBody {
     var reader = PaymentBodyReader(bytes)
     try reader.read(bytes)
     let ignored = try reader.adoptOthers(bytes)
-    return (reader.request, ignored)
+    return (reader.request(bytes), ignored)
   }
 
   /// The id of a payment that ``request(_:)`` refused, as the client wrote it; nil if it has none
@@ -72,10 +72,10 @@ extension JSONWriter {
 }
 
 /// Parser state for one body.
-private struct PaymentBodyReader {
+struct PaymentBodyReader {
   private var scanner: JSONScanner
-  /// The fields read so far.
-  private(set) var request = PaymentRequest()
+  /// The fields read so far: strings, and the amount may be a number.
+  private var amount, sender, receiver, currency, transactionID, reference: JSONValue?
   /// The field whose value is being read, for the error's `field`.
   private var field: PaymentField?
   /// Known fields that were read, one bit each.
@@ -101,13 +101,43 @@ private struct PaymentBodyReader {
       if let known = Self.field(key, in: bytes) {
         field = known
         try claim(known, key)
-        try set(known, to: try self.value(bytes), bytes)
+        try set(known, to: try self.value(bytes))
         field = nil
       } else {
         try skipOther(key, bytes)
       }
     }
     do { try scanner.finish(in: bytes) } catch { throw problem(error) }
+  }
+
+  /// The fields that were read.
+  func request(_ bytes: borrowing RawSpan) -> PaymentRequest {
+    func text(_ value: JSONValue?) -> [UInt8]? {
+      if case .number(let number) = value { return number.text(in: bytes) }
+      guard case .string(let string) = value else { return nil }
+      return string.utf8(in: bytes)
+    }
+    return PaymentRequest(
+      amount: text(amount), sender: text(sender), receiver: text(receiver),
+      currency: text(currency), transactionID: text(transactionID), reference: text(reference))
+  }
+
+  /// Their places; nil if the id or another needed field is absent, if one has escapes, or if there
+  /// are other keys.
+  var ranges: PaymentRanges? {
+    var isPlain = others.isEmpty
+    func range(_ value: JSONValue?) -> Range<Int>? {
+      if case .number(let number) = value { return number.range }
+      guard case .string(let string) = value else { return nil }
+      if string.hasEscapes { isPlain = false }
+      return string.range
+    }
+    guard let amount = range(amount), let sender = range(sender), let receiver = range(receiver),
+      let id = range(transactionID)
+    else { return nil }
+    var ranges = PaymentRanges(amount: amount, sender: sender, receiver: receiver, id: id)
+    (ranges.currency, ranges.reference) = (range(currency), range(reference))
+    return isPlain ? ranges : nil
   }
 
   /// Reads absent fields from keys in another spelling. Returns the keys that remain ignored.
@@ -123,7 +153,7 @@ private struct PaymentBodyReader {
       }
       field = known
       try claim(known, key)
-      try set(known, to: value, bytes)
+      try set(known, to: value)
     }
     return ignored
   }
@@ -133,19 +163,21 @@ private struct PaymentBodyReader {
     seen |= Self.bit(known)
   }
 
-  private mutating func set(
-    _ known: PaymentField, to value: JSONValue, _ bytes: borrowing RawSpan
-  ) throws(HTTPProblem) {
-    if known == .amount {
-      switch value {
-      case .number(let number): request.amount = number.text(in: bytes)
-      // Clients of the earlier system send the amount as a string. Its digits are equally exact.
-      case .string(let digits): request.amount = digits.utf8(in: bytes)
-      case .object, .array, .boolean, .null: throw HTTPProblem(.amountNotANumber)
-      }
-    } else {
-      guard case .string(let string) = value else { throw HTTPProblem(.notText(known)) }
-      set(known, to: string.utf8(in: bytes))
+  private mutating func set(_ known: PaymentField, to value: JSONValue) throws(HTTPProblem) {
+    switch value {
+    // Clients of the earlier system send the amount as a string. Its digits are equally exact.
+    case .string: break
+    case .number where known == .amount: break
+    case .number, .object, .array, .boolean, .null:
+      throw HTTPProblem(known == .amount ? .amountNotANumber : .notText(known))
+    }
+    switch known {
+    case .amount: amount = value
+    case .sender: sender = value
+    case .receiver: receiver = value
+    case .currency: currency = value
+    case .transactionID: transactionID = value
+    case .reference: reference = value
     }
   }
 
@@ -156,17 +188,6 @@ private struct PaymentBodyReader {
     let value = try value(bytes)
     others.append((key, value))
     do { try scanner.skipRest(of: value, in: bytes) } catch { throw problem(error) }
-  }
-
-  private mutating func set(_ known: PaymentField, to text: [UInt8]) {
-    switch known {
-    case .amount: break
-    case .sender: request.sender = text
-    case .receiver: request.receiver = text
-    case .currency: request.currency = text
-    case .transactionID: request.transactionID = text
-    case .reference: request.reference = text
-    }
   }
 
   private mutating func value(_ bytes: borrowing RawSpan) throws(HTTPProblem) -> JSONValue {

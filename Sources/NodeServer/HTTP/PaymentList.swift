@@ -14,7 +14,8 @@ struct PaymentList {
   }
 
   /// The valid payments, in order.
-  private(set) var submissions: [SubmittedRecords] = []
+  var submissions: [SubmittedRecords] { valid.submissions }
+  private var valid: PaymentsInPlace
   /// The id of each payment of the request; nil for those in ``refusals``.
   private(set) var ids: [TransactionID?] = []
   /// The other payments, by their position in the request.
@@ -33,6 +34,7 @@ struct PaymentList {
     from party: RequestParty, key: IdempotencyKey, rules: PaymentRules, countMax: Int,
     makeID: @escaping () -> TransactionID
   ) {
+    valid = PaymentsInPlace(rules: rules, principal: party.principal)
     self.party = party
     self.key = key
     self.rules = rules
@@ -50,7 +52,15 @@ struct PaymentList {
   private mutating func add(_ payment: borrowing RawSpan) {
     var id: [UInt8]?
     do throws(HTTPProblem) {
-      var (request, others) = try PaymentBody.request(payment)
+      var reader = PaymentBodyReader(payment)
+      try reader.read(payment)
+      if let ranges = reader.ranges, party.covers(payment.extracting(ranges.sender)),
+        let id = valid.add(ranges, in: payment)
+      {
+        return ids.append(id)
+      }
+      let others = try reader.adoptOthers(payment)
+      var request = reader.request(payment)
       if !others.isEmpty { ignored[ids.count] = others }
       if request.transactionID == nil {
         request.transactionID = try key.id(position: ids.count + 1)
@@ -59,7 +69,7 @@ struct PaymentList {
       var draft = try PaymentBody.draft(request, rules: rules, makeID: makeID)
       try party.require(draft.sender, field: "sender")
       draft.principal = party.principal
-      submissions.append(draft)
+      valid.submissions.append(draft)
       ids.append(draft.id)
     } catch {
       refusals[ids.count] = Refusal(

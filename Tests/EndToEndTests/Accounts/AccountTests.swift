@@ -142,6 +142,24 @@ extension EndToEnd {
       }
     }
 
+    @Test func `a long list is answered in its order, with its invalid elements`() async throws {
+      try await withCluster { cluster in
+        let numbers = 1...1500
+        let list = numbers.map {
+          payment("p\($0)", "a", "b", $0 % 7 == 0 ? "0" : "1", ",'type':'payment'")
+        }
+        let valid = numbers.filter { $0 % 7 != 0 }
+        for query in ["?dry_run=true", ""] {
+          let answers = try cluster.nodes[0].send(
+            "POST /v1/operations\(query)", "[\(list.joined(separator: ","))]"
+          ).json.array
+          #expect(answers.map { $0["transaction_id"].string } == numbers.map { "p\($0)" })
+          let balances = answers.compactMap { $0["entries"].array.last?["balance"].string }
+          #expect(balances == (1...valid.count).map { "\($0).00" })
+        }
+      }
+    }
+
     @Test func `a client gets only the operations and the entries that its rules allow`()
       async throws
     {

@@ -108,10 +108,11 @@ final class Authenticator: Sendable {
   private func principal(
     _ authorization: String, _ table: AccessTable, _ now: ClosedRange<Int64>
   ) async throws(HTTPProblem) -> String {
-    let parts = authorization.split(separator: " ")
-    let text = parts.count == 2 && parts[0].lowercased() == "bearer" ? String(parts[1]) : ""
+    let parts = Array(authorization.utf8).split(separator: UInt8(ascii: " "))
+    let isBearer = parts.count == 2 && parts[0].lazy.map { $0 | 0x20 }.elementsEqual("bearer".utf8)
+    let text = isBearer ? String(decoding: parts[1], as: UTF8.self) : ""
     // Keys have no dots, and tokens have two.
-    if let tokens, text.contains(".") {
+    if let tokens, text.utf8.contains(UInt8(ascii: ".")) {
       do throws(TokenRefusal) {
         let claims = try await tokens.claims(of: text)
         try claims.check(now)

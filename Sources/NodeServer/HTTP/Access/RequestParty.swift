@@ -90,7 +90,7 @@ struct RequestParty: Sendable {
 
   /// Whether the rules cover an account, given by its name's bytes.
   func covers(_ account: borrowing RawSpan) -> Bool {
-    prefixes == nil || covers(account.withUnsafeBytes { [UInt8]($0) })
+    account.withUnsafeBytes { name in prefixes?.contains { name.starts(with: $0) } ?? true }
   }
 
   /// Throws unless the rules cover an account. `field`: the part of the request that names it.

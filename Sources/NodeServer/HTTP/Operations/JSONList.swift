@@ -1,4 +1,5 @@
 import Bytes
+import Glibc
 import JSONText
 
 /// Finds the elements of a list in JSON: an array, or one value in each line.
@@ -51,21 +52,18 @@ package enum JSONList {
   }
 
   private static func lines(_ bytes: borrowing RawSpan, countMax: Int) -> [Range<Int>] {
-    var (start, lines) = (0, [Range<Int>]())
-    while start < bytes.byteCount, lines.count < countMax {
-      var end = start
-      var isEmpty = true
-      while end < bytes.byteCount {
-        let byte = bytes.unsafeLoad(fromByteOffset: end, as: UInt8.self)
-        if byte == UInt8(ascii: "\n") { break }
-        if byte != UInt8(ascii: " "), byte != UInt8(ascii: "\t"), byte != UInt8(ascii: "\r") {
-          isEmpty = false
+    bytes.withUnsafeBytes { bytes in
+      var (start, lines) = (0, [Range<Int>]())
+      while start < bytes.count, lines.count < countMax, let base = bytes.baseAddress {
+        let found = memchr(base + start, 0x0a, bytes.count - start)
+        let end = found.map { UnsafeRawPointer($0) - base } ?? bytes.count
+        // Space, tab and carriage return.
+        if bytes[start..<end].contains(where: { $0 != 0x20 && $0 != 0x09 && $0 != 0x0d }) {
+          lines.append(start..<end)
         }
-        end += 1
+        start = end + 1
       }
-      if !isEmpty { lines.append(start..<end) }
-      start = end + 1
+      return lines
     }
-    return lines
   }
 }

@@ -68,7 +68,7 @@ extension Endpoint {
         return isEmpty ? try parse(none.span.bytes) : try parse(body)
       }
     }
-    let settled = try await node.operate([operation], isDry: isDry)[0].get()
+    let settled = try await node.operate([operation], isDry: isDry)(0..<1)[0].get()
     var json = JSONWriter(capacity: 1536)
     json.beginObject()
     node.text.members(of: settled, for: request.party.with(.readBalances), into: &json)
@@ -93,23 +93,53 @@ extension Endpoint {
       try self.items(of: request, rules: rules, node)
     }
     guard !items.isEmpty else { throw .noPayments }
-    var results = try await node.operate(items.compactMap { try? $0.item.get() }, isDry: isDry)[...]
+    let results = try await node.operate(items.compactMap { try? $0.item.get() }, isDry: isDry)
     let reader = request.party.with(.readBalances)
-    var json = JSONWriter(capacity: 1280 * items.count)
-    if !isLines { json.beginArray() }
-    for (item, id) in items {
-      json.beginObject()
-      switch item.flatMap({ _ in results.removeFirst() }) {
-      case .success(let settled): node.text.members(of: settled, for: reader, into: &json)
-      case .failure(let problem): problem.writeItem(id: id, to: &json)
-      }
-      json.endObject()
-      if isLines { json.endLine() }
+    // For each element, the number of operations before it.
+    let starts = items.reduce(into: [0]) { starts, element in
+      let isValid = if case .success = element.item { true } else { false }
+      starts.append(starts[starts.count - 1] + (isValid ? 1 : 0))
     }
-    if !isLines { json.endArray() }
-    var answer = HTTPAnswer(200, json.bytes)
+    let parts = await inParts(items.count) { part in
+      var rest = await results(starts[part.lowerBound]..<starts[part.upperBound])[...]
+      var json = JSONWriter(capacity: 1536 * part.count)
+      if !isLines { json.prefix(part.lowerBound == 0 ? "[" : ",") }
+      for (item, id) in items[part] {
+        json.beginObject()
+        switch item.flatMap({ _ in rest.removeFirst() }) {
+        case .success(let settled): node.text.members(of: settled, for: reader, into: &json)
+        case .failure(let problem): problem.writeItem(id: id, to: &json)
+        }
+        json.endObject()
+        if isLines { json.endLine() }
+      }
+      if !isLines, part.upperBound == items.count { json.endArray() }
+      return json.bytes
+    }
+    var answer = HTTPAnswer(200, parts[0])
+    answer.body.reserveCapacity(parts.reduce(0) { $0 + $1.count })
+    for part in parts.dropFirst() { answer.body += part }
     answer.contentType = request.content.mediaType
     return answer
+  }
+
+  /// Elements of a list that are answered together: their data stay in the processor's cache.
+  private static let partElementCount = 512
+
+  /// The results of `make` for successive parts of a list. Two are made at a time.
+  private static func inParts(
+    _ count: Int, _ make: @escaping @Sendable (Range<Int>) async -> [UInt8]
+  ) async -> [[UInt8]] {
+    guard count > partElementCount else { return [await make(0..<count)] }
+    @Sendable func parts(of half: Range<Int>) async -> [[UInt8]] {
+      var made: [[UInt8]] = []
+      for start in stride(from: half.lowerBound, to: half.upperBound, by: partElementCount) {
+        made.append(await make(start..<min(start + partElementCount, half.upperBound)))
+      }
+      return made
+    }
+    async let second = parts(of: count / 2..<count)
+    return await parts(of: 0..<count / 2) + second
   }
 
   /// The elements of a list, each with its id if that can be read.
@@ -219,24 +249,32 @@ extension NodeResources {
   }
 
   /// Applies operations in order, or (`isDry`) finds what that would do. Throws if none was
-  /// recorded, all for the same reason.
+  /// recorded, all for the same reason. Returns a function that reads the results of a range of
+  /// them.
   fileprivate func operate(
     _ operations: [ClientOperation], isDry: Bool
-  ) async throws(HTTPProblem) -> [Result<SettledOperation, HTTPProblem>] {
-    let results = isDry ? try await rehearse(operations) : try await record(operations)
-    return zip(operations, results).map { request, result in result.map { $0.seen(by: request) } }
-  }
-
-  private func record(
-    _ operations: [ClientOperation]
-  ) async throws(HTTPProblem) -> [Result<SettledOperation, HTTPProblem>] {
+  ) async throws(HTTPProblem)
+    -> @Sendable (Range<Int>) async -> [Result<SettledOperation, HTTPProblem>]
+  {
+    @Sendable func seen(
+      _ part: Range<Int>, _ results: [Result<SettledOperation, HTTPProblem>]
+    ) -> [Result<SettledOperation, HTTPProblem>] {
+      zip(operations[part], results).map { request, result in result.map { $0.seen(by: request) } }
+    }
+    guard !isDry else {
+      let results = try await rehearse(operations)
+      return { seen($0, Array(results[$0])) }
+    }
     var submissions: [SubmittedRecords] = operations.count == 1 ? [operations[0].unstamped] : []
     if submissions.isEmpty { for operation in operations { submissions.append(operation) } }
-    let decided = zip(operations, try await submit(submissions)).map { decision($0, $1) }
-    do { return try await settled(decided) } catch {
-      // They are in the log, so the client must not take this for a refusal.
-      return zip(operations, decided).map { operation, decision in
-        decision.flatMap { _ in .failure(.operationInDoubt(operation.id)) }
+    let results = try await submit(submissions)
+    return { [self] part in
+      let decided = zip(operations[part], results[part]).map { decision($0, $1) }
+      do { return seen(part, try await settled(decided)) } catch {
+        // They are in the log, so the client must not take this for a refusal.
+        return zip(operations[part], decided).map { operation, decision in
+          decision.flatMap { _ in .failure(.operationInDoubt(operation.id)) }
+        }
       }
     }
   }
