@@ -8,13 +8,16 @@ import HostFiles
 struct SyncpayBench: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "syncpay-bench",
-    abstract:
-      "Measure payments over HTTP, alone, in batches and beside other work, failover, redundancy,"
-      + " restart, append, budget, replay, verify, lookup, merge.",
+    abstract: "Measure payments, reads, failover, restarts and audits.",
     discussion: """
       Every report states the machine, the commit, the build mode, the settings and the seed, \
       because figures mean nothing without them. Only release builds give valid figures; a debug \
       build runs only with --toy.
+
+      A real payment has a UUID as text, names like customers/8f14e45f/wallet and a reference. \
+      Accounts have floors, and one is in half of all payments. Clients use an API key and TLS. A \
+      compact one has an id of 16 bytes and short names. With --node, no key is used and no \
+      account is opened.
 
       Examples:
         syncpay-bench http --connections 1,64,1000
@@ -23,25 +26,22 @@ struct SyncpayBench: AsyncParsableCommand {
         syncpay-bench history
         syncpay-bench reads --accounts 100000
         syncpay-bench failover --configs configs/fast-failover
-        syncpay-bench redundancy --format markdown --plot data/redundancy.svg
+        syncpay-bench redundancy --format markdown
         syncpay-bench restart --events 10000000
-        syncpay-bench append --directory /var/lib/syncpay
         syncpay-bench budget
         syncpay-bench replay --events 2000000 --format json
         syncpay-bench verify --events 2000000
         syncpay-bench audit --events 100000000
         syncpay-bench lookup --directory /var/lib/syncpay
-        syncpay-bench tamper --samples 100
-        syncpay-bench all
       """,
     version: CommandLineTool.version(of: "syncpay-bench"),
     subcommands: [
       HTTPCommand.self, BatchesCommand.self, OperationsCommand.self, HistoryCommand.self,
       StatementsCommand.self, FeedCommand.self,
       ReadsCommand.self, FailoverCommand.self, RedundancyCommand.self, RestartCommand.self,
-      AppendCommand.self, BudgetCommand.self, ReplayCommand.self,
+      BudgetCommand.self, ReplayCommand.self,
       VerifyCommand.self, AuditCommand.self, LookupCommand.self,
-      TamperCommand.self, MergeCommand.self, AllCommand.self, ChartCommand.self,
+      MergeCommand.self,
     ])
 }
 

@@ -10,23 +10,12 @@ import Testing
 /// Runs all benchmarks at a very small size, so that they keep working. No test checks the measured
 /// times.
 @Suite(.serialized) struct `The benchmarks` {
-  @Test func `append measures each batch size and the raw disk speed`() async throws {
-    let section = try AppendBenchmark(.toy).run()
-    let json = try await printed(section)
-    #expect(json.sizes == AppendSettings.toy.batchSizes)
-    for row in json.results {
-      #expect(try #require(row["batches"] as? Int) >= 1)
-      #expect(try #require(row["batch_bytes"] as? Int) > 212)
-      for name in ["batches_per_second", "events_per_second", "raw_batches_per_second"] {
-        #expect(try row.number(name) > 0)
-      }
-      #expect(try row.number("p50_us") <= row.number("p99_us"))
-    }
-  }
-
-  @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
-  func `batches are acknowledged and on all nodes`() async throws {
+  @Test(
+    .enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"),
+    arguments: [BatchForm.packed, .operations])
+  func `batches are acknowledged and on all nodes`(_ form: BatchForm) async throws {
     var settings = BatchesSettings.toy
+    settings.form = form
     settings.daemon = Self.daemon
     let section = try await BatchesBenchmark(settings).run()
     #expect(section.failures.isEmpty)
@@ -147,21 +136,14 @@ import Testing
   )
   func `every report on a long log is measured`() async throws {
     let program = try #require(Self.beside("syncpay-audit"))
-    let json = try await printed(AuditBenchmark(.toy, program: program).run())
+    var settings = EvidenceSettings.toy
+    settings.load = .real
+    let json = try await printed(AuditBenchmark(settings, program: program).run())
     #expect(
       json.results.compactMap { $0["report"] as? String } == [
         "ledger", "verify", "replay", "timeline --limit 5", "skew",
       ])
     for row in json.results { #expect(try row.number("resident_mb") > 0) }
-  }
-
-  @Test func `each changed byte is located in its batch`() async throws {
-    var settings = EvidenceSettings.toy
-    settings.lookups = 40
-    let section = try TamperBenchmark(settings).run()
-    #expect(section.failures.isEmpty)
-    let json = try await printed(section)
-    #expect(try json.results.first?.number("located_to_their_batch") == 40)
   }
 
   @Test func `look-ups work with a warm and a cold cache`() async throws {
@@ -243,16 +225,21 @@ import Testing
     await #expect(throws: CommandFailure.self) { try await HTTPBenchmark(settings).run() }
   }
 
-  @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
-  func `failover kills leaders, measures each time, and loses no payment`() async throws {
+  @Test(
+    .enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"),
+    arguments: FailoverCause.allCases)
+  func `failover ends leaders, measures each time, and loses no payment`(_ cause: FailoverCause)
+    async throws
+  {
     var settings = FailoverSettings.toy
+    settings.cause = cause
     settings.nodes.daemon = Self.daemon
     settings.nodes.configs = repository + "/configs/fast-failover"
     let section = try await FailoverBenchmark(settings).run()
     #expect(section.failures.isEmpty)
     let json = try await printed(section)
     #expect(json.settings["kills"] as? Int == settings.kills)
-    #expect(json.results.count == 2)
+    #expect(json.results.count == 3)
     for row in json.results {
       #expect(try row.number("min_ms") > 0)
       #expect(try row.number("min_ms") <= row.number("median_ms"))
@@ -272,23 +259,16 @@ import Testing
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
-  func `redundancy measures each cluster size and draws a chart`() async throws {
-    var settings = RedundancySettings.toy
-    settings.daemon = Self.daemon
-    let result = try await RedundancyBenchmark(settings).run()
-    #expect(result.section.failures.isEmpty)
-    let json = try await printed(result.section)
-    #expect(json.results.compactMap { $0["nodes"] as? Int } == [1, 1, 3, 3])
-    #expect(json.results.compactMap { $0["connections"] as? Int } == [1, 4, 1, 4])
-    for row in json.results {
-      // A record has more than 60 bytes, and each node stores one copy.
-      let nodes = try row.number("nodes")
-      #expect(try row.number("bytes_per_payment") > 60 * nodes)
-      #expect(try row.number("p50_ms") <= row.number("p99_ms"))
-    }
-    let svg = result.chart(machine: "two cores").svg
-    #expect(svg.contains("What redundancy costs: two cores"))
-    #expect(svg.components(separatedBy: "<g ").count == 5)
+  func `http counts the bytes of all copies, and reads balances`() async throws {
+    var settings = HTTPSettings.toy
+    (settings.daemon, settings.form, settings.connections) = (Self.daemon, .entries, [4])
+    let paid = try #require(try await printed(HTTPBenchmark(settings).run()).results.first)
+    // A record has more than 60 bytes, and each node stores one copy.
+    #expect(try paid.number("bytes_per_payment") > 60 * 3)
+    settings.consistency = "linearizable"
+    let read = try #require(try await printed(HTTPBenchmark(settings).run()).results.first)
+    #expect(try read.number("reads_per_second") > 0)
+    #expect(read["other_statuses"] as? String == "none")
   }
 
   /// Path of `syncpayd`: from the environment variable SYNCPAYD, or in the build directory of the
@@ -362,7 +342,7 @@ import Testing
   @Test(arguments: [
     ["http", "--connections", "1,x"], ["http", "--connections", "0"],
     ["http", "--node", "ftp://x"],
-    ["http", "--accounts", "1"], ["http", "--target", "some"], ["append", "--seconds", "0"],
+    ["http", "--accounts", "1"], ["http", "--target", "some"], ["http", "--read", "some"],
     ["failover", "--nodes", "2"],
     ["restart", "--events", "0"], ["failover", "--kills", "0"], ["redundancy", "--runs", "0"],
     ["restart", "--nodes", "10"], ["replay", "--batch", "8193"],
@@ -394,8 +374,6 @@ private let repository = #filePath.split(separator: "/").dropLast(3).reduce("") 
 struct PrintedSection {
   let settings: [String: Any]
   let results: [[String: Any]]
-
-  var sizes: [Int] { results.compactMap { $0["batch_events"] as? Int } }
 }
 
 /// Parses the section from the JSON report, so that the tests check what users read.

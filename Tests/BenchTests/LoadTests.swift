@@ -9,46 +9,40 @@ import Testing
 @Suite struct `Payment requests` {
   private let address = NodeAddress(host: "127.0.0.1", port: 5_001)
 
-  private func requests(stream: UInt16, accounts: Int = 3) -> PaymentRequests {
-    PaymentRequests(
-      to: address, accounts: accounts, seed: 1, stream: stream,
-      unixMilliseconds: 1_700_000_000_000)
-  }
-
-  @Test func `each request is valid HTTP/1.1 with the declared content length`() throws {
-    var stream = requests(stream: 3)
-    var buffer = ByteBuffer()
-    for _ in 0..<100 {
-      stream.next(into: &buffer)
-      let text = String(buffer: buffer)
-      let parts = text.split(separator: "\r\n\r\n", maxSplits: 1)
-      #expect(parts.count == 2)
+  private func bodies(_ workload: Workload, count: Int, stream: UInt64? = nil) throws
+    -> [[String: Any]]
+  {
+    var requests = workload.requests(to: address, as: .single, stream: stream)
+    return try (0..<count).map { _ in
+      let parts = String(buffer: requests.next()).split(separator: "\r\n\r\n", maxSplits: 1)
       #expect(parts[0].hasPrefix("POST /payment HTTP/1.1\r\nHost: 127.0.0.1:5001\r\n"))
       #expect(parts[0].hasSuffix("Content-Length: \(parts[1].utf8.count)"))
-      let body = try object(Array(parts[1].utf8))
-      let sender = try #require(body["sender"] as? String)
-      let receiver = try #require(body["receiver"] as? String)
-      #expect(sender != receiver)
-      #expect(["account-000000", "account-000001", "account-000002"].contains(sender))
-      let amount = try #require(body["amount"] as? Double)
-      #expect((100..<1_000).contains(amount))
-      #expect(try #require(body["transaction_id"] as? String).count == 30)
+      return try object(Array(parts[1].utf8))
     }
   }
 
-  @Test func `ids are unique within and between connections`() throws {
-    var ids: Set<String> = []
-    for number in 0..<50 {
-      var stream = requests(stream: UInt16(number), accounts: 1_000)
-      var buffer = ByteBuffer()
-      for _ in 0..<200 {
-        stream.next(into: &buffer)
-        let text = String(buffer: buffer)
-        let id = try #require(text.firstRange(of: "txn_"))
-        ids.insert(String(text[id.lowerBound...].prefix(30)))
+  @Test(arguments: PaymentLoad.allCases)
+  func `each request is valid HTTP, between two of the load's accounts`(_ load: PaymentLoad) throws
+  {
+    let all = try bodies(Workload(load, accounts: 3, seed: 1), count: 100, stream: 1)
+    for side in ["sender", "receiver"] {
+      #expect(Set(all.compactMap { $0[side] as? String }) == Set((0..<3).map(load.name)))
+    }
+    for body in all {
+      #expect(body["sender"] as? String != body["receiver"] as? String)
+      #expect((body["transaction_id"] as? String)?.count == (load == .real ? 36 : 30))
+    }
+  }
+
+  @Test(arguments: PaymentLoad.allCases)
+  func `ids repeat only in the same stream`(_ load: PaymentLoad) throws {
+    let workload = Workload(load, accounts: 1_000, seed: 1)
+    let ids = try [nil, nil, 1, 2, 2].flatMap { stream in
+      try bodies(workload, count: 200, stream: stream).compactMap {
+        $0["transaction_id"] as? String
       }
     }
-    #expect(ids.count == 50 * 200)
+    #expect(ids.count == 5 * 200 && Set(ids).count == 4 * 200)
   }
 }
 

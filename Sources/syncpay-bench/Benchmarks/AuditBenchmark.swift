@@ -22,9 +22,11 @@ struct AuditBenchmark: Sendable {
 
   private let settings: EvidenceSettings
   private let program: String
+  private let reports: [String]
 
-  /// `program`: the path of `syncpay-audit`.
-  init(_ settings: EvidenceSettings, program: String) {
+  /// `program`: the path of `syncpay-audit`. `reports`: those to measure; none for all.
+  init(_ settings: EvidenceSettings, program: String, reports: [String] = []) {
+    self.reports = reports
     self.settings = settings
     self.program = program
   }
@@ -39,9 +41,9 @@ struct AuditBenchmark: Sendable {
         .count("events", settings.events), .count("accounts", settings.accounts),
         .count("batch_events", settings.batch), .count("segments", log.segments.count),
         .count("file_bytes", Int(log.fileByteCount)), .flag("random_ids", settings.hasRandomIDs),
-        .count("runs", settings.runs),
+        .text("load", settings.load.rawValue), .count("runs", settings.runs),
       ])
-    for limit in Self.limits {
+    for limit in Self.limits where reports.isEmpty || reports.contains(limit.command[0]) {
       let name = limit.command.joined(separator: " ")
       var times: [Double] = []
       var byteCount = 0
@@ -67,8 +69,8 @@ struct AuditBenchmark: Sendable {
       ])
     }
     section.notes.append(
-      "Medians, and the most resident memory of a run. The limits of time grow with the log, those "
-        + "of memory do not.")
+      "Medians, and the most resident memory of a run. The limits are for a compact load. Those "
+        + "of time grow with the log, those of memory do not.")
     return section
   }
 }

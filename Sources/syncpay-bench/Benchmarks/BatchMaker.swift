@@ -15,8 +15,8 @@ struct BatchMaker: ~Copyable {
   private var sequence = EventSequence(1)
   private var hash = Digest256.zero
 
-  init(accounts: Int, seed: UInt64, hasRandomIDs: Bool = false) {
-    payments = PaymentMaker(accounts: accounts, seed: seed, hasRandomIDs: hasRandomIDs)
+  init(_ load: PaymentLoad = .compact, accounts: Int, seed: UInt64, hasRandomIDs: Bool = false) {
+    payments = PaymentMaker(load, accounts: accounts, seed: seed, hasRandomIDs: hasRandomIDs)
   }
 
   /// Generates the next payments, to be passed to ``close(_:startsSegment:)``.

@@ -1,7 +1,5 @@
 import CommandKit
-import Glibc
 import Histogram
-import Ledger
 import NIOCore
 import NIOPosix
 import PlainText
@@ -16,7 +14,8 @@ struct BatchesSettings: Sendable {
   var load = PaymentLoad.real
   /// Connections that make single payments at the same time.
   var singles = 0
-  var accounts = 10_000
+  /// Nil: as usual for the load.
+  var accounts: Int?
   /// Whether every account has a floor, which no payment reaches.
   var hasFloors = false
   var warmupSeconds = 1.0
@@ -46,12 +45,12 @@ struct BatchesSettings: Sendable {
 /// Measures payments per second if clients send thousands of them together.
 struct BatchesBenchmark: Sendable {
   private let settings: BatchesSettings
-  /// The API key of the clients of a real load.
-  private let key: APIKeyText?
+  private let workload: Workload
 
   init(_ settings: BatchesSettings) {
-    var random = SystemRandomNumberGenerator()
-    (self.settings, key) = (settings, settings.load == .real ? APIKeyText(using: &random) : nil)
+    var workload = Workload(settings.load, accounts: settings.accounts, seed: settings.seed)
+    workload.hasFloors = workload.hasFloors || settings.hasFloors
+    (self.settings, self.workload) = (settings, workload)
   }
 
   /// What the clients of one run saw.
@@ -64,9 +63,10 @@ struct BatchesBenchmark: Sendable {
   func run() async throws -> BenchSection {
     try await withEventLoops(1) { group in
       try await LoopbackNodes.running(
-        LoopbackNodes.Plan(
-          count: settings.replicas, daemon: settings.daemon, hasTLS: settings.hasTLS,
-          checksKeys: key != nil, overrides: settings.overrides),
+        workload.completing(
+          LoopbackNodes.Plan(
+            count: settings.replicas, daemon: settings.daemon, hasTLS: settings.hasTLS,
+            overrides: settings.overrides)),
         on: group
       ) { try await measure($0, on: group) }
     }
@@ -79,23 +79,14 @@ struct BatchesBenchmark: Sendable {
       name: "batches",
       settings: [
         .count("replicas", settings.replicas), .count("batch_events", settings.batchEvents),
-        .text("form", settings.form.rawValue), .text("load", settings.load.rawValue),
-        .count("singles", settings.singles),
-        .count("accounts", settings.accounts), .flag("floors", settings.hasFloors),
-        .flag("tls", settings.hasTLS),
+        .text("form", settings.form.rawValue), .count("singles", settings.singles),
+        .flag("tls", settings.hasTLS || settings.load == .real),
         .count("runs", settings.runs), .real("run_seconds", settings.runSeconds, decimals: 2),
-      ])
+      ] + workload.fields)
     let before = try await NodeState.ask(nodes.addresses, on: group)
     let leaders = zip(nodes.addresses, before).filter(\.1.isLeader).map(\.0)
     let targets = leaders + nodes.addresses.filter { !leaders.contains($0) }
-    if let key { try await nodes.admit(key, rule: "pay=customers/") }
-    if settings.hasFloors { try await openAccounts(at: targets[0], on: group) }
-    // After such a read, a node knows the key.
-    for target in targets {
-      let connection = try await RequestConnection.open(target, on: group.next())
-      defer { connection.close() }
-      _ = try await connection.send("GET /v1/currencies?consistency=linearizable")
-    }
+    try await workload.prepare(nodes, on: group)
     var total = 0
     let (rowCount, runs) = settings.listsRuns ? (settings.runs, 1) : (1, settings.runs)
     for clients in settings.clients {
@@ -134,23 +125,6 @@ struct BatchesBenchmark: Sendable {
     return section
   }
 
-  private func openAccounts(at node: NodeAddress, on group: MultiThreadedEventLoopGroup)
-    async throws
-  {
-    let connection = try await RequestConnection.open(node, on: group.next())
-    defer { connection.close() }
-    for first in stride(from: 0, to: settings.accounts, by: 4096) {
-      let list = (first..<min(first + 4096, settings.accounts)).map {
-        #"{"type":"open_account","account":"\#(settings.load.name($0))","floor":-1e12}"#
-      }
-      let answer = try await connection.send(
-        "POST /v1/operations", "[\(list.joined(separator: ","))]")
-      guard !answer.contains(#""error""#) else {
-        throw CommandFailure(.refused, "an account could not be opened.")
-      }
-    }
-  }
-
   private func measure(
     _ nodes: LoopbackNodes, _ targets: [NodeAddress], _ clients: Int, runs: Int,
     on group: MultiThreadedEventLoopGroup
@@ -158,7 +132,7 @@ struct BatchesBenchmark: Sendable {
     var tallies: [Tally] = []
     let start = (ContinuousClock.now, ProcessorTime.own, nodeTime(nodes))
     let memory = nodes.residentByteCount
-    async let singles = paySingles(targets, clients, runs: runs, on: group)
+    async let singles = paySingles(targets, runs: runs, on: group)
     for run in 0..<runs {
       Terminal.progress("batches: \(clients) clients, run \(run + 1) of \(runs) …")
       tallies.append(try await load(targets, clients, seconds: settings.runSeconds, on: group))
@@ -200,15 +174,13 @@ struct BatchesBenchmark: Sendable {
 
   /// Makes single payments while the batches are sent; nil if there are none.
   private func paySingles(
-    _ targets: [NodeAddress], _ clients: Int, runs: Int, on group: MultiThreadedEventLoopGroup
+    _ targets: [NodeAddress], runs: Int, on group: MultiThreadedEventLoopGroup
   ) async throws -> LoadResult? {
     guard settings.singles > 0 else { return nil }
     return try await LoadGenerator(
       group: group, warmupSeconds: 0, runSeconds: settings.runSeconds, runs: runs, pids: []
     ).run(
-      LoadPlan(
-        targets: targets, connections: settings.singles, accounts: settings.accounts,
-        seed: settings.seed, unixMilliseconds: UInt64(time(nil)) * 1000 + UInt64(clients)))
+      LoadPlan(targets: targets, connections: settings.singles, workload: workload))
   }
 
   private func nodeTime(_ nodes: LoopbackNodes) -> Double {
@@ -225,7 +197,7 @@ struct BatchesBenchmark: Sendable {
     var tally = try await withThrowingTaskGroup(of: Tally.self) { tasks in
       for client in 0..<clients {
         tasks.addTask {
-          try await pay(targets[client % targets.count], client, until: deadline, on: group)
+          try await pay(targets[client % targets.count], until: deadline, on: group)
         }
       }
       var sum = Tally()
@@ -240,14 +212,11 @@ struct BatchesBenchmark: Sendable {
   }
 
   private func pay(
-    _ target: NodeAddress, _ client: Int, until deadline: ContinuousClock.Instant,
+    _ target: NodeAddress, until deadline: ContinuousClock.Instant,
     on group: MultiThreadedEventLoopGroup
   ) async throws -> Tally {
     var tally = Tally()
-    var batches = BatchRequests(
-      to: target, as: settings.form, load: settings.load, key: key?.text,
-      count: settings.batchEvents, accounts: settings.accounts,
-      seed: settings.seed, stream: UInt64.random(in: 0...UInt64.max))
+    var batches = workload.requests(to: target, as: settings.form, count: settings.batchEvents)
     let connection = try await RequestConnection.open(target, on: group.next())
     defer { connection.close() }
     while ContinuousClock.now < deadline {

@@ -127,8 +127,7 @@ struct BesideBenchmark: Sendable {
     guard let leader = zip(nodes.addresses, before).first(where: \.1.isLeader)?.0 else {
       throw CommandFailure(.refused, "The cluster has no leader.")
     }
-    let bench = Bench(
-      leader: leader, pids: nodes.pids, group: group, start: UInt64(time(nil)) * 1000)
+    let bench = Bench(leader: leader, pids: nodes.pids, group: group)
     // The payments that are sent again must be old, so they come first.
     if settings.works.contains(.repeats) { _ = try await repeats(bench, seconds: 3) }
     try await fill(bench)
@@ -151,8 +150,6 @@ struct BesideBenchmark: Sendable {
     let leader: NodeAddress
     let pids: [pid_t]
     let group: MultiThreadedEventLoopGroup
-    /// Unix time in milliseconds. Distinguishes the ids of this run's loads.
-    let start: UInt64
 
     var nodeSeconds: Double { pids.reduce(0) { $0 + ProcessorTime.seconds(of: $1) } }
   }
@@ -188,9 +185,9 @@ struct BesideBenchmark: Sendable {
     var alone: [Double] = []
     var beside: [Double] = []
     var workRates: [Double] = []
-    for pair in 0..<settings.pairs {
-      alone.append(try await pay(bench, run: 2 * pair, work))
-      async let payments = pay(bench, run: 2 * pair + 1, work)
+    for _ in 0..<settings.pairs {
+      alone.append(try await pay(bench))
+      async let payments = pay(bench)
       async let others = perform(work, bench, perSecond: rate)
       beside.append(try await payments)
       workRates.append(try await others)
@@ -222,10 +219,9 @@ struct BesideBenchmark: Sendable {
   }
 
   /// Makes new payments, and returns their p99 in milliseconds.
-  private func pay(_ bench: Bench, run: Int, _ work: OtherWork) async throws -> Double {
+  private func pay(_ bench: Bench) async throws -> Double {
     let result = try await load(
-      bench, connections: settings.connections, seconds: settings.runSeconds,
-      unixMilliseconds: bench.start + UInt64(1000 * (1 + work.clientCount) + run))
+      bench, connections: settings.connections, seconds: settings.runSeconds)
     return Double(result.latencies[0].valueAtPercentile(99)) / 1e6
   }
 
@@ -233,7 +229,7 @@ struct BesideBenchmark: Sendable {
   private func repeats(_ bench: Bench, seconds: Double) async throws -> Double {
     try await load(
       bench, connections: OtherWork.repeats.clientCount, seconds: seconds,
-      unixMilliseconds: bench.start
+      firstStream: 1 << 32
     ).rates[0]
   }
 
@@ -260,14 +256,15 @@ struct BesideBenchmark: Sendable {
   }
 
   private func load(
-    _ bench: Bench, connections: Int, seconds: Double, unixMilliseconds: UInt64
+    _ bench: Bench, connections: Int, seconds: Double, firstStream: UInt64? = nil
   ) async throws -> LoadResult {
     try await LoadGenerator(
       group: bench.group, warmupSeconds: 0, runSeconds: seconds, runs: 1, pids: []
     ).run(
       LoadPlan(
-        targets: [bench.leader], connections: connections, accounts: settings.accounts,
-        seed: settings.seed, unixMilliseconds: unixMilliseconds))
+        targets: [bench.leader], connections: connections,
+        workload: Workload(.compact, accounts: settings.accounts, seed: settings.seed),
+        firstStream: firstStream))
   }
 
   /// Requests per second that take ``readShare`` of the machine's processor time.

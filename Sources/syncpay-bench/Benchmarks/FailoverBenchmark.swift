@@ -1,17 +1,27 @@
 import Bytes
 import CommandKit
-import Glibc
 import NIOCore
 import NIOPosix
 import PlainText
+
+/// How a leader is lost.
+enum FailoverCause: String, CaseIterable, Sendable {
+  /// SIGKILL: its connections close.
+  case killed
+  /// SIGSTOP: it is silent, but its connections stay open.
+  case paused
+  /// SIGTERM: it hands over first.
+  case stopped
+}
 
 /// Settings of the failover benchmark.
 struct FailoverSettings: Sendable {
   var nodes = LoopbackNodes.Plan()
   /// Number of times a leader is killed.
   var kills = 20
-  /// Whether a leader is stopped with SIGSTOP instead: it is silent, but its connections stay open.
-  var isPaused = false
+  var cause = FailoverCause.killed
+  /// Payments that are made in batches while the node is away.
+  var missed = 0
   /// Number of clients that pay continuously.
   var clients = 6
   var seed: UInt64 = 1
@@ -20,6 +30,7 @@ struct FailoverSettings: Sendable {
     var settings = FailoverSettings()
     settings.kills = 2
     settings.clients = 3
+    settings.missed = 100
     return settings
   }
 }
@@ -32,8 +43,11 @@ struct FailoverBenchmark: Sendable {
   private static let restMilliseconds = 200...400
 
   private let settings: FailoverSettings
+  private let workload: Workload
 
-  init(_ settings: FailoverSettings) { self.settings = settings }
+  init(_ settings: FailoverSettings) {
+    (self.settings, workload) = (settings, Workload(.compact, accounts: nil, seed: settings.seed))
+  }
 
   func run() async throws -> BenchSection { try await withEventLoops { try await run(on: $0) } }
 
@@ -42,29 +56,27 @@ struct FailoverBenchmark: Sendable {
     defer { nodes.stop() }
     try await nodes.waitUntilReady(on: group)
     let load = SteadyLoad()
-    let start = UInt64(time(nil)) * 1_000
     return try await withThrowingTaskGroup(of: Void.self) { tasks in
       for number in 0..<settings.clients {
         tasks.addTask {
           try await pay(
-            client(of: nodes, number, from: start, on: group), number: number, into: load)
+            client(of: nodes, number, on: group), number: number, into: load)
         }
       }
       defer { load.stop() }
-      let kills = try await killLeaders(of: nodes, load, from: start, on: group)
+      let kills = try await killLeaders(of: nodes, load, on: group)
       load.stop()
       try await tasks.waitForAll()
       let states = try await NodeState.settled(nodes.addresses, on: group)
-      return section(kills, acknowledged: load.count, states)
+      return section(kills, load, states)
     }
   }
 
   private func client(
-    of nodes: LoopbackNodes, _ stream: Int, from start: UInt64, on group: any EventLoopGroup
+    of nodes: LoopbackNodes, _ number: Int, on group: any EventLoopGroup
   ) -> RetryingClient {
     RetryingClient(
-      of: nodes.addresses, position: stream % nodes.addresses.count, stream: UInt16(stream),
-      seed: settings.seed, unixMilliseconds: start, on: group.next())
+      of: nodes.addresses, position: number % nodes.addresses.count, workload, on: group.next())
   }
 
   private func pay(
@@ -73,6 +85,7 @@ struct FailoverBenchmark: Sendable {
     while !load.isOver {
       try await client.pay()
       load.acknowledged(by: number, at: .now)
+      load.note(client)
       try await Task.sleep(for: .milliseconds(Self.pauseMilliseconds))
     }
     client.close()
@@ -80,8 +93,7 @@ struct FailoverBenchmark: Sendable {
 
   /// Repeats: kill the leader, measure, restart the node, wait until it has caught up.
   private func killLeaders(
-    of nodes: LoopbackNodes, _ load: SteadyLoad, from start: UInt64,
-    on group: MultiThreadedEventLoopGroup
+    of nodes: LoopbackNodes, _ load: SteadyLoad, on group: MultiThreadedEventLoopGroup
   ) async throws -> [FailoverTimes] {
     var random = SeededGenerator(seed: settings.seed)
     var times: [FailoverTimes] = []
@@ -96,34 +108,55 @@ struct FailoverBenchmark: Sendable {
       }
       _ = load.takePauseMax(at: .now)
       let killed = ContinuousClock.now
-      if settings.isPaused { nodes.pause(leader) } else { await nodes.kill(leader) }
-      let next = try await firstPayment(
-        nodes, without: leader, stream: settings.clients + number * nodes.addresses.count, load,
-        from: start, on: group)
-      await nodes.kill(leader)
+      switch settings.cause {
+      case .killed: await nodes.kill(leader)
+      case .paused: nodes.pause(leader)
+      case .stopped: nodes.terminate(leader)
+      }
+      let next = try await firstPayment(nodes, without: leader, load, on: group)
+      if settings.cause == .stopped {
+        try await nodes.end(leader)
+      } else {
+        await nodes.kill(leader)
+      }
+      try await payMissed(at: nodes.addresses[leader == 0 ? 1 : 0], load, on: group)
+      let started = ContinuousClock.now
       try await nodes.start(leader)
       try await nodes.waitUntilCaughtUp(leader, on: group)
       times.append(
-        FailoverTimes(nextPayment: next - killed, clientPauseMax: load.takePauseMax(at: .now)))
+        FailoverTimes(
+          nextPayment: next - killed, clientPauseMax: load.takePauseMax(at: .now),
+          rejoin: .now - started))
     }
     return times
+  }
+
+  private func payMissed(
+    at node: NodeAddress, _ load: SteadyLoad, on group: any EventLoopGroup
+  ) async throws {
+    guard settings.missed > 0 else { return }
+    let connection = try await RequestConnection.open(node, on: group.next())
+    defer { connection.close() }
+    var requests = workload.requests(to: node, as: .packed, count: min(settings.missed, 5000))
+    for _ in stride(from: 0, to: settings.missed, by: requests.count) {
+      try await requests.pay(over: connection)
+      load.acknowledged(count: requests.count)
+    }
   }
 
   /// Sends one new payment to each remaining node after the leader was killed. Returns the time of
   /// the first acknowledgement.
   private func firstPayment(
-    _ nodes: LoopbackNodes, without leader: Int, stream: Int, _ load: SteadyLoad,
-    from start: UInt64, on group: MultiThreadedEventLoopGroup
+    _ nodes: LoopbackNodes, without leader: Int, _ load: SteadyLoad,
+    on group: MultiThreadedEventLoopGroup
   ) async throws -> ContinuousClock.Instant {
     try await withThrowingTaskGroup(of: ContinuousClock.Instant.self) { tasks in
       for position in nodes.addresses.indices where position != leader {
         tasks.addTask {
-          var client = RetryingClient(
-            of: nodes.addresses, position: position, stream: UInt16(stream + position),
-            seed: settings.seed, unixMilliseconds: start, on: group.next())
+          var client = client(of: nodes, position, on: group)
           try await client.pay()
           client.close()
-          load.acknowledgedOnce()
+          load.acknowledged(count: 1)
           return .now
         }
       }
@@ -137,24 +170,29 @@ struct FailoverBenchmark: Sendable {
   }
 
   private func section(
-    _ times: [FailoverTimes], acknowledged: Int, _ states: [NodeState]
+    _ times: [FailoverTimes], _ load: SteadyLoad, _ states: [NodeState]
   ) -> BenchSection {
+    let acknowledged = load.count
     var section = BenchSection(
       name: "failover",
       settings: [
         .count("nodes", settings.nodes.count), .count("kills", times.count),
-        .flag("paused", settings.isPaused), .count("clients", settings.clients),
+        .text("cause", settings.cause.rawValue), .count("missed", settings.missed),
+        .count("clients", settings.clients),
         .text("configs", settings.nodes.configs ?? "defaults"),
         .text("overrides", settings.nodes.overrides.joined(separator: " ")),
       ])
     section.results = [
       row("to the next payment", times.map(\.nextPayment)),
       row("longest wait of a client", times.map(\.clientPauseMax)),
+      row("to rejoin", times.map(\.rejoin)),
     ]
     section.notes = [
       "First row: from the loss of the leader until a payment sent after it was acknowledged. "
         + "Second row: the longest time that any client of the load, including those of the killed "
-        + "node, had no acknowledgement.",
+        + "node, had no acknowledgement. Third row: from the start of the lost node until it had "
+        + "applied what the other nodes had by then.",
+      "The slowest payment: \(load.slowest).",
       "Each time to the next payment, ms: "
         + times.map { "\(scaled($0.nextPayment.seconds * 1e3, decimals: 0))" }
         .joined(separator: " "),
@@ -183,4 +221,6 @@ struct FailoverTimes: Sendable {
   var nextPayment: Duration
   /// Longest time without an acknowledgement for any client, until the node was back.
   var clientPauseMax: Duration
+  /// From the start of the lost node until it had caught up.
+  var rejoin: Duration
 }

@@ -1,5 +1,4 @@
 import CommandKit
-import Glibc
 import Histogram
 import NIOCore
 import NIOPosix
@@ -79,9 +78,9 @@ struct FeedBenchmark: Sendable {
     let delays = try await delays(at: node, on: group).sorted()
     add("delay of an event, median ms", delays[delays.count / 2])
     add("delay of an event, p99 ms", delays[delays.count * 99 / 100])
-    for round in 0..<settings.rounds {
-      let alone = try await pay(at: node, run: 2 * round, on: group)
-      let beside = try await payBesideReaders(at: node, run: 2 * round + 1, on: group)
+    for _ in 0..<settings.rounds {
+      let alone = try await pay(at: node, on: group)
+      let beside = try await payBesideReaders(at: node, on: group)
       add("payments alone, p99 ms", alone)
       add("beside readers, p99 ms", beside.p99)
       add("ratio of p99", beside.p99 / alone)
@@ -157,20 +156,19 @@ struct FeedBenchmark: Sendable {
 
   /// Makes payments, and returns their p99 in milliseconds.
   private func pay(
-    at node: NodeAddress, run: Int, on group: MultiThreadedEventLoopGroup
+    at node: NodeAddress, on group: MultiThreadedEventLoopGroup
   ) async throws -> Double {
     let result = try await LoadGenerator(
       group: group, warmupSeconds: 0, runSeconds: settings.runSeconds, runs: 1, pids: []
     ).run(
       LoadPlan(
-        targets: [node], connections: settings.connections, accounts: settings.accounts,
-        seed: settings.seed, unixMilliseconds: UInt64(time(nil)) * 1000 + UInt64(run)))
+        targets: [node], connections: settings.connections,
+        workload: Workload(.compact, accounts: settings.accounts, seed: settings.seed)))
     return Double(result.latencies[0].valueAtPercentile(99)) / 1e6
   }
 
   private func payBesideReaders(
-    at node: NodeAddress, run: Int,
-    on group: MultiThreadedEventLoopGroup
+    at node: NodeAddress, on group: MultiThreadedEventLoopGroup
   ) async throws -> (p99: Double, rate: Double) {
     var subscribers: [Subscriber] = []
     defer { for subscriber in subscribers { subscriber.channel.close(promise: nil) } }
@@ -178,7 +176,7 @@ struct FeedBenchmark: Sendable {
       subscribers.append(try await .open(node, query: "after=end&prefix=idle\(number)", on: group))
     }
     async let rate = catchUp(at: node, on: group, within: settings.runSeconds)
-    let figures = (try await pay(at: node, run: run, on: group), try await rate)
+    let figures = (try await pay(at: node, on: group), try await rate)
     guard subscribers.allSatisfy(\.channel.isActive) else { throw Subscriber.failure }
     return figures
   }

@@ -1,5 +1,4 @@
 import CommandKit
-import Glibc
 import Histogram
 import NIOCore
 import NIOPosix
@@ -19,7 +18,12 @@ struct HTTPSettings: Sendable {
   var overrides: [String] = []
   var hasTLS = false
   var target = LoadTarget.all
-  var accounts = 1_000
+  var load = PaymentLoad.real
+  var form = BatchForm.single
+  /// See ``LoadPlan/consistency``.
+  var consistency: String?
+  /// Nil: as usual for the load.
+  var accounts: Int?
   var warmupSeconds = 2.0
   var runSeconds = 5.0
   var runs = 3
@@ -40,8 +44,15 @@ struct HTTPSettings: Sendable {
 /// Measures payments per second and latency over HTTP.
 struct HTTPBenchmark: Sendable {
   private let settings: HTTPSettings
+  private let workload: Workload
 
-  init(_ settings: HTTPSettings) { self.settings = settings }
+  init(_ settings: HTTPSettings) {
+    var workload = Workload(settings.load, accounts: settings.accounts, seed: settings.seed)
+    // Only a cluster of its own is prepared. A balance can be read once its account is open.
+    workload.hasFloors = workload.hasFloors || settings.consistency != nil
+    if !settings.addresses.isEmpty { (workload.key, workload.hasFloors) = (nil, false) }
+    (self.settings, self.workload) = (settings, workload)
+  }
 
   func run() async throws -> BenchSection {
     try await withEventLoops(settings.threads) { try await run(on: $0) }
@@ -49,43 +60,53 @@ struct HTTPBenchmark: Sendable {
 
   private func run(on group: MultiThreadedEventLoopGroup) async throws -> BenchSection {
     guard settings.addresses.isEmpty else {
-      return try await measure(settings.addresses, pids: [], on: group)
+      return try await measure(settings.addresses, own: nil, on: group)
     }
-    return try await LoopbackNodes.running(
-      LoopbackNodes.Plan(
-        count: settings.nodeCount, daemon: settings.daemon, hasTLS: settings.hasTLS,
-        overrides: settings.overrides), on: group
-    ) { try await measure($0.addresses, pids: $0.pids, on: group) }
+    let plan = LoopbackNodes.Plan(
+      count: settings.nodeCount, daemon: settings.daemon, hasTLS: settings.hasTLS,
+      overrides: settings.overrides)
+    return try await LoopbackNodes.running(workload.completing(plan), on: group) { nodes in
+      try await workload.prepare(nodes, on: group)
+      return try await measure(nodes.addresses, own: nodes, on: group)
+    }
   }
 
   private func measure(
-    _ addresses: [NodeAddress], pids: [pid_t], on group: MultiThreadedEventLoopGroup
+    _ addresses: [NodeAddress], own: LoopbackNodes?, on group: MultiThreadedEventLoopGroup
   ) async throws -> BenchSection {
-    var section = BenchSection(name: "http", settings: fields(nodeCount: addresses.count))
+    var section = BenchSection(name: "http", settings: fields(addresses))
     let before = try await NodeState.ask(addresses, on: group)
     let targets = try chosen(addresses, before)
     let generator = LoadGenerator(
       group: group, warmupSeconds: settings.warmupSeconds, runSeconds: settings.runSeconds,
-      runs: settings.runs, pids: pids)
+      runs: settings.runs, pids: own?.pids ?? [])
     var counts = LoadCounts()
     for connections in settings.connections {
+      let byteCount = own?.logByteCount ?? 0
       let result = try await generator.run(
         LoadPlan(
-          targets: targets, connections: connections, accounts: settings.accounts,
-          seed: settings.seed, unixMilliseconds: UInt64(time(nil)) * 1_000 + UInt64(connections)))
-      section.results.append(row(result))
+          targets: targets, connections: connections, workload: workload, form: settings.form,
+          consistency: settings.consistency))
+      var row = row(result)
+      if let own, settings.consistency == nil {
+        _ = try await NodeState.settled(addresses, on: group)
+        let each = Double(own.logByteCount - byteCount) / Double(max(result.counts.acknowledged, 1))
+        row.append(.real("bytes_per_payment", each, decimals: 1))
+      }
+      section.results.append(row)
       counts.add(result.counts)
     }
+    guard settings.consistency == nil else { return section }
     let after = try await NodeState.settled(addresses, on: group)
     section.check(before: before, after: after, counts: counts)
     return section
   }
 
-  private func fields(nodeCount: Int) -> [Field] {
-    [
-      .count("nodes", nodeCount), .flag("own_cluster", settings.addresses.isEmpty),
-      .flag("tls", settings.hasTLS), .text("target", settings.target.rawValue),
-      .count("accounts", settings.accounts),
+  private func fields(_ addresses: [NodeAddress]) -> [Field] {
+    workload.fields + [
+      .count("nodes", addresses.count), .flag("own_cluster", settings.addresses.isEmpty),
+      .flag("tls", addresses[0].url.hasPrefix("https:")), .text("target", settings.target.rawValue),
+      .text("requests", settings.consistency.map { "\($0) reads" } ?? settings.form.rawValue),
       .count("runs", settings.runs), .real("run_seconds", settings.runSeconds, decimals: 2),
       .real("warmup_seconds", settings.warmupSeconds, decimals: 2),
       .count("client_threads", settings.threads),
@@ -119,7 +140,8 @@ struct HTTPBenchmark: Sendable {
   private func row(_ result: LoadResult) -> [Field] {
     let rate = Spread(result.rates)
     var fields: [Field] = [
-      .count("connections", result.connections), .real("payments_per_second", rate.median),
+      .count("connections", result.connections),
+      .real("\(settings.consistency == nil ? "payments" : "reads")_per_second", rate.median),
       .real("min", rate.min), .real("max", rate.max),
     ]
     for (name, percentile) in [
@@ -163,7 +185,7 @@ extension BenchSection {
       notes.append("The leader changed during the benchmark: term \(before) to \(after).")
     }
     notes.append(
-      "Medians of the runs; max_us is the maximum of all runs. The load is a closed loop: see "
-        + "--help.")
+      "Medians of the runs; max_us is the maximum of all runs. Bytes are those of all nodes. The "
+        + "load is a closed loop: see --help.")
   }
 }

@@ -9,6 +9,7 @@ struct EvidenceSettings: Sendable {
   var events = 2_000_000
   var accounts = 1_000
   var batch = 1_000
+  var load = PaymentLoad.compact
   var hasRandomIDs = false
   /// Size limit of a segment, bytes. The first batch after it is exceeded starts a new segment.
   var segmentByteCount: UInt64 = 8 << 20
@@ -41,11 +42,6 @@ struct SealedLog {
   private(set) var samples: [Payment] = []
   /// Number of samples in sealed segments. They come first in `samples`.
   private(set) var sealedSampleCount = 0
-  /// Start of each frame in the first segment, with the index expected there: the file header, each
-  /// batch, and the footer.
-  private(set) var frames: [(offset: UInt64, index: LogIndex)] = [(0, LogIndex(1))]
-  private var firstSegmentEnd = UInt64(SegmentHeader.byteCount)
-  private var isFirstSegmentOver = false
 
   /// Generates the log in `directory`.
   init(_ settings: EvidenceSettings, in directory: String) throws {
@@ -55,7 +51,8 @@ struct SealedLog {
       files, directory: directory, clusterID: BatchMaker.cluster,
       recovery: RecoveryOptions(keys: .payments), visiting: { _ in })
     var maker = BatchMaker(
-      accounts: settings.accounts, seed: settings.seed, hasRandomIDs: settings.hasRandomIDs)
+      settings.load, accounts: settings.accounts, seed: settings.seed,
+      hasRandomIDs: settings.hasRandomIDs)
     var ledger = LedgerState(seed: 1)
     var outcomes: [Outcome] = []
     var first: (index: LogIndex, digest: Digest256)?
@@ -67,7 +64,6 @@ struct SealedLog {
       left -= made.count
       let starts = store.currentSegmentByteCount > settings.segmentByteCount
       let batch = try maker.close(made, startsSegment: starts)
-      noteFrame(batch)
       try store.append([batch])
       if let begun = first, batch.header.startsSegment {
         try store.seal(
@@ -100,15 +96,6 @@ struct SealedLog {
     fileByteCount -= try PosixFileSystem().open(last, .read).size()
     try PosixFileSystem().remove(last)
     samples = Array(samples.prefix(sealedSampleCount))
-  }
-
-  /// Records the start of a batch in the first segment. The first batch of the next segment marks
-  /// the start of the footer.
-  private mutating func noteFrame(_ batch: Batch) {
-    guard !isFirstSegmentOver else { return }
-    frames.append((firstSegmentEnd, batch.index))
-    isFirstSegmentOver = batch.header.startsSegment && batch.index > LogIndex(1)
-    firstSegmentEnd += UInt64(batch.bytes.count)
   }
 
   private static func first(_ records: [UInt8]) throws -> Payment {

@@ -97,11 +97,11 @@ final class LoopbackNodes: Sendable {
     token = Interruption.onEnd { processes.end() }
   }
 
-  /// Gives a principal one rule and an API key. Precondition: the plan checks keys.
-  func admit(_ key: APIKeyText, rule: String) async throws {
+  /// Gives a principal rules and an API key. Precondition: the plan checks keys.
+  func admit(_ key: APIKeyText, rules: [String]) async throws {
     guard let socket = NodeAddress(typed: "unix:\(directory.path)/node1.sock") else { return }
     let changes: [JSONDocument] = [
-      ["action": "set", "principal": "client", "rules": .array([.string(rule)])],
+      ["action": "set", "principal": "client", "rules": .array(rules.map { .string($0) })],
       [
         "action": "add_key", "principal": "client", "id": .string(APIKey.text(ofID: key.id)),
         "secret_sha256": .string(key.hash.hexadecimal),
@@ -133,6 +133,9 @@ final class LoopbackNodes: Sendable {
 
   /// Stops a node's threads with SIGSTOP. Its connections stay open.
   func pause(_ position: Int) { if let pid = processes[position] { Glibc.kill(pid, SIGSTOP) } }
+
+  /// Asks a node to stop with SIGTERM, and does not wait.
+  func terminate(_ position: Int) { if let pid = processes[position] { Glibc.kill(pid, SIGTERM) } }
 
   /// Stops a node with SIGTERM and waits until the process has ended. Writing the snapshot of a
   /// large ledger can take minutes. Returns the node's peak resident memory, bytes.
@@ -212,8 +215,8 @@ final class LoopbackNodes: Sendable {
 
   /// Waits until all nodes answer, know the leader, and accept payments.
   func waitUntilReady(on group: any EventLoopGroup, seconds: Int = 30) async throws {
-    let deadline = ContinuousClock.now + .seconds(seconds)
-    while true {
+    // Counted in pauses: on a busy machine this task may not run for a long time.
+    for pauseCount in 0... {
       var states: [NodeState] = []
       for address in addresses {
         if let state = try? await NodeState.ask(address, on: group) { states.append(state) }
@@ -225,7 +228,7 @@ final class LoopbackNodes: Sendable {
         return
       }
       try requireRunning()
-      guard ContinuousClock.now < deadline else {
+      guard pauseCount < 10 * seconds else {
         throw CommandFailure(
           .refused, "No leader after \(seconds) s; a node's log ends:\n\(logEnd(1))")
       }
@@ -247,7 +250,7 @@ final class LoopbackNodes: Sendable {
           .refused,
           "Node \(position + 1) is behind after 30 s; its log ends:\n\(logEnd(position + 1))")
       }
-      try await Task.sleep(for: .milliseconds(50))
+      try await Task.sleep(for: .milliseconds(5))
     }
   }
 

@@ -22,7 +22,7 @@ struct FailoverCommand: AsyncParsableCommand {
       the leader repeatedly. After each kill, new payments are sent to the surviving nodes at \
       once; the first acknowledgement ends the measurement. The killed node is then restarted, and \
       catches up before the next kill. Clients retry as the API guide describes. At the end every \
-      node must have each acknowledged payment exactly once. Takes about three seconds per kill.
+      node must have each acknowledged payment exactly once.
       """)
 
   @OptionGroup var shared: SharedOptions
@@ -32,6 +32,12 @@ struct FailoverCommand: AsyncParsableCommand {
 
   @Flag(help: "Pause the leader with SIGSTOP instead: its connections stay open.")
   var pause = false
+
+  @Flag(help: "Stop the leader with SIGTERM instead: it hands over first.")
+  var stop = false
+
+  @Option(help: "Payments that are made in batches before the lost node starts again.")
+  var missed = 0
 
   @Option(name: .customLong("nodes"), help: "Number of nodes.")
   var nodeCount = FailoverSettings().nodes.count
@@ -48,21 +54,24 @@ struct FailoverCommand: AsyncParsableCommand {
   @OptionGroup var node: NodeOptions
 
   func validate() throws {
-    guard (1...1000).contains(kills), (3...9).contains(nodeCount), (1...1000).contains(clients)
+    guard (1...1000).contains(kills), (3...9).contains(nodeCount), (1...1000).contains(clients),
+      (0...100_000_000).contains(missed)
     else {
       throw ValidationError(
         "A number is out of range. A cluster needs three nodes to survive the loss of one.")
     }
+    guard !pause || !stop else { throw ValidationError("--pause and --stop cannot be combined.") }
   }
 
   func run() async throws {
     var settings = shared.toy ? .toy : FailoverSettings()
     if !shared.toy {
       settings.kills = kills
-      settings.isPaused = pause
+      settings.missed = missed
       settings.nodes.count = nodeCount
       settings.clients = clients
     }
+    settings.cause = pause ? .paused : stop ? .stopped : .killed
     settings.nodes.configs = configs
     settings.nodes.daemon = node.daemon
     settings.nodes.overrides = node.overrides
@@ -128,25 +137,16 @@ struct RedundancyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "redundancy",
     abstract: "Measure the cost of each further copy: payments per second, latency, bytes stored.",
-    discussion: """
-      Starts loopback clusters of 1, 3 and 5 nodes, one after the other, and sends payments \
-      through each with one connection and with many. With --plot it also draws the figures. Takes \
-      90 seconds.
-
-      Example:
-        syncpay-bench redundancy --format markdown --plot data/redundancy.svg
-      """)
+    discussion: "Runs the benchmark http with 1, 3 and 5 nodes, and 1 and 64 connections.")
 
   @OptionGroup var shared: SharedOptions
-
-  @Option(help: ArgumentHelp("Draw the figures to this SVG file.", valueName: "file"))
-  var plot: String?
+  @OptionGroup var payments: LoadOptions
 
   @Option(help: "Seconds per run.")
-  var seconds = RedundancySettings().runSeconds
+  var seconds = 3.0
 
   @Option(help: "Runs per level.")
-  var runs = RedundancySettings().runs
+  var runs = HTTPSettings().runs
 
   @OptionGroup var node: NodeOptions
 
@@ -157,22 +157,20 @@ struct RedundancyCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    var settings = shared.toy ? .toy : RedundancySettings()
+    var settings = shared.toy ? .toy : HTTPSettings()
     if !shared.toy {
-      settings.runSeconds = seconds
-      settings.runs = runs
+      (settings.connections, settings.accounts) = ([1, 64], payments.accounts)
+      (settings.warmupSeconds, settings.runSeconds, settings.runs) = (1, seconds, runs)
     }
-    settings.daemon = node.daemon
-    settings.overrides = node.overrides
-    settings.seed = shared.seed
-    let benchmark = RedundancyBenchmark(settings)
+    (settings.daemon, settings.overrides) = (node.daemon, node.overrides)
+    (settings.load, settings.seed) = (payments.load, shared.seed)
     try await shared.report {
-      let result = try await benchmark.run()
-      if let plot {
-        let machine = await RunContext.current(seed: shared.seed, isToy: shared.toy).machineName
-        try Files.write(result.chart(machine: machine).svg, to: plot)
+      var sections: [BenchSection] = []
+      for count in [1, 3, 5] {
+        settings.nodeCount = count
+        sections.append(try await HTTPBenchmark(settings).run())
       }
-      return [result.section]
+      return sections
     }
   }
 }
@@ -186,10 +184,6 @@ struct BatchesCommand: AsyncParsableCommand {
       Starts its own loopback cluster. Each client sends its next batch when the last one is \
       answered. Every payment is durable on a majority before its batch is answered. At the end \
       all nodes must have exactly the acknowledged payments.
-
-      A real payment has a UUID as text, names like customers/8f14e45f/wallet and a reference. \
-      Accounts have floors, and one is in half of all payments. Clients use an API key and TLS. A \
-      compact one has an id of 16 bytes and short names.
       """)
 
   @OptionGroup var shared: SharedOptions
@@ -197,7 +191,7 @@ struct BatchesCommand: AsyncParsableCommand {
   @Option(help: "Number of nodes.")
   var replicas = BatchesSettings().replicas
 
-  @Option(help: "Form of the requests: packed, ndjson or json.")
+  @Option(help: "Form of the requests: packed, ndjson, json, or operations (/v1/operations).")
   var form = BatchesSettings().form
 
   @Option(help: "Connections that make single payments at the same time.")
@@ -206,11 +200,7 @@ struct BatchesCommand: AsyncParsableCommand {
   @Option(help: "Payments per batch, at most 8192.")
   var events = BatchesSettings().batchEvents
 
-  @Option(help: "The payments: real or compact.")
-  var load = BatchesSettings().load
-
-  @Option(help: "Number of accounts; default: 100,000, and 10,000 for a compact load.")
-  var accounts: Int?
+  @OptionGroup var payments: LoadOptions
 
   @Flag(help: "Every account has a floor.")
   var floors = false
@@ -230,15 +220,14 @@ struct BatchesCommand: AsyncParsableCommand {
   @Flag(help: "The cluster uses TLS between its nodes and with clients.")
   var tls = false
 
-  @Option(help: "Path of syncpayd; default: next to this program.")
-  var daemon: String?
+  @OptionGroup var node: NodeOptions
 
   func validate() throws {
     guard (1...9).contains(replicas), (1...8192).contains(events),
-      (2...899_999).contains(accounts ?? 2),
       seconds > 0, seconds <= 3_600, (1...100).contains(runs), (0...10_000).contains(singles),
       (1...64).contains(clients ?? 1)
     else { throw ValidationError("A number is out of range.") }
+    guard !form.isSingle else { throw ValidationError("Single payments are measured by http.") }
     guard !eachRun || singles == 0 else {
       throw ValidationError("--each-run and --singles cannot be combined.")
     }
@@ -246,20 +235,20 @@ struct BatchesCommand: AsyncParsableCommand {
 
   func run() async throws {
     var settings = shared.toy ? .toy : BatchesSettings()
-    (settings.form, settings.load) = (form, load)
+    (settings.form, settings.load) = (form, payments.load)
     if !shared.toy {
       settings.singles = singles
       settings.listsRuns = eachRun
       if let clients { settings.clients = [clients] }
       settings.batchEvents = events
-      settings.accounts = accounts ?? (load == .real ? 100_000 : 10_000)
-      settings.hasFloors = floors || load == .real
+      settings.accounts = payments.accounts
+      settings.hasFloors = floors
       settings.runSeconds = seconds
       settings.runs = runs
     }
     settings.replicas = replicas
-    settings.hasTLS = tls || load == .real
-    settings.daemon = daemon
+    settings.hasTLS = tls
+    (settings.daemon, settings.overrides) = (node.daemon, node.overrides)
     settings.seed = shared.seed
     let benchmark = BatchesBenchmark(settings)
     try await shared.report { [try await benchmark.run()] }

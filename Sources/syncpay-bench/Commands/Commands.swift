@@ -4,6 +4,21 @@ import PlainText
 
 extension LoadTarget: ExpressibleByArgument {}
 
+/// Options that choose the payments.
+struct LoadOptions: ParsableArguments {
+  @Option(help: "The payments: real or compact; see syncpay-bench --help.")
+  var load = PaymentLoad.real
+
+  @Option(help: "Number of accounts; default: 100,000, and 10,000 for a compact load.")
+  var accounts: Int?
+
+  func validate() throws {
+    guard (2...899_999).contains(accounts ?? 2) else {
+      throw ValidationError("--accounts: 2 to 899999.")
+    }
+  }
+}
+
 /// `syncpay-bench http`.
 struct HTTPCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -46,8 +61,15 @@ struct HTTPCommand: AsyncParsableCommand {
   @Option(help: "The nodes that receive the payments: all, leader or followers.")
   var target = HTTPSettings().target
 
-  @Option(help: "Number of accounts.")
-  var accounts = HTTPSettings().accounts
+  @OptionGroup var payments: LoadOptions
+
+  @Flag(help: "Use POST /v1/payments, whose answer has the entries, instead of POST /payment.")
+  var entries = false
+
+  @Option(
+    help: ArgumentHelp(
+      "Read a balance instead of paying: local or linearizable.", valueName: "consistency"))
+  var read: String?
 
   @Option(help: "Warm-up seconds before each level is measured.")
   var warmup = HTTPSettings().warmupSeconds
@@ -70,9 +92,12 @@ struct HTTPCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard connections.allSatisfy({ (1...60_000).contains($0) }), (1...9).contains(nodeCount),
-      (2...999_999).contains(accounts), (0...3_600).contains(warmup), seconds > 0, seconds <= 3_600,
+      (0...3_600).contains(warmup), seconds > 0, seconds <= 3_600,
       (1...100).contains(runs), (1...64).contains(threads)
     else { throw ValidationError("A number is out of range.") }
+    guard [nil, "local", "linearizable"].contains(read) else {
+      throw ValidationError("--read: local or linearizable.")
+    }
   }
 
   func run() async throws {
@@ -81,12 +106,14 @@ struct HTTPCommand: AsyncParsableCommand {
       settings.connections = connections
       settings.nodeCount = nodeCount
       settings.target = target
-      settings.accounts = accounts
+      settings.accounts = payments.accounts
       settings.warmupSeconds = warmup
       settings.runSeconds = seconds
       settings.runs = runs
       settings.threads = threads
     }
+    (settings.load, settings.form) = (payments.load, entries ? .entries : .single)
+    settings.consistency = read
     settings.addresses = addresses
     settings.daemon = daemon
     settings.overrides = overrides
@@ -103,39 +130,6 @@ struct HTTPCommand: AsyncParsableCommand {
       throw ValidationError("'\(text)' is not a list of numbers like 1,64,1000.")
     }
     return numbers
-  }
-}
-
-/// `syncpay-bench append`.
-struct AppendCommand: AsyncParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "append",
-    abstract: "Measure segment append with fdatasync, next to raw writes of the same bytes.",
-    discussion: """
-      Writes batches one by one through the segment store that nodes use; each is durable before \
-      the next one begins. The raw limit, a write of as many bytes and an fdatasync, is measured \
-      alternately with it.
-      """)
-
-  @OptionGroup var shared: SharedOptions
-
-  @Option(help: "Where to write; use the disk that the nodes will use.")
-  var directory: String?
-
-  @Option(help: "Seconds per batch size.")
-  var seconds = AppendSettings().seconds
-
-  func validate() throws {
-    guard seconds > 0, seconds <= 3_600 else { throw ValidationError("--seconds: 0 to 3600.") }
-  }
-
-  func run() async throws {
-    var settings = shared.toy ? .toy : AppendSettings()
-    if !shared.toy { settings.seconds = seconds }
-    settings.directory = directory
-    settings.seed = shared.seed
-    let benchmark = AppendBenchmark(settings)
-    try await shared.report { [try benchmark.run()] }
   }
 }
 
@@ -266,37 +260,5 @@ struct MergeCommand: AsyncParsableCommand {
     settings.comparesWithSort = !withoutSort
     let benchmark = MergeBenchmark(settings)
     try await shared.report { [try await benchmark.run()] }
-  }
-}
-
-/// `syncpay-bench all`.
-struct AllCommand: AsyncParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "all",
-    abstract: "Run every benchmark at its default size, in one report.",
-    discussion: "Takes about three minutes.")
-
-  @OptionGroup var shared: SharedOptions
-
-  @Option(help: "Path of syncpayd; default: next to this program.")
-  var daemon: String?
-
-  func run() async throws {
-    try await shared.report {
-      var http = shared.toy ? HTTPSettings.toy : HTTPSettings()
-      var append = shared.toy ? AppendSettings.toy : AppendSettings()
-      var replay = shared.toy ? ReplaySettings.toy : ReplaySettings()
-      var merge = shared.toy ? MergeSettings.toy : MergeSettings()
-      var evidence = shared.toy ? EvidenceSettings.toy : EvidenceSettings()
-      (http.seed, append.seed) = (shared.seed, shared.seed)
-      (replay.seed, merge.seed) = (shared.seed, shared.seed)
-      evidence.seed = shared.seed
-      http.daemon = daemon
-      return [
-        try await HTTPBenchmark(http).run(), try AppendBenchmark(append).run(),
-        try ReplayBenchmark(replay).run(), try await VerifyBenchmark(evidence).run(),
-        try LookupBenchmark(evidence).run(), try await MergeBenchmark(merge).run(),
-      ]
-    }
   }
 }

@@ -73,7 +73,7 @@ struct AuditCommand: AsyncParsableCommand {
     abstract: "Measure the time and the memory of reports on a long log.",
     discussion: """
       Writes a log as a node does, and runs syncpay-audit ledger, verify, replay, timeline and \
-      skew on it. A hundred million payments take 4 GB on disk.
+      skew on it. A hundred million payments take 8 GB on disk, compact ones 4.
       """)
 
   @OptionGroup var shared: SharedOptions
@@ -81,8 +81,7 @@ struct AuditCommand: AsyncParsableCommand {
   @Option(help: "Number of payments in the log.")
   var events = 10_000_000
 
-  @Option(help: "Number of accounts.")
-  var accounts = EvidenceSettings().accounts
+  @OptionGroup var payments: LoadOptions
 
   @Option(help: "Where the log is created.")
   var directory: String?
@@ -90,8 +89,13 @@ struct AuditCommand: AsyncParsableCommand {
   @Option(help: "Payments in a batch.")
   var batch = EvidenceSettings().batch
 
-  @Flag(help: "Use random transaction ids, not ids that ascend with time.")
+  @Flag(help: "The ids of a compact load are random, and do not ascend with time.")
   var randomIds = false
+
+  @Option(
+    name: .customLong("report"),
+    help: "Measure only this report; repeatable. Default: ledger, verify, replay, timeline, skew.")
+  var reports: [String] = []
 
   @Option(help: "Runs of each report.")
   var runs = EvidenceSettings().runs
@@ -100,8 +104,7 @@ struct AuditCommand: AsyncParsableCommand {
   var program: String?
 
   func validate() throws {
-    guard (1...1_000_000_000).contains(events), (2...999_999).contains(accounts),
-      (1...100).contains(runs), (1...8192).contains(batch)
+    guard (1...1_000_000_000).contains(events), (1...100).contains(runs), (1...8192).contains(batch)
     else { throw ValidationError("A number is out of range.") }
   }
 
@@ -109,16 +112,16 @@ struct AuditCommand: AsyncParsableCommand {
     var settings = shared.toy ? .toy : EvidenceSettings()
     if !shared.toy {
       settings.events = events
-      settings.accounts = accounts
+      settings.accounts = Workload(payments.load, accounts: payments.accounts, seed: 0).accounts
       settings.batch = batch
       settings.segmentByteCount = BatchMaker.segmentByteCountMax
       settings.runs = runs
     }
     settings.directory = directory
     settings.seed = shared.seed
-    settings.hasRandomIDs = randomIds
+    (settings.load, settings.hasRandomIDs) = (payments.load, randomIds)
     let benchmark = AuditBenchmark(
-      settings, program: program ?? Files.ownDirectory + "/syncpay-audit")
+      settings, program: program ?? Files.ownDirectory + "/syncpay-audit", reports: reports)
     try await shared.report { [try await benchmark.run()] }
   }
 }
@@ -149,47 +152,6 @@ struct LookupCommand: AsyncParsableCommand {
     var settings = log.settings(shared)
     if !shared.toy { settings.lookups = lookups }
     let benchmark = LookupBenchmark(settings)
-    try await shared.report { [try benchmark.run()] }
-  }
-}
-
-/// `syncpay-bench tamper`.
-struct TamperCommand: AsyncParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "tamper",
-    abstract: "Change bytes of a sealed segment, and check that each change is found.",
-    discussion: """
-      Tests correctness, not speed. The exit status is 1 if a change is not found, or is reported \
-      in the wrong batch. The tests do the same to every byte of a small segment.
-      """)
-
-  @OptionGroup var shared: SharedOptions
-
-  @Option(help: "Number of bytes to change.")
-  var samples = 100
-
-  @Option(help: "Number of payments in the log. They must fill more than one segment of 64 MiB.")
-  var events = 1_800_000
-
-  @Option(help: "Where the log is created.")
-  var directory: String?
-
-  func validate() throws {
-    guard (1...1_000_000).contains(samples), (1...100_000_000).contains(events) else {
-      throw ValidationError("A number is out of range.")
-    }
-  }
-
-  func run() async throws {
-    var settings = shared.toy ? .toy : EvidenceSettings()
-    if !shared.toy {
-      settings.events = events
-      settings.segmentByteCount = BatchMaker.segmentByteCountMax
-      settings.lookups = samples
-    }
-    settings.directory = directory
-    settings.seed = shared.seed
-    let benchmark = TamperBenchmark(settings)
     try await shared.report { [try benchmark.run()] }
   }
 }

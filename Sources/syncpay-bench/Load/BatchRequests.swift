@@ -6,21 +6,34 @@ import Ledger
 import NIOCore
 import PlainText
 
-/// The forms of a request with many payments.
+/// The forms of a request with payments.
 enum BatchForm: String, ExpressibleByArgument, CaseIterable, Sendable {
   case packed, ndjson, json
+  /// NDJSON for `/v1/operations`, whose answer has the entries.
+  case operations
+  /// One payment for `/payment`.
+  case single
+  /// One payment for `/v1/payments`, whose answer has the entries.
+  case entries
+
+  /// Whether a request has one payment.
+  var isSingle: Bool { self == .single || self == .entries }
+
+  fileprivate var path: String {
+    self == .single ? "/payment" : self == .operations ? "/v1/operations" : "/v1/payments"
+  }
 
   fileprivate var contentType: String {
     switch self {
     case .packed: "application/vnd.syncpay.batch"
-    case .ndjson: "application/x-ndjson"
-    case .json: "application/json"
+    case .ndjson, .operations: "application/x-ndjson"
+    case .json, .single, .entries: "application/json"
     }
   }
 }
 
-/// Requests with many payments. Each has new transaction ids; amounts are drawn once, and so are
-/// the accounts of a compact load.
+/// Requests of equal length, which cost little to generate. Each has new transaction ids. Amounts
+/// are drawn once, and so are the accounts in the lists of a compact load.
 struct BatchRequests {
   /// Where the parts of a payment begin in the request's body.
   private struct Places {
@@ -44,6 +57,7 @@ struct BatchRequests {
     to target: NodeAddress, as form: BatchForm = .packed, load: PaymentLoad = .compact,
     key: String? = nil, count: Int, accounts: Int, seed: UInt64, stream: UInt64
   ) {
+    precondition(count == 1 || !form.isSingle)
     (self.count, self.form, self.load, self.accounts) = (count, form, load, accounts)
     random = SeededGenerator(seed: seed &* 1_000_003 &+ stream)
     var body = ByteWriter(capacity: count * 240)
@@ -59,15 +73,20 @@ struct BatchRequests {
       if form == .json { body.append(contentsOf: (number == 0 ? "[" : ",").utf8) }
       places.append(
         form == .packed ? pack(cents, texts, into: &body) : write(cents, texts, into: &body))
-      if form == .ndjson { body.append(contentsOf: "\n".utf8) }
+      if form == .ndjson || form == .operations { body.append(contentsOf: "\n".utf8) }
     }
     if form == .json { body.append(contentsOf: "]".utf8) }
     let head =
-      "POST /v1/payments HTTP/1.1\r\nHost: \(target.authority)\r\n"
-      + (key.map { "Authorization: Bearer \($0)\r\n" } ?? "")
+      Self.head("POST " + form.path, to: target, key: key)
       + "Content-Type: \(form.contentType)\r\nContent-Length: \(body.count)\r\n\r\n"
     request = Array(head.utf8) + body.bytes
     headByteCount = head.utf8.count
+  }
+
+  /// The first lines of a request.
+  static func head(_ line: String, to target: NodeAddress, key: String?) -> String {
+    "\(line) HTTP/1.1\r\nHost: \(target.authority)\r\n"
+      + (key.map { "Authorization: Bearer \($0)\r\n" } ?? "")
   }
 
   private var idByteCount: Int {
@@ -98,7 +117,7 @@ struct BatchRequests {
     let fields = zip(
       ["transaction_id", "sender", "receiver", "reference"],
       [String(repeating: "0", count: idByteCount)] + texts)
-    body.append(contentsOf: "{".utf8)
+    body.append(contentsOf: (form == .operations ? #"{"type":"payment","# : "{").utf8)
     let starts = fields.map { name, text in
       body.append(contentsOf: #""\#(name)":"\#(text)","#.utf8)
       return body.count - text.utf8.count - 2
@@ -139,6 +158,11 @@ struct BatchRequests {
           text.removeAll(keepingCapacity: true)
           TransactionID.appendText(high: random.next(), low: random.next(), to: &text)
           bytes[place.id..<place.id + text.count].copyBytes(from: text)
+          guard form.isSingle else { continue }
+          let (sender, receiver) = load.parties(among: accounts, &random)
+          for (start, number) in [(place.texts.0, sender), (place.texts.1, receiver)] {
+            bytes[start...].copyBytes(from: load.name(number).utf8)
+          }
         }
       }
     }
@@ -168,6 +192,9 @@ struct BatchRequests {
 
   /// Number of applied payments in an answer; nil if it is not an answer to a request of this size.
   private func appliedCount(_ body: [UInt8]) -> Int? {
+    guard form != .operations else {
+      return Self.count(of: #"{"type":"payment","status":"applied""#, in: body)
+    }
     guard form == .packed else { return Self.count(of: #"{"status":"success""#, in: body) }
     guard body.count == 8 + 9 * count, body.starts(with: PackedPayments.magic) else { return nil }
     return stride(from: 8, to: body.count, by: 9).count {

@@ -52,9 +52,12 @@ struct LoadPlan: Sendable {
   /// Connection number c goes to target c modulo their number.
   let targets: [NodeAddress]
   let connections: Int
-  let accounts: Int
-  let seed: UInt64
-  let unixMilliseconds: UInt64
+  let workload: Workload
+  var form = BatchForm.single
+  /// If not nil, the connections read a balance with this consistency instead of paying.
+  var consistency: String?
+  /// If not nil, each load with this plan makes the same payments.
+  var firstStream: UInt64?
 }
 
 /// The connections of one event loop and their counters. Use it only on that loop.
@@ -86,9 +89,10 @@ final class LoadWorker {
 
   private func connect(_ number: Int) -> EventLoopFuture<Void> {
     let target = plan.targets[number % plan.targets.count]
-    let requests = PaymentRequests(
-      to: target, accounts: plan.accounts, seed: plan.seed, stream: UInt16(number),
-      unixMilliseconds: plan.unixMilliseconds)
+    var payments = plan.workload.requests(
+      to: target, as: plan.form, stream: plan.firstStream.map { $0 + UInt64(number) })
+    let read = plan.consistency.map { plan.workload.read(from: target, consistency: $0) }
+    let requests = { read ?? payments.next() }
     let bound = NIOLoopBound((self, requests), eventLoop: loop)
     return ClientBootstrap(group: loop)
       .connectTimeout(.seconds(5))

@@ -8,14 +8,14 @@ final class PayingConnection: ChannelInboundHandler {
 
   let number: Int
   private let worker: LoadWorker
-  private var requests: PaymentRequests
-  private var request = ByteBuffer()
+  /// Makes the next request.
+  private let requests: () -> ByteBuffer
   private var received = ByteBuffer()
   private var context: ChannelHandlerContext?
   /// When the unanswered request was sent; nil if there is none.
   private var sentAt: NIODeadline?
 
-  init(number: Int, worker: LoadWorker, requests: PaymentRequests) {
+  init(number: Int, worker: LoadWorker, requests: @escaping () -> ByteBuffer) {
     self.number = number
     self.worker = worker
     self.requests = requests
@@ -29,7 +29,7 @@ final class PayingConnection: ChannelInboundHandler {
   /// Sends the next payment.
   func pay() {
     guard let context else { return }
-    requests.next(into: &request)
+    let request = requests()
     sentAt = .now()
     context.writeAndFlush(wrapOutboundOut(request), promise: nil)
   }

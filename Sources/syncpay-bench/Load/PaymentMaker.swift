@@ -18,7 +18,8 @@ struct PaymentMaker {
   /// Corrected minus raw time of each node, nanoseconds.
   private static let corrections: [Int64] = [-120_417, 48_233, 1_903_772]
 
-  /// Whether all bits of the ids are random. Otherwise they begin with their time, like the ids
+  private let load: PaymentLoad
+  /// Whether all bits of compact ids are random. Otherwise they begin with their time, like the ids
   /// that nodes generate.
   private let hasRandomIDs: Bool
   private var random: SeededGenerator
@@ -26,13 +27,10 @@ struct PaymentMaker {
   private var nowNanoseconds: Int64 = 1_700_000_000_000_000_000
   private var writer = ByteWriter()
 
-  init(accounts: Int, seed: UInt64, hasRandomIDs: Bool = false) {
-    self.hasRandomIDs = hasRandomIDs
+  init(_ load: PaymentLoad, accounts: Int, seed: UInt64, hasRandomIDs: Bool) {
+    (self.load, self.hasRandomIDs) = (load, hasRandomIDs)
     random = SeededGenerator(seed: seed)
-    self.accounts = (0..<accounts).map { number in
-      let digits = String(number)
-      return Array(("account-" + String(repeating: "0", count: 6 - digits.count) + digits).utf8)
-    }
+    self.accounts = (0..<accounts).map { Array(load.name($0).utf8) }
   }
 
   /// Generates the next `count` payments. `count` must be at least 1.
@@ -67,17 +65,21 @@ struct PaymentMaker {
 
   private mutating func draft() throws -> PaymentDraft {
     let draw = random.next()
-    let sender = Int(draw % UInt64(accounts.count))
-    let receiver = (sender + 1 + Int(draw >> 32) % (accounts.count - 1)) % accounts.count
+    let (sender, receiver) = load.parties(among: accounts.count, &random)
     var amount: [UInt8] = []
     amount.append(contentsOf: String(1 + draw >> 20 % 1_000).utf8)
     amount.append(contentsOf: ".25".utf8)
     let id = TransactionID(
       unixMilliseconds: hasRandomIDs ? random.next() >> 16 : UInt64(nowNanoseconds / 1_000_000),
       randomHigh: UInt16(truncatingIfNeeded: draw >> 48), randomLow: random.next())
-    return try PaymentDraft(
-      validating: PaymentRequest(
-        amount: amount, sender: accounts[sender], receiver: accounts[receiver]),
-      rules: PaymentRules(), makeID: { id })
+    var request = PaymentRequest(
+      amount: amount, sender: accounts[sender], receiver: accounts[receiver])
+    if load == .real {
+      var (uuid, reference) = ([UInt8](repeating: 0, count: 36), Array(PaymentLoad.reference.utf8))
+      uuid.withUnsafeMutableBytes { $0.storeUUID(at: 0, &random) }
+      reference.withUnsafeMutableBytes { $0.store(digitsOf: UInt32(draw >> 32), at: $0.count - 8) }
+      (request.transactionID, request.reference) = (uuid, reference)
+    }
+    return try PaymentDraft(validating: request, rules: PaymentRules(), makeID: { id })
   }
 }

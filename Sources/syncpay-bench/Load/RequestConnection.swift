@@ -89,10 +89,14 @@ private final class RequestHandler: ChannelDuplexHandler {
     var bytes = unwrapInboundIn(data)
     received.writeBuffer(&bytes)
     do {
-      guard let head = try ResponseHead.parse(received), received.readableBytes >= head.byteCount
-      else { return }
+      guard let head = try ResponseHead.parse(received) else { return }
+      guard received.readableBytes >= head.byteCount else {
+        received.reserveCapacity(minimumWritableBytes: head.byteCount - received.readableBytes)
+        return
+      }
       received.moveReaderIndex(forwardBy: head.headByteCount)
       let body = received.readBytes(length: head.bodyByteCount) ?? []
+      received.discardReadBytes()
       answer?.succeed(RequestAnswer(status: head.status, body: body, closes: head.closes))
       answer = nil
     } catch {

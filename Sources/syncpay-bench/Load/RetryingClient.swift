@@ -10,24 +10,18 @@ struct RetryingClient {
 
   private let addresses: [NodeAddress]
   private let loop: any EventLoop
-  private var requests: PaymentRequests
+  private var requests: BatchRequests
   /// Position of the node in use: the one that answered last.
   private var position: Int
   private var connection: RequestConnection?
   private var request = ByteBuffer()
+  /// How each try of the last payment ended, and when.
+  private(set) var tries: [(node: Int, status: Int?, after: Duration)] = []
 
-  /// Creates a client that starts with the node at `position`. `stream` must be unique per client,
-  /// because it makes the transaction ids unique.
-  init(
-    of addresses: [NodeAddress], position: Int, stream: UInt16, seed: UInt64,
-    unixMilliseconds: UInt64, on loop: any EventLoop
-  ) {
-    self.addresses = addresses
-    self.position = position
-    self.loop = loop
-    requests = PaymentRequests(
-      to: addresses[position], accounts: 1_000, seed: seed, stream: stream,
-      unixMilliseconds: unixMilliseconds)
+  /// Creates a client that starts with the node at `position`.
+  init(of addresses: [NodeAddress], position: Int, _ workload: Workload, on loop: any EventLoop) {
+    (self.addresses, self.position, self.loop) = (addresses, position, loop)
+    requests = workload.requests(to: addresses[position], as: .single)
   }
 
   /// Sends the next payment and returns when it is acknowledged.
@@ -35,13 +29,24 @@ struct RetryingClient {
   /// - Throws: `BenchFailure` if a node refuses the payment permanently, or no node acknowledges it
   ///   within `limit`.
   mutating func pay(within limit: Duration = .seconds(60)) async throws {
-    requests.next(into: &request)
+    let start = ContinuousClock.now
+    (request, tries) = (requests.next(), [])
     var rounds = NodeRounds(addresses, startingAt: position, RetryPolicy(total: limit))
     while let next = await rounds.next() {
       position = addresses.firstIndex { $0.url == next.node.url } ?? position
-      if try await attempt() { return }
+      let status = try await attempt()
+      tries.append((position + 1, status, .now - start))
+      if status == 200 { return }
     }
     throw CommandFailure(.refused, "A payment was not acknowledged within \(limit).")
+  }
+
+  /// The tries of the last payment as text.
+  var story: String {
+    tries.map { node, status, after in
+      "node \(node) \(status.map { "answered \($0)" } ?? "did not answer") after "
+        + "\(scaled(after.seconds * 1e3, decimals: 0)) ms"
+    }.joined(separator: ", ")
   }
 
   /// Closes the connection.
@@ -50,18 +55,17 @@ struct RetryingClient {
     connection = nil
   }
 
-  /// Sends the payment once. Returns whether the node acknowledged it.
-  private mutating func attempt() async throws -> Bool {
+  /// Sends the payment once. Returns the answer's status; nil if there is none.
+  private mutating func attempt() async throws -> Int? {
     do {
       if connection == nil {
         connection = try await RequestConnection.open(addresses[position], on: loop)
       }
-      guard let connection else { return false }
+      guard let connection else { return nil }
       let answer = try await connection.ask(request, within: Self.attemptLimit)
       if answer.closes || answer.status != 200 { close() }
       switch answer.status {
-      case 200: return true
-      case 503, 507: return false
+      case 200, 503, 507: return answer.status
       default:
         throw PaymentRefused(
           status: answer.status, body: String(decoding: answer.body, as: UTF8.self))
@@ -71,7 +75,7 @@ struct RetryingClient {
     } catch {
       // No answer: try the next node with the same payment.
       close()
-      return false
+      return nil
     }
   }
 }

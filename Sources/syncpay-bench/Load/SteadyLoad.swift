@@ -9,6 +9,8 @@ final class SteadyLoad: Sendable {
     var last: [Int: ContinuousClock.Instant] = [:]
     /// The longest time between two acknowledgements of one client.
     var pauseMax = Duration.zero
+    /// The payment that took longest.
+    var slowest = (took: Duration.zero, story: "")
   }
 
   private let state = Mutex(State())
@@ -31,8 +33,19 @@ final class SteadyLoad: Sendable {
     }
   }
 
-  /// Records an acknowledgement for a client that pays only once.
-  func acknowledgedOnce() { state.withLock { $0.count += 1 } }
+  /// Records acknowledgements of a client that does not pay continuously.
+  func acknowledged(count: Int) { state.withLock { $0.count += count } }
+
+  /// The tries of the payment that took longest.
+  var slowest: String { state.withLock(\.slowest.story) }
+
+  /// Keeps the tries of a client's last payment, if it took longest.
+  func note(_ client: borrowing RetryingClient) {
+    let took = client.tries.last?.after ?? .zero
+    guard took > state.withLock(\.slowest.took) else { return }
+    let story = client.story
+    state.withLock { if took > $0.slowest.took { $0.slowest = (took, story) } }
+  }
 
   /// The longest time any client has waited for an acknowledgement since the last call, including
   /// clients that are still waiting.

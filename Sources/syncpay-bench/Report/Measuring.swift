@@ -1,5 +1,6 @@
 import CommandKit
 import Glibc
+import Histogram
 import PlainText
 
 /// The duration of a measured block.
@@ -95,5 +96,23 @@ enum ProcessorTime {
       return 0
     }
     return (user + system) / Double(sysconf(Int32(_SC_CLK_TCK)))
+  }
+}
+
+/// Durations of a repeated step.
+struct StepTimes {
+  private var histogram = Histogram<UInt64>(
+    lowestDiscernibleValue: 100, highestTrackableValue: 60_000_000_000)
+
+  mutating func time<T>(_ body: () throws -> T) rethrows -> T {
+    let start = ContinuousClock.now
+    let result = try body()
+    let took = (ContinuousClock.now - start).seconds
+    histogram.record(UInt64(min(took, 60) * 1e9))
+    return result
+  }
+
+  func microseconds(_ percentile: Double) -> Double {
+    Double(histogram.valueAtPercentile(percentile)) / 1_000
   }
 }

@@ -32,12 +32,6 @@ struct RunContext: Sendable {
       ])
   }
 
-  /// The machine in a few words.
-  var machineName: String {
-    machine.prefix(2).map { $0.name == "cores" ? "\($0.shown) cores" : $0.shown }
-      .joined(separator: ", ")
-  }
-
   /// The processor's name (proc(5), `/proc/cpuinfo`). Architectures other than x86 report less
   /// detail.
   private static var cpuModel: String {
