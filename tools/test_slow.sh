@@ -10,10 +10,11 @@
 #     install   a fresh clone: installation, the demo, a package that uses SyncpayKit
 #     deployment   the package, the image, and clusters from them; needs root
 #     spark     the audit on Spark with two executors, also from an S3-compatible store
+#     figures   every section of tools/evaluate.sh at a tiny size
 set -euo pipefail
 
-usage() { sed -n '2,12s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
-all=(debug worlds chaos fuzz upgrade clients install deployment spark)
+usage() { sed -n '2,13s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
+all=(debug worlds chaos fuzz upgrade clients install deployment spark figures)
 for check in "$@"; do
   case $check in -h | --help) usage && exit 0 ;; esac
   [[ " ${all[*]} " == *" $check "* ]] || { usage >&2 && exit 64; }
@@ -39,6 +40,7 @@ for check in "$@"; do
     install) tools/test_install.sh ;;
     deployment) tools/test_deployment.sh --slow ;;
     spark) tools/test_segments.sh --spark ;;
+    figures) tools/evaluate.sh --quick ;;
   esac
   say "test_slow: $check passed after $SECONDS s."
 done

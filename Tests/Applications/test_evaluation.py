@@ -1,0 +1,66 @@
+"""The parts of tools/evaluate.sh that decide what a figure means. `--quick` runs all of it."""
+
+import pytest
+from evaluation.lab import Failed, Lab
+from evaluation.page import Table, figure, with_tables
+from evaluation.peers import postgres
+
+PAGE = "# Top\n\n| a |\n\n## One\n\nA | B\n\n| old |\n\nText\n\n| older |\n\n## Two\n| b |\n"
+
+
+def test_only_the_tables_under_the_heading_change():
+    tables = [Table(["n", "rate"], [["x", 12_345]]), Table(["n", "who"], [["y", "etcd"]])]
+    assert with_tables(PAGE, "One", tables) == PAGE.replace(
+        "| old |\n", "| n | rate |\n| --- | ---: |\n| x | 12,300 |\n"
+    ).replace("| older |\n", "| n | who |\n| --- | --- |\n| y | etcd |\n")
+
+
+@pytest.mark.parametrize("heading", ["One", "Three"])
+def test_a_page_without_a_place_for_each_table_is_refused(heading):
+    with pytest.raises(Failed, match=heading):
+        with_tables(PAGE, heading, [Table(["n"], [])])
+
+
+def test_figures_have_three_digits():
+    values = [0, 0.123, 9.996, 99.96, 341_499]
+    assert [figure(value) for value in values] == ["0", "0.12", "10.0", "100", "341,000"]
+
+
+def test_cases_take_turns_and_a_resumed_run_measures_only_what_is_missing(tmp_path):
+    order, values = [], iter([1, 10, 9, 30, None, 2, 20])
+
+    def case(name):
+        order.append(name)
+        if (value := next(values)) is None:
+            raise Failed("the node ended")
+        return [{"rate": value}]
+
+    cases = {"a": lambda: case("a"), "b": lambda: case("b")}
+    with pytest.raises(Failed):
+        Lab(tmp_path, tmp_path, is_quick=False, resumes=False).in_turn(cases)
+    rows = Lab(tmp_path, tmp_path, is_quick=False, resumes=True).in_turn(cases)
+    assert rows == {"a": [{"rate": 2}], "b": [{"rate": 20}]}
+    assert "".join(order) == "ababaab"
+
+
+def test_postgresql_does_the_work_of_a_ledger():
+    with postgres(accounts=1000) as peer:
+        assert peer.load(clients=2, seconds=1)["rate"] > 0
+        assert peer.load(clients=1, seconds=1, size=500)["rate"] > 0
+        peer.query("select pay(id, sender, receiver, amount, reference) from payments limit 5")
+        peer.query(
+            "select pay_all(array_agg((id, sender, receiver, amount, reference)::payment))"
+            " from (select * from payments limit 5) as old"
+        )
+        wrong = """
+            select count(*) from accounts left join (
+              select name, sum(change) as total from payments,
+                lateral (values (sender, -amount), (receiver, amount)) as entries (name, change)
+              group by name
+            ) as sums using (name) where balance <> coalesce(total, 0)"""
+        assert peer.query(wrong) == "0"
+        busy = "select avg((wallet(0) in (sender, receiver))::int) from payments"
+        assert 0.35 < float(peer.query(busy)) < 0.65
+        assert peer.query("select count(*) from payments where sender = receiver") == "0"
+        with pytest.raises(Failed, match="check constraint"):
+            peer.query("select pay('big', wallet(1), wallet(2), 1e15::bigint, '')")

@@ -1,0 +1,1 @@
+"""Measures the figures of the benchmarks page. tools/evaluate.sh runs it."""

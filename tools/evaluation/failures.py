@@ -1,0 +1,85 @@
+"""The sections on lost nodes: failover, rejoining and restarts."""
+
+import json
+import statistics
+
+from .lab import ROOT, Lab, Row
+from .page import Table, figure
+from .peers import etcd
+from .plots import Panel, draw
+
+HEAD = ["next payment: median / maximum, ms", "longest wait of a client: p90 / maximum, ms"]
+
+
+def lose_leaders(lab: Lab, kills: int, *options: object) -> list[Row]:
+    """Three rows: the next payment, the longest wait of a client, and the time to rejoin."""
+    arguments = ["failover", "--kills", lab.size(kills, 1), *options]
+    return lab.once(" ".join(map(str, arguments)), lambda: lab.bench(*arguments))
+
+
+def cells(rows: list[Row]) -> list[str]:
+    first, wait, _ = rows
+    return [
+        f"{first['median_ms']:,} / {first['max_ms']:,}",
+        f"{wait['p90_ms']:,} / {wait['max_ms']:,}",
+    ]
+
+
+def killed(lab: Lab) -> list[Row]:
+    return lose_leaders(lab, 30)
+
+
+def etcd_killed(lab: Lab) -> list[float]:
+    def measure() -> list[float]:
+        with etcd() as cluster:
+            return [cluster.failover() for _ in range(lab.size(7, 1))]
+
+    return lab.once("etcd", measure)
+
+
+def failover(lab: Lab) -> list[Table]:
+    causes = {
+        "stopped": lose_leaders(lab, 15, "--stop"),
+        "killed": killed(lab),
+        "killed, 200 clients": lose_leaders(lab, 30, "--clients", 200),
+        "silent": lose_leaders(lab, 15, "--pause"),
+    }
+    beats = {"50": causes["silent"]}
+    for name, kills in (("fast-failover", 15), ("wan", 5)):
+        raft = json.loads((ROOT / "configs" / name / "node1.json").read_text())["raft"]
+        settings = [f"--set=raft.{key}={value}" for key, value in raft.items()]
+        beats[str(raft["heartbeat_milliseconds"])] = lose_leaders(lab, kills, "--pause", *settings)
+    beats = dict(sorted(beats.items(), key=lambda item: int(item[0])))
+    peer = etcd_killed(lab)
+
+    def panel(title: str, axis: str, rows: dict[str, list[Row]]) -> Panel:
+        series = {
+            "next payment, median": [own[0]["median_ms"] for own in rows.values()],
+            "longest wait of a client, p90": [own[1]["p90_ms"] for own in rows.values()],
+        }
+        return Panel(title, axis, list(rows), series)
+
+    draw(
+        lab, "failover",
+        [panel("ms, by cause", "", causes), panel("ms, silent leader", "heartbeat, ms", beats)],
+    )  # fmt: skip
+    of_etcd = ["etcd, killed", f"{figure(statistics.median(peer))} / {figure(max(peer))}", ""]
+    return [
+        Table(["leader", *HEAD], [*([name, *cells(own)] for name, own in causes.items()), of_etcd]),
+        Table(["heartbeat, ms", *HEAD], [[name, *cells(own)] for name, own in beats.items()]),
+    ]
+
+
+def rejoining(lab: Lab) -> list[Table]:
+    counts = lab.size([0, 100_000, 1_000_000, 3_000_000], [0, 1000])
+    rows = {f"{count:,}": lose_leaders(lab, 3, "--missed", count)[2] for count in counts}
+    times = {"": [row["median_ms"] for row in rows.values()]}
+    draw(lab, "rejoin", [Panel("ms to rejoin", "missed payments", list(rows), times)])
+    body = [[name, f"{row['median_ms']:,}", f"{row['max_ms']:,}"] for name, row in rows.items()]
+    return [Table(["missed payments", "median, ms", "maximum, ms"], body)]
+
+
+def restart(lab: Lab) -> list[Table]:
+    rows = lab.whole("restart", "--nodes", 1, "--runs", 3)
+    body = [[row["start"], row["median_ms"] / 1000, row["resident_mib"]] for row in rows]
+    return [Table(["start", "seconds", "peak of memory, MiB"], body)]

@@ -1,0 +1,73 @@
+"""The sections on accounts, the feed, work beside payments, and audits."""
+
+from .lab import Lab, Row
+from .page import Table
+
+
+def columns(rows: list[Row], **titles: str) -> Table:
+    """A table of the fields that have a title."""
+    return Table(list(titles.values()), [[row[field] for field in titles] for row in rows])
+
+
+def accounts(lab: Lab) -> list[Table]:
+    rows = [
+        row | {"case": f"{row['account']}, {millions} million payments"}
+        for millions in (1, 10)
+        for row in lab.whole("statements", "--payments", millions * 1_000_000)
+    ]
+    return [
+        columns(
+            rows, case="account", newest_page_ms="newest page", oldest_page_ms="oldest page",
+            past_balance_ms="balance in the past", old_answer_ms="old answer",
+            node_mb="node, MB", results_bytes_per_payment="`results/`, bytes a payment",
+        )
+    ]  # fmt: skip
+
+
+def operations(lab: Lab) -> list[Table]:
+    rows = lab.whole("operations")
+    return [columns(rows, kind="NDJSON", steps_per_second="steps a second", ratio="ratio")]
+
+
+def feed(lab: Lab) -> list[Table]:
+    return [columns(lab.whole("feed", "--rounds", 1), figure="figure", median="value")]
+
+
+def beside(lab: Lab) -> list[Table]:
+    works = {
+        "balances": "4 list 300,000 balances, 10,000 in a page",
+        "search": "8 search for the payments of an unknown account",
+        "entries": "6 read pages of entries",
+        "repeats": "16 send old payments again",
+        "batches": "4 send old batches of 2,048 payments again",
+    }
+    rows = [
+        row | {"work": works[row["work"]]}
+        for name in ("reads", "history")
+        for row in lab.whole(name, "--pairs", 3, "--seconds", 1)
+    ]
+    return [
+        columns(
+            rows, work="other clients", alone_p99_ms="p99 alone, ms",
+            beside_p99_ms="beside them, ms", ratio="ratio",
+        )
+    ]  # fmt: skip
+
+
+def reports(lab: Lab) -> list[Row]:
+    return lab.whole("audit", "--runs", 1)
+
+
+def audits(lab: Lab) -> list[Table]:
+    paths = [
+        row | {"path": f"`{name}`: {row['path']}"}
+        for name in ("replay", "verify")
+        for row in lab.whole(name, "--runs", 3)
+    ]
+    lookups = [row | {"lookup": f"{row['lookup']}, {row['cache']}"} for row in lab.whole("lookup")]
+    named = [row | {"report": f"`{row['report']}`"} for row in reports(lab)]
+    return [
+        columns(named, report="report", seconds="seconds", resident_mb="memory, MB"),
+        columns(paths, path="work", events_per_second="events a second"),
+        columns(lookups, lookup="look-up", p50_us="p50, µs", p99_us="p99, µs"),
+    ]
