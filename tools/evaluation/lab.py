@@ -61,6 +61,8 @@ class Lab:
     def __init__(self, programs: Path, output: Path, is_quick: bool, resumes: bool) -> None:
         self.programs, self.output, self.is_quick = programs, output, is_quick
         self.rounds, self.seconds = (1, 0.2) if is_quick else (3, 2.0)
+        # Long enough to include the end of a segment, which delays one batch.
+        self.batch_seconds = self.seconds * 2.5
         self.journal = output / "figures.json"
         (output / "data").mkdir(parents=True, exist_ok=True)
         kept = resumes and self.journal.exists()
@@ -107,7 +109,7 @@ class Lab:
         warmup = self.size(1 + max(clients) // 1000, 0.1)
         rows = self.bench(
             "http", "--connections", ",".join(map(str, clients)), "--warmup", warmup,
-            *self.load, *options,
+            "--seconds", self.seconds, *self.load, *options,
         )  # fmt: skip
         for row in rows:
             if row["other_statuses"] != "none" or row["connection_errors"]:
@@ -118,11 +120,12 @@ class Lab:
 
     def batches(self, *options: object) -> list[Row]:
         """Batches of one client on a new cluster: one row."""
-        (row,) = self.bench("batches", "--clients", 1, *self.load, *options)
+        seconds = self.batch_seconds
+        (row,) = self.bench("batches", "--clients", 1, "--seconds", seconds, *self.load, *options)
         row["rate"] = row["payments_per_second"]
         row["p50_ms"], row["p99_ms"] = row["batch_p50_ms"], row["batch_p99_ms"]
         return [row]
 
     @property
     def load(self) -> list[object]:
-        return ["--runs", 1, "--seconds", self.seconds, *self.size([], ["--accounts", "100"])]
+        return ["--runs", 1, *self.size([], ["--accounts", "100"])]

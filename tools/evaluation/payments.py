@@ -23,8 +23,9 @@ def on_etcd(lab: Lab, clients: list[int]) -> list[Row]:
 
 def on_postgres(lab: Lab, loads: list[tuple[int, int]], is_even: bool = False) -> list[Row]:
     """`loads`: the number of clients and the size of their batches."""
+    seconds = ceil(lab.batch_seconds if loads[-1][1] > 1 else lab.seconds)
     with postgres(lab.size(100_000, 100)) as cluster:
-        return [cluster.load(count, ceil(lab.seconds), size, is_even) for count, size in loads]
+        return [cluster.load(count, seconds, size, is_even) for count, size in loads]
 
 
 def singles(lab: Lab) -> dict[str, list[Row]]:
