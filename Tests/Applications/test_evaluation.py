@@ -22,8 +22,8 @@ def test_a_page_without_a_place_for_each_table_is_refused(heading):
 
 
 def test_figures_have_three_digits():
-    values = [0, 0.123, 9.996, 99.96, 341_499]
-    assert [figure(value) for value in values] == ["0", "0.12", "10.0", "100", "341,000"]
+    values = [5, 0.123, 9.996, 99.96, 341_499]
+    assert [figure(value) for value in values] == ["5", "0.12", "10.0", "100", "341,000"]
 
 
 def test_cases_take_turns_and_a_resumed_run_measures_only_what_is_missing(tmp_path):

@@ -11,9 +11,10 @@ SECTION = re.compile(r"(?=^## )", re.MULTILINE)
 
 
 def figure(value: float) -> str:
-    """Three significant digits, and at most two decimals."""
-    value = float(f"{value:.3g}")
-    return f"{value:,.{0 if value >= 100 or value == 0 else 1 if value >= 10 else 2}f}"
+    """Three significant digits, and at most two decimals; an integer has none."""
+    rounded = float(f"{value:.3g}")
+    is_whole = isinstance(value, int) or rounded >= 100 or rounded == 0
+    return f"{rounded:,.{0 if is_whole else 1 if rounded >= 10 else 2}f}"
 
 
 def rate(row: Row) -> str:

@@ -45,7 +45,8 @@ def singles(lab: Lab) -> dict[str, list[Row]]:
 def single_payments(lab: Lab) -> list[Table]:
     rows = singles(lab)
     clients = [row["connections"] for row in rows["syncpay"]]
-    draw(lab, "peers", load_panels("a second", "clients", list(map(str, clients)), rows))
+    cases = list(map(str, clients))
+    draw(lab, "peers", load_panels("payments or puts a second", "clients", cases, rows))
     return [by_clients(clients, rows)]
 
 

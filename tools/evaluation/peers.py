@@ -188,14 +188,16 @@ class Postgres:
             else f"select pay_all(array_agg(p)) from some_payments({size}, {self.accounts}) p"
         )
         options = ["-n", "-M", "prepared", "-f", "pay.sql", "-c", str(clients)]
-        self.client("pgbench", *options, "-T", 1)
-        self.client("pgbench", *options, "-T", seconds, "--log", "--log-prefix=load")
+        # Each connection is a new process, whose first payments are slow. They do not count.
+        warmup = 1 + clients // 50
+        self.client("pgbench", *options, "-T", warmup + seconds, "--log", "--log-prefix=load")
         (log,) = self.directory.glob("load.*")
         rows = [line.split() for line in log.read_text().splitlines()]
         log.unlink()
-        times, ends = [int(row[2]) for row in rows], [int(r[4]) + int(r[5]) / 1e6 for r in rows]
-        # Connecting takes part of the given time, and the last requests end after it.
-        return summary(times, ends[-1] - ends[0] + times[0] / 1e6 if rows else 0, size)
+        ends = [(int(row[4]) + int(row[5]) / 1e6, int(row[2])) for row in rows]
+        last = ends[-1][0]
+        start = max((end for end, _ in ends if end <= last - seconds), default=ends[0][0])
+        return summary([took for end, took in ends if end > start], last - start, size)
 
 
 @contextmanager

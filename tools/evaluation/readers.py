@@ -11,7 +11,9 @@ def columns(rows: list[Row], **titles: str) -> Table:
 
 def accounts(lab: Lab) -> list[Table]:
     rows = [
-        row | {"case": f"{row['account']}, {millions} million payments"}
+        row
+        | {"case": f"{row['account']}, {millions} million payments"}
+        | {"stored": row["results_bytes_per_payment"] or ""}  # None before a segment is sealed.
         for millions in (1, 10)
         for row in lab.whole("statements", "--payments", millions * 1_000_000)
     ]
@@ -19,7 +21,7 @@ def accounts(lab: Lab) -> list[Table]:
         columns(
             rows, case="account", newest_page_ms="newest page", oldest_page_ms="oldest page",
             past_balance_ms="balance in the past", old_answer_ms="old answer",
-            node_mb="node, MB", results_bytes_per_payment="`results/`, bytes a payment",
+            node_mb="node, MB", stored="`results/`, bytes a payment",
         )
     ]  # fmt: skip
 
