@@ -139,8 +139,9 @@ def first_sequence(segment):
 
 
 def id_key(id):
+    """For a text that is no UUID: 127 bits of its SHA-256."""
     high, low = struct.unpack(">QQ", hashlib.sha256(id.encode()).digest()[:16])
-    return struct.pack("<QQ", high, low)
+    return struct.pack("<QQ", high, low & ~8)
 
 
 def varint(number):
