@@ -89,6 +89,30 @@ import Testing
     }
   }
 
+  @Test func `a retry that leaves with repeated payments does not wait for a timeout`() {
+    let cluster = SimulatedReplicas(count: 3, seed: 21) { $0.resendTicks = 1000 }
+    let leader = cluster.runUntilLed()!
+    let sender = cluster.ids.first { $0 != leader }!
+    cluster.run(ticks: 20)
+    cluster.withoutEntries = sender
+    _ = cluster.submit(draft(1, cents: 1000), at: leader)
+    let sentBefore = cluster.submit(draft(2), at: sender)
+    cluster.run(ticks: 5)
+    // A new connection and the retry arrive in one turn of the node's loop.
+    var effects: [ReplicaEffect] = []
+    cluster.boxes[sender]!.replica.step(
+      .peerConnected(leader, PeerIdentity(featureLevel: FeatureLevel.current)),
+      reading: cluster.reading(sender), into: &effects)
+    let retry = cluster.submit(draft(1, cents: 1000), at: sender)
+    cluster.withoutEntries = nil
+    cluster.run(ticks: 200)
+    guard case .duplicate = cluster.settled[retry], case .applied = cluster.settled[sentBefore]
+    else {
+      Issue.record("\([cluster.settled[retry], cluster.settled[sentBefore]])")
+      return
+    }
+  }
+
   @Test func `another payment with an ID in doubt does not get the first one's result`() {
     let (cluster, sender) = clusterWithDoubt()
     let token = cluster.submit(draft(1, cents: 2000), at: sender)
