@@ -140,9 +140,10 @@ def test_the_data_source_and_the_export_have_the_same_rows(job, spark, made, tmp
         assert 0 < frame.where("type = 'hold'").count() < frame.count() == len(rows)
         assert frame.rdd.getNumPartitions() < len(list((backup / "log").iterdir())) // 2
         query = (
-            f"select sum(amount) from '{out}/{table}/*/*' where sequence between {first} and {last}"
+            f"select sum(amount) from '{out}/{table}/*/*.parquet'"
+            f" where sequence between {first} and {last}"
         )
-        assert frame.agg(sql.sum("amount")).first()[0] == duckdb.sql(query).fetchone()[0]
+        assert frame.agg(sql.sum("amount")).first()[0] == duckdb.sql(query).fetchall()[0][0]
     times = frame.agg(sql.min("time").cast("string"), sql.max("time").cast("string")).first()
     period = spark.read.format("syncpay").options(**{"from": times[0], "to": times[1]})
     exported = spark.read.parquet(f"{out}/operations").where(
