@@ -20,13 +20,11 @@ package struct APIKeyText: Hashable, Sendable {
   /// Parses a key; nil if it does not have the form of one.
   package init?(_ text: String) {
     let (bytes, first) = (Array(text.utf8), Self.start.utf8.count)
-    func areDigits(_ part: ArraySlice<UInt8>) -> Bool {
-      part.allSatisfy { $0 &- 0x30 < 10 || ($0 | 0x20) &- 0x61 < 6 }
-    }
     guard bytes.count == first + 16 + 1 + 64, bytes.starts(with: Self.start.utf8),
-      bytes[first + 16] == UInt8(ascii: "_"), areDigits(bytes[first..<first + 16]),
-      areDigits(bytes.suffix(64)),
-      let id = UInt64(String(decoding: bytes[first..<first + 16], as: UTF8.self), radix: 16)
+      bytes[first + 16] == UInt8(ascii: "_"),
+      [UInt8](hexadecimal: String(decoding: bytes.suffix(64), as: UTF8.self)) != nil,
+      case let digits = String(decoding: bytes[first..<first + 16], as: UTF8.self),
+      [UInt8](hexadecimal: digits) != nil, let id = UInt64(digits, radix: 16)
     else { return nil }
     self.text = text
     self.id = id

@@ -186,8 +186,8 @@ package struct LedgerState: ~Copyable, Sendable {
         throw error
       }
     }
-    // If this fails, nothing has changed: the same batch can be applied later.
     noteIDs(in: records, at: batch.stamp)
+    // If this fails, the same batch can be applied later: its ids may be noted twice.
     try resolveOld(in: records, readsFiles: readsFiles)
     try resolveOriginals(readsFiles: readsFiles)
     try noteUse()

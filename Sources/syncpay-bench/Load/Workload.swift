@@ -44,8 +44,7 @@ struct Workload: Sendable {
 
   /// A request for the balance of the first account.
   func read(from target: NodeAddress, consistency: String) -> ByteBuffer {
-    let name = load.name(0).replacing("/", with: "%2F")
-    let line = "GET /v1/accounts/\(name)?consistency=\(consistency)"
+    let line = "GET /v1/accounts/\(load.name(0).queryEncoded)?consistency=\(consistency)"
     return ByteBuffer(string: BatchRequests.head(line, to: target, key: key?.text) + "\r\n")
   }
 

@@ -84,9 +84,7 @@ struct RequestParty: Sendable {
   var isLimited: Bool { prefixes != nil }
 
   /// Whether the rules cover an account.
-  func covers(_ account: [UInt8]) -> Bool {
-    prefixes?.contains { account.starts(with: $0) } ?? true
-  }
+  func covers(_ account: [UInt8]) -> Bool { covers(account.span.bytes) }
 
   /// Whether the rules cover an account, given by its name's bytes.
   func covers(_ account: borrowing RawSpan) -> Bool {
