@@ -44,16 +44,23 @@ import Testing
     #expect(!cluster.isPending(draft(50).id, at: leader))
   }
 
+  /// A cluster whose followers store payment 1, but whose leader does not learn that.
+  private func clusterWithUncommittedPayment() -> (
+    cluster: SimulatedReplicas, leader: NodeID, others: [NodeID]
+  ) {
+    let cluster = SimulatedReplicas(count: 3, seed: 21) { $0.resendTicks = 1000 }
+    let leader = cluster.runUntilLed()!
+    cluster.run(ticks: 20)
+    let others = cluster.ids.filter { $0 != leader }
+    cluster.severed = Set(others.map { [$0, leader] })
+    _ = cluster.submit(draft(1, cents: 1000), at: leader)
+    cluster.run(ticks: 5)
+    return (cluster, leader, others)
+  }
+
   @Test func `a payment that a lost leader had logged is answered as soon as there is another`() {
     for place in 0..<2 {
-      let cluster = SimulatedReplicas(count: 3, seed: 21) { $0.resendTicks = 1000 }
-      let leader = cluster.runUntilLed()!
-      cluster.run(ticks: 20)
-      let others = cluster.ids.filter { $0 != leader }
-      // The others store the payment, but the leader does not learn that.
-      cluster.severed = Set(others.map { [$0, leader] })
-      _ = cluster.submit(draft(1, cents: 1000), at: leader)
-      cluster.run(ticks: 5)
+      let (cluster, leader, others) = clusterWithUncommittedPayment()
       cluster.severed.formUnion(others.map { [leader, $0] })
       // The client sends it to another node, which still forwards it to the lost leader.
       let token = cluster.submit(draft(1, cents: 1000), at: others[place])
@@ -67,13 +74,7 @@ import Testing
 
   @Test func `a retry that arrives during an election does not wait for a timeout`() {
     for place in 0..<2 {
-      let cluster = SimulatedReplicas(count: 3, seed: 21) { $0.resendTicks = 1000 }
-      let leader = cluster.runUntilLed()!
-      cluster.run(ticks: 20)
-      let others = cluster.ids.filter { $0 != leader }
-      cluster.severed = Set(others.map { [$0, leader] })
-      _ = cluster.submit(draft(1, cents: 1000), at: leader)
-      cluster.run(ticks: 5)
+      let (cluster, leader, others) = clusterWithUncommittedPayment()
       cluster.severed.formUnion(others.flatMap { [[leader, $0], others, others.reversed()] })
       // This one goes to the lost leader, and so is sent again later.
       let sentBefore = cluster.submit(draft(2), at: others[place])
