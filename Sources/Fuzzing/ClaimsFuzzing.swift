@@ -24,7 +24,8 @@ enum ClaimsFuzzing {
     apply(requests[1], to: &ledger)
     ledger.forEachUsedAccount { _, _, _, _ in }
     ledger.forEachUsedEvent { _, _ in }
-    ledger.forEachIDRows { _ in }
+    ledger.forEachNewID { _ in }
+    _ = ledger.soughtIDs
     let again = ledger.claims()
     precondition(
       (try? LedgerState(claims: again.span.bytes, seed: 1)) != nil, "what was used is valid claims")

@@ -88,7 +88,7 @@ struct SegmentCommand: ParsableCommand {
     [directory, directory + "/.."].lazy.compactMap { parent in
       let path = "\(parent)/\(SegmentClaims.directoryName)"
       let names = (try? hostFiles.list(path)) ?? []
-      return SegmentClaims.names(of: id, among: names).last.map { "\(path)/\($0)" }
+      return SegmentClaims.bySegment(names)[id]?.last.map { "\(path)/\($0)" }
     }.first
   }
 }

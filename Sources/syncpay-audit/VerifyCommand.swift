@@ -72,7 +72,14 @@ struct VerifyCommand: ParsableCommand {
       valueName: "directory"))
   var writeClaims: String?
 
+  @Option(
+    help: ArgumentHelp(
+      "Threads that replay the segments of a backup or an archive: 1 to 256. (default: the cores,"
+        + " at most 16)", valueName: "count"))
+  var jobs: Int?
+
   func validate() throws {
+    guard (1...256).contains(jobs ?? 1) else { throw ValidationError("--jobs takes 1 to 256.") }
     guard writeClaims == nil || shared.directories.count == 1 && since == nil else {
       throw ValidationError("--write-claims needs one directory, and no --since.")
     }
@@ -86,6 +93,7 @@ struct VerifyCommand: ParsableCommand {
       options.checkpointPaths = checkpoint
       options.successionPaths = succession
       options.requiresSignatures = requireSignatures
+      options.threadCount = jobs ?? min(16, HostProcessors.count)
       (options.sincePath, options.claimsPath) = (since, writeClaims)
       return try VerifyReport(
         shared.directories, options, in: GivenFiles(hostFiles), meter: Terminal.meter())

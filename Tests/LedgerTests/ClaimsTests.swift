@@ -52,17 +52,18 @@ import Testing
       }
       alone.forEachUsedAccount { fact, _, _, _ in chain(fact, 0) }
       alone.forEachUsedEvent { fact, _ in chain(fact, 1) }
-      alone.forEachIDRows { words in
-        for start in stride(from: 0, to: words.count, by: 7) {
-          let (key, role) = ([words[start], words[start + 1]], words[start + 6] & 3)
-          let value = words[start + 2..<start + 6]
-          roles.insert(role)
-          switch IDRole(rawValue: role) {
-          case .new: #expect(firsts.updateValue(value, forKey: key) == nil)
-          case .known: #expect(firsts[key]?.prefix(2) == value.prefix(2))
-          case .refunded: #expect(firsts[key] == value)
-          case .absent, nil: #expect(firsts[key] == nil)
-          }
+      var rows = alone.soughtIDs
+      alone.forEachNewID { rows.append($0) }
+      for row in rows {
+        var words: [UInt64] = []
+        row.append(to: &words)
+        let (key, value) = (Array(words[..<2]), words[2..<6])
+        roles.insert(words[6] & 3)
+        switch row.role {
+        case .new: #expect(firsts.updateValue(value, forKey: key) == nil)
+        case .known: #expect(firsts[key]?.prefix(2) == value.prefix(2))
+        case .refunded: #expect(firsts[key] == value)
+        case .absent: #expect(firsts[key] == nil)
         }
       }
     }

@@ -72,6 +72,42 @@ def test_a_fault_is_found_and_placed(made, tmp_path, name):
     assert (verdict.status, single) == ((11, 0) if expected == "false_claims" else (single, single))
 
 
+def spread(path):
+    """The findings of three threads, which must be those of one; and what only they say."""
+    one, three = (
+        audit("verify", path, "--jobs", jobs, status=None)[1]["nodes"][0]["log"] for jobs in "13"
+    )
+    threads, notes = three.pop("segment_threads", None), three.pop("notes")
+    assert three | {"notes": one["notes"]} == one
+    return threads, any("claims could not be proven" in note for note in notes)
+
+
+def test_the_single_command_spreads_backups_and_archives(made, tmp_path):
+    audit("archive", made[0], tmp_path / "archive")
+    assert spread(made[1]) == spread(tmp_path / "archive") == (3, False)
+    assert spread(made[0]) == (None, False)
+
+
+@pytest.mark.parametrize("name", FORGERIES)
+def test_the_single_command_believes_no_false_claim(made, tmp_path, name):
+    expected, file, _ = forge(name, made[1], copy := tmp_path / "copy", made[2])
+    assert spread(copy)[1] == (expected == "false_claims")
+    if expected != "false_claims":
+        return
+    # As the log's end and without its footer, only the joins contradict the segment.
+    (segment,) = (one for one in Log(str(made[1]), AUDIT, ()).segments if one.first_index == int(file[:20]))
+    *_, (_, summary) = segment.read(AUDIT, [], [])
+    data = (copy / "log" / file).read_bytes()[: summary_of(summary)["end_offset"]]
+    for path in (copy / "log").iterdir():
+        if path.name >= file:
+            path.unlink()
+    (copy / "log" / file).write_bytes(data)
+    assert spread(copy) == (None, True)
+    shutil.rmtree(copy / "claims")
+    shutil.copytree(made[1] / "claims", copy / "claims")
+    assert spread(copy) == (3, False)
+
+
 def test_a_footer_that_agrees_with_an_id_applied_twice_is_a_fault_of_the_log(made, tmp_path):
     forge("id applied twice", made[1], tmp_path / "copy", made[2])
 

@@ -88,32 +88,23 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
 
   /// Makes the ledger before the segment, if the claims allow it. Returns the claims.
   private mutating func begin(_ segment: ScannedSegment) -> SegmentClaims? {
-    var claims = SegmentClaims(lastIndex: LogIndex(.max), tree: .empty, ledger: [])
+    let isFirst = id.firstIndex <= LogIndex(1)
+    guard isFirst || request.claimsPath != nil else {
+      summary.claimsProblem = (.unreadable, "it has no claims; verify --write-claims makes them")
+      return nil
+    }
     do {
-      if id.firstIndex > LogIndex(1) {
-        guard let path = request.claimsPath else {
-          summary.claimsProblem = (
-            .unreadable, "it has no claims; verify --write-claims makes them"
-          )
-          return nil
-        }
-        let file = try files.open(path, .read)
-        claims = try SegmentClaims(decoding: try file.read(at: 0, count: Int(try file.size())))
-      }
-      let bytes = claims.ledger
-      var state = try LedgerState(claims: bytes.span.bytes, seed: files.hashSeed)
-      let before = segment.header.firstSequence.rawValue &- 1
-      guard state.lastSequence.rawValue == before, claims.tree.size == before else {
+      let claims = try SegmentClaims(at: isFirst ? nil : request.claimsPath, in: files)
+      guard
+        let check = try LedgerCheck(
+          segment, from: claims, directory: directory, marking: request.marking,
+          seed: files.hashSeed, listsEntries: tables[.operations] != nil || tables[.entries] != nil)
+      else {
         summary.claimsProblem = (.falseClaims, "its claims are of another place in the log")
         return nil
       }
-      state.listsEntries = tables[.operations] != nil || tables[.entries] != nil
-      state.reserve(forFileOf: segment.bytes.byteCount)
-      summary.opening = state.head
-      ledger = LedgerCheck(state, directory: directory, marking: request.marking, results: nil) {
-        preconditionFailure("a ledger from claims reads no files")
-      }
-      ledger?.begin(segment)
+      summary.opening = check.state.head
+      ledger = consume check
       return claims
     } catch let error as FileError {
       summary.claimsProblem = (.unreadable, AuditError.file(error).description)
@@ -178,11 +169,17 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
     }
     if let table = tables[.steps] { state.forEachUsedEvent { table.add($0, of: $1) } }
     guard let table = tables[.ids] else { return }
-    var failure: AuditError?
-    state.forEachIDRows { words in
+    var (words, failure) = ([UInt64](), AuditError?.none)
+    func add(_ row: IDRow) {
+      row.append(to: &words)
+      guard words.count >= Self.rowCountPreferred else { return }
       table.rows(words)
+      words.removeAll(keepingCapacity: true)
       do throws(AuditError) { try write(table, atLeast: 1) } catch { failure = failure ?? error }
     }
+    state.forEachNewID(add)
+    for row in state.soughtIDs { add(row) }
+    table.rows(words)
     if let failure { throw failure }
   }
 }

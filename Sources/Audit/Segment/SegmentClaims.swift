@@ -1,5 +1,6 @@
 import Bytes
 import Evidence
+import Ledger
 package import SegmentLog
 
 /// What a segment needs of the log before it, to be replayed alone. Nothing proves it but the joins
@@ -9,6 +10,8 @@ package struct SegmentClaims: Sendable {
   package static let directoryName = "claims"
   private static let magic = Array("SPCLAIM1".utf8)
   private static let suffix = ".claims"
+  /// A longer file is taken for damaged, and is not read.
+  private static let byteCountMax: UInt64 = 2 << 30
 
   /// The last batch that they are for. A segment that is not sealed may have grown since.
   let lastIndex: LogIndex
@@ -17,10 +20,16 @@ package struct SegmentClaims: Sendable {
   /// See `LedgerState.claims()`.
   let ledger: [UInt8]
 
-  /// The names of a segment's claims among those in a directory: `FIRST-LAST.claims`.
-  package static func names(of segment: SegmentID, among names: [String]) -> [String] {
-    let prefix = NumberedFileName.text(segment.firstIndex, suffix: "-")
-    return names.filter { $0.hasPrefix(prefix) && $0.hasSuffix(suffix) }.sorted()
+  /// The names of each segment's claims among those in a directory, ascending:
+  /// `FIRST-LAST.claims`.
+  package static func bySegment(_ names: [String]) -> [SegmentID: [String]] {
+    var found: [SegmentID: [String]] = [:]
+    for name in names.sorted() where name.hasSuffix(suffix) {
+      let prefix = String(decoding: name.utf8.prefix(21), as: UTF8.self)
+      guard let first = NumberedFileName.index(of: prefix, suffix: "-") else { continue }
+      found[SegmentID(first), default: []].append(name)
+    }
+    return found
   }
 
   /// Stores them in a directory.
@@ -43,8 +52,20 @@ package struct SegmentClaims: Sendable {
 }
 
 extension SegmentClaims {
-  /// Reads a file's contents.
-  init(decoding whole: [UInt8]) throws(DecodeError) {
+  /// Reads a file. Without a path they are those of a log's first segment, which needs nothing.
+  /// Throws a `FileError` or a `DecodeError`.
+  init(at path: String?, in files: some LogFileSystem) throws {
+    guard let path else {
+      self.init(lastIndex: LogIndex(.max), tree: .empty, ledger: [])
+      return
+    }
+    let file = try files.open(path, .read)
+    let size = try file.size()
+    guard size <= Self.byteCountMax else { throw DecodeError.invalidField("claims", offset: 0) }
+    try self.init(decoding: try file.read(at: 0, count: Int(size)))
+  }
+
+  private init(decoding whole: [UInt8]) throws(DecodeError) {
     let body = Array(whole.dropLast(Digest256.byteCount))
     guard body.starts(with: Self.magic),
       Digest256Hasher.digest(body.span.bytes).bytes[...] == whole.suffix(Digest256.byteCount)
@@ -56,6 +77,26 @@ extension SegmentClaims {
   }
 }
 
+extension LedgerCheck {
+  /// Begins a segment with a ledger that has only its claims. Nil if they are of another place in
+  /// the log.
+  init?(
+    _ segment: ScannedSegment, from claims: SegmentClaims, directory: String,
+    marking: Set<LogIndex>, seed: UInt64, listsEntries: Bool = false
+  ) throws(DecodeError) {
+    let bytes = claims.ledger
+    var state = try LedgerState(claims: bytes.span.bytes, seed: seed)
+    let before = segment.header.firstSequence.rawValue &- 1
+    guard state.lastSequence.rawValue == before, claims.tree.size == before else { return nil }
+    state.listsEntries = listsEntries
+    state.reserve(forFileOf: segment.bytes.byteCount)
+    self.init(state, directory: directory, marking: marking, results: nil) {
+      preconditionFailure("a ledger from claims reads no files")
+    }
+    begin(segment)
+  }
+}
+
 /// Writes the claims of the segments that a verification replays.
 final class ClaimsWriter {
   private let store: (SegmentClaims, SegmentID) throws(FileError) -> Void
@@ -63,12 +104,9 @@ final class ClaimsWriter {
   private(set) var failure: FileError?
 
   init(to directory: String, in files: some LogFileSystem) {
-    let earlier = Dictionary(grouping: (try? files.list(directory)) ?? []) { $0.prefix(20) }
+    let earlier = SegmentClaims.bySegment((try? files.list(directory)) ?? [])
     store = { claims, segment throws(FileError) in
-      let names = earlier[NumberedFileName.text(segment.firstIndex, suffix: "")[...]] ?? []
-      for name in SegmentClaims.names(of: segment, among: names) {
-        try files.remove("\(directory)/\(name)")
-      }
+      for name in earlier[segment] ?? [] { try files.remove("\(directory)/\(name)") }
       try claims.write(for: segment, to: directory, in: files)
     }
   }

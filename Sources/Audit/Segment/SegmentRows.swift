@@ -44,7 +44,7 @@ package enum SegmentTable: String, CaseIterable, Sendable {
         columns("opening_balance balance held_in held_out floor ceiling", .decimal), Self.chained,
       ]
     case .steps: parts = [[("sequence", .integer)], Self.chained]
-    case .ids: parts = [LedgerState.idColumns.map { ($0, .integer) }]
+    case .ids: parts = [IDRow.columns.map { ($0, .integer) }]
     case .clocks: return SegmentClocks.table()
     case .summary: parts = [[("json", .text)]]
     }

@@ -111,7 +111,8 @@ struct SpilledArray<Element: BitwiseCopyable & Sendable>: Sendable {
     }
   }
 
-  private func elements(_ range: Range<Int>) throws(AuditError) -> [Element] {
+  /// The elements of a range, all at once.
+  func elements(_ range: Range<Int>) throws(AuditError) -> [Element] {
     let late = newest[
       max(0, range.lowerBound - writtenCount)..<max(0, range.upperBound - writtenCount)]
     guard range.lowerBound < writtenCount, let file else { return Array(late) }

@@ -36,6 +36,8 @@ package struct LogVerification: Sendable {
   package var cluster: ClusterID? { segments.first?.header.clusterID }
   /// The term of the last whole batch.
   package var lastTerm: Term { before?.lastTerm ?? .zero }
+  /// Number of threads that replayed the segments from their claims; nil if one replayed the log.
+  package private(set) var spreadThreadCount: Int?
   /// The first fault.
   package internal(set) var fault: LogFault?
   /// The first file of segment results that differs from the replay.
@@ -101,15 +103,17 @@ package struct LogVerification: Sendable {
   /// - `since`: the batch to begin at. Segments before its own are not read.
   /// - `recentIDCount`: number of the newest transaction ids with which the ledger begins.
   /// - `claims`: the directory for the claims of the segments that are replayed.
+  /// - `spreading`: how to use claims that exist; nil if they are not used.
   init(
     directory: String, isLedger: Bool, marking: Set<LogIndex> = [], since: LogIndex? = nil,
     in files: some LogFileSystem, meter: ProgressMeter,
-    recentIDCount: Int = LedgerState.recentIDCountDefault, claims: String? = nil
+    recentIDCount: Int = LedgerState.recentIDCountDefault, claims: String? = nil,
+    spreading: SpreadPlan? = nil
   ) {
     self.init(directory: directory)
     let writer = claims.map { ClaimsWriter(to: $0, in: files) }
     do throws(LogError) {
-      try read(files, marking, since, isLedger, meter, recentIDCount, writer)
+      try read(files, marking, since, isLedger, meter, recentIDCount, writer, spreading)
     } catch {
       stop(at: error)
     }
@@ -156,7 +160,7 @@ package struct LogVerification: Sendable {
 
   private mutating func read(
     _ files: some LogFileSystem, _ marking: Set<LogIndex>, _ since: LogIndex?, _ isLedger: Bool,
-    _ meter: ProgressMeter, _ recentIDCount: Int, _ claims: ClaimsWriter?
+    _ meter: ProgressMeter, _ recentIDCount: Int, _ claims: ClaimsWriter?, _ plan: SpreadPlan?
   ) throws(LogError) {
     let scanner = SegmentScanner(files, directory: directory, copiesUnsealed: true)
     var ids = try scanner.segments()
@@ -164,6 +168,18 @@ package struct LogVerification: Sendable {
     meter.begin(total: scanner.byteCount(of: ids))
     // The ledger is rebuilt only from the first event on.
     let isRebuilding = isLedger && ids.first.flatMap(scanner.firstSequence) == EventSequence(1)
+    let results = isRebuilding ? ComparedResults(ofLog: directory, in: files) : nil
+    var unproven: String?
+    // Results and new claims need the whole ledger.
+    if isRebuilding, results == nil, claims == nil, let plan,
+      let spread = SpreadReplay(ids, in: directory, plan, marking: marking, files, meter)
+    {
+      if let proven = spread.run(), merge(proven, scanner) {
+        return spreadThreadCount = min(plan.threadCount, ids.count)
+      }
+      unproven = plan.claims
+      meter.begin(total: scanner.byteCount(of: ids))
+    }
     // The headers are not checked yet. The last one may be torn.
     let last = ids.reversed().lazy.compactMap(scanner.firstSequence).first ?? EventSequence(1)
     let eventCount =
@@ -174,12 +190,31 @@ package struct LogVerification: Sendable {
       isRebuilding
       ? LedgerCheck(
         LedgerState(for: eventCount, recentIDCount: recentIDCount, seed: files.hashSeed),
-        directory: directory, marking: marking,
-        results: ComparedResults(ofLog: directory, in: files),
+        directory: directory, marking: marking, results: results,
         complete: { LedgerState(for: eventCount, of: past, in: files) }) : nil
     ledger?.claims = claims
     self = VerificationPipeline(self, in: files, scanner, isLedger: isLedger, rebuilding: ledger)
       .run(CheckedParts(ids, after: self, scanner, marking: marking, meter))
+    guard let unproven, !isStopped else { return }
+    otherNotes.append(
+      "\(unproven): these claims could not be proven, so the log was replayed without them. That "
+        + "says nothing against the log. 'verify --write-claims' makes them again.")
+  }
+
+  /// Adds all segments of a log. If they do not form an intact one, adds nothing and returns false.
+  private mutating func merge(
+    _ proven: ProvenReplay, _ scanner: SegmentScanner<some LogFileSystem>
+  ) -> Bool {
+    var log = self
+    for result in proven.results {
+      // A segment without a seal has its tree from its claims.
+      guard case .read(let check, _) = result, check.tree?.before == log.edge else { return false }
+      log.merge(result, scanner)
+      guard !log.isStopped else { return false }
+    }
+    (log.ledgerDigest, log.members) = (proven.digest, proven.members)
+    self = log
+    return true
   }
 
   /// Starts with the segment that contains a checkpoint's batch. The Merkle tree before it is taken

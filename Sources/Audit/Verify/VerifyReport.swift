@@ -30,7 +30,7 @@ package struct NodeVerification: Sendable {
   /// Re-reads a directory. The journal is read first, so that a running node's log contains every
   /// batch that its journal names.
   init(
-    _ directory: String, marking: Set<LogIndex>, since: LogIndex?, claims: String?,
+    _ directory: String, marking: Set<LogIndex>, since: LogIndex?, _ options: VerifyOptions,
     _ files: some LogFileSystem, _ meter: ProgressMeter
   ) {
     do throws(AuditError) {
@@ -48,7 +48,10 @@ package struct NodeVerification: Sendable {
       backupFault = LogFault(backup: source.label, in: files)
       log = LogVerification(
         directory: source.log, isLedger: true, marking: marking, since: since, in: files,
-        meter: meter, claims: claims)
+        meter: meter, claims: options.claimsPath,
+        spreading: SpreadPlan(
+          claims: "\(source.data)/\(SegmentClaims.directoryName)", threadCount: options.threadCount)
+      )
       failure = nil
     } catch {
       label = LogSource.withoutTrailingSlashes(directory)
@@ -164,6 +167,8 @@ package struct VerifyOptions {
   package var requiresSignatures = false
   /// The directory that gets the ``SegmentClaims`` of the one log; nil if they are not wanted.
   package var claimsPath: String?
+  /// Most threads that replay the segments of a log that has claims.
+  package var threadCount = 1
 
   /// The defaults.
   package init() {}
@@ -257,9 +262,7 @@ package struct VerifyReport: Sendable {
     var nodes = directories.filter { seen.insert(LogSource.withoutTrailingSlashes($0)).inserted }
       .map { directory in
         NodeVerification(
-          directory, marking: marking, since: since?.checkpoint.index, claims: options.claimsPath,
-          files, meter
-        )
+          directory, marking: marking, since: since?.checkpoint.index, options, files, meter)
       }
     // The logs name the members, so signatures can be evaluated now.
     var records: [MembersReference: [UInt8]] = [:]

@@ -138,6 +138,8 @@ extension VerifyReport: Report {
       + "uncompressed): "
       + "\(ReportText.bytes(byteCount * 1000 / milliseconds))/s, "
       + "\(ReportText.grouped(eventCount * 1000 / milliseconds)) events/s."
+      + (nodes.compactMap { $0.log?.spreadThreadCount }.max()
+        .map { " Segments were replayed on \($0) threads." } ?? "")
   }
 
   package var json: JSONMembers {
@@ -212,6 +214,6 @@ extension LogVerification: JSONObject {
         "ledger_digest": ledgerDigest, "fault": fault,
         "invalid_end_bytes": invalidEnd?.byteCount ?? 0, "checkpoints": confirmed.count,
         "newest_checkpoint": newest, "notes": notes,
-      ]
+      ] + (spreadThreadCount.map { ["segment_threads": $0] } ?? [:])
   }
 }

@@ -14,28 +14,8 @@ package struct ChainedFact: Sendable {
   package var hash: UInt64 { HashMixer.hash(0..<key.count, in: key.span.bytes, seed: 0) }
 }
 
-/// What a segment says of a transaction id.
-package enum IDRole: UInt64, Sendable {
-  /// The segment has its first record.
-  case new
-  /// An earlier segment has that record.
-  case known
-  /// The same, and the segment has used what the record states of a payment.
-  case refunded
-  /// No earlier segment has it.
-  case absent
-}
-
 /// What the joins need of a ledger that was made from claims, after its segment.
 extension LedgerState {
-  /// The names of the words of an id's row. `key_high` and `key_low` are a compact id, or the
-  /// beginning of a text's SHA-256. `entry` has the first record's event from bit 9 on, in bit 8
-  /// whether the id is a text, and its outcome's code. `use` has the ``IDRole`` in its two lowest
-  /// bits, and above them the event that needed the id.
-  package static let idColumns = [
-    "key_high", "key_low", "fingerprint", "entry", "parties", "amount", "use",
-  ]
-
   /// The head before the segment.
   package var openingHead: LedgerHead? { used?.head }
 
@@ -70,40 +50,5 @@ extension LedgerState {
         opening: value(of: used.steps[event] ?? []), closing: value(of: steps.all(of: event)))
       visit(fact, event)
     }
-  }
-
-  /// Visits the rows of the ids in pieces: see ``idColumns``.
-  package func forEachIDRows(_ visit: ([UInt64]) -> Void) {
-    guard let used, let claimed else { return }
-    var words: [UInt64] = []
-    func add(_ entry: TransactionEntry, _ payment: StatedPayment, _ role: IDRole, _ at: UInt64) {
-      words.append(entry.keyHigh)
-      words.append(entry.keyLow)
-      words.append(entry.fingerprint)
-      words.append(entry.packed)
-      words.append(payment.parties)
-      words.append(UInt64(payment.minorUnits))
-      words.append(at << 2 | role.rawValue)
-      guard words.count >= 1 << 16 else { return }
-      visit(words)
-      words.removeAll(keepingCapacity: true)
-    }
-    let first = used.head.lastSequence.next.rawValue
-    for offset in 0..<transactions.count {
-      let entry = transactions.recent.entry(at: offset)
-      let event = entry.sequence.rawValue
-      if event >= first { add(entry, claimed.own[Int(event - first)], .new, event) }
-    }
-    for (id, known) in used.ids.sorted(by: { $0.value.usedAt < $1.value.usedAt }) {
-      let (key, at) = (id.key, known.usedAt.rawValue)
-      if !known.entry.isEmpty {
-        add(known.entry, known.payment ?? .init(), known.payment == nil ? .known : .refunded, at)
-      } else if transactions.locate(key, at: transactions.position(key)).entry.isEmpty {
-        // Otherwise its row as a new id claims the same.
-        let entry = TransactionEntry(key: key, fingerprint: 0, sequence: .zero, code: .noted)
-        add(entry, StatedPayment(), .absent, at)
-      }
-    }
-    visit(words)
   }
 }

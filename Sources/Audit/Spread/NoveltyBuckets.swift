@@ -1,0 +1,84 @@
+import Ledger
+import SegmentLog
+import Synchronization
+
+/// Checks that ids are new where segments take them for new, in bounded memory: they are divided
+/// by a hash, into temporary files, until a part fits (Grace hash join, Kitsuregawa et al., 1983).
+/// Several threads can use it.
+final class NoveltyBuckets: Sendable {
+  private final class Bucket: Sendable {
+    let claims: Mutex<SpilledArray<IDNovelty>>
+
+    init(_ files: TemporaryFiles) { claims = Mutex(SpilledArray(files)) }
+  }
+
+  /// Number of buckets, and most parts into which one is divided at once.
+  static let countMax = 32
+  /// Number of claims that a thread collects for a bucket before it takes the lock.
+  private static let pieceCount = 1 << 10
+
+  private let buckets: [Bucket]
+  private let files: TemporaryFiles
+  private let seed: UInt64
+  private let heldCountMax: Int
+
+  /// `seed` is unknown to clients. `heldCountMax`: most claims that are checked together; each
+  /// takes 40 bytes.
+  init(
+    _ files: TemporaryFiles, seed: UInt64, count: Int = countMax,
+    holding heldCountMax: Int = 1 << 20
+  ) {
+    (self.files, self.seed, self.heldCountMax) = (files, seed, heldCountMax)
+    buckets = (0..<count).map { _ in Bucket(files) }
+  }
+
+  /// Adds the claims that `produce` passes to its argument.
+  func add(_ produce: ((IDNovelty) -> Void) throws(AuditError) -> Void) throws(AuditError) {
+    var pieces = [[IDNovelty]](repeating: [], count: buckets.count)
+    var failure: AuditError?
+    func move(_ place: Int) {
+      let piece = pieces[place][...]
+      do throws(AuditError) {
+        try buckets[place].claims.withLock { all throws(AuditError) in
+          try all.append(contentsOf: piece)
+        }
+      } catch {
+        failure = error
+      }
+      pieces[place].removeAll(keepingCapacity: true)
+    }
+    try produce { claim in
+      let place = Int(claim.hash(seed: seed).multipliedFullWidth(by: UInt64(pieces.count)).high)
+      pieces[place].append(claim)
+      if pieces[place].count == Self.pieceCount { move(place) }
+    }
+    for place in pieces.indices { move(place) }
+    if let failure { throw failure }
+  }
+
+  /// Whether the claims in a bucket agree with each other. Empties it.
+  func isConsistent(bucket place: Int) throws(AuditError) -> Bool {
+    let claims = buckets[place].claims.withLock { all in
+      defer { all = SpilledArray(files) }
+      return all
+    }
+    // Another function than the one that chose the bucket.
+    let next = seed &* 0x9e37_79b9_7f4a_7c15 &+ 1
+    guard claims.count > heldCountMax else {
+      return IDNovelty.areConsistent(try claims.elements(0..<claims.count), seed: next)
+    }
+    let count = min(Self.countMax, claims.count / heldCountMax + 1)
+    let parts = NoveltyBuckets(files, seed: next, count: count, holding: heldCountMax)
+    var reader = claims.reader()
+    try parts.add { add throws(AuditError) in while let claim = try reader.next() { add(claim) } }
+    for part in 0..<count {
+      // The claims of one id stay together, however many they are.
+      let rest = parts.buckets[part].claims.withLock { $0.count }
+      guard rest < claims.count else {
+        return IDNovelty.areConsistent(try claims.elements(0..<claims.count), seed: next)
+      }
+      guard try parts.isConsistent(bucket: part) else { return false }
+    }
+    return true
+  }
+}

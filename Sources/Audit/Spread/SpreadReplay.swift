@@ -1,0 +1,150 @@
+import Bytes
+import Evidence
+import Ledger
+import SegmentLog
+import Synchronization
+
+/// Where a log's claims are, and how many threads may replay segments from them.
+struct SpreadPlan {
+  /// The directory of the ``SegmentClaims``.
+  let claims: String
+  let threadCount: Int
+}
+
+/// The replays of all segments of a log, from claims that were proven.
+struct ProvenReplay {
+  /// In the log's order.
+  var results: [SegmentResult] = []
+  /// The ledger's digest and the members after the last one.
+  var digest = Digest256.zero
+  var members: [ClusterMember]?
+}
+
+/// Verifies the segments of a log on several threads, each from its claims, and proves the claims
+/// (<doc:0004-verify-reads-each-batch-once>). It judges nothing: it gives up at any disagreement.
+final class SpreadReplay<Files: LogFileSystem>: Sendable {
+  private let files: Files
+  private let directory: String
+  private let ids: [SegmentID]
+  /// For each segment, the file of its claims; nil for the first one.
+  private let claimsPaths: [String?]
+  private let threadCount: Int
+  private let marking: Set<LogIndex>
+  private let meter: ProgressMeter
+  private let novelties: NoveltyBuckets
+  /// Its results are in the order of the join: the last segment first.
+  private let joined: Mutex<(join: ClaimsJoin, proven: ProvenReplay)>
+  /// For each segment, signalled when the one after it has left the join.
+  private let turns: [ThreadSemaphore]
+  private let hasGivenUp = Atomic(false)
+
+  /// Nil unless there are several threads and segments, and all but the first have claims.
+  /// Precondition: the log begins with its first event.
+  init?(
+    _ ids: [SegmentID], in directory: String, _ plan: SpreadPlan, marking: Set<LogIndex>,
+    _ files: Files, _ meter: ProgressMeter
+  ) {
+    guard plan.threadCount > 1, ids.count > 1, let names = try? files.list(plan.claims) else {
+      return nil
+    }
+    let claims = SegmentClaims.bySegment(names)
+    let scanner = SegmentScanner(files, directory: directory)
+    let paths = ids.dropFirst().compactMap { claims[$0]?.last }.map { "\(plan.claims)/\($0)" }
+    guard paths.count == ids.count - 1 else { return nil }
+    let firsts = ids.compactMap(scanner.firstSequence)
+    guard firsts.count == ids.count else { return nil }
+    (self.files, self.directory, self.ids, self.meter) = (files, directory, ids, meter)
+    (claimsPaths, threadCount, self.marking) = ([nil] + paths, plan.threadCount, marking)
+    novelties = NoveltyBuckets(TemporaryFiles(files), seed: files.hashSeed)
+    joined = Mutex((ClaimsJoin(firsts: firsts), ProvenReplay()))
+    turns = ids.map { _ in ThreadSemaphore() }
+  }
+
+  /// Nil if a segment has a fault, or a claim could not be proven. Call it once.
+  func run() -> ProvenReplay? {
+    turns.last?.signal()
+    spread(ids.count) { [self] number in try replay(ids.count - 1 - number) }
+    spread(NoveltyBuckets.countMax) { [self] in try novelties.isConsistent(bucket: $0) }
+    var (join, proven) = joined.withLock { $0 }
+    guard !hasGivenUp.load(ordering: .relaxed), join.beginsEmpty else { return nil }
+    proven.results.reverse()
+    return proven
+  }
+
+  /// Calls `work` with the numbers below `count`, ascending, until one call fails.
+  private func spread(_ count: Int, _ work: @escaping @Sendable (Int) throws -> Bool) {
+    let numbers = Mutex((0..<count).makeIterator())
+    let take: @Sendable () -> Void = { [self] in
+      while !hasGivenUp.load(ordering: .relaxed), let number = numbers.withLock({ $0.next() }) {
+        if (try? work(number)) != true { hasGivenUp.store(true, ordering: .relaxed) }
+      }
+    }
+    let waits = (1..<min(threadCount, count)).map { _ in files.beside(take) }
+    take()
+    for wait in waits { wait() }
+  }
+
+  /// Replays a segment, and joins it with the later ones. Returns whether all agrees.
+  private func replay(_ position: Int) throws -> Bool {
+    var next = position > 0 ? turns[position - 1] : nil
+    // After a failure too, so that no thread waits forever.
+    defer { next?.signal() }
+    let scanner = SegmentScanner(files, directory: directory, copiesUnsealed: true)
+    let successor = ids.dropFirst(position + 1).first
+    guard let segment = try scanner.open(ids[position], successor: successor) else { return false }
+    let claims = try SegmentClaims(at: claimsPaths[position], in: files)
+    guard
+      var ledger = try LedgerCheck(
+        segment, from: claims, directory: directory, marking: marking, seed: files.hashSeed)
+    else { return false }
+    let checker = SegmentChecker(
+      segment, directory: directory, after: segment.footer?.evidence.tree.before ?? claims.tree,
+      marking: marking)
+    var unread = UInt64(segment.bytes.byteCount)
+    while let batch = checker.next() {
+      try ledger.apply(batch)
+      guard ledger.replay.fault == nil, !hasGivenUp.load(ordering: .relaxed) else { return false }
+      meter.advance(by: UInt64(batch.header.batchByteCount))
+      unread -= UInt64(batch.header.batchByteCount)
+    }
+    meter.advance(by: unread)
+    let check = checker.check
+    var replay = ledger.end(check)
+    replay.compareIndex()
+    guard check.fault == nil, check.failure == nil, replay.fault == nil else { return false }
+
+    let use = SegmentUse(ledger.state, from: segment.header.firstSequence)
+    let (result, digest, members) = (
+      SegmentResult.read(check, replay), ledger.digest, ledger.members
+    )
+    turns[position].wait()
+    let known = joined.withLock { joined in
+      if successor == nil { (joined.proven.digest, joined.proven.members) = (digest, members) }
+      joined.proven.results.append(result)
+      return joined.join.take(use, at: position)
+    }
+    next.take()?.signal()
+    guard let known else { return false }
+    return try prove(known, of: ledger.state, absent: use.ids.filter { $0.role == .absent })
+  }
+
+  /// Whether a segment's new ids are as later segments know them. Adds them, and those that it
+  /// found absent, to ``novelties``.
+  private func prove(
+    _ known: [IDRow], of ledger: borrowing LedgerState, absent: [IDRow]
+  ) throws(AuditError) -> Bool {
+    var unproven = known.sorted { $0.recordedAt < $1.recordedAt }[...]
+    try novelties.add { add in
+      for row in absent { add(row.novelty) }
+      ledger.forEachNewID { row in
+        add(row.novelty)
+        while let first = unproven.first, first.recordedAt == row.recordedAt,
+          first.isProven(by: row)
+        {
+          unproven.removeFirst()
+        }
+      }
+    }
+    return unproven.isEmpty
+  }
+}

@@ -1,0 +1,45 @@
+import Bytes
+
+/// The claim that no event before a certain one has a transaction id: 24 bytes.
+package struct IDNovelty: BitwiseCopyable, Sendable {
+  private let high, low: UInt64
+  /// The event from bit 2 on; in bit 1 whether the id is a text; in bit 0 whether the event has it.
+  private let packed: UInt64
+
+  init(_ key: TransactionKey, at event: EventSequence, isRecorded: Bool) {
+    (high, low) = (key.high, key.low)
+    packed = event.rawValue << 2 | (key.isText ? 2 : 0) | (isRecorded ? 1 : 0)
+  }
+
+  private var key: TransactionKey { TransactionKey(high: high, low: low, isText: packed & 2 != 0) }
+  private var event: UInt64 { packed >> 2 }
+  private var isRecorded: Bool { packed & 1 != 0 }
+
+  /// A hash of the id.
+  package func hash(seed: UInt64) -> UInt64 { key.position(seed: seed) }
+
+  /// Whether no id is recorded twice, or before an event that takes it for absent. Precondition:
+  /// there are fewer than 2^32 claims.
+  package static func areConsistent(_ claims: [IDNovelty], seed: UInt64) -> Bool {
+    // A slot has the upper half of a hash, and a position in `claims` plus one. Zero is free.
+    var slots = [UInt64](repeating: 0, count: 2 * claims.count + 1)
+    func locate(_ claim: IDNovelty) -> (slot: Int, check: UInt64, record: IDNovelty?) {
+      let hash = claim.hash(seed: seed)
+      var slot = Int(((hash & 0xffff_ffff) * UInt64(claims.count)) >> 31)
+      while slots[slot] != 0 {
+        if slots[slot] >> 32 == hash >> 32 {
+          let record = claims[Int(slots[slot] & 0xffff_ffff) - 1]
+          if record.key == claim.key { return (slot, hash >> 32, record) }
+        }
+        slot = slot + 1 == slots.count ? 0 : slot + 1
+      }
+      return (slot, hash >> 32, nil)
+    }
+    for (position, claim) in claims.enumerated() where claim.isRecorded {
+      let (slot, check, record) = locate(claim)
+      guard record == nil else { return false }
+      slots[slot] = check << 32 | UInt64(position + 1)
+    }
+    return claims.allSatisfy { $0.isRecorded || locate($0).record?.event ?? .max > $0.event }
+  }
+}
