@@ -74,8 +74,9 @@ struct VerifyCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Threads that replay the segments of a backup or an archive: 1 to 256. (default: the cores,"
-        + " at most 16)", valueName: "count"))
+      "Threads that replay the segments of a backup or an archive from its claims, 1 to 256;"
+        + " default: from 4 cores on one for each, within about 1.5 GB of memory.",
+      valueName: "count"))
   var jobs: Int?
 
   func validate() throws {
@@ -93,7 +94,7 @@ struct VerifyCommand: ParsableCommand {
       options.checkpointPaths = checkpoint
       options.successionPaths = succession
       options.requiresSignatures = requireSignatures
-      options.threadCount = jobs ?? min(16, HostProcessors.count)
+      (options.threadCount, options.coreCount) = (jobs, HostProcessors.count)
       (options.sincePath, options.claimsPath) = (since, writeClaims)
       return try VerifyReport(
         shared.directories, options, in: GivenFiles(hostFiles), meter: Terminal.meter())

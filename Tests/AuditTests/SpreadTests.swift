@@ -76,6 +76,19 @@ extension LogVerification {
     #expect(several.ledgerDigest == log.cluster.digests.last)
   }
 
+  @Test func `unless told otherwise, four cores or more are used, as far as memory allows`() throws
+  {
+    let log = try ClaimedLog()
+    var options = VerifyOptions()
+    for (cores, threads) in [(3, nil), (4, 4), (64, 12)] {
+      options.coreCount = cores
+      let report = try VerifyReport(log.cluster.all, options, in: log.files, meter: ProgressMeter())
+      #expect(report.nodes[0].log?.spreadThreadCount == threads)
+    }
+    let plan = SpreadPlan(claims: "", wantedCount: nil, coreCount: 64)
+    #expect([64 << 20, 1 << 30].map(plan.threadCount) == [8, 1])
+  }
+
   @Test func `claims that lack an item, or have a changed one, are not proven`() throws {
     let log = try ClaimedLog()
     let (expected, (claims, items)) = (try log.verify(threads: 1).facts, try log.lastClaims())

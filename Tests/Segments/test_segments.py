@@ -77,15 +77,15 @@ def spread(path):
     one, three = (
         audit("verify", path, "--jobs", jobs, status=None)[1]["nodes"][0]["log"] for jobs in "13"
     )
-    threads, notes = three.pop("segment_threads", None), three.pop("notes")
-    assert three | {"notes": one["notes"]} == one
+    threads, notes = three["segment_threads"], three["notes"]
+    assert three | {"notes": one["notes"], "segment_threads": 1} == one
     return threads, any("claims could not be proven" in note for note in notes)
 
 
 def test_the_single_command_spreads_backups_and_archives(made, tmp_path):
     audit("archive", made[0], tmp_path / "archive")
     assert spread(made[1]) == spread(tmp_path / "archive") == (3, False)
-    assert spread(made[0]) == (None, False)
+    assert spread(made[0]) == (1, False)
 
 
 @pytest.mark.parametrize("name", FORGERIES)
@@ -102,7 +102,7 @@ def test_the_single_command_believes_no_false_claim(made, tmp_path, name):
         if path.name >= file:
             path.unlink()
     (copy / "log" / file).write_bytes(data)
-    assert spread(copy) == (None, True)
+    assert spread(copy) == (1, True)
     shutil.rmtree(copy / "claims")
     shutil.copytree(made[1] / "claims", copy / "claims")
     assert spread(copy) == (3, False)

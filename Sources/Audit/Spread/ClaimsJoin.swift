@@ -2,12 +2,28 @@ import Bytes
 import Ledger
 import SegmentLog
 
+/// A `ChainedFact` by the SHA-256 of its parts, so that the join, which takes one segment at a
+/// time, neither allocates nor frees.
+private struct Link {
+  /// Stands for an opening or a closing that is absent.
+  static let absent = Digest256.zero
+
+  let key, opening, closing: Digest256
+
+  init(_ fact: ChainedFact) {
+    func digest(_ bytes: [UInt8]) -> Digest256 {
+      bytes.isEmpty ? Self.absent : Digest256Hasher.digest(bytes.span.bytes)
+    }
+    (key, opening, closing) = (digest(fact.key), digest(fact.opening), digest(fact.closing))
+  }
+}
+
 /// What a segment that was replayed from its claims has used of the ledger, and has left.
 struct SegmentUse {
   fileprivate let opening, closing: [[UInt8]]?
-  fileprivate var accounts: [ChainedFact] = []
+  fileprivate var accounts: [Link] = []
   /// `isOwn`: the event is in the segment, so no earlier one can have used its steps.
-  fileprivate var steps: [(fact: ChainedFact, isOwn: Bool)] = []
+  fileprivate var steps: [(fact: Link, isOwn: Bool)] = []
   /// The ids of earlier segments, and those that were found absent.
   let ids: [IDRow]
 
@@ -15,8 +31,8 @@ struct SegmentUse {
   init(_ ledger: borrowing LedgerState, from first: EventSequence) {
     (opening, closing) = (ledger.openingHead?.parts.map(\.bytes), ledger.head.parts.map(\.bytes))
     ids = ledger.soughtIDs
-    ledger.forEachUsedAccount { fact, _, _, _ in accounts.append(fact) }
-    ledger.forEachUsedEvent { fact, event in steps.append((fact, event >= first)) }
+    ledger.forEachUsedAccount { fact, _, _, _ in accounts.append(Link(fact)) }
+    ledger.forEachUsedEvent { fact, event in steps.append((Link(fact), event >= first)) }
   }
 }
 
@@ -28,8 +44,8 @@ struct ClaimsJoin {
   /// How the segment that was taken last opens.
   private var head: [[UInt8]]?
   /// By key, the opening in the earliest segment so far.
-  private var accounts: [[UInt8]: [UInt8]] = [:]
-  private var steps: [[UInt8]: [UInt8]] = [:]
+  private var accounts: [Digest256: Digest256] = [:]
+  private var steps: [Digest256: Digest256] = [:]
   /// For each segment, what later ones know of its ids.
   private var known: [[IDRow]]
 
@@ -65,6 +81,6 @@ struct ClaimsJoin {
 
   /// After the first segment: whether all was absent before its first use.
   var beginsEmpty: Bool {
-    accounts.values.allSatisfy(\.isEmpty) && steps.values.allSatisfy(\.isEmpty)
+    [accounts, steps].allSatisfy { $0.values.allSatisfy { $0 == Link.absent } }
   }
 }

@@ -4,13 +4,6 @@ import Ledger
 import SegmentLog
 import Synchronization
 
-/// Where a log's claims are, and how many threads may replay segments from them.
-struct SpreadPlan {
-  /// The directory of the ``SegmentClaims``.
-  let claims: String
-  let threadCount: Int
-}
-
 /// The replays of all segments of a log, from claims that were proven.
 struct ProvenReplay {
   /// In the log's order.
@@ -23,12 +16,12 @@ struct ProvenReplay {
 /// Verifies the segments of a log on several threads, each from its claims, and proves the claims
 /// (<doc:0004-verify-reads-each-batch-once>). It judges nothing: it gives up at any disagreement.
 final class SpreadReplay<Files: LogFileSystem>: Sendable {
+  let threadCount: Int
   private let files: Files
   private let directory: String
   private let ids: [SegmentID]
   /// For each segment, the file of its claims; nil for the first one.
   private let claimsPaths: [String?]
-  private let threadCount: Int
   private let marking: Set<LogIndex>
   private let meter: ProgressMeter
   private let novelties: NoveltyBuckets
@@ -44,17 +37,17 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
     _ ids: [SegmentID], in directory: String, _ plan: SpreadPlan, marking: Set<LogIndex>,
     _ files: Files, _ meter: ProgressMeter
   ) {
-    guard plan.threadCount > 1, ids.count > 1, let names = try? files.list(plan.claims) else {
-      return nil
-    }
+    guard ids.count > 1, let names = try? files.list(plan.claims) else { return nil }
     let claims = SegmentClaims.bySegment(names)
     let scanner = SegmentScanner(files, directory: directory)
     let paths = ids.dropFirst().compactMap { claims[$0]?.last }.map { "\(plan.claims)/\($0)" }
     guard paths.count == ids.count - 1 else { return nil }
     let firsts = ids.compactMap(scanner.firstSequence)
-    guard firsts.count == ids.count else { return nil }
+    let largest = ids.map { scanner.byteCount(of: [$0]) }.max() ?? 0
+    threadCount = min(plan.threadCount(segmentByteCountMax: largest), ids.count)
+    guard firsts.count == ids.count, threadCount > 1 else { return nil }
     (self.files, self.directory, self.ids, self.meter) = (files, directory, ids, meter)
-    (claimsPaths, threadCount, self.marking) = ([nil] + paths, plan.threadCount, marking)
+    (claimsPaths, self.marking) = ([nil] + paths, marking)
     novelties = NoveltyBuckets(TemporaryFiles(files), seed: files.hashSeed)
     joined = Mutex((ClaimsJoin(firsts: firsts), ProvenReplay()))
     turns = ids.map { _ in ThreadSemaphore() }

@@ -175,7 +175,7 @@ package struct LogVerification: Sendable {
       let spread = SpreadReplay(ids, in: directory, plan, marking: marking, files, meter)
     {
       if let proven = spread.run(), merge(proven, scanner) {
-        return spreadThreadCount = min(plan.threadCount, ids.count)
+        return spreadThreadCount = spread.threadCount
       }
       unproven = plan.claims
       meter.begin(total: scanner.byteCount(of: ids))

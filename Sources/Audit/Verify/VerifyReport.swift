@@ -50,7 +50,8 @@ package struct NodeVerification: Sendable {
         directory: source.log, isLedger: true, marking: marking, since: since, in: files,
         meter: meter, claims: options.claimsPath,
         spreading: SpreadPlan(
-          claims: "\(source.data)/\(SegmentClaims.directoryName)", threadCount: options.threadCount)
+          claims: "\(source.data)/\(SegmentClaims.directoryName)", wantedCount: options.threadCount,
+          coreCount: options.coreCount)
       )
       failure = nil
     } catch {
@@ -167,8 +168,11 @@ package struct VerifyOptions {
   package var requiresSignatures = false
   /// The directory that gets the ``SegmentClaims`` of the one log; nil if they are not wanted.
   package var claimsPath: String?
-  /// Most threads that replay the segments of a log that has claims.
-  package var threadCount = 1
+  /// Most threads that replay the segments of a log that has claims; nil to choose them by
+  /// ``coreCount`` and the size of the segments.
+  package var threadCount: Int?
+  /// Number of processors that may be used.
+  package var coreCount = 1
 
   /// The defaults.
   package init() {}

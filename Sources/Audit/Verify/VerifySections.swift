@@ -213,7 +213,7 @@ extension LogVerification: JSONObject {
       + [
         "ledger_digest": ledgerDigest, "fault": fault,
         "invalid_end_bytes": invalidEnd?.byteCount ?? 0, "checkpoints": confirmed.count,
-        "newest_checkpoint": newest, "notes": notes,
-      ] + (spreadThreadCount.map { ["segment_threads": $0] } ?? [:])
+        "newest_checkpoint": newest, "notes": notes, "segment_threads": spreadThreadCount ?? 1,
+      ]
   }
 }

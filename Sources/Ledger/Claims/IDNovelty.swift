@@ -22,10 +22,11 @@ package struct IDNovelty: BitwiseCopyable, Sendable {
   /// there are fewer than 2^32 claims.
   package static func areConsistent(_ claims: [IDNovelty], seed: UInt64) -> Bool {
     // A slot has the upper half of a hash, and a position in `claims` plus one. Zero is free.
-    var slots = [UInt64](repeating: 0, count: 2 * claims.count + 1)
+    var slots = FlatStorage<UInt64>(repeating: 0, count: 2 * claims.count + 1)
+    func home(_ hash: UInt64) -> Int { Int(((hash & 0xffff_ffff) * UInt64(claims.count)) >> 31) }
     func locate(_ claim: IDNovelty) -> (slot: Int, check: UInt64, record: IDNovelty?) {
       let hash = claim.hash(seed: seed)
-      var slot = Int(((hash & 0xffff_ffff) * UInt64(claims.count)) >> 31)
+      var slot = home(hash)
       while slots[slot] != 0 {
         if slots[slot] >> 32 == hash >> 32 {
           let record = claims[Int(slots[slot] & 0xffff_ffff) - 1]
@@ -36,6 +37,7 @@ package struct IDNovelty: BitwiseCopyable, Sendable {
       return (slot, hash >> 32, nil)
     }
     for (position, claim) in claims.enumerated() where claim.isRecorded {
+      slots.prefetch(home(claims[min(position + 16, claims.count - 1)].hash(seed: seed)))
       let (slot, check, record) = locate(claim)
       guard record == nil else { return false }
       slots[slot] = check << 32 | UInt64(position + 1)
