@@ -149,6 +149,7 @@ let package = Package(
         "Bytes", "JSONText", "PlainText", "Audit", "HostFiles", "BuildInfo", "Ledger",
         "SegmentLog", "SyncpayClient", "Books", "HybridTime", arguments, subprocess, systemPackage,
       ]),
+    library("ClusterKit", ["CommandKit", "HostFiles", "JSONText", "PlainText"]),
     library(
       "NodeServer",
       [
@@ -185,7 +186,7 @@ let package = Package(
       [
         "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence", "Ledger",
         "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit", x509,
-        "Diagnosis", "Books", "Trust", arguments, crypto, nioCore, nioPosix, nioHTTP1,
+        "Diagnosis", "Books", "Trust", "ClusterKit", arguments, crypto, nioCore, nioPosix, nioHTTP1,
       ]),
     command(
       "syncpay-audit",
@@ -198,7 +199,7 @@ let package = Package(
       [
         "CLZ4", "Bytes", "JSONText", "PlainText", "CommandKit", "Evidence", "HybridTime", "Ledger",
         "SegmentLog", "HostFiles", "Timeline", "Certificates",
-        "Audit", arguments, histogram, nioCore, nioPosix, nioSSL,
+        "Audit", "ClusterKit", arguments, histogram, nioCore, nioPosix, nioSSL,
       ]),
     command(
       "syncpay-sim",
@@ -257,7 +258,7 @@ let package = Package(
       "syncpayCommandTests",
       [
         "syncpay", "CommandKit", "Diagnosis", "SyncpayClient", "PlainText", "Ledger", "ClockSync",
-        arguments,
+        "ClusterKit", arguments,
       ]),
     tests("BenchTests", ["syncpay-bench", "CommandKit", "JSONText", "Bytes", arguments, nioCore]),
     tests("EndToEndTests", ["Bytes", "CommandKit", "SyncpayClient", "SyncpayKit"]),

@@ -16,16 +16,17 @@ enum Rules {
     "LedgerModel": 4, "Timeline": 4, "PaymentFiles": 4, "Replica": 4, "HostFiles": 5,
     "Certificates": 5,
     "NodeRuntime": 5, "Audit": 5, "NodeServer": 6, "Simulation": 6, "CommandKit": 6,
-    "SyncpayKit": 6, "SyncpayClient": 6,
+    "SyncpayKit": 6, "SyncpayClient": 6, "ClusterKit": 6,
     "NodeCommand": 7,
     "syncpayd": 8, "syncpayd-wrong-clock": 8, "syncpay": 7,
     "syncpay-audit": 7, "syncpay-sim": 7, "syncpay-bench": 7, "Fuzzing": 7,
   ]
   /// Allowed imports within a level: clock samples contain the readings of stamps; numbers for
-  /// people are formatted like JSON numbers; the commands use the client, which verifies receipts.
+  /// people are formatted like JSON numbers; the commands use the client, which verifies receipts;
+  /// the launcher of clusters is a part of commands.
   static let arrowsWithinLevel: Set<String> = [
     "ClockSync→HybridTime", "PlainText→JSONText", "SyncpayClient→SyncpayKit",
-    "CommandKit→SyncpayClient",
+    "CommandKit→SyncpayClient", "ClusterKit→CommandKit",
   ]
 
   private static let levelRuntime = 5

@@ -53,13 +53,7 @@ package enum ChildProcess {
       // array, the library traps then.
       _ = try? await execution.standardInputWriter.write(input)
       try await execution.standardInputWriter.finish()
-      var most = 0
-      let pid = execution.processIdentifier.value
-      while ProcessState.isRunning(pid) {
-        most = max(most, ProcessState.residentByteCountMax(of: "\(pid)"))
-        try await Task.sleep(for: .milliseconds(2))
-      }
-      return most
+      return try await residentByteCountMax(untilEndOf: execution.processIdentifier.value)
     }
     let code =
       switch result.terminationStatus {
@@ -69,6 +63,16 @@ package enum ChildProcess {
     return Result(
       exitCode: code, output: result.standardOutput,
       residentByteCountMax: result.closureResult)
+  }
+
+  /// Waits for the end of a process. Returns its peak resident memory, bytes, sampled every 2 ms.
+  package static func residentByteCountMax(untilEndOf pid: Int32) async throws -> Int {
+    var most = 0
+    while ProcessState.isRunning(pid) {
+      most = max(most, ProcessState.residentByteCountMax(of: "\(pid)"))
+      try await Task.sleep(for: .milliseconds(2))
+    }
+    return most
   }
 
   /// Starts a program in the background. Its standard input is empty. Its output is appended to the
@@ -133,10 +137,12 @@ package enum ChildProcess {
 
   /// Waits until a process has ended. Returns false if it still runs after `limit`.
   package static func waitForEnd(of pid: Int32, within limit: Duration) async -> Bool {
-    let deadline = ContinuousClock.now + limit
+    let start = ContinuousClock.now
     while ProcessState.isRunning(pid) {
-      guard ContinuousClock.now < deadline else { return false }
-      try? await Task.sleep(for: .milliseconds(5))
+      let waited = ContinuousClock.now - start
+      guard waited < limit else { return false }
+      // A benchmark's figures include this wait, so a quick end is noticed quickly.
+      try? await Task.sleep(for: min(.milliseconds(5), .microseconds(100) + waited / 32))
     }
     _ = collect(pid)
     return true

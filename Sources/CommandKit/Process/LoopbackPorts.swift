@@ -34,8 +34,7 @@ package enum LoopbackPorts {
       close(descriptor)
       return false
     }
-    var isOn: Int32 = 1
-    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))
+    allowReuse(descriptor)
     let expired = reservations.withLock { sockets in
       sockets.append(descriptor)
       return sockets.count > reservedCountMax ? sockets.removeFirst() : nil
@@ -44,11 +43,25 @@ package enum LoopbackPorts {
     return true
   }
 
+  /// Whether a server can listen on this port.
+  package static func isFree(_ port: Int) -> Bool {
+    let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | O_CLOEXEC, 0)
+    guard descriptor >= 0 else { return false }
+    defer { close(descriptor) }
+    allowReuse(descriptor)
+    return bind(descriptor, to: port) && listen(descriptor, 1) == 0
+  }
+
+  private static func allowReuse(_ descriptor: Int32) {
+    var isOn: Int32 = 1
+    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))
+  }
+
   private static func bind(_ descriptor: Int32, to port: Int) -> Bool {
     var address = sockaddr_in()
     address.sin_family = sa_family_t(AF_INET)
     address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-    address.sin_port = in_port_t(port).bigEndian
+    address.sin_port = in_port_t(truncatingIfNeeded: port).bigEndian
     return withUnsafePointer(to: &address) { pointer in
       pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
         Glibc.bind(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0

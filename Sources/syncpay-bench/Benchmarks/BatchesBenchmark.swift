@@ -62,9 +62,9 @@ struct BatchesBenchmark: Sendable {
 
   func run() async throws -> BenchSection {
     try await withEventLoops(1) { group in
-      try await LoopbackNodes.running(
+      try await BenchCluster.running(
         workload.completing(
-          LoopbackNodes.Plan(
+          BenchCluster.Plan(
             count: settings.replicas, daemon: settings.daemon, hasTLS: settings.hasTLS,
             overrides: settings.overrides)),
         on: group
@@ -73,7 +73,7 @@ struct BatchesBenchmark: Sendable {
   }
 
   private func measure(
-    _ nodes: LoopbackNodes, on group: MultiThreadedEventLoopGroup
+    _ nodes: BenchCluster, on group: MultiThreadedEventLoopGroup
   ) async throws -> BenchSection {
     var section = BenchSection(
       name: "batches",
@@ -126,7 +126,7 @@ struct BatchesBenchmark: Sendable {
   }
 
   private func measure(
-    _ nodes: LoopbackNodes, _ targets: [NodeAddress], _ clients: Int, runs: Int,
+    _ nodes: BenchCluster, _ targets: [NodeAddress], _ clients: Int, runs: Int,
     on group: MultiThreadedEventLoopGroup
   ) async throws -> (row: [Field], applied: Int) {
     var tallies: [Tally] = []
@@ -183,7 +183,7 @@ struct BatchesBenchmark: Sendable {
       LoadPlan(targets: targets, connections: settings.singles, workload: workload))
   }
 
-  private func nodeTime(_ nodes: LoopbackNodes) -> Double {
+  private func nodeTime(_ nodes: BenchCluster) -> Double {
     nodes.pids.reduce(0) { $0 + ProcessorTime.seconds(of: $1) }
   }
 

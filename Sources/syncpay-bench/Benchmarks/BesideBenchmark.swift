@@ -104,8 +104,8 @@ struct BesideBenchmark: Sendable {
 
   func run() async throws -> BenchSection {
     try await withEventLoops(1) { group in
-      try await LoopbackNodes.running(
-        LoopbackNodes.Plan(
+      try await BenchCluster.running(
+        BenchCluster.Plan(
           count: settings.replicas, daemon: settings.daemon,
           overrides: ["segment.bytes_max=65536"] + settings.overrides), on: group
       ) { try await measure($0, on: group) }
@@ -113,7 +113,7 @@ struct BesideBenchmark: Sendable {
   }
 
   private func measure(
-    _ nodes: LoopbackNodes, on group: MultiThreadedEventLoopGroup
+    _ nodes: BenchCluster, on group: MultiThreadedEventLoopGroup
   ) async throws -> BenchSection {
     var section = BenchSection(
       name: name,

@@ -1,5 +1,6 @@
 import Bytes
 import CommandKit
+import Glibc
 import NIOCore
 import NIOPosix
 import PlainText
@@ -16,7 +17,7 @@ enum FailoverCause: String, CaseIterable, Sendable {
 
 /// Settings of the failover benchmark.
 struct FailoverSettings: Sendable {
-  var nodes = LoopbackNodes.Plan()
+  var nodes = BenchCluster.Plan()
   /// Number of times a leader is killed.
   var kills = 20
   var cause = FailoverCause.killed
@@ -49,12 +50,15 @@ struct FailoverBenchmark: Sendable {
     (self.settings, workload) = (settings, Workload(.compact, accounts: nil, seed: settings.seed))
   }
 
-  func run() async throws -> BenchSection { try await withEventLoops { try await run(on: $0) } }
+  func run() async throws -> BenchSection {
+    try await withEventLoops { group in
+      try await BenchCluster.running(settings.nodes, on: group) { try await measure($0, on: group) }
+    }
+  }
 
-  private func run(on group: MultiThreadedEventLoopGroup) async throws -> BenchSection {
-    let nodes = try await LoopbackNodes.start(settings.nodes)
-    defer { nodes.stop() }
-    try await nodes.waitUntilReady(on: group)
+  private func measure(
+    _ nodes: BenchCluster, on group: MultiThreadedEventLoopGroup
+  ) async throws -> BenchSection {
     let load = SteadyLoad()
     return try await withThrowingTaskGroup(of: Void.self) { tasks in
       for number in 0..<settings.clients {
@@ -73,7 +77,7 @@ struct FailoverBenchmark: Sendable {
   }
 
   private func client(
-    of nodes: LoopbackNodes, _ number: Int, on group: any EventLoopGroup
+    of nodes: BenchCluster, _ number: Int, on group: any EventLoopGroup
   ) -> RetryingClient {
     RetryingClient(
       of: nodes.addresses, position: number % nodes.addresses.count, workload, on: group.next())
@@ -93,7 +97,7 @@ struct FailoverBenchmark: Sendable {
 
   /// Repeats: kill the leader, measure, restart the node, wait until it has caught up.
   private func killLeaders(
-    of nodes: LoopbackNodes, _ load: SteadyLoad, on group: MultiThreadedEventLoopGroup
+    of nodes: BenchCluster, _ load: SteadyLoad, on group: MultiThreadedEventLoopGroup
   ) async throws -> [FailoverTimes] {
     var random = SeededGenerator(seed: settings.seed)
     var times: [FailoverTimes] = []
@@ -110,8 +114,8 @@ struct FailoverBenchmark: Sendable {
       let killed = ContinuousClock.now
       switch settings.cause {
       case .killed: await nodes.kill(leader)
-      case .paused: nodes.pause(leader)
-      case .stopped: nodes.terminate(leader)
+      case .paused: nodes.send(SIGSTOP, to: leader)
+      case .stopped: nodes.send(SIGTERM, to: leader)
       }
       let next = try await firstPayment(nodes, without: leader, load, on: group)
       if settings.cause == .stopped {
@@ -147,7 +151,7 @@ struct FailoverBenchmark: Sendable {
   /// Sends one new payment to each remaining node after the leader was killed. Returns the time of
   /// the first acknowledgement.
   private func firstPayment(
-    _ nodes: LoopbackNodes, without leader: Int, _ load: SteadyLoad,
+    _ nodes: BenchCluster, without leader: Int, _ load: SteadyLoad,
     on group: MultiThreadedEventLoopGroup
   ) async throws -> ContinuousClock.Instant {
     try await withThrowingTaskGroup(of: ContinuousClock.Instant.self) { tasks in

@@ -37,10 +37,10 @@ struct FeedBenchmark: Sendable {
   private var paymentCount: Int { settings.lists.count * settings.lists.payments }
 
   func run() async throws -> BenchSection {
-    let plan = LoopbackNodes.Plan(
+    let plan = BenchCluster.Plan(
       count: settings.replicas, daemon: settings.daemon, overrides: settings.overrides)
     return try await withEventLoops(1) { group in
-      try await LoopbackNodes.running(plan, on: group) { nodes in
+      try await BenchCluster.running(plan, on: group) { nodes in
         let states = try await NodeState.ask(nodes.addresses, on: group)
         let leader = zip(nodes.addresses, states).first(where: \.1.isLeader)?.0
         return try await measure(at: leader ?? nodes.addresses[0], on: group)

@@ -62,17 +62,17 @@ struct HTTPBenchmark: Sendable {
     guard settings.addresses.isEmpty else {
       return try await measure(settings.addresses, own: nil, on: group)
     }
-    let plan = LoopbackNodes.Plan(
+    let plan = BenchCluster.Plan(
       count: settings.nodeCount, daemon: settings.daemon, hasTLS: settings.hasTLS,
       overrides: settings.overrides)
-    return try await LoopbackNodes.running(workload.completing(plan), on: group) { nodes in
+    return try await BenchCluster.running(workload.completing(plan), on: group) { nodes in
       try await workload.prepare(nodes, on: group)
       return try await measure(nodes.addresses, own: nodes, on: group)
     }
   }
 
   private func measure(
-    _ addresses: [NodeAddress], own: LoopbackNodes?, on group: MultiThreadedEventLoopGroup
+    _ addresses: [NodeAddress], own: BenchCluster?, on group: MultiThreadedEventLoopGroup
   ) async throws -> BenchSection {
     var section = BenchSection(name: "http", settings: fields(addresses))
     let before = try await NodeState.ask(addresses, on: group)

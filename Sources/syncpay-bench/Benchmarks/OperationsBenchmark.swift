@@ -33,10 +33,10 @@ struct OperationsBenchmark: Sendable {
   init(_ settings: OperationsSettings) { self.settings = settings }
 
   func run() async throws -> BenchSection {
-    let plan = LoopbackNodes.Plan(
+    let plan = BenchCluster.Plan(
       count: settings.replicas, daemon: settings.daemon, overrides: settings.overrides)
     return try await withEventLoops(1) { group in
-      try await LoopbackNodes.running(plan, on: group) { nodes in
+      try await BenchCluster.running(plan, on: group) { nodes in
         let connection = try await RequestConnection.open(nodes.addresses[0], on: group.next())
         defer { connection.close() }
         return try await measure(over: connection)

@@ -14,7 +14,7 @@ struct RestartSettings: Sendable {
     log.events = 10_000_000
     return log
   }()
-  var nodes = LoopbackNodes.Plan()
+  var nodes = BenchCluster.Plan()
   /// Number of measured starts after each kind of stop.
   var runs = 5
 
@@ -45,15 +45,18 @@ struct RestartBenchmark: Sendable {
 
   init(_ settings: RestartSettings) { self.settings = settings }
 
-  func run() async throws -> BenchSection { try await withEventLoops { try await run(on: $0) } }
-
-  private func run(on group: MultiThreadedEventLoopGroup) async throws -> BenchSection {
+  func run() async throws -> BenchSection {
     var plan = settings.nodes
+    plan.patience = .seconds(900)
     plan.prepare = { [settings] in try Self.makeData(settings, in: $0) }
-    let nodes = try await LoopbackNodes.start(plan)
-    defer { nodes.stop() }
-    Terminal.progress("restart: the nodes replay their logs …")
-    try await nodes.waitUntilReady(on: group, seconds: 900)
+    return try await withEventLoops { [plan] group in
+      try await BenchCluster.running(plan, on: group) { try await measure($0, on: group) }
+    }
+  }
+
+  private func measure(
+    _ nodes: BenchCluster, on group: MultiThreadedEventLoopGroup
+  ) async throws -> BenchSection {
     let last = nodes.addresses.count - 1
     let replayed = try await replay(last, of: nodes, on: group)
     var memory = MemoryUse(afterReplay: nodes.residentByteCountMax(last))
@@ -62,7 +65,7 @@ struct RestartBenchmark: Sendable {
       memory.atEnd = max(memory.atEnd, try await nodes.end(position))
     }
     for position in nodes.addresses.indices { try await nodes.start(position) }
-    try await nodes.waitUntilReady(on: group, seconds: 900)
+    try await nodes.waitUntilReady(on: group)
     var (ended, killed): ([Duration], [Duration]) = ([], [])
     for run in 1...settings.runs {
       Terminal.progress("restart: \(run) of \(settings.runs) …")
@@ -80,14 +83,14 @@ struct RestartBenchmark: Sendable {
 
   /// Measures one start without a snapshot, while the other nodes run.
   private func replay(
-    _ position: Int, of nodes: LoopbackNodes, on group: MultiThreadedEventLoopGroup
+    _ position: Int, of nodes: BenchCluster, on group: MultiThreadedEventLoopGroup
   ) async throws -> Duration {
     await nodes.kill(position)
     return try await start(position, of: nodes, on: group)
   }
 
   private func start(
-    _ position: Int, of nodes: LoopbackNodes, on group: MultiThreadedEventLoopGroup
+    _ position: Int, of nodes: BenchCluster, on group: MultiThreadedEventLoopGroup
   ) async throws -> Duration {
     let started = ContinuousClock.now
     try await nodes.start(position)
@@ -97,11 +100,10 @@ struct RestartBenchmark: Sendable {
 
   /// Creates the data directories: one generated log, copied to every node, and hard states that
   /// certify it.
-  private static func makeData(_ settings: RestartSettings, in directory: String) throws {
+  private static func makeData(_ settings: RestartSettings, in directories: [String]) throws {
     let files = PosixFileSystem()
-    let first = directory + "/node1"
-    for number in 1...settings.nodes.count {
-      let own = directory + "/node\(number)"
+    let first = directories[0]
+    for (number, own) in zip(1..., directories) {
       try files.createDirectory(own)
       var hardState = try HardStateFile(
         files, directory: own, clusterID: BatchMaker.cluster, logIsEmpty: true,

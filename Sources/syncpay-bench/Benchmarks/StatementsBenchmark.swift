@@ -41,8 +41,8 @@ struct StatementsBenchmark: Sendable {
   func run() async throws -> BenchSection {
     let small = settings.segments == nil ? [] : ["segment.bytes_max=65536"]
     return try await withEventLoops(1) { group in
-      try await LoopbackNodes.running(
-        LoopbackNodes.Plan(
+      try await BenchCluster.running(
+        BenchCluster.Plan(
           count: 1, daemon: settings.daemon, overrides: small + settings.overrides), on: group
       ) { nodes in
         let connection = try await RequestConnection.open(nodes.addresses[0], on: group.next())
@@ -53,7 +53,7 @@ struct StatementsBenchmark: Sendable {
   }
 
   private func measure(
-    _ nodes: LoopbackNodes, over connection: RequestConnection
+    _ nodes: BenchCluster, over connection: RequestConnection
   ) async throws -> BenchSection {
     var section = BenchSection(
       name: "statements",

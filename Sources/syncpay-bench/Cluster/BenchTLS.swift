@@ -10,13 +10,13 @@ enum BenchTLS {
 
   /// The settings of node `number`, whose files are in `directory`. One certificate serves both
   /// listeners.
-  static func settings(_ number: Int, in directory: String) -> [String] {
-    ["peer", "http"].flatMap {
-      [
-        "\($0).certificate=\(directory)/node\(number).crt",
-        "\($0).key=\(directory)/node\(number).key",
-      ]
-    } + ["peer.ca=\(directory)/ca.crt"]
+  static func settings(_ number: Int, in directory: String) -> [String: String] {
+    let node = "\(directory)/node\(number)"
+    return [
+      "peer.certificate": node + ".crt", "peer.key": node + ".key",
+      "peer.ca": directory + "/ca.crt",
+      "http.certificate": node + ".crt", "http.key": node + ".key",
+    ]
   }
 
   /// Writes an authority's certificate, and those of nodes 1 to `count` with their keys.

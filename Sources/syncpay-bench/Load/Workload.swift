@@ -27,7 +27,7 @@ struct Workload: Sendable {
   }
 
   /// `plan` with what the load needs.
-  func completing(_ plan: LoopbackNodes.Plan) -> LoopbackNodes.Plan {
+  func completing(_ plan: BenchCluster.Plan) -> BenchCluster.Plan {
     var plan = plan
     (plan.hasTLS, plan.checksKeys) = (plan.hasTLS || load == .real, key != nil)
     return plan
@@ -49,7 +49,7 @@ struct Workload: Sendable {
   }
 
   /// Makes the key known to all nodes, and opens the accounts that have floors.
-  func prepare(_ nodes: LoopbackNodes, on group: any EventLoopGroup) async throws {
+  func prepare(_ nodes: BenchCluster, on group: any EventLoopGroup) async throws {
     if let key {
       try await nodes.admit(key, rules: ["pay=customers/", "read:balance=customers/"])
     }

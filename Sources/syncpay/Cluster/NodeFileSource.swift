@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterKit
 import CommandKit
 
 /// Where the node files of a cluster on this machine come from: a directory, or built-in defaults.

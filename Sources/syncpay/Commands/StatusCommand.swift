@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterKit
 import CommandKit
 import PlainText
 
@@ -62,52 +63,7 @@ struct StatusCommand: OperatorCommand {
   }
 }
 
-/// What a node reports about itself, or why it reports nothing.
-struct NodeReport: Sendable {
-  let address: NodeAddress
-  /// `GET /status`; `nil` when there was no usable answer.
-  let status: JSONDocument?
-  /// `GET /health`.
-  let health: JSONDocument?
-  /// Why `status` is missing.
-  let reason: String
-  /// What is wrong with a node that answers; empty if nothing is.
-  var remark = ""
-
-  init(address: NodeAddress, status: JSONDocument?, health: JSONDocument?, reason: String = "") {
-    self.address = address
-    self.status = status
-    self.health = health
-    self.reason = reason
-  }
-
-  var name: String { status?["node_id"]?.text ?? address.name }
-  /// Whether the node refuses to show this client its complete state. `status` is then its health.
-  var isLimited = false
-  var isReachable: Bool { status != nil }
-  var isLeader: Bool { status?["is_leader"]?.bool == true }
-  var leader: String? { status?["leader"]?.text }
-  var term: Int { status?["term"]?.integer ?? 0 }
-  var applied: Int? { status?["applied_index"]?.integer }
-  /// Whether the node answers and knows a leader.
-  var isServing: Bool { isReachable && (isLeader || leader != nil || (isLimited && key == nil)) }
-  /// Why the node accepts no payments; nil if it accepts them.
-  var refusal: JSONDocument? {
-    let refusal = status?["payments_refused"] ?? .null
-    return refusal == .null ? nil : refusal
-  }
-  /// Whether the node accepts payments.
-  var isReady: Bool { isServing && refusal == nil }
-  /// Its public key; nil if it is not a member.
-  var key: String? {
-    status?["members"]?.elements?.first { $0["name"]?.text == name }?["public_key"]?.text
-  }
-
-  var role: String {
-    guard isReachable else { return "unreachable" }
-    return status?["role"]?.text ?? (isLeader ? "leader" : "follower")
-  }
-
+extension NodeReport {
   /// Asks all members of the cluster that the addresses belong to. The reports include members that
   /// do not answer, and all other given addresses.
   static func members(
@@ -171,47 +127,6 @@ struct NodeReport: Sendable {
         NodeReport(
           address: NodeAddress(url: url ?? "-", name: member.name), status: nil, health: nil,
           reason: reason))
-    }
-  }
-
-  /// Asks all nodes in parallel. The reports are in the order of the addresses.
-  static func all(
-    of addresses: [NodeAddress], client: NodeClient, within timeout: Duration
-  ) async -> [NodeReport] {
-    await withTaskGroup { group in
-      for (position, address) in addresses.enumerated() {
-        group.addTask { (position, await one(of: address, client: client, within: timeout)) }
-      }
-      var reports: [Int: NodeReport] = [:]
-      for await (position, report) in group { reports[position] = report }
-      return addresses.indices.compactMap { reports[$0] }
-    }
-  }
-
-  static func one(
-    of address: NodeAddress, client: NodeClient, within timeout: Duration
-  ) async -> NodeReport {
-    do throws(NoAnswer) {
-      async let health = try? client.send(.get("/health"), to: address, within: timeout)
-      let answer = try await client.send(.get("/status"), to: address, within: timeout)
-      if [401, 403].contains(answer.status), let health = await health?.body {
-        // Every principal may list the members. The list has the node's key and its leader.
-        let list = try? await client.send(.get("/v1/members"), to: address, within: timeout)
-        let known = ["leader", "term", "members"].reduce(health) { known, name in
-          list?.body?[name].map { known.setting([name], to: $0) } ?? known
-        }
-        var report = NodeReport(address: address, status: known, health: health)
-        report.isLimited = true
-        report.remark = "shows only its health: this client needs the role operate"
-        return report
-      }
-      guard answer.isSuccess, let body = answer.body else {
-        return NodeReport(
-          address: address, status: nil, health: nil, reason: "status \(answer.status)")
-      }
-      return NodeReport(address: address, status: body, health: await health?.body)
-    } catch {
-      return NodeReport(address: address, status: nil, health: nil, reason: error.reason)
     }
   }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterKit
 import CommandKit
 import Glibc
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterKit
 import CommandKit
 import Glibc
 import Ledger
@@ -24,12 +25,9 @@ struct DemoLive: OperatorCommand {
   func perform() async throws {
     let cluster = try FreshCluster.prepare(
       from: source.fresh(in: directory), in: directory, daemon: nil)
-    let killNodes = { @Sendable () -> Void in
-      for file in cluster.files { cluster.send(SIGKILL, to: file) }
-    }
-    Terminal.cleanUp.withLock { $0 = killNodes }
-    _ = Interruption.onEnd(killNodes)
-    defer { killNodes() }
+    Terminal.cleanUp.withLock { $0 = cluster.killAll }
+    _ = Interruption.onEnd(cluster.killAll)
+    defer { cluster.killAll() }
     var drifting = LoopbackCluster(
       files: cluster.files, directory: cluster.directory,
       daemon: Files.sibling("syncpayd-wrong-clock"))

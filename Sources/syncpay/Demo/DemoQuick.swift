@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterKit
 import CommandKit
 import Dispatch
 import FoundationEssentials
@@ -49,12 +50,9 @@ struct DemoQuick: OperatorCommand {
     let cluster = try FreshCluster.prepare(
       from: source.fresh(in: directory), in: directory, daemon: daemon)
     // The nodes run in their own sessions and would keep running after an interrupted demo.
-    let killNodes = { @Sendable () -> Void in
-      for file in cluster.files { cluster.send(SIGKILL, to: file) }
-    }
-    Terminal.cleanUp.withLock { $0 = killNodes }
+    Terminal.cleanUp.withLock { $0 = cluster.killAll }
     let interruption = Interruption.onEnd {
-      killNodes()
+      cluster.killAll()
       Terminal.complain("interrupted; the demo's nodes were killed.")
     }
     defer {

@@ -1,3 +1,4 @@
+import ClusterKit
 import CommandKit
 import FoundationEssentials
 
@@ -15,23 +16,23 @@ enum FreshCluster {
   ) throws(CommandFailure) -> LoopbackCluster {
     let root = Files.absolute(directory)
     try empty(root, names: files.map(\.name))
-    try Files.makeDirectory(root + "/configs")
+    try Files.makeDirectory(root)
     try Files.write("", to: root + "/" + marker)
-    let ports = Ports.choose(for: files)
-    for (position, file) in files.enumerated() {
-      let members = ports.peers.enumerated().map { other, port in
-        JSONDocument.string("\(files[other].id)=127.0.0.1:\(port)")
-      }
-      let document = file.document
-        .setting(["node", "data_directory"], to: .string("\(root)/\(file.name)/data"))
-        .setting(["cluster", "members"], to: .array(members))
-        .setting(["http", "host"], to: .string("127.0.0.1"))
-        .setting(["http", "port"], to: .number(String(ports.http[position])))
-      let name = file.path.split(separator: "/").last.map(String.init) ?? "\(file.name).json"
-      try Files.write(document.pretty() + "\n", to: "\(root)/configs/\(name)")
-    }
-    return LoopbackCluster(
-      files: try NodeFile.all(in: root + "/configs"), directory: root, daemon: daemon)
+    return try .fresh(from: files, in: root, ports: ports(for: files), daemon: daemon)
+  }
+
+  /// The files' own ports for clients and peers if all of them are free; otherwise others.
+  private static func ports(for files: [NodeFile]) throws(CommandFailure) -> [Int] {
+    let own = files.map(\.port) + files.map { peerPort(of: $0) ?? 1_000 + $0.port }
+    if own.allSatisfy(LoopbackPorts.isFree), Set(own).count == own.count { return own }
+    Terminal.note("Some of the ports of the node files are taken; the demo uses others.")
+    return try LoopbackPorts.reserve(own.count)
+  }
+
+  private static func peerPort(of file: NodeFile) -> Int? {
+    let members = file.document["cluster"]?["members"]?.elements ?? []
+    let own = members.compactMap(\.text).first { $0.hasPrefix("\(file.id)=") }
+    return own?.split(separator: ":").last.flatMap { Int($0) }
   }
 
   private static func empty(_ root: String, names: [String]) throws(CommandFailure) {

@@ -1,22 +1,27 @@
-import CommandKit
+package import CommandKit
 import FoundationEssentials
 import JSONText
 import PlainText
 
-/// The parts of a node's configuration file that this command needs.
-struct NodeFile: Equatable, Sendable {
-  let path: String
-  let id: Int
-  let name: String
+/// The parts of a node's configuration file that commands need.
+package struct NodeFile: Equatable, Sendable {
+  /// Where the file is, or will be saved.
+  package let path: String
+  /// `node.id`.
+  package let id: Int
+  /// `node.name`, or its default.
+  package let name: String
   let host: String
-  let port: Int
-  /// The path as in the file, or where ``located(in:isBuiltIn:)`` found the data. A relative path
-  /// starts at the working directory.
-  var dataDirectory: String
+  /// `http.port`, or its default.
+  package let port: Int
+  /// The path as in the file, or where the data was found. A relative path starts at the working
+  /// directory.
+  package var dataDirectory: String
   /// The complete document, to print it and to create copies with other directories and ports.
-  let document: JSONDocument
+  package let document: JSONDocument
 
-  var address: NodeAddress {
+  /// Where clients on this machine reach the node.
+  package var address: NodeAddress {
     let reachable = ["0.0.0.0", "::", ""].contains(host) ? "127.0.0.1" : host
     let bracketed = reachable.contains(":") ? "[\(reachable)]" : reachable
     let hasCertificate = document["http"]?["certificate"]?.text ?? "" != ""
@@ -26,26 +31,28 @@ struct NodeFile: Equatable, Sendable {
 
   /// Where this machine's operator reaches the node: at its administration socket, if it has one,
   /// which needs no certificate and no key.
-  var localAddress: NodeAddress {
+  package var localAddress: NodeAddress {
     let socket = document["admin"]?["socket"]?.text ?? ""
     return NodeAddress(typed: "unix:\(socket)", name: name) ?? address
   }
 
   /// Reads a file. An invalid file is a usage failure, because the operator must correct it.
-  init(path: String) throws(CommandFailure) {
+  package init(path: String) throws(CommandFailure) {
+    try self.init(path: path, document: Self.document(at: path))
+  }
+
+  /// The document in a file, whether or not it names a node.
+  package static func document(at path: String) throws(CommandFailure) -> JSONDocument {
     guard let data = FileManager.default.contents(atPath: path) else {
       throw CommandFailure(.usage, "\(path) cannot be read.")
     }
-    let document: JSONDocument
-    do {
-      document = try JSONDocument(parsing: SavedText.utf8(Array(data)))
-    } catch {
+    do { return try JSONDocument(parsing: SavedText.utf8(Array(data))) } catch {
       throw CommandFailure(.usage, "\(path) is not JSON. \(error.sentence)")
     }
-    try self.init(path: path, document: document)
   }
 
-  init(path: String, document: JSONDocument) throws(CommandFailure) {
+  /// Takes a document that need not be saved yet.
+  package init(path: String, document: JSONDocument) throws(CommandFailure) {
     guard let id = document["node"]?["id"]?.integer, id > 0 else {
       throw CommandFailure(.usage, "\(path): node.id is missing or not a number above 0.")
     }
@@ -68,13 +75,13 @@ struct NodeFile: Equatable, Sendable {
   }
 
   /// Writes the document to its path.
-  func save() throws(CommandFailure) {
+  package func save() throws(CommandFailure) {
     try Files.makeDirectory(URL(filePath: path).deletingLastPathComponent().path)
     try Files.write(document.pretty() + "\n", to: path)
   }
 
   /// The node files `node*.json` of a directory, ordered by id.
-  static func all(in directory: String) throws(CommandFailure) -> [NodeFile] {
+  package static func all(in directory: String) throws(CommandFailure) -> [NodeFile] {
     if let files = try allIfAny(in: directory) { return files }
     throw CommandFailure(
       .usage,
@@ -84,7 +91,7 @@ struct NodeFile: Equatable, Sendable {
 
   /// The same, but nil if the directory does not exist or has no such file. `isShared`: other tools
   /// may use the directory too, so a file such as `nodemon.json` counts only if it looks like ours.
-  static func allIfAny(
+  package static func allIfAny(
     in directory: String, isShared: Bool = false
   ) throws(CommandFailure) -> [NodeFile]? {
     guard Files.mayExist(directory + "/.") else { return nil }
@@ -116,7 +123,7 @@ struct NodeFile: Equatable, Sendable {
 
 extension Array<NodeFile> {
   /// The node with this name or number.
-  func named(_ text: String) throws(CommandFailure) -> NodeFile {
+  package func named(_ text: String) throws(CommandFailure) -> NodeFile {
     guard let file = first(where: { $0.name == text || String($0.id) == text }) else {
       let known = map(\.name).joined(separator: ", ")
       throw CommandFailure(.usage, "There is no node '\(text)'; there are: \(known).")

@@ -1,47 +1,59 @@
-import CommandKit
-import Glibc
+package import CommandKit
+package import Glibc
 import HostFiles
 import PlainText
 
-/// A cluster of processes on this machine, with its configuration files, pid files and logs.
-struct LoopbackCluster: Sendable {
+/// A cluster of processes on this machine, with its configuration files, pid files and logs. The
+/// cluster commands, the demos and the benchmarks start their nodes with it.
+package struct LoopbackCluster: Sendable {
   /// A process that this command has started.
-  typealias Launched = (file: NodeFile, pid: pid_t)
+  package typealias Launched = (file: NodeFile, pid: pid_t)
 
   /// Ordered by id.
-  let files: [NodeFile]
+  package let files: [NodeFile]
   /// The directory that contains `NODE.pid` and `NODE.log`.
-  let directory: String
+  package let directory: String
   /// The path of `syncpayd`.
-  let daemon: String
+  package let daemon: String
   /// Further arguments of the nodes.
-  var flags: [String] = []
+  package var flags: [String] = []
+  /// Whether this command alone starts the nodes. They then stay in its session, where the kernel
+  /// schedules them like its own threads, and no search of all processes delays a start.
+  package var isOwned = false
 
-  init(files: [NodeFile], directory: String, daemon: String?) {
+  /// `daemon`: nil for the one beside this command.
+  package init(files: [NodeFile], directory: String, daemon: String?) {
     self.files = files
     self.directory = directory
     self.daemon = daemon.map(Files.absolute) ?? Files.sibling("syncpayd")
   }
 
-  var addresses: [NodeAddress] { files.map(\.address) }
+  /// Where clients reach the nodes.
+  package var addresses: [NodeAddress] { files.map(\.address) }
 
-  func pidPath(_ file: NodeFile) -> String { "\(directory)/\(file.name).pid" }
-  func logPath(_ file: NodeFile) -> String { "\(directory)/\(file.name).log" }
+  /// The file with the id of a node's process.
+  package func pidPath(_ file: NodeFile) -> String { "\(directory)/\(file.name).pid" }
+  /// The file with a node's output.
+  package func logPath(_ file: NodeFile) -> String { "\(directory)/\(file.name).log" }
 
   /// The node's process: the one that holds the lock of its data directory, or that was started for
   /// this directory and has no lock yet. A pid file alone proves nothing: it may be old or a copy.
-  func pid(_ file: NodeFile) -> pid_t? {
+  package func pid(_ file: NodeFile) -> pid_t? {
+    if isOwned { return namedPID(file).flatMap { ProcessState.isRunning($0) ? $0 : nil } }
     let lock = "\(file.dataDirectory)/\(DirectoryLock.fileName)"
-    let named = Files.small(pidPath(file)).flatMap { pid_t($0.prefix { $0.isNumber }) }
-    if let named, Self.isNode(named) {
-      if ProcessState.hasOpen(lock, named) { return named }
+    if let named = namedPID(file), Self.isNode(named) {
       if ProcessState.arguments(of: named).contains(Self.dataSetting(file)) { return named }
+      if ProcessState.hasOpen(lock, named) { return named }
       // The files of another user's process cannot be listed.
       if ProcessState.descriptors(of: named) == nil, DirectoryLock.isHeld(file.dataDirectory) {
         return named
       }
     }
     return ProcessState.all().first { Self.isNode($0) && ProcessState.hasOpen(lock, $0) }
+  }
+
+  private func namedPID(_ file: NodeFile) -> pid_t? {
+    Files.small(pidPath(file)).flatMap { pid_t($0.prefix { $0.isNumber }) }
   }
 
   /// Whether a process has the arguments of a node. `syncpay upgrade` takes the same lock.
@@ -60,7 +72,7 @@ struct LoopbackCluster: Sendable {
   }
 
   /// Throws if the node is running.
-  func requireStopped(_ file: NodeFile) throws(CommandFailure) {
+  package func requireStopped(_ file: NodeFile) throws(CommandFailure) {
     guard let pid = pid(file) else { return }
     throw CommandFailure(
       .refused,
@@ -68,7 +80,7 @@ struct LoopbackCluster: Sendable {
   }
 
   /// Throws if the program or the node's settings would prevent a start. The node may be running.
-  func check(_ file: NodeFile) async throws(CommandFailure) {
+  package func check(_ file: NodeFile) async throws(CommandFailure) {
     try ChildProcess.requireExecutable(daemon)
     try saveBuiltInFiles()
     let result = try await ChildProcess.run(
@@ -88,17 +100,18 @@ struct LoopbackCluster: Sendable {
   /// Starts a node's process and writes its pid file. Built-in node files are saved first.
   ///
   /// - Throws: `CommandFailure` if it is already running or cannot be started.
-  func launch(_ file: NodeFile) throws(CommandFailure) -> Launched {
+  package func launch(_ file: NodeFile) throws(CommandFailure) -> Launched {
     try requireStopped(file)
     // The answers of another cluster on that port would be taken for those of this node.
-    guard file.host != "127.0.0.1" || Ports.isFree(file.port) else {
+    guard file.host != "127.0.0.1" || LoopbackPorts.isFree(file.port) else {
       throw CommandFailure(
         .refused,
         "port \(file.port) of \(file.name) is in use. If a cluster runs in another directory, stop"
           + " it there with 'syncpay cluster stop'.")
     }
     try saveBuiltInFiles()
-    let pid = try ChildProcess.launch(daemon, arguments(file), log: logPath(file))
+    let pid = try ChildProcess.launch(
+      daemon, arguments(file), log: logPath(file), isDetached: !isOwned)
     do { try Files.write("\(pid)\n", to: pidPath(file)) } catch {
       Glibc.kill(pid, SIGKILL)
       throw error
@@ -107,12 +120,20 @@ struct LoopbackCluster: Sendable {
   }
 
   /// Sends a signal to the node's process, if it is running.
-  func send(_ signal: Int32, to file: NodeFile) {
+  package func send(_ signal: Int32, to file: NodeFile) {
     if let pid = pid(file) { Glibc.kill(pid, signal) }
   }
 
+  /// Kills all nodes, for a command that is ending. Waits a second at most for their end.
+  package func killAll() {
+    let pids = files.compactMap(pid)
+    for pid in pids { Glibc.kill(pid, SIGKILL) }
+    let deadline = ContinuousClock.now + .seconds(1)
+    while pids.contains(where: ProcessState.isRunning), .now < deadline { usleep(1_000) }
+  }
+
   /// Kills a node with SIGKILL, which simulates a crash, and waits until the process has ended.
-  func kill(_ file: NodeFile) async -> pid_t? {
+  package func kill(_ file: NodeFile) async -> pid_t? {
     guard let pid = pid(file), await kill((file, pid)) else { return nil }
     return pid
   }
@@ -128,7 +149,7 @@ struct LoopbackCluster: Sendable {
   /// `grace`.
   ///
   /// - Returns: the names of the killed nodes.
-  func stop(_ files: [NodeFile], grace: Duration) async -> [String] {
+  package func stop(_ files: [NodeFile], grace: Duration) async -> [String] {
     let running = files.compactMap { file in pid(file).map { (file, $0) } }
     let killed = await stop(processes: running, grace: grace)
     for file in files where pid(file) == nil { Files.remove(pidPath(file)) }
@@ -136,7 +157,7 @@ struct LoopbackCluster: Sendable {
   }
 
   /// The same for these processes only.
-  func stop(processes: [Launched], grace: Duration) async -> [String] {
+  package func stop(processes: [Launched], grace: Duration) async -> [String] {
     let running = processes.filter { ProcessState.isRunning($0.pid) }
     for node in running { Glibc.kill(node.pid, SIGTERM) }
     let deadline = ContinuousClock.now + grace
@@ -157,14 +178,16 @@ struct LoopbackCluster: Sendable {
   ///
   /// - Throws: `CommandFailure` if a process ends meanwhile, with its exit status and the end of
   ///   its log, or if the time is up.
-  func waitUntilReady(
+  package func waitUntilReady(
     _ nodes: [Launched], needsLeader: Bool, client: NodeClient, within timeout: Duration
   ) async throws(CommandFailure) -> [NodeReport] {
     let (start, files) = (ContinuousClock.now, nodes.map(\.file))
     while true {
       let reports = await NodeReport.all(
         of: files.map(\.localAddress), client: client, within: .seconds(1))
-      for node in nodes where !ProcessState.isRunning(node.pid) { throw ended(node) }
+      for node in nodes where !ProcessState.isRunning(node.pid) {
+        throw ended(node, " while it started")
+      }
       let answering = reports.filter(\.isReachable).count
       let leads = reports.contains(where: \.isLeader) && reports.allSatisfy(\.isReady)
       if answering == files.count, leads || !needsLeader {
@@ -186,13 +209,25 @@ struct LoopbackCluster: Sendable {
     }
   }
 
-  private func ended(_ node: Launched) -> CommandFailure {
-    let (status, log) = (ChildProcess.collect(node.pid), logPath(node.file))
-    let lines = Files.lastLines(10, of: log).map { "\n  " + $0 }.joined()
+  /// Throws if a node that this command has started has ended on its own.
+  package func requireRunning() throws(CommandFailure) {
+    for file in files {
+      if let pid = namedPID(file), !ProcessState.isRunning(pid) { throw ended((file, pid), "") }
+    }
+  }
+
+  /// The last lines of a node's log, to end a message with.
+  package func logEnd(_ file: NodeFile) -> String {
+    let log = logPath(file)
+    return "the end of \(log):" + Files.lastLines(10, of: log).map { "\n  " + $0 }.joined()
+  }
+
+  private func ended(_ node: Launched, _ when: String) -> CommandFailure {
+    let status = ChildProcess.collect(node.pid)
     let how = status.map { " with exit status \($0)" } ?? ""
     return CommandFailure(
       Self.reason(of: status),
-      "\(node.file.name) ended\(how) while it started; the end of \(log):\(lines)")
+      "\(node.file.name) ended\(how)\(when); \(logEnd(node.file))")
   }
 
   /// A node's exit status as that of this command.
