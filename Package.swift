@@ -149,7 +149,7 @@ let package = Package(
         "Bytes", "JSONText", "PlainText", "Audit", "HostFiles", "BuildInfo", "Ledger",
         "SegmentLog", "SyncpayClient", "Books", "HybridTime", arguments, subprocess, systemPackage,
       ]),
-    library("ClusterKit", ["CommandKit", "HostFiles", "JSONText", "PlainText"]),
+    library("ClusterKit", ["CommandKit", "HostFiles", "JSONText", "PlainText", histogram]),
     library(
       "NodeServer",
       [
@@ -253,6 +253,7 @@ let package = Package(
     tests("SyncpayKitTests", ["SyncpayKit"]),
     tests("SyncpayClientTests", ["SyncpayClient"]),
     tests("PlainTextTests", ["Bytes", "JSONText", "PlainText", "Telemetry"]),
+    tests("ClusterKitTests", ["ClusterKit"]),
     tests("CommandKitTests", ["Audit", "CommandKit", "JSONText", "PlainText", arguments]),
     tests(
       "syncpayCommandTests",

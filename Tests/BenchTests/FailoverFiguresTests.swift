@@ -23,21 +23,4 @@ import Testing
     #expect(nearestRank(1, of: values) == 1)
     #expect(nearestRank(90, of: [7]) == 7)
   }
-
-  @Test func `the longest wait includes clients that still wait, and is reset when it is read`() {
-    let load = SteadyLoad()
-    let start = ContinuousClock.now
-    load.acknowledged(by: 0, at: start)
-    load.acknowledged(by: 1, at: start)
-    load.acknowledged(by: 0, at: start + .seconds(3))
-    load.acknowledged(by: 0, at: start + .seconds(4))
-    #expect(load.takePauseMax(at: start + .seconds(2)) == .seconds(3))
-    load.acknowledged(by: 1, at: start + .seconds(4))
-    #expect(load.takePauseMax(at: start + .seconds(5)) == .seconds(4))
-    #expect(load.takePauseMax(at: start + .seconds(5)) == .seconds(1))
-    #expect(load.count == 5)
-    load.acknowledged(count: 1)
-    load.stop()
-    #expect(load.count == 6 && load.isOver)
-  }
 }

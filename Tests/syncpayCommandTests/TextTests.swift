@@ -172,14 +172,8 @@ import Testing
     #expect(alone.count == 1 && alone[0].remark.isEmpty)
   }
 
-  @Test func `a load sums to the planned total, and percentiles use the nearest rank`() {
-    let plan = LoadPlan(clients: 1, payments: 3, nodes: [], sender: "s", receivers: ["a", "b"])
+  @Test func `a load sums to the planned total`() {
+    let plan = DemoLoad(clients: 1, payments: 3, nodes: [], sender: "s", receivers: ["a", "b"])
     #expect((0..<3).map { plan.order($0).amount } == ["0.01", "0.38", "0.75"])
-    var report = LoadReport()
-    #expect(report.percentile(500) == .zero)
-    report.latencies = (1...100).reversed().map { .milliseconds($0) }
-    #expect(report.percentile(500) == .milliseconds(50))
-    #expect(report.percentile(990) == .milliseconds(99))
-    #expect(report.percentile(1_000) == .milliseconds(100))
   }
 }

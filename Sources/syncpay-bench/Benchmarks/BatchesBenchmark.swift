@@ -1,5 +1,5 @@
+import ClusterKit
 import CommandKit
-import Histogram
 import NIOCore
 import NIOPosix
 import PlainText
@@ -53,13 +53,6 @@ struct BatchesBenchmark: Sendable {
     (self.settings, self.workload) = (settings, workload)
   }
 
-  /// What the clients of one run saw.
-  private struct Tally: Sendable {
-    var latencies = RunTally().latencies
-    var applied = 0
-    var seconds = 0.0
-  }
-
   func run() async throws -> BenchSection {
     try await withEventLoops(1) { group in
       try await BenchCluster.running(
@@ -90,7 +83,7 @@ struct BatchesBenchmark: Sendable {
     var total = 0
     let (rowCount, runs) = settings.listsRuns ? (settings.runs, 1) : (1, settings.runs)
     for clients in settings.clients {
-      total += try await load(targets, clients, seconds: settings.warmupSeconds, on: group).applied
+      total += try await load(targets, clients, seconds: settings.warmupSeconds, on: group).count
       for _ in 0..<rowCount {
         let (row, applied) = try await measure(nodes, targets, clients, runs: runs, on: group)
         section.results.append(
@@ -129,8 +122,8 @@ struct BatchesBenchmark: Sendable {
     _ nodes: BenchCluster, _ targets: [NodeAddress], _ clients: Int, runs: Int,
     on group: MultiThreadedEventLoopGroup
   ) async throws -> (row: [Field], applied: Int) {
-    var tallies: [Tally] = []
-    let start = (ContinuousClock.now, ProcessorTime.own, nodeTime(nodes))
+    var tallies: [LoadFigures] = []
+    let start = (ContinuousClock.now, ProcessorTime.own, ProcessorTime.seconds(of: nodes.pids))
     let memory = nodes.residentByteCount
     async let singles = paySingles(targets, runs: runs, on: group)
     for run in 0..<runs {
@@ -138,7 +131,7 @@ struct BatchesBenchmark: Sendable {
       tallies.append(try await load(targets, clients, seconds: settings.runSeconds, on: group))
     }
     let elapsed = (ContinuousClock.now - start.0).seconds
-    var applied = tallies.reduce(0) { $0 + $1.applied }
+    var applied = tallies.reduce(0) { $0 + $1.count }
     let single = try await singles
     applied += single?.counts.acknowledged ?? 0
     // The longest turn of any node's event loop, and the most processor time in one.
@@ -146,20 +139,21 @@ struct BatchesBenchmark: Sendable {
       "syncpay_event_loop_longest_turn_seconds", of: nodes.addresses, on: group)
     let work = try await NodeState.greatest(
       "syncpay_event_loop_longest_work_seconds", of: nodes.addresses, on: group)
-    let rate = Spread(tallies.map { Double($0.applied) / $0.seconds })
-    let milliseconds = { (percentile: Double) in
-      Spread(tallies.map { Double($0.latencies.valueAtPercentile(percentile)) / 1e6 }).median
+    let rate = Spread(tallies.map(\.rate))
+    func milliseconds(_ percentile: Double, _ runs: [LoadFigures]?) -> Double {
+      runs?.milliseconds(percentile: percentile).median ?? 0
     }
     return (
       [
         .real("payments_per_second", rate.median),
         .real("min", rate.min), .real("max", rate.max),
-        .real("batch_p50_ms", milliseconds(50), decimals: 1),
-        .real("batch_p99_ms", milliseconds(99), decimals: 1),
-        .real("single_p50_ms", single.map { Self.milliseconds(50, $0) } ?? 0, decimals: 1),
-        .real("single_p99_ms", single.map { Self.milliseconds(99, $0) } ?? 0, decimals: 1),
+        .real("batch_p50_ms", milliseconds(50, tallies), decimals: 1),
+        .real("batch_p99_ms", milliseconds(99, tallies), decimals: 1),
+        .real("single_p50_ms", milliseconds(50, single?.runs), decimals: 1),
+        .real("single_p99_ms", milliseconds(99, single?.runs), decimals: 1),
         .real("client_cores", (ProcessorTime.own - start.1) / elapsed, decimals: 2),
-        .real("node_cores", (nodeTime(nodes) - start.2) / elapsed, decimals: 2),
+        .real(
+          "node_cores", (ProcessorTime.seconds(of: nodes.pids) - start.2) / elapsed, decimals: 2),
         .count("node_mb_before", memory >> 20),
         .count("node_mb_after", nodes.residentByteCount >> 20),
         .real("turn_max_ms", turn * 1000, decimals: 1),
@@ -168,64 +162,32 @@ struct BatchesBenchmark: Sendable {
     )
   }
 
-  private static func milliseconds(_ percentile: Double, _ result: LoadResult) -> Double {
-    Spread(result.latencies.map { Double($0.valueAtPercentile(percentile)) / 1e6 }).median
-  }
-
   /// Makes single payments while the batches are sent; nil if there are none.
   private func paySingles(
     _ targets: [NodeAddress], runs: Int, on group: MultiThreadedEventLoopGroup
   ) async throws -> LoadResult? {
     guard settings.singles > 0 else { return nil }
-    return try await LoadGenerator(
-      group: group, warmupSeconds: 0, runSeconds: settings.runSeconds, runs: runs, pids: []
-    ).run(
-      LoadPlan(targets: targets, connections: settings.singles, workload: workload))
-  }
-
-  private func nodeTime(_ nodes: BenchCluster) -> Double {
-    nodes.pids.reduce(0) { $0 + ProcessorTime.seconds(of: $1) }
+    return try await SingleRequests(
+      targets: targets, connections: settings.singles, workload: workload
+    ).measure(runs: runs, seconds: settings.runSeconds, on: group)
   }
 
   /// Sends batches without pause, each client one at a time.
   private func load(
     _ targets: [NodeAddress], _ clients: Int, seconds: Double,
     on group: MultiThreadedEventLoopGroup
-  ) async throws -> Tally {
-    let start = ContinuousClock.now
-    let deadline = start + .seconds(seconds)
-    var tally = try await withThrowingTaskGroup(of: Tally.self) { tasks in
-      for client in 0..<clients {
-        tasks.addTask {
-          try await pay(targets[client % targets.count], until: deadline, on: group)
-        }
+  ) async throws -> LoadFigures {
+    let generator = LoadGenerator(clients: clients, for: .seconds(seconds))
+    _ = try await generator.run { client in
+      let target = targets[client.number % targets.count]
+      var batches = workload.requests(to: target, as: settings.form, count: settings.batchEvents)
+      let connection = try await RequestConnection.open(target, on: group.next())
+      defer { connection.close() }
+      try await client.loop { _ in
+        try await batches.pay(over: connection)
+        return batches.count
       }
-      var sum = Tally()
-      for try await part in tasks {
-        sum.applied += part.applied
-        sum.latencies.add(part.latencies)
-      }
-      return sum
     }
-    tally.seconds = (ContinuousClock.now - start).seconds
-    return tally
-  }
-
-  private func pay(
-    _ target: NodeAddress, until deadline: ContinuousClock.Instant,
-    on group: MultiThreadedEventLoopGroup
-  ) async throws -> Tally {
-    var tally = Tally()
-    var batches = workload.requests(to: target, as: settings.form, count: settings.batchEvents)
-    let connection = try await RequestConnection.open(target, on: group.next())
-    defer { connection.close() }
-    while ContinuousClock.now < deadline {
-      let sent = ContinuousClock.now
-      try await batches.pay(over: connection)
-      let took = (ContinuousClock.now - sent).seconds
-      tally.latencies.record(UInt64(min(took, 59) * 1e9))
-      tally.applied += batches.count
-    }
-    return tally
+    return generator.takeFigures()
   }
 }

@@ -1,6 +1,6 @@
+import ClusterKit
 import CommandKit
 import Glibc
-import Histogram
 import NIOCore
 import NIOPosix
 import PlainText
@@ -151,7 +151,7 @@ struct BesideBenchmark: Sendable {
     let pids: [pid_t]
     let group: MultiThreadedEventLoopGroup
 
-    var nodeSeconds: Double { pids.reduce(0) { $0 + ProcessorTime.seconds(of: $1) } }
+    var nodeSeconds: Double { ProcessorTime.seconds(of: pids) }
   }
 
   /// Fills the log with payments in batches.
@@ -220,9 +220,8 @@ struct BesideBenchmark: Sendable {
 
   /// Makes new payments, and returns their p99 in milliseconds.
   private func pay(_ bench: Bench) async throws -> Double {
-    let result = try await load(
-      bench, connections: settings.connections, seconds: settings.runSeconds)
-    return Double(result.latencies[0].valueAtPercentile(99)) / 1e6
+    try await load(bench, connections: settings.connections, seconds: settings.runSeconds)
+      .latency(percentile: 99).seconds * 1e3
   }
 
   /// Makes the same payments at each call. Returns their number per second.
@@ -230,41 +229,42 @@ struct BesideBenchmark: Sendable {
     try await load(
       bench, connections: OtherWork.repeats.clientCount, seconds: seconds,
       firstStream: 1 << 32
-    ).rates[0]
+    ).rate
   }
 
   /// Sends the oldest batches again, over and over. Returns their number per second.
   private func repeatBatches(_ bench: Bench, seconds: Double) async throws -> Double {
-    let end = ContinuousClock.now + .seconds(seconds)
-    return try await withThrowingTaskGroup(of: Int.self) { clients in
-      for client in 0..<OtherWork.batches.clientCount {
-        clients.addTask {
-          let connection = try await RequestConnection.open(bench.leader, on: bench.group.next())
-          defer { connection.close() }
-          var count = 0
-          while ContinuousClock.now < end {
-            let segment = (client + count * OtherWork.batches.clientCount) % settings.segments
-            var batch = requests(ofSegment: segment, to: bench.leader)
-            try await batch.repeatFirst(over: connection)
-            count += 1
-          }
-          return count
-        }
+    let generator = LoadGenerator(clients: OtherWork.batches.clientCount, for: .seconds(seconds))
+    try await run(generator, bench) { number, connection in
+      var batch = requests(ofSegment: number % settings.segments, to: bench.leader)
+      try await batch.repeatFirst(over: connection)
+    }
+    return Double(generator.ended) / seconds
+  }
+
+  /// Runs a load in which each client has a connection to the leader.
+  private func run(
+    _ generator: LoadGenerator, _ bench: Bench,
+    _ send: @escaping @Sendable (_ number: Int, RequestConnection) async throws -> Void
+  ) async throws {
+    _ = try await generator.run { client in
+      let connection = try await RequestConnection.open(bench.leader, on: bench.group.next())
+      defer { connection.close() }
+      try await client.loop { number in
+        try await send(number, connection)
+        return 1
       }
-      return Double(try await clients.reduce(0, +)) / seconds
     }
   }
 
   private func load(
     _ bench: Bench, connections: Int, seconds: Double, firstStream: UInt64? = nil
-  ) async throws -> LoadResult {
-    try await LoadGenerator(
-      group: bench.group, warmupSeconds: 0, runSeconds: seconds, runs: 1, pids: []
-    ).run(
-      LoadPlan(
-        targets: [bench.leader], connections: connections,
-        workload: Workload(.compact, accounts: settings.accounts, seed: settings.seed),
-        firstStream: firstStream))
+  ) async throws -> LoadFigures {
+    try await SingleRequests(
+      targets: [bench.leader], connections: connections,
+      workload: Workload(.compact, accounts: settings.accounts, seed: settings.seed),
+      firstStream: firstStream
+    ).measure(seconds: seconds, on: bench.group).runs[0]
   }
 
   /// Requests per second that take ``readShare`` of the machine's processor time.
@@ -284,29 +284,18 @@ struct BesideBenchmark: Sendable {
     _ work: OtherWork, _ bench: Bench, perSecond: Double, seconds: Double
   ) async throws -> Double {
     let start = ContinuousClock.now
-    let end = start + .seconds(seconds)
     let host = bench.leader.authority
     let request = ByteBuffer(string: "GET \(work.path) HTTP/1.1\r\nHost: \(host)\r\n\r\n")
-    return try await withThrowingTaskGroup(of: Int.self) { clients in
-      for client in 0..<work.clientCount {
-        clients.addTask {
-          let connection = try await RequestConnection.open(bench.leader, on: bench.group.next())
-          defer { connection.close() }
-          var count = 0
-          while true {
-            let number = client + count * work.clientCount
-            let due = start + .seconds(Double(number) / perSecond)
-            guard max(due, .now) < end else { return count }
-            try await Task.sleep(until: due, clock: .continuous)
-            let answer = try await connection.ask(request, within: .seconds(30))
-            guard answer.status == 200 else {
-              throw CommandFailure(.refused, "\(work.path) was answered \(answer.status).")
-            }
-            count += 1
-          }
-        }
+    let dueCount = Int(min(perSecond * seconds, 1e15).rounded(.up))
+    let generator = LoadGenerator(
+      clients: work.clientCount, requests: dueCount, for: .seconds(seconds))
+    try await run(generator, bench) { number, connection in
+      try await Task.sleep(until: start + .seconds(Double(number) / perSecond), clock: .continuous)
+      let answer = try await connection.ask(request, within: .seconds(30))
+      guard answer.status == 200 else {
+        throw CommandFailure(.refused, "\(work.path) was answered \(answer.status).")
       }
-      return Double(try await clients.reduce(0, +)) / seconds
     }
+    return Double(generator.ended) / seconds
   }
 }

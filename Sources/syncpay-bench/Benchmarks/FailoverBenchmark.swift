@@ -1,4 +1,5 @@
 import Bytes
+import ClusterKit
 import CommandKit
 import Glibc
 import NIOCore
@@ -59,21 +60,23 @@ struct FailoverBenchmark: Sendable {
   private func measure(
     _ nodes: BenchCluster, on group: MultiThreadedEventLoopGroup
   ) async throws -> BenchSection {
-    let load = SteadyLoad()
-    return try await withThrowingTaskGroup(of: Void.self) { tasks in
-      for number in 0..<settings.clients {
-        tasks.addTask {
-          try await pay(
-            client(of: nodes, number, on: group), number: number, into: load)
-        }
+    let load = LoadGenerator(
+      clients: settings.clients, pause: .milliseconds(Self.pauseMilliseconds))
+    async let slowest = load.run { turns in
+      var client = client(of: nodes, turns.number, on: group)
+      defer { client.close() }
+      try await turns.loop { _ in
+        try await client.pay()
+        return 1
       }
-      defer { load.stop() }
-      let kills = try await killLeaders(of: nodes, load, on: group)
-      load.stop()
-      try await tasks.waitForAll()
-      let states = try await NodeState.settled(nodes.addresses, on: group)
-      return section(kills, load, states)
+      return client.slowest
     }
+    let kills = try await killLeaders(of: nodes, load, on: group)
+    load.stop()
+    let story = try await slowest.max { $0.took < $1.took }?.story ?? ""
+    let states = try await NodeState.settled(nodes.addresses, on: group)
+    let acknowledged = kills.reduce(load.ended) { $0 + $1.paymentCount }
+    return section(kills, acknowledged: acknowledged, slowest: story, states)
   }
 
   private func client(
@@ -83,21 +86,9 @@ struct FailoverBenchmark: Sendable {
       of: nodes.addresses, position: number % nodes.addresses.count, workload, on: group.next())
   }
 
-  private func pay(
-    _ client: consuming RetryingClient, number: Int, into load: SteadyLoad
-  ) async throws {
-    while !load.isOver {
-      try await client.pay()
-      load.acknowledged(by: number, at: .now)
-      load.note(client)
-      try await Task.sleep(for: .milliseconds(Self.pauseMilliseconds))
-    }
-    client.close()
-  }
-
   /// Repeats: kill the leader, measure, restart the node, wait until it has caught up.
   private func killLeaders(
-    of nodes: BenchCluster, _ load: SteadyLoad, on group: MultiThreadedEventLoopGroup
+    of nodes: BenchCluster, _ load: LoadGenerator, on group: MultiThreadedEventLoopGroup
   ) async throws -> [FailoverTimes] {
     var random = SeededGenerator(seed: settings.seed)
     var times: [FailoverTimes] = []
@@ -110,49 +101,49 @@ struct FailoverBenchmark: Sendable {
       guard let leader = states.firstIndex(where: \.isLeader) else {
         throw CommandFailure(.refused, "The cluster lost its leader before it was killed.")
       }
-      _ = load.takePauseMax(at: .now)
+      _ = load.takeFigures()
       let killed = ContinuousClock.now
       switch settings.cause {
       case .killed: await nodes.kill(leader)
       case .paused: nodes.send(SIGSTOP, to: leader)
       case .stopped: nodes.send(SIGTERM, to: leader)
       }
-      let next = try await firstPayment(nodes, without: leader, load, on: group)
+      let next = try await firstPayment(nodes, without: leader, on: group)
       if settings.cause == .stopped {
         try await nodes.end(leader)
       } else {
         await nodes.kill(leader)
       }
-      try await payMissed(at: nodes.addresses[leader == 0 ? 1 : 0], load, on: group)
+      let missed = try await payMissed(at: nodes.addresses[leader == 0 ? 1 : 0], on: group)
       let started = ContinuousClock.now
       try await nodes.start(leader)
       try await nodes.waitUntilCaughtUp(leader, on: group)
       times.append(
         FailoverTimes(
-          nextPayment: next - killed, clientPauseMax: load.takePauseMax(at: .now),
-          rejoin: .now - started))
+          nextPayment: next - killed, clientPauseMax: load.takeFigures().pauseMax,
+          rejoin: .now - started, paymentCount: missed + nodes.addresses.count - 1))
     }
     return times
   }
 
-  private func payMissed(
-    at node: NodeAddress, _ load: SteadyLoad, on group: any EventLoopGroup
-  ) async throws {
-    guard settings.missed > 0 else { return }
+  /// Makes the payments that the lost node misses, and returns their number.
+  private func payMissed(at node: NodeAddress, on group: any EventLoopGroup) async throws -> Int {
+    guard settings.missed > 0 else { return 0 }
     let connection = try await RequestConnection.open(node, on: group.next())
     defer { connection.close() }
     var requests = workload.requests(to: node, as: .packed, count: min(settings.missed, 5000))
-    for _ in stride(from: 0, to: settings.missed, by: requests.count) {
+    var count = 0
+    while count < settings.missed {
       try await requests.pay(over: connection)
-      load.acknowledged(count: requests.count)
+      count += requests.count
     }
+    return count
   }
 
   /// Sends one new payment to each remaining node after the leader was killed. Returns the time of
   /// the first acknowledgement.
   private func firstPayment(
-    _ nodes: BenchCluster, without leader: Int, _ load: SteadyLoad,
-    on group: MultiThreadedEventLoopGroup
+    _ nodes: BenchCluster, without leader: Int, on group: MultiThreadedEventLoopGroup
   ) async throws -> ContinuousClock.Instant {
     try await withThrowingTaskGroup(of: ContinuousClock.Instant.self) { tasks in
       for position in nodes.addresses.indices where position != leader {
@@ -160,7 +151,6 @@ struct FailoverBenchmark: Sendable {
           var client = client(of: nodes, position, on: group)
           try await client.pay()
           client.close()
-          load.acknowledged(count: 1)
           return .now
         }
       }
@@ -174,9 +164,8 @@ struct FailoverBenchmark: Sendable {
   }
 
   private func section(
-    _ times: [FailoverTimes], _ load: SteadyLoad, _ states: [NodeState]
+    _ times: [FailoverTimes], acknowledged: Int, slowest: String, _ states: [NodeState]
   ) -> BenchSection {
-    let acknowledged = load.count
     var section = BenchSection(
       name: "failover",
       settings: [
@@ -196,7 +185,7 @@ struct FailoverBenchmark: Sendable {
         + "Second row: the longest time that any client of the load, including those of the killed "
         + "node, had no acknowledgement. Third row: from the start of the lost node until it had "
         + "applied what the other nodes had by then.",
-      "The slowest payment: \(load.slowest).",
+      "The slowest payment: \(slowest).",
       "Each time to the next payment, ms: "
         + times.map { "\(scaled($0.nextPayment.seconds * 1e3, decimals: 0))" }
         .joined(separator: " "),
@@ -227,4 +216,6 @@ struct FailoverTimes: Sendable {
   var clientPauseMax: Duration
   /// From the start of the lost node until it had caught up.
   var rejoin: Duration
+  /// Number of payments that were made besides those of the load.
+  var paymentCount: Int
 }

@@ -1,5 +1,4 @@
 import CommandKit
-import Histogram
 import NIOCore
 import NIOPosix
 import PlainText
@@ -158,13 +157,10 @@ struct FeedBenchmark: Sendable {
   private func pay(
     at node: NodeAddress, on group: MultiThreadedEventLoopGroup
   ) async throws -> Double {
-    let result = try await LoadGenerator(
-      group: group, warmupSeconds: 0, runSeconds: settings.runSeconds, runs: 1, pids: []
-    ).run(
-      LoadPlan(
-        targets: [node], connections: settings.connections,
-        workload: Workload(.compact, accounts: settings.accounts, seed: settings.seed)))
-    return Double(result.latencies[0].valueAtPercentile(99)) / 1e6
+    try await SingleRequests(
+      targets: [node], connections: settings.connections,
+      workload: Workload(.compact, accounts: settings.accounts, seed: settings.seed)
+    ).measure(seconds: settings.runSeconds, on: group).runs.milliseconds(percentile: 99).median
   }
 
   private func payBesideReaders(

@@ -1,5 +1,5 @@
+import ClusterKit
 import CommandKit
-import Histogram
 import NIOCore
 import NIOPosix
 
@@ -20,7 +20,7 @@ struct HTTPSettings: Sendable {
   var target = LoadTarget.all
   var load = PaymentLoad.real
   var form = BatchForm.single
-  /// See ``LoadPlan/consistency``.
+  /// See ``SingleRequests/consistency``.
   var consistency: String?
   /// Nil: as usual for the load.
   var accounts: Int?
@@ -77,17 +77,16 @@ struct HTTPBenchmark: Sendable {
     var section = BenchSection(name: "http", settings: fields(addresses))
     let before = try await NodeState.ask(addresses, on: group)
     let targets = try chosen(addresses, before)
-    let generator = LoadGenerator(
-      group: group, warmupSeconds: settings.warmupSeconds, runSeconds: settings.runSeconds,
-      runs: settings.runs, pids: own?.pids ?? [])
     var counts = LoadCounts()
     for connections in settings.connections {
       let byteCount = own?.logByteCount ?? 0
-      let result = try await generator.run(
-        LoadPlan(
-          targets: targets, connections: connections, workload: workload, form: settings.form,
-          consistency: settings.consistency))
-      var row = row(result)
+      let result = try await SingleRequests(
+        targets: targets, connections: connections, workload: workload, form: settings.form,
+        consistency: settings.consistency
+      ).measure(
+        runs: settings.runs, seconds: settings.runSeconds, warmupSeconds: settings.warmupSeconds,
+        pids: own?.pids ?? [], on: group)
+      var row = [.count("connections", connections)] + row(result)
       if let own, settings.consistency == nil {
         _ = try await NodeState.settled(addresses, on: group)
         let each = Double(own.logByteCount - byteCount) / Double(max(result.counts.acknowledged, 1))
@@ -138,18 +137,16 @@ struct HTTPBenchmark: Sendable {
   }
 
   private func row(_ result: LoadResult) -> [Field] {
-    let rate = Spread(result.rates)
+    let rate = Spread(result.runs.map(\.rate))
     var fields: [Field] = [
-      .count("connections", result.connections),
       .real("\(settings.consistency == nil ? "payments" : "reads")_per_second", rate.median),
       .real("min", rate.min), .real("max", rate.max),
     ]
     for (name, percentile) in [
       ("p50_us", 50.0), ("p90_us", 90), ("p99_us", 99), ("p99.9_us", 99.9), ("max_us", 100),
     ] {
-      let values = result.latencies.map { Double($0.valueAtPercentile(percentile)) / 1_000 }
-      let spread = Spread(values)
-      fields.append(.real(name, percentile == 100 ? spread.max : spread.median))
+      let spread = result.runs.milliseconds(percentile: percentile)
+      fields.append(.real(name, 1e3 * (percentile == 100 ? spread.max : spread.median)))
     }
     fields += [
       .count("acknowledged", result.counts.acknowledged),

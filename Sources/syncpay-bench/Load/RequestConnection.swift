@@ -15,12 +15,22 @@ struct RequestAnswer: Sendable {
 struct RequestConnection: Sendable {
   private let channel: any Channel
 
+  /// The event loop that serves it.
+  var loop: any EventLoop { channel.eventLoop }
+
   /// Connects to a node. Fails after 2 seconds.
   static func open(
     _ address: NodeAddress, on loop: any EventLoop
   ) async throws -> RequestConnection {
-    let channel = try await ClientBootstrap(group: loop)
-      .connectTimeout(.seconds(2))
+    try await opening(address, on: loop, within: .seconds(2)).get()
+  }
+
+  /// Begins to connect to a node.
+  static func opening(
+    _ address: NodeAddress, on loop: any EventLoop, within limit: TimeAmount
+  ) -> EventLoopFuture<RequestConnection> {
+    ClientBootstrap(group: loop)
+      .connectTimeout(limit)
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
@@ -28,21 +38,16 @@ struct RequestConnection: Sendable {
           try channel.pipeline.syncOperations.addHandler(RequestHandler())
         }
       }
-      .connect(host: address.host, port: address.port).get()
-    return RequestConnection(channel: channel)
+      .connect(host: address.host, port: address.port)
+      .map { RequestConnection(channel: $0) }
   }
 
   /// Sends a request and waits for its answer. After an error, close the connection and do not
   /// reuse it.
   func ask(_ request: ByteBuffer, within limit: TimeAmount) async throws -> RequestAnswer {
     let answer = channel.eventLoop.makePromise(of: RequestAnswer.self)
-    let timeout = channel.eventLoop.scheduleTask(in: limit) {
-      answer.fail(CommandFailure(.refused, "a node does not answer."))
-    }
-    defer { timeout.cancel() }
-    channel.writeAndFlush(Question(request: request, answer: answer)).whenFailure {
-      answer.fail($0)
-    }
+    let question = Question(request: request, answer: answer, deadline: .now() + limit)
+    channel.writeAndFlush(question).whenFailure { answer.fail($0) }
     return try await answer.futureResult.get()
   }
 
@@ -66,6 +71,7 @@ struct RequestConnection: Sendable {
 private struct Question: Sendable {
   let request: ByteBuffer
   let answer: EventLoopPromise<RequestAnswer>
+  let deadline: NIODeadline
 }
 
 /// Sends requests and completes the promise of the current one.
@@ -75,19 +81,35 @@ private final class RequestHandler: ChannelDuplexHandler {
   typealias OutboundOut = ByteBuffer
 
   private var answer: EventLoopPromise<RequestAnswer>?
+  private var deadline = NIODeadline.distantFuture
+  /// It outlasts a request, because cancelling one takes time for each other timer of the loop.
+  private var timer: (at: NIODeadline, task: Scheduled<Void>)?
   private var received = ByteBuffer()
 
   func write(
     context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?
   ) {
     let question = unwrapOutboundIn(data)
-    answer = question.answer
+    (answer, deadline) = (question.answer, question.deadline)
+    watch(on: context.eventLoop)
     context.write(wrapOutboundOut(question.request), promise: promise)
+  }
+
+  /// Fails the current request at its deadline.
+  private func watch(on loop: any EventLoop) {
+    guard answer != nil, deadline < timer?.at ?? .distantFuture else { return }
+    timer?.task.cancel()
+    let task = loop.assumeIsolated().scheduleTask(deadline: deadline) {
+      self.timer = nil
+      if self.deadline <= .now() { self.fail(CommandFailure(.refused, "a node does not answer.")) }
+      self.watch(on: loop)
+    }
+    timer = (deadline, task)
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     var bytes = unwrapInboundIn(data)
-    received.writeBuffer(&bytes)
+    if received.readableBytes == 0 { swap(&received, &bytes) } else { received.writeBuffer(&bytes) }
     do {
       guard let head = try ResponseHead.parse(received) else { return }
       guard received.readableBytes >= head.byteCount else {
@@ -96,7 +118,8 @@ private final class RequestHandler: ChannelDuplexHandler {
       }
       received.moveReaderIndex(forwardBy: head.headByteCount)
       let body = received.readBytes(length: head.bodyByteCount) ?? []
-      received.discardReadBytes()
+      // The channel may reuse a buffer that nobody else holds.
+      if received.readableBytes == 0 { received = ByteBuffer() }
       answer?.succeed(RequestAnswer(status: head.status, body: body, closes: head.closes))
       answer = nil
     } catch {
@@ -105,6 +128,7 @@ private final class RequestHandler: ChannelDuplexHandler {
   }
 
   func channelInactive(context: ChannelHandlerContext) {
+    timer.take()?.task.cancel()
     fail(CommandFailure(.refused, "a node closed the connection without an answer."))
   }
 

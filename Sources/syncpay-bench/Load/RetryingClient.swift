@@ -6,6 +6,8 @@ import PlainText
 /// payment is acknowledged. If a node does not answer, or answers 503 or 507, it tries the next
 /// node as the commands do (`NodeRounds`), but on the benchmarks' own connections.
 struct RetryingClient {
+  private typealias Try = (node: Int, status: Int?, after: Duration)
+
   private static let attemptLimit = TimeAmount.seconds(6)
 
   private let addresses: [NodeAddress]
@@ -15,8 +17,8 @@ struct RetryingClient {
   private var position: Int
   private var connection: RequestConnection?
   private var request = ByteBuffer()
-  /// How each try of the last payment ended, and when.
-  private(set) var tries: [(node: Int, status: Int?, after: Duration)] = []
+  /// How each try of its slowest payment ended, and when.
+  private var slowestTries: [Try] = []
 
   /// Creates a client that starts with the node at `position`.
   init(of addresses: [NodeAddress], position: Int, _ workload: Workload, on loop: any EventLoop) {
@@ -30,23 +32,27 @@ struct RetryingClient {
   ///   within `limit`.
   mutating func pay(within limit: Duration = .seconds(60)) async throws {
     let start = ContinuousClock.now
-    (request, tries) = (requests.next(), [])
+    request = requests.next()
+    var tries: [Try] = []
     var rounds = NodeRounds(addresses, startingAt: position, RetryPolicy(total: limit))
     while let next = await rounds.next() {
       position = addresses.firstIndex { $0.url == next.node.url } ?? position
       let status = try await attempt()
       tries.append((position + 1, status, .now - start))
-      if status == 200 { return }
+      guard status == 200 else { continue }
+      if .now - start > slowestTries.last?.after ?? .zero { slowestTries = tries }
+      return
     }
     throw CommandFailure(.refused, "A payment was not acknowledged within \(limit).")
   }
 
-  /// The tries of the last payment as text.
-  var story: String {
-    tries.map { node, status, after in
+  /// The time of its slowest payment, and that one's tries as text.
+  var slowest: (took: Duration, story: String) {
+    let texts = slowestTries.map { node, status, after in
       "node \(node) \(status.map { "answered \($0)" } ?? "did not answer") after "
         + "\(scaled(after.seconds * 1e3, decimals: 0)) ms"
-    }.joined(separator: ", ")
+    }
+    return (slowestTries.last?.after ?? .zero, texts.joined(separator: ", "))
   }
 
   /// Closes the connection.

@@ -86,6 +86,9 @@ enum ProcessorTime {
   /// Seconds, user and system, of this process.
   static var own: Double { seconds(of: getpid()) }
 
+  /// The sum for several processes.
+  static func seconds(of pids: [pid_t]) -> Double { pids.reduce(0) { $0 + seconds(of: $1) } }
+
   /// Seconds, user and system, of a process (proc(5), `/proc/PID/stat`, fields 14 and 15).
   static func seconds(of pid: pid_t) -> Double {
     guard let text = Files.small("/proc/\(pid)/stat"), let end = text.lastIndex(of: ")") else {

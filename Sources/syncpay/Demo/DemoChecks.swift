@@ -7,10 +7,10 @@ extension DemoStage {
   /// Checks that each node lists every acknowledged payment exactly once, and that the sender's
   /// balance equals the sum of the listed payments.
   func checkNothingLost(
-    _ report: LoadReport, plan: LoadPlan, on files: [NodeFile], _ narrator: Narrator
+    _ report: LoadReport, load: DemoLoad, on files: [NodeFile], _ narrator: Narrator
   ) async throws {
     for file in files {
-      let listed = try await listed(account: plan.sender, at: file)
+      let listed = try await listed(account: load.sender, at: file)
       let ids = Set(listed.map(\.id))
       let lost = report.acknowledged.keys.filter { !ids.contains($0) }
       let twice = listed.count - ids.count
@@ -21,10 +21,10 @@ extension DemoStage {
       if let example = lost.sorted().first { narrator.say("lost, for example: \(example)") }
       let amounts = listed.map { MoneySum($0.amount) }
       let sum = amounts.compactMap { $0 }.reduce(.zero, +)
-      let balance = try await balance(plan.sender, at: file)
+      let balance = try await balance(load.sender, at: file)
       narrator.check(
         balance == -sum && amounts.allSatisfy { $0 != nil },
-        "\(file.name): the balance of \(plan.sender) is \(balance), "
+        "\(file.name): the balance of \(load.sender) is \(balance), "
           + "minus the sum of its \(listed.count) payments")
     }
   }

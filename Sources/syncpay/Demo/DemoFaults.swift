@@ -37,31 +37,30 @@ struct DemoFaults: OperatorCommand {
           "needs three or more running nodes of this machine; see 'syncpay cluster status'.")
       }
       let accounts = DemoAccounts()
-      let plan = LoadPlan(
+      let load = DemoLoad(
         clients: clients, payments: payments, nodes: stage.cluster.addresses,
         sender: accounts.sender, receivers: (1...10).map { "\(accounts.receiver)-\($0)" })
-      let report = try await disturb(stage, plan, narrator)
+      let report = try await disturb(stage, load, narrator)
       narrator.begin("Every acknowledged payment is on every node exactly once.")
       narrator.check(await stage.caughtUp(files), "all nodes have applied the same index")
-      try await stage.checkNothingLost(report, plan: plan, on: files, narrator)
+      try await stage.checkNothingLost(report, load: load, on: files, narrator)
       try await stage.checkFate(of: report, at: files[0], narrator)
     }
   }
 
   private func disturb(
-    _ stage: DemoStage, _ plan: LoadPlan, _ narrator: Narrator
+    _ stage: DemoStage, _ load: DemoLoad, _ narrator: Narrator
   ) async throws -> LoadReport {
-    let generator = LoadGenerator(client: stage.client, plan: plan)
-    async let running = generator.run()
+    async let running = load.run(with: stage.client)
 
-    await generator.waitUntil(ended: payments / 4)
+    await load.generator.waitUntil(ended: payments / 4)
     let leader = try await stage.leader()
     narrator.begin("\(leader.name), the leader, is killed under load; another takes over.")
     try await crash(leader, stage, narrator) {
       let next = try await stage.leader()
       narrator.check(next.name != leader.name, "\(next.name) leads now")
     }
-    await generator.waitUntil(ended: payments * 5 / 8)
+    await load.generator.waitUntil(ended: payments * 5 / 8)
     let current = try await stage.leader()
     let follower = stage.cluster.files.first { $0.name != current.name } ?? leader
     narrator.begin("\(follower.name), a follower, is killed under load; payments continue.")
@@ -69,8 +68,8 @@ struct DemoFaults: OperatorCommand {
       let still = try await stage.leader()
       narrator.check(still.name == current.name, "\(still.name) still leads")
     }
-    let report = await running
-    narrator.say(report.summary)
+    let (report, figures) = try await running
+    narrator.say(report.summary(figures))
     return report
   }
 

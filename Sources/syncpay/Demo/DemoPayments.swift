@@ -128,32 +128,33 @@ struct DemoStress: OperatorCommand {
     try await DemoStage.with(options, connectionsPerNode: clients + 8) { stage, narrator in
       narrator.begin("\(clients) clients make \(payments) payments through all nodes.")
       let accounts = DemoAccounts()
-      let plan = LoadPlan(
+      let load = DemoLoad(
         clients: clients, payments: payments, nodes: stage.cluster.addresses,
         sender: accounts.sender, receivers: (1...10).map { "\(accounts.receiver)-\($0)" })
-      let report = await LoadGenerator(client: stage.client, plan: plan).run()
-      show(report, narrator)
+      let (report, figures) = try await load.run(with: stage.client)
+      show(report, figures, narrator)
       narrator.check(
         report.acknowledged.count == payments,
         "\(report.acknowledged.count) of \(payments) payments acknowledged")
-      let cents = (0..<payments).reduce(0) { $0 + LoadPlan.cents($1) }
+      let cents = (0..<payments).reduce(0) { $0 + DemoLoad.cents($1) }
       narrator.check(
         report.total == MoneySum(cents: cents), "together \(report.total), as planned")
       narrator.begin("Every node has them, each once, and the balances to the cent.")
       narrator.check(await stage.caughtUp(stage.cluster.files), "the nodes agree on the index")
       try await stage.checkNothingLost(
-        report, plan: plan, on: stage.cluster.files, narrator)
+        report, load: load, on: stage.cluster.files, narrator)
     }
   }
 
-  private func show(_ report: LoadReport, _ narrator: Narrator) {
+  private func show(_ report: LoadReport, _ figures: LoadFigures, _ narrator: Narrator) {
     narrator.say(
-      "\(ReportText.fixed(report.rate, decimals: 0)) payments/s over "
-        + "\(ReportText.fixed(report.elapsed.seconds, decimals: 2)) s, \(report.retries) retries")
+      "\(ReportText.fixed(figures.rate, decimals: 0)) payments/s over "
+        + "\(ReportText.fixed(figures.elapsed.seconds, decimals: 2)) s, \(report.retries) retries")
     var table = TextTable([.init("latency"), .init("ms", .right)])
-    let shares = [("p50", 500), ("p90", 900), ("p99", 990), ("p99.9", 999), ("max", 1_000)]
+    let shares = [("p50", 50), ("p90", 90), ("p99", 99), ("p99.9", 99.9), ("max", 100)]
     for (name, share) in shares {
-      table.add([name, ReportText.fixed(report.percentile(share).seconds * 1_000, decimals: 2)])
+      let milliseconds = figures.latency(percentile: share).seconds * 1_000
+      table.add([name, ReportText.fixed(milliseconds, decimals: 2)])
     }
     Terminal.show(table, indent: "   ")
     for sentence in Set(report.refused).sorted().prefix(3) { narrator.say("refused: \(sentence)") }

@@ -81,19 +81,19 @@ struct DemoQuick: OperatorCommand {
     try await payThroughEveryNode(stage, narrator)
     try await retrySixTimes(stage, narrator)
     try await stage.useWallet(narrator)
-    let (report, plan, killed) = try await killLeaderUnderLoad(stage, narrator)
+    let (report, load, killed) = try await killLeaderUnderLoad(stage, narrator)
 
     narrator.begin("Nothing acknowledged was lost: the survivors list every acknowledged id once.")
     let survivors = files.filter { $0.name != killed?.name }
     narrator.check(await stage.caughtUp(survivors), "the survivors agree on one applied index")
-    try await stage.checkNothingLost(report, plan: plan, on: survivors, narrator)
+    try await stage.checkNothingLost(report, load: load, on: survivors, narrator)
     try await stage.checkFate(of: report, at: survivors[0], narrator)
 
     if let killed {
       narrator.begin("The killed node comes back from its own disk and catches up.")
       _ = try stage.cluster.launch(killed)
       narrator.check(await stage.caughtUp(files), "all \(files.count) nodes applied the same index")
-      try await stage.checkNothingLost(report, plan: plan, on: [killed], narrator)
+      try await stage.checkNothingLost(report, load: load, on: [killed], narrator)
     }
     let ledger = try await stage.checkLedgers(files, narrator)
     Terminal.show(NodeReport.table(await stage.reports()), indent: "   ")
@@ -159,17 +159,16 @@ struct DemoQuick: OperatorCommand {
   /// `killed` is nil if the node runs again, because the others are no majority.
   private func killLeaderUnderLoad(
     _ stage: DemoStage, _ narrator: Narrator
-  ) async throws -> (LoadReport, LoadPlan, killed: NodeFile?) {
+  ) async throws -> (LoadReport, DemoLoad, killed: NodeFile?) {
     narrator.begin(
       "\(clients) clients make \(payments) payments; in the middle the leader is killed (SIGKILL).")
-    let plan = LoadPlan(
+    let load = DemoLoad(
       clients: clients, payments: payments, nodes: stage.cluster.addresses, sender: "till",
       receivers: (1...10).map { "shop-\($0)" })
-    let generator = LoadGenerator(client: stage.client, plan: plan)
-    async let running = generator.run()
-    await generator.waitUntil(ended: payments / 3)
+    async let running = load.run(with: stage.client)
+    await load.generator.waitUntil(ended: payments / 3)
     let leader = try await stage.leader()
-    let before = generator.ended
+    let before = load.generator.ended
     let pid = await stage.cluster.kill(leader)
     narrator.check(
       pid != nil,
@@ -179,14 +178,14 @@ struct DemoQuick: OperatorCommand {
       narrator.say("No majority is left, so \(leader.name) starts again from its own disk.")
       _ = try stage.cluster.launch(leader)
     }
-    let report = await running
-    narrator.say(report.summary)
+    let (report, figures) = try await running
+    narrator.say(report.summary(figures))
     let next = try await stage.leader()
     narrator.check(isNeeded || next.name != leader.name, "\(next.name) leads now")
     narrator.check(
       report.acknowledged.count > before,
       "the \(isNeeded ? "cluster" : "survivors") continued to accept payments")
-    return (report, plan, isNeeded ? nil : leader)
+    return (report, load, isNeeded ? nil : leader)
   }
 
   private func auditData(

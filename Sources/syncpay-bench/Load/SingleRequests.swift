@@ -1,0 +1,143 @@
+import ClusterKit
+import CommandKit
+import Glibc
+import NIOCore
+import NIOPosix
+import PlainText
+
+/// Outcomes of the payments of one measurement.
+struct LoadCounts: Sendable {
+  /// Payments answered with status 200.
+  var acknowledged = 0
+  /// Payments without an answer, or answered with a 5xx status. They may or may not be in the log.
+  var inDoubt = 0
+  /// Connections that ended while a payment was in progress, or could not be opened.
+  var connectionErrors = 0
+  /// Number of answers with a status other than 200, by status.
+  var otherStatuses: [Int: Int] = [:]
+
+  /// Counts a request. `status`: nil if it got no answer.
+  mutating func add(status: Int?) {
+    switch status {
+    case 200?: acknowledged += 1
+    case let status?: otherStatuses[status, default: 0] += 1
+    case nil: connectionErrors += 1
+    }
+    if status ?? 500 >= 500 { inDoubt += 1 }
+  }
+
+  mutating func add(_ other: LoadCounts) {
+    acknowledged += other.acknowledged
+    inDoubt += other.inDoubt
+    connectionErrors += other.connectionErrors
+    otherStatuses.merge(other.otherStatuses, uniquingKeysWith: +)
+  }
+
+  /// Text such as `429: 3, 503: 12`, or `none`.
+  var otherStatusesText: String {
+    let parts = otherStatuses.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }
+    return parts.isEmpty ? "none" : parts.joined(separator: ", ")
+  }
+}
+
+/// Result for one number of connections.
+struct LoadResult: Sendable {
+  var counts = LoadCounts()
+  /// One for each run.
+  var runs: [LoadFigures] = []
+  /// Average number of processor cores that this process used during the runs.
+  var clientCores = 0.0
+  /// The same of the nodes; nil if this process did not start them.
+  var nodeCores: Double?
+}
+
+extension [LoadFigures] {
+  /// A percentile of each run's latencies, in milliseconds.
+  func milliseconds(percentile: Double) -> Spread {
+    Spread(map { $0.latency(percentile: percentile).seconds * 1e3 })
+  }
+}
+
+/// A load of single payments or reads over a fixed number of connections, without retries.
+struct SingleRequests: Sendable {
+  /// More at once could overflow the listen queue of a node.
+  private static let connectAtOnceMax = 64
+  private static let reconnectDelay = Duration.milliseconds(50)
+
+  /// Connection number c goes to target c modulo their number.
+  let targets: [NodeAddress]
+  let connections: Int
+  let workload: Workload
+  var form = BatchForm.single
+  /// If not nil, the connections read a balance with this consistency instead of paying.
+  var consistency: String?
+  /// If not nil, each such load makes the same payments.
+  var firstStream: UInt64?
+
+  /// Connects, warms up, measures all runs, and waits for the last answers. `pids`: the nodes, if
+  /// this process has started them.
+  func measure(
+    runs: Int = 1, seconds: Double, warmupSeconds: Double = 0, pids: [pid_t] = [],
+    on group: any EventLoopGroup
+  ) async throws -> LoadResult {
+    let opened = try await connect(on: group)
+    let generator = LoadGenerator(clients: connections)
+    async let parts = generator.run { client in
+      let connection = opened[client.number]
+      return await onThread(of: connection.loop) { await send(as: client, over: connection) }
+    }
+    try await Task.sleep(for: .seconds(warmupSeconds))
+    let start = (ContinuousClock.now, ProcessorTime.own, ProcessorTime.seconds(of: pids))
+    var result = LoadResult()
+    _ = generator.takeFigures()
+    for run in 1...runs {
+      Terminal.progress("http: \(connections) connections, run \(run) of \(runs) …")
+      try await Task.sleep(for: .seconds(seconds))
+      result.runs.append(generator.takeFigures())
+    }
+    let elapsed = (ContinuousClock.now - start.0).seconds
+    result.clientCores = (ProcessorTime.own - start.1) / elapsed
+    if !pids.isEmpty { result.nodeCores = (ProcessorTime.seconds(of: pids) - start.2) / elapsed }
+    generator.stop()
+    for part in try await parts { result.counts.add(part) }
+    return result
+  }
+
+  private func target(_ number: Int) -> NodeAddress { targets[number % targets.count] }
+
+  private func connect(on group: any EventLoopGroup) async throws -> [RequestConnection] {
+    var opened: [RequestConnection] = []
+    for start in stride(from: 0, to: connections, by: Self.connectAtOnceMax) {
+      let pending = (start..<min(start + Self.connectAtOnceMax, connections)).map {
+        RequestConnection.opening(target($0), on: group.next(), within: .seconds(5))
+      }
+      opened += try await EventLoopFuture.whenAllSucceed(pending, on: group.any()).get()
+    }
+    return opened
+  }
+
+  /// Sends the requests of one client. A connection that ends is opened again.
+  private func send(
+    as client: LoadGenerator.Client, over first: RequestConnection
+  ) async -> LoadCounts {
+    let node = target(client.number)
+    var payments = workload.requests(
+      to: node, as: form, stream: firstStream.map { $0 + UInt64(client.number) })
+    let read = consistency.map { workload.read(from: node, consistency: $0) }
+    var (counts, open) = (LoadCounts(), Optional(first))
+    await client.loop { _ in
+      guard let connection = open else {
+        try? await Task.sleep(for: Self.reconnectDelay)
+        open = try? await RequestConnection.open(node, on: first.loop)
+        if open == nil { counts.connectionErrors += 1 }
+        return 0
+      }
+      let answer = try? await connection.ask(read ?? payments.next(), within: .seconds(60))
+      if answer?.closes != false { open.take()?.close() }
+      counts.add(status: answer?.status)
+      return answer?.status == 200 ? 1 : 0
+    }
+    open?.close()
+    return counts
+  }
+}
