@@ -261,7 +261,9 @@ let package = Package(
         "syncpay", "CommandKit", "Diagnosis", "SyncpayClient", "PlainText", "Ledger", "ClockSync",
         "ClusterKit", arguments,
       ]),
-    tests("BenchTests", ["syncpay-bench", "CommandKit", "JSONText", "Bytes", arguments, nioCore]),
+    tests(
+      "BenchTests",
+      ["syncpay-bench", "CommandKit", "JSONText", "Bytes", arguments, nioCore, nioPosix]),
     tests("EndToEndTests", ["Bytes", "CommandKit", "SyncpayClient", "SyncpayKit"]),
     tests("SourceTests", []),
   ]

@@ -273,7 +273,7 @@ import Testing
 
   /// Path of `syncpayd`: from the environment variable SYNCPAYD, or in the build directory of the
   /// tests. Nil if there is none.
-  private static var daemon: String? {
+  static var daemon: String? {
     getenv("SYNCPAYD").map { String(cString: $0) } ?? beside("syncpayd")
   }
 

@@ -224,6 +224,7 @@ package struct LoopbackCluster: Sendable {
 
   private func ended(_ node: Launched, _ when: String) -> CommandFailure {
     let status = ChildProcess.collect(node.pid)
+    Files.remove(pidPath(node.file))
     let how = status.map { " with exit status \($0)" } ?? ""
     return CommandFailure(
       Self.reason(of: status),

@@ -1,0 +1,61 @@
+import CommandKit
+import Glibc
+import NIOCore
+import NIOPosix
+import Testing
+
+@testable import syncpay_bench
+
+private let daemon = `The benchmarks`.daemon
+
+@Suite(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
+struct BenchClusterTests {
+  private let plan = BenchCluster.Plan(count: 1, daemon: daemon)
+  private let group = MultiThreadedEventLoopGroup.singleton
+
+  @Test func `nodes are in the benchmark's session, and end with it`() async throws {
+    let pids = try await BenchCluster.running(plan, on: group) { nodes in
+      #expect(nodes.pids.map(getsid) == [getsid(0)])
+      return nodes.pids
+    }
+    #expect(!pids.contains(where: ProcessState.isRunning))
+  }
+
+  @Test func `a node that ends on its own fails the benchmark, with the end of its log`() async {
+    var wrong = plan
+    wrong.overrides = ["nothing=1"]
+    let early = await #expect(throws: CommandFailure.self) {
+      try await BenchCluster.running(wrong, on: group) { _ in }
+    }
+    #expect(early?.reason == .refused && early?.message.contains("no setting nothing") == true)
+    let late = await #expect(throws: CommandFailure.self) {
+      try await BenchCluster.running(plan, on: group) { nodes in
+        let pid = try #require(nodes.pids.first)
+        nodes.send(SIGKILL, to: 0)
+        _ = try await ChildProcess.residentByteCountMax(untilEndOf: pid)
+      }
+    }
+    #expect(late?.message.hasPrefix("node1 ended with exit status 137") == true)
+  }
+
+  /// The connection's timer is still that of the request before.
+  @Test(arguments: [TimeAmount.hours(1), .seconds(2)])
+  func `a request to a silent node fails at its own limit`(before: TimeAmount) async throws {
+    try await BenchCluster.running(plan, on: group) { nodes in
+      let request = ByteBuffer(string: "GET /health HTTP/1.1\r\nHost: bench\r\n\r\n")
+      var connection = try await RequestConnection.open(nodes.addresses[0], on: group.next())
+      while (try? await connection.ask(request, within: before)) == nil {
+        connection.close()
+        connection = try await RequestConnection.open(nodes.addresses[0], on: group.next())
+      }
+      defer { connection.close() }
+      let start = ContinuousClock.now
+      // The node waits for the rest of this request.
+      let failure = await #expect(throws: CommandFailure.self) {
+        try await connection.ask(ByteBuffer(string: "GET /hea"), within: .milliseconds(2500))
+      }
+      #expect(failure?.message == "a node does not answer.")
+      #expect(.now - start >= .milliseconds(2500))
+    }
+  }
+}
