@@ -95,7 +95,8 @@ def test_the_single_command_believes_no_false_claim(made, tmp_path, name):
     if expected != "false_claims":
         return
     # As the log's end and without its footer, only the joins contradict the segment.
-    (segment,) = (one for one in Log(str(made[1]), AUDIT, ()).segments if one.first_index == int(file[:20]))
+    segments = Log(str(made[1]), AUDIT, ()).segments
+    (segment,) = (one for one in segments if one.first_index == int(file[:20]))
     *_, (_, summary) = segment.read(AUDIT, [], [])
     data = (copy / "log" / file).read_bytes()[: summary_of(summary)["end_offset"]]
     for path in (copy / "log").iterdir():
