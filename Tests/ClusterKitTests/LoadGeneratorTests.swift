@@ -30,6 +30,9 @@ import Testing
     let timed = LoadGenerator(clients: 2, for: .milliseconds(20), pause: .milliseconds(1))
     _ = try await timed.run(send)
     #expect(timed.takeFigures().elapsed >= .milliseconds(20))
+    let late = LoadGenerator(clients: 2, for: .zero)
+    _ = try await late.run(send)
+    #expect(late.ended == 2)
 
     let stopped = LoadGenerator(clients: 2, pause: .milliseconds(1))
     async let finished = stopped.run(send).count

@@ -16,7 +16,8 @@ package final class LoadGenerator: Sendable {
     package func loop(_ send: (_ request: Int) async throws -> Int) async rethrows {
       for request in stride(from: number, to: generator.requestCount, by: generator.clientCount) {
         let sent = ContinuousClock.now
-        guard generator.allowsRequest(at: sent) else { return }
+        // However late a client begins, a load with a duration has its first request.
+        guard generator.allowsRequest(at: request == number ? nil : sent) else { return }
         let count = try await send(request)
         let answered = ContinuousClock.now
         generator.tally.withLock { $0.add(count, by: number, sent: sent, answered: answered) }
@@ -71,7 +72,9 @@ package final class LoadGenerator: Sendable {
   /// The figures since the last call, or since the beginning.
   package func takeFigures() -> LoadFigures { tally.withLock { $0.take(at: .now) } }
 
-  private func allowsRequest(at now: ContinuousClock.Instant) -> Bool {
-    !isOver.load(ordering: .relaxed) && !Task.isCancelled && deadline.map { now < $0 } ?? true
+  /// `now`: nil if the time does not matter.
+  private func allowsRequest(at now: ContinuousClock.Instant?) -> Bool {
+    if let now, let deadline, now >= deadline { return false }
+    return !isOver.load(ordering: .relaxed) && !Task.isCancelled
   }
 }

@@ -92,7 +92,10 @@ struct SingleRequests: Sendable {
     _ = generator.takeFigures()
     for run in 1...runs {
       Terminal.progress("http: \(connections) connections, run \(run) of \(runs) …")
+      let ended = generator.ended
       try await Task.sleep(for: .seconds(seconds))
+      // A run without an answer would have no latencies.
+      await generator.waitUntil(ended: ended + 1)
       result.runs.append(generator.takeFigures())
     }
     let elapsed = (ContinuousClock.now - start.0).seconds
