@@ -27,6 +27,11 @@ extension Array where Element == UInt8 {
   }
 }
 
+extension ArraySlice where Element == UInt8 {
+  /// Whether all bytes are hexadecimal digits of either case. Allocates nothing.
+  package var areHexadecimalDigits: Bool { allSatisfy { hexadecimalValue($0) != nil } }
+}
+
 private func hexadecimalValue(_ digit: UInt8) -> UInt8? {
   switch digit {
   case UInt8(ascii: "0")...UInt8(ascii: "9"): digit - UInt8(ascii: "0")

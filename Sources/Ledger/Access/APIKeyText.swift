@@ -21,10 +21,9 @@ package struct APIKeyText: Hashable, Sendable {
   package init?(_ text: String) {
     let (bytes, first) = (Array(text.utf8), Self.start.utf8.count)
     guard bytes.count == first + 16 + 1 + 64, bytes.starts(with: Self.start.utf8),
-      bytes[first + 16] == UInt8(ascii: "_"),
-      [UInt8](hexadecimal: String(decoding: bytes.suffix(64), as: UTF8.self)) != nil,
-      case let digits = String(decoding: bytes[first..<first + 16], as: UTF8.self),
-      [UInt8](hexadecimal: digits) != nil, let id = UInt64(digits, radix: 16)
+      bytes[first + 16] == UInt8(ascii: "_"), bytes[first..<first + 16].areHexadecimalDigits,
+      bytes.suffix(64).areHexadecimalDigits,
+      let id = UInt64(String(decoding: bytes[first..<first + 16], as: UTF8.self), radix: 16)
     else { return nil }
     self.text = text
     self.id = id
