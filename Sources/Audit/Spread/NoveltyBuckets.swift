@@ -64,21 +64,21 @@ final class NoveltyBuckets: Sendable {
     }
     // Another function than the one that chose the bucket.
     let next = seed &* 0x9e37_79b9_7f4a_7c15 &+ 1
-    guard claims.count > heldCountMax else {
-      return IDNovelty.areConsistent(try claims.elements(0..<claims.count), seed: next)
+    if claims.count > heldCountMax, let parts = try divide(claims, seed: next) {
+      for part in parts.buckets.indices where try !parts.isConsistent(bucket: part) { return false }
+      return true
     }
+    return IDNovelty.areConsistent(try claims.elements(0..<claims.count), seed: next)
+  }
+
+  /// Nil if all stay together, as those of one id do, however many they are.
+  private func divide(
+    _ claims: SpilledArray<IDNovelty>, seed: UInt64
+  ) throws(AuditError) -> NoveltyBuckets? {
     let count = min(Self.countMax, claims.count / heldCountMax + 1)
-    let parts = NoveltyBuckets(files, seed: next, count: count, holding: heldCountMax)
+    let parts = NoveltyBuckets(files, seed: seed, count: count, holding: heldCountMax)
     var reader = claims.reader()
     try parts.add { add throws(AuditError) in while let claim = try reader.next() { add(claim) } }
-    for part in 0..<count {
-      // The claims of one id stay together, however many they are.
-      let rest = parts.buckets[part].claims.withLock { $0.count }
-      guard rest < claims.count else {
-        return IDNovelty.areConsistent(try claims.elements(0..<claims.count), seed: next)
-      }
-      guard try parts.isConsistent(bucket: part) else { return false }
-    }
-    return true
+    return parts.buckets.allSatisfy { $0.claims.withLock(\.count) < claims.count } ? parts : nil
   }
 }

@@ -18,6 +18,7 @@ struct ProvenReplay {
 final class SpreadReplay<Files: LogFileSystem>: Sendable {
   let threadCount: Int
   private let files: Files
+  private let scanner: SegmentScanner<Files>
   private let directory: String
   private let ids: [SegmentID]
   /// For each segment, the file of its claims; nil for the first one.
@@ -35,18 +36,19 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
   /// Precondition: the log begins with its first event.
   init?(
     _ ids: [SegmentID], in directory: String, _ plan: SpreadPlan, marking: Set<LogIndex>,
-    _ files: Files, _ meter: ProgressMeter
+    _ files: Files, _ scanner: SegmentScanner<Files>, _ meter: ProgressMeter
   ) {
-    guard ids.count > 1, let names = try? files.list(plan.claims) else { return nil }
+    guard let names = try? files.list(plan.claims) else { return nil }
+    let largest = ids.map { scanner.byteCount(of: [$0]) }.max() ?? 0
+    threadCount = min(plan.threadCount(segmentByteCountMax: largest), ids.count)
+    guard threadCount > 1 else { return nil }
     let claims = SegmentClaims.bySegment(names)
-    let scanner = SegmentScanner(files, directory: directory)
     let paths = ids.dropFirst().compactMap { claims[$0]?.last }.map { "\(plan.claims)/\($0)" }
     guard paths.count == ids.count - 1 else { return nil }
     let firsts = ids.compactMap(scanner.firstSequence)
-    let largest = ids.map { scanner.byteCount(of: [$0]) }.max() ?? 0
-    threadCount = min(plan.threadCount(segmentByteCountMax: largest), ids.count)
-    guard firsts.count == ids.count, threadCount > 1 else { return nil }
-    (self.files, self.directory, self.ids, self.meter) = (files, directory, ids, meter)
+    guard firsts.count == ids.count else { return nil }
+    (self.files, self.scanner, self.directory) = (files, scanner, directory)
+    (self.ids, self.meter) = (ids, meter)
     (claimsPaths, self.marking) = ([nil] + paths, marking)
     novelties = NoveltyBuckets(TemporaryFiles(files), seed: files.hashSeed)
     joined = Mutex((ClaimsJoin(firsts: firsts), ProvenReplay()))
@@ -82,7 +84,6 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
     var next = position > 0 ? turns[position - 1] : nil
     // After a failure too, so that no thread waits forever.
     defer { next?.signal() }
-    let scanner = SegmentScanner(files, directory: directory, copiesUnsealed: true)
     let successor = ids.dropFirst(position + 1).first
     guard let segment = try scanner.open(ids[position], successor: successor) else { return false }
     let claims = try SegmentClaims(at: claimsPaths[position], in: files)

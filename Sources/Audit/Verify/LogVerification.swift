@@ -172,7 +172,7 @@ package struct LogVerification: Sendable {
     var unproven: String?
     // Results and new claims need the whole ledger.
     if isRebuilding, results == nil, claims == nil, let plan,
-      let spread = SpreadReplay(ids, in: directory, plan, marking: marking, files, meter)
+      let spread = SpreadReplay(ids, in: directory, plan, marking: marking, files, scanner, meter)
     {
       if let proven = spread.run(), merge(proven, scanner) {
         return spreadThreadCount = spread.threadCount
