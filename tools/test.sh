@@ -79,11 +79,11 @@ cleanup() {
 }
 trap cleanup EXIT
 
-# run_all: runs each end-to-end suite in a process of its own, several at a time, because they wait
-# for real nodes most of the time. The other tests use the processors meanwhile, in a session of
-# their own, with the lowest priority.
+# run_all: runs each end-to-end suite, and the benchmarks' tests, in a process of its own, several
+# at a time, because they wait for real nodes most of the time. The other tests use the processors
+# meanwhile, in a session of their own, with the lowest priority, at which nodes miss heartbeats.
 run_all() {
-  local status=0 suite='^EndToEndTests\.EndToEnd/\w+/'
+  local status=0 suite='^(EndToEndTests\.EndToEnd/\w+/|BenchTests\.)'
   # Errors do not end a function that is called before ||.
   "${tests[@]}" --list-tests >"$scratch/list" ||
     { tail -n 20 "$scratch/list" >&2 && fail "the tests could not be listed"; }
