@@ -38,6 +38,41 @@ struct BenchClusterTests {
     #expect(late?.message.hasPrefix("node1 ended with exit status 137") == true)
   }
 
+  @Test func `a key is admitted although no node leads at first`() async throws {
+    let workload = Workload(.real, accounts: 2, seed: 1)
+    try await duringElection { nodes in
+      try await nodes.admit(#require(workload.key), rules: ["pay=customers/"])
+      let connection = try await RequestConnection.open(nodes.addresses[0], on: group.next())
+      defer { connection.close() }
+      _ = try await connection.send("GET /v1/currencies?consistency=linearizable")
+      let request = workload.read(from: nodes.addresses[0], consistency: "linearizable")
+      // An unknown key would get 401.
+      #expect(try await connection.ask(request, within: .seconds(60)).status == 403)
+    }
+  }
+
+  @Test func `the leader is found although no node leads at first`() async throws {
+    try await duringElection { nodes in
+      let leader = try await nodes.leader(on: group)
+      #expect(try await NodeState.ask(nodes.addresses[leader], on: group).isLeader)
+    }
+  }
+
+  /// Calls `body` while the first of three nodes knows no leader, and the others are starting.
+  private func duringElection(_ body: (BenchCluster) async throws -> Void) async throws {
+    // A busy machine must not cause a further election.
+    let timeouts = ["raft.election_milliseconds_min=2000", "raft.election_milliseconds_max=3000"]
+    let three = BenchCluster.Plan(daemon: daemon, checksKeys: true, overrides: timeouts)
+    try await BenchCluster.running(three, on: group) { nodes in
+      for position in 1...2 { await nodes.kill(position) }
+      while try await NodeState.ask(nodes.addresses[0], on: group).hasLeader {
+        try await Task.sleep(for: .milliseconds(10))
+      }
+      for position in 1...2 { try await nodes.start(position) }
+      try await body(nodes)
+    }
+  }
+
   /// The connection's timer is still that of the request before.
   @Test(arguments: [TimeAmount.hours(1), .seconds(2)])
   func `a request to a silent node fails at its own limit`(before: TimeAmount) async throws {

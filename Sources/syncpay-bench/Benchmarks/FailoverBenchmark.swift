@@ -97,10 +97,7 @@ struct FailoverBenchmark: Sendable {
       try await nodes.waitUntilReady(on: group)
       try await Task.sleep(
         for: .milliseconds(Int.random(in: Self.restMilliseconds, using: &random)))
-      let states = try await NodeState.ask(nodes.addresses, on: group)
-      guard let leader = states.firstIndex(where: \.isLeader) else {
-        throw CommandFailure(.refused, "The cluster lost its leader before it was killed.")
-      }
+      let leader = try await nodes.leader(on: group)
       _ = load.takeFigures()
       let killed = ContinuousClock.now
       switch settings.cause {

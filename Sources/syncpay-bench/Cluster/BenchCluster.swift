@@ -96,11 +96,10 @@ struct BenchCluster: Sendable {
         "secret_sha256": .string(key.hash.hexadecimal),
       ],
     ]
-    try await NodeClient.with { client in
-      for change in changes {
-        let answer = try await client.send(
-          .post("/v1/access", change), to: files[0].localAddress, within: .seconds(30))
-        guard answer.isSuccess else { throw CommandFailure(.refused, answer.sentence) }
+    try await refusing {
+      try await NodeClient.with {
+        let client = OperatorClient(client: $0, nodes: files.map(\.localAddress), timeout: patience)
+        for change in changes { _ = try await client.send(.post("/v1/access", change)) }
       }
     }
   }
@@ -186,6 +185,17 @@ struct BenchCluster: Sendable {
       }
     }
     for address in addresses { try await NodeState.untilReady(address, on: group) }
+  }
+
+  /// The position of the leader. During an election it waits for the next one.
+  func leader(on group: any EventLoopGroup) async throws -> Int {
+    let deadline = ContinuousClock.now + patience
+    while ContinuousClock.now < deadline {
+      try await waitUntilReady(on: group)
+      let states = try await NodeState.ask(addresses, on: group)
+      if let position = states.firstIndex(where: \.isLeader) { return position }
+    }
+    throw CommandFailure(.refused, "The cluster keeps losing its leader.")
   }
 
   /// Waits until a restarted node has applied everything that the other nodes have applied by now.

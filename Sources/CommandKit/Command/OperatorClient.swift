@@ -1,13 +1,18 @@
-import CommandKit
 import PlainText
+package import SyncpayClient
 
 /// Sends an operator's requests to the cluster. Any node accepts a request and forwards it.
-struct OperatorClient: Sendable {
+package struct OperatorClient: Sendable {
   private static let attemptMin = Duration.milliseconds(300)
 
-  let client: NodeClient
-  let nodes: [NodeAddress]
-  let timeout: Duration
+  private let client: NodeClient
+  private let nodes: [NodeAddress]
+  private let timeout: Duration
+
+  /// `timeout`: for all tries of a request together.
+  package init(client: NodeClient, nodes: [NodeAddress], timeout: Duration) {
+    (self.client, self.nodes, self.timeout) = (client, nodes, timeout)
+  }
 
   /// Sends a request until a node carries it out or refuses it permanently.
   ///
@@ -16,7 +21,7 @@ struct OperatorClient: Sendable {
   ///
   /// - Throws: `CommandFailure`: refused, with the node's message; or unreachable, also if it is
   ///   unknown whether the request was carried out.
-  func send(_ request: NodeRequest) async throws -> JSONDocument {
+  package func send(_ request: NodeRequest) async throws -> JSONDocument {
     var rounds = NodeRounds(nodes, RetryPolicy(total: timeout, attempt: timeout))
     // The last reason of each node, and the nodes that are not the one that must carry it out.
     var reasons: [String: String] = [:]
@@ -60,7 +65,7 @@ struct OperatorClient: Sendable {
 
   /// The answer to a GET request: the leader's if it answered, because the leader has the most
   /// complete information; otherwise that of any node.
-  func look(_ path: String) async throws -> JSONDocument {
+  package func look(_ path: String) async throws -> JSONDocument {
     let limit = min(timeout, .seconds(5))
     let answers = await withTaskGroup { group in
       for (position, node) in nodes.enumerated() {
@@ -90,29 +95,5 @@ struct OperatorClient: Sendable {
     let reasons = answers.map { "\(nodes[$0.position].name): \($0.reason)" }
     throw CommandFailure(
       .unreachable, "no node answered: " + reasons.joined(separator: "; ") + ".")
-  }
-}
-
-extension NodeOptions {
-  /// Runs the body with a client of these nodes.
-  func operate<Result>(_ body: (OperatorClient) async throws -> Result) async throws -> Result {
-    try await withClient { client in
-      let view = try await reachOne(client)
-      guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
-      // Only the given socket may accept changes; the members that were found through it do not.
-      let sockets = try addresses().filter(\.isSocket)
-      return try await body(
-        OperatorClient(
-          client: client, nodes: sockets.isEmpty ? view.nodes : sockets, timeout: timeoutDuration))
-    }
-  }
-
-  /// Sends a request until it is carried out, and prints the result.
-  func carryOut(_ request: NodeRequest, _ sentence: String) async throws {
-    let answer = try await operate { try await $0.send(request) }
-    switch format {
-    case .table: Terminal.line("\(sentence) (as of index \(answer["index"]?.text ?? "?")).")
-    case .json: Terminal.line(answer.description)
-    }
   }
 }
