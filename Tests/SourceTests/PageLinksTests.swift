@@ -14,6 +14,10 @@ import Testing
     }
   }
 
+  @Test func `no page is empty`() {
+    #expect(pages.filter { SourceTree.text($0).isEmpty } == [])
+  }
+
   @Test func `the README links every page of the manual, and links lead on to all others`() {
     let linked = PageLinks.links("README.md", text: SourceTree.text("README.md")).map(\.path)
     #expect(pages.filter { $0.hasPrefix("Sources/Manual/") && !linked.contains($0) } == [])
