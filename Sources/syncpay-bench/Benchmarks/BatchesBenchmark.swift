@@ -123,14 +123,14 @@ struct BatchesBenchmark: Sendable {
     on group: MultiThreadedEventLoopGroup
   ) async throws -> (row: [Field], applied: Int) {
     var tallies: [LoadFigures] = []
-    let start = (ContinuousClock.now, ProcessorTime.own, ProcessorTime.seconds(of: nodes.pids))
+    let meter = CoreMeter(nodes: nodes.pids)
     let memory = nodes.residentByteCount
     async let singles = paySingles(targets, runs: runs, on: group)
     for run in 0..<runs {
       Terminal.progress("batches: \(clients) clients, run \(run + 1) of \(runs) …")
       tallies.append(try await load(targets, clients, seconds: settings.runSeconds, on: group))
     }
-    let elapsed = (ContinuousClock.now - start.0).seconds
+    let cores = meter.read()
     var applied = tallies.reduce(0) { $0 + $1.count }
     let single = try await singles
     applied += single?.counts.acknowledged ?? 0
@@ -151,9 +151,7 @@ struct BatchesBenchmark: Sendable {
         .real("batch_p99_ms", milliseconds(99, tallies), decimals: 1),
         .real("single_p50_ms", milliseconds(50, single?.runs), decimals: 1),
         .real("single_p99_ms", milliseconds(99, single?.runs), decimals: 1),
-        .real("client_cores", (ProcessorTime.own - start.1) / elapsed, decimals: 2),
-        .real(
-          "node_cores", (ProcessorTime.seconds(of: nodes.pids) - start.2) / elapsed, decimals: 2),
+      ] + cores + [
         .count("node_mb_before", memory >> 20),
         .count("node_mb_after", nodes.residentByteCount >> 20),
         .real("turn_max_ms", turn * 1000, decimals: 1),

@@ -152,10 +152,8 @@ struct HTTPBenchmark: Sendable {
       .count("acknowledged", result.counts.acknowledged),
       .text("other_statuses", result.counts.otherStatusesText),
       .count("connection_errors", result.counts.connectionErrors),
-      .real("client_cores", result.clientCores, decimals: 2),
     ]
-    if let cores = result.nodeCores { fields.append(.real("node_cores", cores, decimals: 2)) }
-    return fields
+    return fields + result.cores
   }
 }
 

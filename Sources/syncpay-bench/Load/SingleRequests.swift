@@ -45,10 +45,8 @@ struct LoadResult: Sendable {
   var counts = LoadCounts()
   /// One for each run.
   var runs: [LoadFigures] = []
-  /// Average number of processor cores that this process used during the runs.
-  var clientCores = 0.0
-  /// The same of the nodes; nil if this process did not start them.
-  var nodeCores: Double?
+  /// What a ``CoreMeter`` read after the runs.
+  var cores: [Field] = []
 }
 
 extension [LoadFigures] {
@@ -87,7 +85,7 @@ struct SingleRequests: Sendable {
       return await onThread(of: connection.loop) { await send(as: client, over: connection) }
     }
     try await Task.sleep(for: .seconds(warmupSeconds))
-    let start = (ContinuousClock.now, ProcessorTime.own, ProcessorTime.seconds(of: pids))
+    let meter = CoreMeter(nodes: pids)
     var result = LoadResult()
     _ = generator.takeFigures()
     for run in 1...runs {
@@ -98,9 +96,7 @@ struct SingleRequests: Sendable {
       await generator.waitUntil(ended: ended + 1)
       result.runs.append(generator.takeFigures())
     }
-    let elapsed = (ContinuousClock.now - start.0).seconds
-    result.clientCores = (ProcessorTime.own - start.1) / elapsed
-    if !pids.isEmpty { result.nodeCores = (ProcessorTime.seconds(of: pids) - start.2) / elapsed }
+    result.cores = meter.read()
     generator.stop()
     for part in try await parts { result.counts.add(part) }
     return result

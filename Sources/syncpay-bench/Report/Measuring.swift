@@ -102,6 +102,26 @@ enum ProcessorTime {
   }
 }
 
+/// The average number of cores that this process and the nodes have used since it was created.
+struct CoreMeter {
+  private let pids: [pid_t]
+  private let start = ContinuousClock.now
+  private let before: (client: Double, nodes: Double)
+
+  init(nodes pids: [pid_t]) {
+    (self.pids, before) = (pids, (ProcessorTime.own, ProcessorTime.seconds(of: pids)))
+  }
+
+  /// `client_cores`, and `node_cores` if there are nodes.
+  func read() -> [Field] {
+    let elapsed = (ContinuousClock.now - start).seconds
+    let client = (ProcessorTime.own - before.client) / elapsed
+    let nodes = (ProcessorTime.seconds(of: pids) - before.nodes) / elapsed
+    return [.real("client_cores", client, decimals: 2)]
+      + (pids.isEmpty ? [] : [.real("node_cores", nodes, decimals: 2)])
+  }
+}
+
 /// Durations of a repeated step.
 struct StepTimes {
   private var histogram = Histogram<UInt64>(
