@@ -40,9 +40,7 @@ struct FeedBenchmark: Sendable {
       count: settings.replicas, daemon: settings.daemon, overrides: settings.overrides)
     return try await withEventLoops(1) { group in
       try await BenchCluster.running(plan, on: group) { nodes in
-        let states = try await NodeState.ask(nodes.addresses, on: group)
-        let leader = zip(nodes.addresses, states).first(where: \.1.isLeader)?.0
-        return try await measure(at: leader ?? nodes.addresses[0], on: group)
+        try await measure(at: nodes.addresses[nodes.leader(on: group)], on: group)
       }
     }
   }

@@ -191,9 +191,9 @@ struct BenchCluster: Sendable {
   func leader(on group: any EventLoopGroup) async throws -> Int {
     let deadline = ContinuousClock.now + patience
     while ContinuousClock.now < deadline {
+      let states = try? await NodeState.ask(addresses, on: group)
+      if let position = states?.firstIndex(where: \.isLeader) { return position }
       try await waitUntilReady(on: group)
-      let states = try await NodeState.ask(addresses, on: group)
-      if let position = states.firstIndex(where: \.isLeader) { return position }
     }
     throw CommandFailure(.refused, "The cluster keeps losing its leader.")
   }
