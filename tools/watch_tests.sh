@@ -44,6 +44,9 @@ if [ "$status" -gt 128 ]; then
   for name in "${!running[@]}"; do
     [ -z "${running[$name]}" ] || printf 'error: the test %s did not end\n' "$name"
   done
+  # swift-testing waits for any child, and gets no further than one that is not its own.
+  { grep -shE "^[0-9]+ \(.*\) Z $group " /proc/[0-9]*/stat || true; } |
+    sed -E 's/(.*\)) Z .*/error: the child \1 has ended and was not collected, which blocks exit tests/'
   exit 124
 fi
 wait "$group"

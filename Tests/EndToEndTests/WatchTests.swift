@@ -32,6 +32,19 @@ extension EndToEnd {
       try eventually("the test's child has ended") { !ProcessState.isRunning(child) }
     }
 
+    @Test func `a child that the tests have not collected is named`() throws {
+      // The child ends once its parent is `sleep`, which collects nothing.
+      let result = try watch(
+        """
+        (until grep -qx sleep /proc/$$/comm; do sleep 0.01; done) & echo $!
+        sleep 600 &
+        exec sleep 600
+        """, silence: 3)
+      let named = result.lines.filter { $0.contains("was not collected") }
+      #expect(result.status == 124 && named.count == 1, "\(result)")
+      #expect(named.first?.contains(" \(result.lines[0]) (bash) ") == true, "\(result)")
+    }
+
     @Test func `output and exit status are passed on`() throws {
       let result = try watch("echo one; printf two >&2; exit 3", silence: 600)
       #expect(result.status == 3 && result.output == "one\ntwo\n", "\(result)")

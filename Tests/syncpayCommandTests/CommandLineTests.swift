@@ -203,8 +203,12 @@ import Testing
       _ = try await ChildProcess.run("cp", ["/bin/sleep", program])
       let stop = ["PATH=/usr/bin:/bin", "bash", script]
       #expect(try await ChildProcess.run("env", stop).exitCode == 0)
-      let pid = try ChildProcess.launch(program, ["60"], log: directory + "/log")
-      defer { kill(pid, SIGKILL) }
+      let pid = try ChildProcess.launch(program, ["3600"], log: directory + "/log")
+      // A child that has ended and is not collected blocks every exit test of this process.
+      defer {
+        kill(pid, SIGKILL)
+        #expect(waitpid(pid, nil, 0) == pid)
+      }
       try Files.write("\(pid)\n", to: directory + "/run/node1.pid")
       let result = try await ChildProcess.run("env", stop)
       #expect(result.exitCode == 1)
