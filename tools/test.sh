@@ -79,11 +79,13 @@ cleanup() {
 }
 trap cleanup EXIT
 
-# run_all: runs each end-to-end suite, and the benchmarks' tests, in a process of its own, several
-# at a time, because they wait for real nodes most of the time. The other tests use the processors
-# meanwhile, in a session of their own, with the lowest priority, at which nodes miss heartbeats.
+# run_all: runs each end-to-end suite, and each target whose tests wait for timers, sockets or other
+# programs, in a process of its own, several at a time. The other tests use the processors meanwhile,
+# in a session of their own, with the lowest priority. There nodes would miss heartbeats, and a test
+# may wait for minutes at each `await`, behind all the others.
 run_all() {
-  local status=0 suite='^(EndToEndTests\.EndToEnd/\w+/|BenchTests\.)'
+  local waiting='Bench|ClusterKit|CommandKit|NodeServer|syncpayCommand'
+  local status=0 suite="^(EndToEndTests\.EndToEnd/\w+/|($waiting)Tests\.)"
   # Errors do not end a function that is called before ||.
   "${tests[@]}" --list-tests >"$scratch/list" ||
     { tail -n 20 "$scratch/list" >&2 && fail "the tests could not be listed"; }

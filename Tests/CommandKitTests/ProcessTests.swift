@@ -33,10 +33,15 @@ import Testing
   @Test func `a program that takes too long is killed`() async throws {
     let file = NSTemporaryDirectory() + "syncpay-\(UUID().uuidString)"
     defer { Files.remove(file) }
-    let script = "echo $$ > \(file); exec sleep 60"
-    let run = try await ChildProcess.run("sh", ["-c", script], within: .milliseconds(500))
-    #expect(run.exitCode == nil)
-    let pid = try #require(Files.small(file).flatMap { pid_t($0.prefix { $0.isNumber }) })
+    let script = "echo $$ > \(file); exec sleep 600"
+    var named: pid_t?
+    // On a busy machine, a short limit ends the shell before it has written its id.
+    for limit in [0.5, 2, 10, 60] where named == nil {
+      let run = try await ChildProcess.run("sh", ["-c", script], within: .seconds(limit))
+      #expect(run.exitCode == nil)
+      named = Files.small(file).flatMap { pid_t($0.prefix { $0.isNumber }) }
+    }
+    let pid = try #require(named)
     #expect(await ChildProcess.waitForEnd(of: pid, within: .seconds(10)))
   }
 

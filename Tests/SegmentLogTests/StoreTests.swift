@@ -135,8 +135,7 @@ import Testing
     }
   }
 
-  @Test(.timeLimit(.minutes(10)))
-  func `truncating a file that was shortened externally reports damage`() throws {
+  @Test func `truncating a file that was shortened externally reports damage`() throws {
     var leader = SampleLeader()
     let batches = leader.batches(5)
     let system = MemoryFileSystem()
