@@ -8,6 +8,8 @@ import socket
 import subprocess
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import httpx
@@ -48,21 +50,65 @@ def spawn(tmp_path):
         process.wait()
 
 
-def own_witness(spawn, directory, address):
+def own_witness(spawn, directory, address, name="audit"):
     """Its process, and its entry for the nodes."""
-    command = [
-        "witness",
-        "--name",
-        "audit",
-        "--policy",
-        "nodes.txt",
-        "--state",
-        "state",
-        "--listen",
-    ]
-    process = spawn("witness.log", f"{BIN}/syncpay", *command, address)
-    log = directory / "witness.log"
+    command = ["witness", "--name", name, "--policy", "nodes.txt", "--state", name]
+    process = spawn(f"{name}.log", f"{BIN}/syncpay", *command, "--listen", address)
+    log = directory / f"{name}.log"
     return process, eventually(lambda: re.search(r"witnesses=(\S+)\n", log.read_text()))[1]
+
+
+@contextmanager
+def serving(answer):
+    """The URL of a server that answers with `answer(path, body)`, a status and a text."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self):
+            status, text = answer(self.path, self.rfile.read(int(self.headers["content-length"])))
+            with suppress(ConnectionError):
+                self.send_response(status)
+                self.send_header("content-length", str(len(text.encode())))
+                self.end_headers()
+                self.wfile.write(text.encode())
+
+        def log_message(self, *_):
+            pass
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
+
+
+@contextmanager
+def paying(node):
+    """Makes the log grow, so that each checkpoint is another."""
+    is_over = threading.Event()
+
+    def pay():
+        with s.Client(node) as client:
+            while not is_over.wait(0.1):
+                client.send(s.payment("a", "b", 1))
+
+    with ThreadPoolExecutor() as pool:
+        payer = pool.submit(pay)
+        try:
+            yield
+        finally:
+            is_over.set()
+        payer.result()
+
+
+def awaited_receipt(client, id, policy):
+    """A node waits for witnesses for only a few seconds."""
+
+    def receipt():
+        with suppress(s.Unproven):
+            return client.receipt(id, policy)
+
+    return eventually(receipt)
 
 
 def save_policy(cluster, directory):
@@ -105,7 +151,7 @@ def test_receipts_have_the_cosignatures_of_both_forms_also_after_a_restart(start
     for url in cluster.urls:
         with s.Client(url) as client:
             client.send(payment := s.payment("a", "b", 1))
-            receipt = client.receipt(payment.id, strict)
+            receipt = awaited_receipt(client, payment.id, strict)
     assert {"audit", "other"} < set(receipt.signers) and receipt.outcome == "applied"
     assert "\n— audit " in receipt.text and "\n— syncpay/plain/other " in receipt.text
     without = re.sub("— syncpay/plain/other .*\n", "", receipt.text)
@@ -139,7 +185,7 @@ def test_a_fork_from_a_restored_backup_is_refused_and_reported(start, spawn, tmp
     with s.Client(node) as client:
         # The size must not be a power of two, whose proofs cannot show the other history.
         lost = client.send_all([s.payment("a", "b", 1) for _ in range(600)])[-1]
-        client.receipt(lost.transaction_id, requiring(policy, entry))
+        awaited_receipt(client, lost.transaction_id, requiring(policy, entry))
     witness.kill()
     witness.wait()
     for n in range(3):
@@ -159,14 +205,14 @@ def test_a_fork_from_a_restored_backup_is_refused_and_reported(start, spawn, tmp
         eventually(lambda: count(node, "audit", "inconsistent"))
         with pytest.raises(s.Unproven):
             client.receipt(other.transaction_id, requiring(policy, entry))
-    assert "FORK" in (tmp_path / "witness.log").read_text()
+    assert "FORK" in (tmp_path / "audit.log").read_text()
     assert get(f"http://{address}/health").status_code == 409
     assert get(f"http://{address}/checkpoint").text == seen
-    proof = "consistency", "state/fork.before", "state/fork", "--policy", "nodes.txt"
+    proof = "consistency", "audit/fork.before", "audit/fork", "--policy", "nodes.txt"
     assert "does not prove" in run(f"{BIN}/syncpay-audit", *proof, status=1, cwd=tmp_path)
 
     (tmp_path / "copy").mkdir()
-    shutil.copy(tmp_path / "state/key", tmp_path / "copy")
+    shutil.copy(tmp_path / "audit/key", tmp_path / "copy")
     (tmp_path / "copy/checkpoint").write_text(seen[:-20])
     command = ["witness", "--name", "audit", "--policy", "nodes.txt", "--state", "copy"]
     assert "damaged" in run(f"{BIN}/syncpay", *command, status=1, cwd=tmp_path)
@@ -177,36 +223,54 @@ def test_witnesses_that_hang_or_lie_hold_up_nothing_and_show_in_the_metrics(star
     policy, node = save_policy(cluster, tmp_path), cluster.urls[0]
     good = own_witness(spawn, tmp_path, free_address())[1]
 
-    class Bad(BaseHTTPRequestHandler):
-        def do_POST(self):
-            self.rfile.read(int(self.headers["content-length"]))
-            name = self.path.split("/")[1]
-            if name == "hangs":
-                is_over.wait()
-            body = {"huge": "x" * 100_000, "lies": "— lies " + "A" * 102 + "==\n"}.get(name, "")
-            self.send_response(404 if name == "stranger" else 200)
-            self.send_header("content-length", str(len(body.encode())))
-            self.end_headers()
-            self.wfile.write(body.encode())
-
-        def log_message(self, *_):
-            pass
+    def badly(path, _):
+        name = path.split("/")[1]
+        if name == "hangs":
+            is_over.wait()
+        text = {"huge": "x" * 100_000, "lies": "— lies " + "A" * 102 + "==\n"}.get(name, "")
+        return 404 if name == "stranger" else 200, text
 
     results = {"hangs": "unreachable", "lies": "invalid", "huge": "invalid", "stranger": "refused"}
-    with ThreadingHTTPServer(("127.0.0.1", 0), Bad) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+    with serving(badly) as base, s.Client(node) as client:
         try:
-            base = f"http://127.0.0.1:{server.server_port}"
             restart(cluster, [good, *(f"{base}/{name}#{made_up_key(name)}" for name in results)])
-            with s.Client(node) as client:
-                client.send(payment := s.payment("a", "b", 1))
-                eventually(lambda: all(count(node, *pair) for pair in results.items()))
-                assert "audit" in client.receipt(payment.id, requiring(policy, good)).signers
+            with paying(node):
+                eventually(lambda: count(node, "audit", "cosigned") >= 3)
+            assert count(node, "hangs", "unreachable") == 0
+            eventually(lambda: all(count(node, *pair) for pair in results.items()))
+            client.send(payment := s.payment("a", "b", 1))
+            assert "audit" in client.receipt(payment.id, requiring(policy, good)).signers
             cluster.processes[0].terminate()
             assert cluster.processes[0].wait(60) == 0
         finally:
             is_over.set()
-            server.shutdown()
+
+
+def test_a_slow_witness_holds_up_no_quick_one_and_a_receipt_gets_both(start, spawn, tmp_path):
+    cluster, address = start(), free_address()
+    policy, node = save_policy(cluster, tmp_path), cluster.urls[0]
+    quick = own_witness(spawn, tmp_path, free_address())[1]
+    key = own_witness(spawn, tmp_path, address, "slow")[1].split("#")[1]
+
+    def slowly(path, body):
+        """Answers only when the quick witness has gone on to a later checkpoint."""
+        before = count(node, "audit", "cosigned")
+        eventually(lambda: is_over.is_set() or count(node, "audit", "cosigned") > before + 1)
+        answer = httpx.post(f"http://{address}{path}", content=body, trust_env=False)
+        return answer.status_code, answer.text
+
+    is_over = threading.Event()
+    with serving(slowly) as base, s.Client(node) as client:
+        entries = quick, f"{base}#{key}"
+        cluster.settings = ["evidence.witnesses=" + ",".join(entries)]
+        cluster.kill(0)
+        cluster.start(0)
+        eventually(lambda: cluster.is_ready(node))
+        client.send(payment := s.payment("a", "b", 1))
+        with paying(node):
+            receipt = awaited_receipt(client, payment.id, requiring(policy, *entries))
+            is_over.set()
+        assert {"audit", "slow"} < set(receipt.signers)
 
 
 def made_up_key(name):

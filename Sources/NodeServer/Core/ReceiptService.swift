@@ -121,9 +121,10 @@ final class ReceiptService: Sendable {
   /// This node's private keys, from any thread.
   var keys: NodeKeyRing { state.withLock { $0.keys } }
 
-  /// Stores a checkpoint that a witness has cosigned.
-  func keep(_ note: SignedNote, cosignedBy witness: NoteKey) {
-    changeWitnessed { $0.add(note, cosignedBy: witness) }
+  /// Stores a checkpoint as witnesses have cosigned it. The latest cosignature must come first: the
+  /// others alone may be outdated.
+  func keep(cosigned: [(note: SignedNote, witness: NoteKey)]) {
+    changeWitnessed { for (note, witness) in cosigned { $0.add(note, cosignedBy: witness) } }
   }
 
   /// Changes and stores the cosigned checkpoints. Those of former members go, because the present

@@ -1,4 +1,5 @@
 import AsyncHTTPClient
+import Bytes
 import Evidence
 import Logging
 import NIOCore
@@ -10,20 +11,40 @@ import Synchronization
 /// Submits the node's checkpoints to outside witnesses. Payments never wait for it.
 ///
 /// It works in rounds, so that all witnesses cosign the same checkpoint. A round waits only for
-/// those that cosigned the one before.
+/// those that cosigned the one before. While a slow witness holds up the next round, the quick ones
+/// get each new checkpoint.
 final class WitnessService: Sendable {
   private static let step = Duration.milliseconds(50)
   /// A checkpoint is submitted again after this time, so that a quiet log notices a failure too.
   private static let repeatAfter = Duration.seconds(60)
   /// Longest time for which a round waits.
   private static let roundLimit = Duration.seconds(3)
+  /// The longest pause after a submission or a round, as a multiple of the time that it took.
+  private static let pauseFactorMax = 5.0
 
-  private struct Round {
+  /// A checkpoint on its way to the witnesses.
+  private final class Round: Sendable {
+    struct Progress {
+      /// The places of the witnesses that are done with it.
+      var done: Set<Int> = []
+      /// What they have cosigned, the latest first.
+      var cosigned: [(note: SignedNote, witness: NoteKey)] = []
+      /// When the next round may begin; nil while this one waits.
+      var end: ContinuousClock.Instant?
+    }
+
     let note: SignedNote
     let checkpoint: LogCheckpoint
     let start = ContinuousClock.now
-    /// The places of the witnesses that are done with it.
-    var done: Set<Int> = []
+    let progress = Mutex(Progress())
+
+    init(_ signed: (checkpoint: LogCheckpoint, note: SignedNote)) {
+      (checkpoint, note) = signed
+    }
+
+    var isOver: Bool { progress.withLock { $0.end }.map { $0 <= .now } ?? false }
+
+    func isDone(by place: Int) -> Bool { progress.withLock { $0.done.contains(place) } }
   }
 
   private let evidence: ReceiptService
@@ -51,55 +72,71 @@ final class WitnessService: Sendable {
   }
 
   private func beginRounds() async {
-    var next = ContinuousClock.now
     while (try? await Task.sleep(for: Self.step)) != nil {
-      guard next <= .now, let (checkpoint, note) = evidence.newest else { continue }
-      let start = ContinuousClock.now
-      if let last = round.withLock({ $0 }), last.start + Self.repeatAfter > start,
-        last.checkpoint.lastSequence == checkpoint.lastSequence
-      {
-        continue
+      guard let newest = evidence.newest else { continue }
+      if let last = round.withLock({ $0 }) {
+        let isNew = last.checkpoint.lastSequence != newest.checkpoint.lastSequence
+        guard last.isOver, isNew || last.start + Self.repeatAfter <= .now else { continue }
       }
-      round.withLock { $0 = Round(note: note, checkpoint: checkpoint) }
-      while isWaiting, start + Self.roundLimit > .now, !Task.isCancelled {
+      let current = Round(newest)
+      round.withLock { $0 = current }
+      while isWaiting(current), current.start + Self.roundLimit > .now, !Task.isCancelled {
         try? await Task.sleep(for: Self.step / 5)
       }
       // All nodes submit, and each request changes what the others must send. So a slow witness is
       // left to the others for most of the time.
-      next = .now + start.duration(to: .now) * Double.random(in: 1...5)
+      let pause = current.start.duration(to: .now) * Double.random(in: 1...Self.pauseFactorMax)
+      current.progress.withLock { $0.end = .now + pause }
     }
   }
 
-  private var isWaiting: Bool {
-    let done = round.withLock { $0?.done ?? [] }
-    return evidence.witnesses.standings.enumerated().contains {
-      $1.isExpected && !done.contains($0)
-    }
+  private func isWaiting(_ round: Round) -> Bool {
+    evidence.witnesses.standings.enumerated().contains { $1.isExpected && !round.isDone(by: $0) }
   }
 
-  /// Submits the checkpoint of each round to one witness, with longer pauses while that fails.
+  /// What a witness gets next; nil if nothing. `cosigned`: the end of the checkpoint of its last
+  /// submission, nil if that failed. `isRested`: its longest pause has passed since then.
+  private func next(for place: Int, cosigned: EventSequence?, isRested: Bool) -> Round? {
+    guard let current = round.withLock({ $0 }) else { return nil }
+    guard current.isDone(by: place) else { return current }
+    guard let newest = evidence.newest, newest.checkpoint.lastSequence != cosigned else {
+      return nil
+    }
+    if newest.checkpoint.lastSequence == current.checkpoint.lastSequence { return current }
+    return isRested && !current.isOver ? Round(newest) : nil
+  }
+
+  /// Submits checkpoints to one witness, with longer pauses while that fails.
   private func serve(_ given: WitnessExchange, _ place: Int, _ http: HTTPClient) async {
     var (exchange, pause, failureCount) = (given, Self.step / 5, 0)
+    var (cosigned, restEnd) = (EventSequence?.none, ContinuousClock.now)
     while (try? await Task.sleep(for: pause)) != nil {
       pause = Self.step
-      guard let current = round.withLock({ $0 }), !current.done.contains(place) || failureCount > 0
+      let start = ContinuousClock.now
+      guard let current = next(for: place, cosigned: cosigned, isRested: restEnd <= start)
       else { continue }
       do throws(WitnessExchange.Failure) {
         let note = try await exchange.submit(
           current.note, current.checkpoint, of: evidence, over: http)
-        evidence.keep(note, cosignedBy: exchange.address.key)
-        failureCount = 0
+        // The quick witnesses may have gone on, and their cosignatures of this checkpoint with them.
+        evidence.keep(
+          cosigned: current.progress.withLock {
+            $0.cosigned.insert((note, given.address.key), at: 0)
+            return $0.cosigned
+          })
+        (cosigned, failureCount) = (current.checkpoint.lastSequence, 0)
         report(.cosigned, "", exchange.address, place)
       } catch {
         if Task.isCancelled { return }
-        failureCount += 1
+        (cosigned, failureCount) = (nil, failureCount + 1)
         pause = max(min(Self.step * (1 << min(failureCount, 10)), .seconds(10)), error.retryAfter)
         // Mostly another node has just sent a newer checkpoint, which this one will have soon.
         if error.result != .ahead || failureCount > 3 {
           report(error.result, error.reason, exchange.address, place)
         }
       }
-      round.withLock { if $0?.start == current.start { $0?.done.insert(place) } }
+      restEnd = .now + start.duration(to: .now) * Self.pauseFactorMax
+      current.progress.withLock { _ = $0.done.insert(place) }
     }
   }
 
