@@ -118,7 +118,7 @@ final class WitnessService: Sendable {
       do throws(WitnessExchange.Failure) {
         let note = try await exchange.submit(
           current.note, current.checkpoint, of: evidence, over: http)
-        // The quick witnesses may have gone on, and their cosignatures of this checkpoint with them.
+        // Newer cosignatures of the quick witnesses may have replaced those of this checkpoint.
         evidence.keep(
           cosigned: current.progress.withLock {
             $0.cosigned.insert((note, given.address.key), at: 0)
