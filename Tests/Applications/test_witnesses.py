@@ -119,11 +119,11 @@ def save_policy(cluster, directory):
     return policy[0]
 
 
-def restart(cluster, entries, *flags):
+def restart(cluster, entries, *flags, nodes=(0, 1, 2)):
     cluster.settings = ["evidence.witnesses=" + ",".join(entries)]
-    for n in range(3):
+    for n in nodes:
         cluster.kill(n)
-    for n in range(3):
+    for n in nodes:
         cluster.start(n, "syncpayd", *flags)
     eventually(lambda: all(map(cluster.is_ready, cluster.urls)))
 
@@ -262,10 +262,7 @@ def test_a_slow_witness_holds_up_no_quick_one_and_a_receipt_gets_both(start, spa
     is_over = threading.Event()
     with serving(slowly) as base, s.Client(node) as client:
         entries = quick, f"{base}#{key}"
-        cluster.settings = ["evidence.witnesses=" + ",".join(entries)]
-        cluster.kill(0)
-        cluster.start(0)
-        eventually(lambda: cluster.is_ready(node))
+        restart(cluster, entries, nodes=[0])
         client.send(payment := s.payment("a", "b", 1))
         with paying(node):
             receipt = awaited_receipt(client, payment.id, requiring(policy, *entries))
