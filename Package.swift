@@ -250,7 +250,7 @@ let package = Package(
         "Audit", "CommandKit", "CHost", nioCore, nioPosix, x509, crypto, lifecycle, logging,
       ]),
     tests("FuzzingTests", ["Bytes", "Fuzzing"]),
-    tests("SyncpayKitTests", ["SyncpayKit"]),
+    tests("SyncpayKitTests", ["SyncpayKit", "SyncpayClient"]),
     tests("SyncpayClientTests", ["SyncpayClient"]),
     tests("PlainTextTests", ["Bytes", "JSONText", "PlainText", "Telemetry"]),
     tests("ClusterKitTests", ["ClusterKit"]),

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Makes the commit that is checked out a release: writes its data, its names and its Swift interface
-# to data/released/COMMIT.*. Commit these files. From then on the tests hold every change to them.
+# Makes the commit that is checked out a release: writes its data, its names and its interfaces
+# to data/released/COMMIT*. Commit these files. From then on the tests hold every change to them.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
@@ -12,6 +12,8 @@ commit=$(git rev-parse --short=8 HEAD)
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/test.sh --filter Released --filter StoredDataTests
-cp "$scratch/$commit".{tar.gz,txt,api} data/released
-say "Wrote data/released/$commit.*. Add the release to Sources/Manual/Upgrading.md, and raise the"
+SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/test_applications.sh -k python_name
+cp data/openapi.json "$scratch/$commit-openapi.json"
+cp "$scratch/$commit"* data/released
+say "Wrote data/released/$commit*. Add the release to Sources/Manual/Upgrading.md, and raise the"
 say "version in Sources/Bytes/Release.swift."

@@ -65,6 +65,10 @@ class Cluster:
             command = [f"{BIN}/{program}", *flags, *(f"--set={setting}" for setting in settings)]
             self.processes[n] = subprocess.Popen(command, stdout=log, stderr=log, env={})
 
+    def http(self, n=0, key=None):
+        headers = {"Authorization": f"Bearer {key}"} if key else {}
+        return httpx.Client(base_url=self.urls[n], headers=headers, trust_env=False, timeout=300)
+
     def kill(self, n):
         self.processes[n].kill()
         self.processes[n].wait()
@@ -85,9 +89,9 @@ def start(tmp_path):
     """Starts a cluster, and ends it after the test."""
     clusters = []
 
-    def start(count=3, *settings, ca=None):
-        directory = tmp_path / f"cluster{len(clusters)}"
-        directory.mkdir()
+    def start(count=3, *settings, ca=None, directory=None):
+        directory = directory or tmp_path / f"cluster{len(clusters)}"
+        directory.mkdir(exist_ok=True)
         clusters.append(cluster := Cluster(directory, count, settings, ca))
         for n in range(count):
             cluster.start(n)

@@ -8,8 +8,14 @@ let repository = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
 func runCompiler(_ command: [String]) throws {
   let program = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
   let modules = URL(filePath: program).deletingLastPathComponent().appending(path: "Modules")
-  let maps = ["CHost", "CLZ4", "CCacheLine", "CSHA256/include", "CSipHash/include"].flatMap {
-    ["-Xcc", "-fmodule-map-file=\(repository.path)/Sources/\($0)/module.modulemap"]
+  // The client's dependencies have modules in C, whose maps are theirs or made by the build.
+  let build = modules.deletingLastPathComponent().path
+  let patterns = [
+    "\(repository.path)/Sources/C*", "\(repository.path)/Sources/C*/include", "\(build)/C*.build",
+    "\(repository.path)/.build/checkouts/*/Sources/*/include",
+  ]
+  let maps = patterns.flatMap { paths(matching: $0 + "/module.modulemap") }.flatMap {
+    ["-Xcc", "-fmodule-map-file=\($0)"]
   }
   let compiler = Process()
   compiler.executableURL = URL(fileURLWithPath: "/usr/bin/env")
@@ -20,4 +26,11 @@ func runCompiler(_ command: [String]) throws {
   let errors = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
   compiler.waitUntilExit()
   try #require(compiler.terminationStatus == 0, "\(errors)")
+}
+
+private func paths(matching pattern: String) -> [String] {
+  var found = glob_t()
+  defer { globfree(&found) }
+  guard glob(pattern, 0, nil, &found) == 0 else { return [] }
+  return (0..<Int(found.gl_pathc)).compactMap { found.gl_pathv[$0].map { String(cString: $0) } }
 }

@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
-/// A program that was written against a release of SyncpayKit still compiles.
-/// `data/released/COMMIT.api` has the public declarations and conformances of each.
+/// A program that was written against a release of a library still compiles. `data/released` has
+/// the public declarations and conformances of each: `COMMIT.api` and `COMMIT.client-api`.
 @Suite struct ReleasedInterfaceTests {
   private struct SymbolGraph: Decodable {
     struct Symbol: Decodable {
@@ -22,15 +22,15 @@ import Testing
   }
 
   /// The public interface as the compiler sees it.
-  private func offered() throws -> Set<String> {
+  private func offered(by module: String) throws -> Set<String> {
     let folder = FileManager.default.temporaryDirectory.appending(path: "syncpay-api-\(UUID())")
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: folder) }
     try runCompiler(
-      ["swift", "symbolgraph-extract", "-module-name", "SyncpayKit", "-skip-synthesized-members"]
+      ["swift", "symbolgraph-extract", "-module-name", module, "-skip-synthesized-members"]
         + ["-minimum-access-level", "public", "-output-dir", folder.path])
     let graph = try JSONDecoder().decode(
-      SymbolGraph.self, from: Data(contentsOf: folder.appending(path: "SyncpayKit.symbols.json")))
+      SymbolGraph.self, from: Data(contentsOf: folder.appending(path: "\(module).symbols.json")))
     var lines: Set<String> = []
     for symbol in graph.symbols {
       let name = symbol.pathComponents.joined(separator: ".")
@@ -44,11 +44,14 @@ import Testing
   }
 
   /// `tools/add_release.sh` sets `SYNCPAY_WRITE_RELEASE`.
-  @Test func `every public declaration of every release is still there`() throws {
-    let lines = try offered()
+  @Test(arguments: [("SyncpayKit", "api"), ("SyncpayClient", "client-api")])
+  func `every public declaration of every release is still there`(module: String, ending: String)
+    throws
+  {
+    let lines = try offered(by: module)
     let files = try FileManager.default.contentsOfDirectory(
       at: repository.appending(path: "data/released"), includingPropertiesForKeys: nil
-    ).filter { $0.pathExtension == "api" }
+    ).filter { $0.pathExtension == ending }
     #expect(!files.isEmpty)
     for file in files {
       let released = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
@@ -56,6 +59,6 @@ import Testing
     }
     guard let path = ProcessInfo.processInfo.environment["SYNCPAY_WRITE_RELEASE"] else { return }
     try lines.sorted().map { $0 + "\n" }.joined()
-      .write(toFile: path + ".api", atomically: true, encoding: .utf8)
+      .write(toFile: "\(path).\(ending)", atomically: true, encoding: .utf8)
   }
 }

@@ -14,7 +14,9 @@ struct StoredData {
   /// The archives in a folder of `data/`, each with the folder's name.
   static func archives(in name: String) -> [String] {
     ((try? FileManager.default.contentsOfDirectory(atPath: "\(folder)/\(name)")) ?? [])
-      .filter { $0.hasSuffix(".tar.gz") }.sorted().map { "\(name)/\($0)" }
+      .filter { $0.hasSuffix(".tar.gz") && !$0.hasSuffix("-operations.tar.gz") }.sorted().map {
+        "\(name)/\($0)"
+      }
   }
 
   /// Gives the nodes the cluster name of the stored data.

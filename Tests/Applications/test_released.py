@@ -1,0 +1,164 @@
+"""What a release offered or stored stays: see data/released."""
+
+import importlib
+import inspect
+import json
+import os
+import shutil
+import tarfile
+from urllib.parse import quote
+
+import pytest
+from conftest import BIN, ROOT, run
+
+RELEASED = ROOT / "data/released"
+
+
+def signature(name, function):
+    """A line for each parameter. One without a default has a second line, which no call may add."""
+    for place, one in enumerate(inspect.signature(function).parameters.values()):
+        position = "" if one.kind in (one.KEYWORD_ONLY, one.VAR_KEYWORD) else f" at {place}"
+        yield f"{name}({one.name}){position}"
+        is_needed = one.default is one.empty and one.kind not in (
+            one.VAR_POSITIONAL,
+            one.VAR_KEYWORD,
+        )
+        yield f"{name}({one.name}) " + ("is needed" if is_needed else "is optional")
+
+
+def python_names():
+    package = importlib.import_module("syncpay")
+    for name in package.__all__:
+        value = getattr(package, name)
+        yield name
+        if not inspect.isclass(value):
+            yield from signature(name, value)
+            continue
+        yield from (f"{name} is a {base.__name__}" for base in value.__mro__[1:])
+        yield from (f"{name}.{field}" for field in getattr(value, "__annotations__", {}))
+        for member, inner in inspect.getmembers(value):
+            is_function = inspect.isfunction(inner) or inspect.ismethod(inner)
+            if not member.startswith("_") or is_function and member in ("__init__", "__enter__"):
+                yield f"{name}.{member}"
+                yield from signature(f"{name}.{member}", inner) if is_function else ()
+
+
+def test_every_python_name_stays():
+    """tools/add_release.sh sets SYNCPAY_WRITE_RELEASE."""
+    offered = {line for line in python_names() if "._" not in line or ".__" in line}
+    if path := os.environ.get("SYNCPAY_WRITE_RELEASE"):
+        with open(f"{path}.python-api", "w") as file:
+            file.writelines(line + "\n" for line in sorted(offered))
+    files = list(RELEASED.glob("*.python-api"))
+    assert files
+    for file in files:
+        old = set(file.read_text().splitlines())
+        assert not {line for line in old - offered if not line.endswith(" is needed")}
+        needed = {line for line in offered - old if line.endswith(" is needed")}
+        assert not {line for line in needed if line.split("(")[0] in old}
+
+
+def described(value, path=""):
+    """The facts of an OpenAPI document by their paths. Alternatives and list items share one."""
+    if isinstance(value, dict):
+        for key, inner in value.items():
+            is_field = path.endswith("/properties")
+            if is_field or key not in ("description", "summary", "examples", "info"):
+                yield from described(inner, path if key == "anyOf" else f"{path}/{key}")
+    elif isinstance(value, list):
+        for inner in value:
+            name = inner.get("name") if isinstance(inner, dict) else None
+            yield from described(inner, f"{path}/{name}" if name else path)
+    else:
+        yield path, value
+
+
+def breaks(old, new):
+    """What a client of the document `old` cannot rely on in `new`."""
+    before, after = set(described(old)), set(described(new))
+    found = set()
+    for path, value in before - after:
+        later = [other for place, other in after if place == path]
+        limit = path.rsplit("/", 1)[-1][:3]
+        is_wider = limit in ("max", "min") and all(
+            other > value if limit == "max" else other < value for other in later
+        )
+        if not is_wider:
+            found.add(f"{path} was {value}")
+    requests, waiting = set(), [v for p, v in before if "/requestBody/" in p and p.endswith("$ref")]
+    while waiting:
+        if (name := waiting.pop()[1:]) not in requests:
+            requests.add(name)
+            waiting += [v for p, v in before if p.startswith(name + "/") and p.endswith("$ref")]
+    routes = {p.removesuffix("operationId") for p, _ in before if p.endswith("/operationId")}
+    for path, value in after - before:
+        is_field = path.removesuffix("/required") in requests
+        is_parameter = any(path.startswith(route + "parameters/") for route in routes)
+        if path.endswith("/required") and (is_field or is_parameter and value):
+            found.add(f"{path} is new: {value}")
+    return found
+
+
+@pytest.mark.parametrize(
+    "file", sorted(RELEASED.glob("*-openapi.json")), ids=lambda file: file.name
+)
+def test_the_openapi_document_only_grows(file, start):
+    old, new = json.loads(file.read_text()), start(1).http().get("/openapi.json").json()
+    assert not breaks(old, new)
+    schemas = new["components"]["schemas"]
+    del schemas["Entry"]["properties"]["member"]
+    schemas["HoldRequest"]["required"].append("reference")
+    schemas["GroupRequest"]["properties"]["operations"]["maxItems"] = 63
+    assert len(breaks(old, new)) == 3
+
+
+def keeps(old, new):
+    """Answers may gain fields, and their sentences may change."""
+    if isinstance(old, dict):
+        return isinstance(new, dict) and all(
+            key in new and (key == "error" or keeps(value, new[key])) for key, value in old.items()
+        )
+    if isinstance(old, list):
+        return isinstance(new, list) and len(old) == len(new) and all(map(keeps, old, new))
+    return old == new
+
+
+def read(http, path):
+    """The answer of a route; of a list, the items of all its pages."""
+    page = http.get(path).json()
+    if "next_cursor" not in page:
+        return page
+    [items] = [value for value in page.values() if isinstance(value, list)]
+    rest = (
+        page["next_cursor"] and f"{path.split('&cursor=')[0]}&cursor={quote(page['next_cursor'])}"
+    )
+    return items + (read(http, rest) if rest else [])
+
+
+@pytest.mark.parametrize("removed", [[], ["snapshots", "ids", "results"]], ids=["whole", "log"])
+def test_stored_operations_keep_their_answers_and_digests(removed, start, tmp_path):
+    with tarfile.open(RELEASED / "484cbf6a-operations.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    expected = json.loads((tmp_path / "expected.json").read_text())
+    data = (tmp_path / "n1").rename(tmp_path / "node0")
+    for folder in removed:
+        shutil.rmtree(data / folder)
+
+    def audit(*words, status=0):
+        run(f"{BIN}/syncpay-audit", *words, "--policy", tmp_path / "trusted.txt", status=status)
+
+    for receipt in (tmp_path / "receipts").iterdir():
+        audit("verify-receipt", receipt, status=10 if receipt.name.endswith("rejected") else 0)
+    audit("verify", tmp_path / "backup")
+    audit("verify", data)
+    settings = "segment.bytes_max=65536", "ledger.payments_in_memory=1000"
+    http = start(1, "cluster.name=operations", *settings, directory=tmp_path).http()
+    assert len(expected["answers"]) > 2400
+    for path, old in expected["answers"].items():
+        assert keeps(old, read(http, path)), path
+    answers = http.post("/v1/operations", json=expected["sent"]).json()
+    for sent, answer in zip(expected["sent"], answers, strict=True):
+        old = expected["answers"][f"/v1/operations/{sent['transaction_id']}"]
+        assert answer["duplicate"] and keeps(
+            {k: old[k] for k in ("code", "event", "entries")}, answer
+        )
