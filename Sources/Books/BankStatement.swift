@@ -94,7 +94,7 @@ struct BankStatement {
     let creation = element("CreDtTm", zone.text(created, decimals: 0))
     let (from, to) = (period.lowerBound, period.upperBound)
     // Both ends belong to its period.
-    let last = max(to - 1000, from)
+    let last = Int64(max(Int128(to) - 1000, Int128(from)))
     var body =
       element("Id", id) + creation
       + element("FrToDt", element("FrDtTm", zone.text(from)), element("ToDtTm", zone.text(last)))

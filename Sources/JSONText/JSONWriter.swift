@@ -159,21 +159,27 @@ extension JSONWriter {
     switch text.unsafeLoad(fromByteOffset: offset, as: UInt8.self) {
     case 0..<0x20, UInt8(ascii: "\""), UInt8(ascii: "\\"), 0x7f: 0
     case 0x20..<0x80: 1
-    case 0xe2 where lineSeparator(at: offset, end: end, in: text) != nil: 0
+    case 0xc2, 0xe2:
+      lineEnd(at: offset, end: end, in: text) == nil
+        ? utf8SequenceLength(at: offset, end: end, in: text) : 0
     default: utf8SequenceLength(at: offset, end: end, in: text)
     }
   }
 
-  /// The last hexadecimal digit of U+2028 or U+2029 at `offset`; nil for other characters. They are
-  /// escaped because they end lines in JavaScript source.
-  private func lineSeparator(at offset: Int, end: Int, in text: borrowing RawSpan) -> UInt8? {
-    guard end - offset >= 3,
-      text.unsafeLoad(fromByteOffset: offset, as: UInt8.self) == 0xe2,
-      text.unsafeLoad(fromByteOffset: offset + 1, as: UInt8.self) == 0x80
-    else { return nil }
-    let last = text.unsafeLoad(fromByteOffset: offset + 2, as: UInt8.self)
-    guard last == 0xa8 || last == 0xa9 else { return nil }
-    return last == 0xa8 ? UInt8(ascii: "8") : UInt8(ascii: "9")
+  /// The escape and the length of U+0085, U+2028 or U+2029 at `offset`; nil for other characters.
+  /// Common readers end a line at each of them.
+  private func lineEnd(
+    at offset: Int, end: Int, in text: borrowing RawSpan
+  ) -> (escape: String, length: Int)? {
+    func byte(_ place: Int) -> UInt8 {
+      offset + place < end ? text.unsafeLoad(fromByteOffset: offset + place, as: UInt8.self) : 0
+    }
+    return switch (byte(0), byte(1), byte(2)) {
+    case (0xc2, 0x85, _): (#"\u0085"#, 2)
+    case (0xe2, 0x80, 0xa8): (#"\u2028"#, 3)
+    case (0xe2, 0x80, 0xa9): (#"\u2029"#, 3)
+    default: nil
+    }
   }
 
   /// Writes the character at `offset` as an escape. Returns the character's length in bytes.
@@ -192,10 +198,9 @@ extension JSONWriter {
         bytes.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
       }
     default:
-      if let digit = lineSeparator(at: offset, end: end, in: text) {
-        bytes.append(contentsOf: #"\u202"#.utf8)
-        bytes.append(digit)
-        return 3
+      if let (escape, length) = lineEnd(at: offset, end: end, in: text) {
+        bytes.append(contentsOf: escape.utf8)
+        return length
       }
       bytes.append(contentsOf: #"\ufffd"#.utf8)
     }

@@ -102,3 +102,47 @@ def start(tmp_path):
     for cluster in clusters:
         for n in cluster.processes:
             cluster.kill(n)
+
+
+def payment(sender, receiver, amount="1", **more):
+    return {"type": "payment", "sender": sender, "receiver": receiver, "amount": amount, **more}
+
+
+def group(*members, **more):
+    return {"type": "group", "operations": list(members), **more}
+
+
+def operate(http, operations, query=""):
+    """The answers to a list."""
+    answer = http.post("/v1/operations" + query, json=operations)
+    assert answer.status_code == 200, answer.text
+    return answer.json()
+
+
+def every_type(name=""):
+    """Operations of every type with the ids NAME0, NAME1, …: 10 movements, and 3 rejections."""
+    operations = [
+        {"type": "open_account", "account": f"ann{name}", "floor": "0", "metadata": {"tier": "a"}},
+        payment("bank", f"ann{name}", "100", reference="top-up"),
+        payment(f"ann{name}", "shop", "40", type="hold", timeout_seconds=31_536_000),
+        {"type": "capture", "hold": f"{name}2", "amount": "5", "final": False},
+        payment(f"ann{name}", "shop", "7", type="hold"),
+        {"type": "void", "hold": f"{name}4"},
+        group(payment(f"ann{name}", "shop", "3"), payment("shop", "fees"), payment("shop", "tax")),
+        {"type": "refund", "payment": f"{name}6"},
+        {"type": "refund", "payment": f"{name}1", "amount": "2"},
+        payment(f"ann{name}", "shop", "9", balancing="sender", metadata={"order": "1"}),
+        {"type": "change_account", "account": f"ann{name}", "ceiling": "900"},
+        payment(f"ann{name}", "shop", "999"),
+        payment(f"ann{name}", "shop", "999", type="hold"),
+        group(payment("shop", "fees"), payment(f"ann{name}", "shop", "999")),
+    ]
+    return [{**one, "transaction_id": f"{name}{n}"} for n, one in enumerate(operations)]
+
+
+def events(http, query=""):
+    """The pages of the feed, up to its present end."""
+    after = 0
+    while (page := http.get(f"/v1/events?after={after}&{query}")).json()["next"] != after:
+        yield page
+        after = page.json()["next"]

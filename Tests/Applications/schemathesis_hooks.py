@@ -8,6 +8,7 @@ import schemathesis
 BEYOND_SCHEMA = [
     # It depends on another field.
     ("same_account", ""),
+    ("field_unsupported", ""),
     ("transaction_id_differs", ""),
     ("amount_too_precise", ""),
     ("floor_too_precise", ""),

@@ -120,10 +120,11 @@ extension APISchema {
   /// The named schemas of requests.
   static var requests: [(String, APISchema)] {
     let payment = object(
-      "A payment without balancing and metadata. Other members are ignored",
+      "A plain payment. Other members are ignored, unless they ask for another operation",
       [
-        "sender": name, "receiver": name.example("shop"), "amount": amount, "currency?": currency,
-        "transaction_id?": id, "reference?": reference,
+        "sender": name, "receiver": name.example("shop"), "amount": amount,
+        "currency?": currency.orNull,
+        "transaction_id?": id.orNull, "reference?": reference.orNull,
       ])
     let address = string("host:port").example("node4.example:6001")
     let members = [

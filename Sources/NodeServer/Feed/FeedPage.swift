@@ -55,7 +55,10 @@ struct FeedPage: Sendable {
     through end: AppliedEnd, from feed: Feed, text: AnswerText
   ) async throws(ReadProblem) {
     let (start, deadline) = (position.next, ContinuousClock.now + .seconds(3))
-    var (sums, texts) = (feed.takeSums(after: start), [Task<[UInt8], any Error>]())
+    // A reader without entries adds nothing to sums, so it must not pass any on.
+    let addsUp = request.balances != nil
+    var sums = addsUp ? feed.takeSums(after: start) : RunningSums(after: start)
+    var texts: [Task<[UInt8], any Error>] = []
     while !isFull, !isAtEnd, position.next.rawValue - start.rawValue < Self.passedCountMax {
       let window = try await feed.window(after: position.next, through: end)
       let rest = window.events(after: position.next)
@@ -85,7 +88,7 @@ struct FeedPage: Sendable {
       if window.end.index > .zero { position = window.position(at: last) }
     }
     sums.sequence = position.next
-    if !isAtEnd { feed.keep(sums) }
+    if addsUp, !isAtEnd { feed.keep(sums) }
     do { for text in texts { parts.append(try await text.value) } } catch { throw .stopping }
   }
 

@@ -124,6 +124,10 @@ extension HTTPProblem {
     "The path and query are longer than \(EndpointTable.targetByteCountMax) bytes; shorten them"
   )
 
+  static let pathNotUTF8 = HTTPProblem(
+    400, "path_malformed",
+    "The path is not UTF-8; write each byte of a name's UTF-8 with %, ö as %C3%B6")
+
   static func bodyTooLarge(limit: Int) -> HTTPProblem {
     var problem = HTTPProblem(
       413, "body_too_large", "The body is over \(limit) bytes; divide it into several requests")
@@ -212,6 +216,15 @@ extension HTTPProblem {
     HTTPProblem(
       400, "body_not_object",
       "The body is \(noun); send a JSON object with amount, sender and receiver")
+  }
+
+  /// A plain payment has a member that only operations have.
+  static func notPlain(_ field: String) -> HTTPProblem {
+    HTTPProblem(
+      400, "field_unsupported",
+      "Field \(field) asks for more than a plain payment, and here the whole amount would be paid "
+        + "at once; send operations to POST /v1/operations, with dry_run in the query", field: field
+    )
   }
 
   /// An error of the JSON scanner. `field`: the payment field whose value it was reading.

@@ -22,7 +22,7 @@ package enum PaymentBody {
   /// Parses a payment without validating it. A repeated key is an error.
   ///
   /// A key that differs from a field only in case, `_` or `-` is that field, if it is absent. Other
-  /// keys are ignored, as in the earlier system, and returned.
+  /// keys are ignored, as in the earlier system, and returned, unless they ask for another operation.
   static func request(
     _ bytes: borrowing RawSpan
   ) throws(HTTPProblem) -> (request: PaymentRequest, ignored: [String]) {
@@ -142,12 +142,17 @@ struct PaymentBodyReader {
 
   /// Reads absent fields from keys in another spelling. Returns the keys that remain ignored.
   mutating func adoptOthers(_ bytes: borrowing RawSpan) throws(HTTPProblem) -> [String] {
+    // A field that is null is absent.
+    if currency == nil { seen &= ~Self.bit(.currency) }
+    if transactionID == nil { seen &= ~Self.bit(.transactionID) }
+    if reference == nil { seen &= ~Self.bit(.reference) }
     let exact = seen
     var ignored: [String] = []
     for (key, value) in others {
       let name = key.text(in: bytes)
       guard let known = PaymentField(loosely: name), exact & Self.bit(known) == 0, value != .null
       else {
+        guard !Self.changesEffect(name, value, in: bytes) else { throw .notPlain(name) }
         ignored.append(name)
         continue
       }
@@ -157,6 +162,22 @@ struct PaymentBodyReader {
     }
     return ignored
   }
+
+  /// Whether a member asks for something else than to pay the whole amount now.
+  private static func changesEffect(
+    _ name: String, _ value: JSONValue, in bytes: borrowing RawSpan
+  ) -> Bool {
+    switch (PaymentField.simpleName(name), value) {
+    case (_, .null), (_, .boolean(false)): false
+    case ("type", .string(let text)):
+      otherTypes.contains(PaymentField.simpleName(text.text(in: bytes)))
+    case (let key, _):
+      ["balancing", "timeoutseconds", "hold", "operations", "dryrun"].contains(key)
+    }
+  }
+
+  private static let otherTypes = EventKind.operationTypes.filter { $0.name != Payment.name }
+    .map { PaymentField.simpleName($0.name) }
 
   private mutating func claim(_ known: PaymentField, _ key: JSONString) throws(HTTPProblem) {
     guard seen & Self.bit(known) == 0 else { throw duplicate(key) }
@@ -168,6 +189,7 @@ struct PaymentBodyReader {
     // Clients of the earlier system send the amount as a string. Its digits are equally exact.
     case .string: break
     case .number where known == .amount: break
+    case .null where [.currency, .transactionID, .reference].contains(known): return
     case .number, .object, .array, .boolean, .null:
       throw HTTPProblem(known == .amount ? .amountNotANumber : .notText(known))
     }

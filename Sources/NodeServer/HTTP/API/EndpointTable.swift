@@ -72,7 +72,8 @@ enum EndpointTable {
         throw HTTPProblem(
           400, "path_malformed", "A % in the path must be followed by two hexadecimal digits")
       }
-      return (endpoints, String(decoding: name, as: UTF8.self))
+      guard let text = String(validating: name, as: UTF8.self) else { throw .pathNotUTF8 }
+      return (endpoints, text)
     }
     return nil
   }

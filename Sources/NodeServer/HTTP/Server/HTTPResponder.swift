@@ -113,6 +113,8 @@ final class HTTPResponder: Sendable {
         ? ("Content-Length", String(answer.body.count)) : ("Cache-Control", "no-store"))
     fields.append(("Date", dates.text(unixSeconds: node.wallNanoseconds() / 1_000_000_000)))
     fields.append(("X-Request-Id", id))
+    // Otherwise nginx holds events back until its buffer is full.
+    if answer.stream != nil { fields.append(("X-Accel-Buffering", "no")) }
     if let seconds = answer.retryAfterSeconds { fields.append(("Retry-After", String(seconds))) }
     if let location = answer.location { fields.append(("Location", location)) }
     if answer.isPage { fields += HTTPAnswer.pageFields }

@@ -70,10 +70,13 @@ private struct HTTPConnections: ServerChildChannel {
       limits.maxHeaderFieldSize = configuration.headerByteCountMax
       limits.maxHeaderListSize = configuration.headerByteCountMax
       limits.maxHeaderFieldCount = configuration.headerCountMax
+      // The encoder would write chunks also for HTTP/1.0 and after HEAD.
+      var encoding = HTTPResponseEncoder.Configuration()
+      encoding.automaticallySetFramingHeaders = false
       try pipeline.configureHTTPServerPipeline(
         withPipeliningAssistance: false, withErrorHandling: false,
         withOutboundHeaderValidation: false,
-        withEncoderConfiguration: .init(), withDecoderLimitConfiguration: limits)
+        withEncoderConfiguration: encoding, withDecoderLimitConfiguration: limits)
       let limit = TimeAmount.nanoseconds(configuration.requestNanosecondsMax)
       let handler = RequestHandler(responder, registry, on: channel.eventLoop)
       try pipeline.addHandlers([

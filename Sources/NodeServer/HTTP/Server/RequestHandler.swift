@@ -365,7 +365,9 @@ extension RequestHandler {
     guard let context else { return }
     leaveLimit()
     var isHead = false
-    closes = closes || answer.closes
+    // HTTP/1.0 has no chunks: there the end of the connection ends a stream (RFC 9112 §6.3).
+    let isOldVersion = exchange?.facts.isOldVersion == true
+    closes = closes || answer.closes || isOldVersion && answer.stream != nil
     let id = responder.log.id(given: exchange?.facts.requestID)
     if let exchange {
       let (facts, now) = (exchange.facts, NIODeadline.now())
@@ -378,8 +380,9 @@ extension RequestHandler {
         end: Int64(now.uptimeNanoseconds))
     }
     var head = responder.head(of: answer, id: id, closes: closes)
-    if !closes, exchange?.facts.isOldVersion == true {
-      head.headers.add(name: "Connection", value: "keep-alive")
+    if !closes, isOldVersion { head.headers.add(name: "Connection", value: "keep-alive") }
+    if answer.stream != nil, !isOldVersion, !isHead {
+      head.headers.add(name: "Transfer-Encoding", value: "chunked")
     }
     context.write(wrapOutboundOut(.head(head)), promise: nil)
     if !isHead { (unwritten, stream) = (answer.body[...], answer.stream) }

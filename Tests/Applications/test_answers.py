@@ -1,0 +1,92 @@
+"""Requests and readers that must not get a wrong answer."""
+
+import json
+import random
+import socket
+
+import pytest
+from conftest import every_type, operate, payment
+
+
+def exchange(cluster, request):
+    """The head and the first bytes of the body of the answer to a raw request."""
+    with socket.create_connection(("127.0.0.1", cluster.ports[0]), timeout=60) as connection:
+        connection.sendall(request)
+        got = b""
+        while b"\n\n" not in got and (more := connection.recv(65536)):
+            got += more
+    return got.split(b"\r\n\r\n", 1)
+
+
+def test_readers_of_all_kinds_get_the_entries_of_the_ledger(start):
+    http = start(1).http()
+    operate(http, [one for n in range(12) for one in every_type(f"r{n}-")])
+    kinds = ["", "", "entries=false", "prefix=shop", "type=refund,group", "prefix=ann&type=hold"]
+    draw, compared = random.Random(1), 0
+    for _ in range(6):
+        after = 0
+        # Each page goes on where a reader of another kind has ended.
+        while (page := http.get(f"/v1/events?after={after}&limit=4&{draw.choice(kinds)}").json())[
+            "events"
+        ]:
+            after = page["next"]
+            for event in (event for event in page["events"] if event["entries"]):
+                looked_up = http.get(f"/v1/operations/{event['transaction_id']}").json()
+                assert event["entries"] == looked_up["entries"]
+                compared += 1
+    assert compared > 100
+
+
+@pytest.mark.parametrize("path", ["/payment", "/v1/payments"])
+def test_a_field_that_would_change_what_moves_is_refused(path, start):
+    http = start(1).http()
+
+    def send(**fields):
+        body = {"sender": "ann", "receiver": "bob", "amount": 1, **fields}
+        if path == "/payment":
+            return http.post(path, json=body).json()
+        return http.post(path, json=[body]).json()[0]
+
+    for name, value in [
+        ("type", "hold"), ("Type", "REFUND"), ("type", "group"), ("balancing", "sender"),
+        ("timeout_seconds", 60), ("timeoutSeconds", 60), ("dry_run", True), ("hold", "h"),
+    ]:  # fmt: skip
+        answer = send(**{name: value})
+        assert (answer["code"], answer["field"]) == ("field_unsupported", name)
+    assert http.get("/v1/accounts/bob").status_code == 404
+    for name, value in [
+        ("type", "payment"),
+        ("type", "rent"),
+        ("balancing", None),
+        ("metadata", {}),
+    ]:
+        assert send(**{name: value})["ignored_fields"] == [name]
+    assert send(reference=None, currency=None, transaction_id=None)["status"] == "success"
+    assert send(transaction_id=None, transactionId="given")["transaction_id"] == "given"
+
+
+def test_a_target_that_is_not_utf8_names_no_account(start):
+    cluster = start(1)
+    operate(cluster.http(), [payment("bank", "M\ufffdller")])
+
+    def status(target):
+        return exchange(cluster, b"GET " + target + b" HTTP/1.0\r\n\r\n")[0].split()[1]
+
+    assert status(b"/v1/accounts/M%EF%BF%BDller") == b"200"
+    for name in b"M%F6ller", b"M\xf6ller":
+        for target in b"/v1/accounts/%s", b"/v1/accounts/%s/entries", b"/get_ledger?account=%s":
+            assert status(target % name) == b"400", target % name
+
+
+def test_a_stream_has_chunks_only_where_they_are_allowed_and_one_line_for_each_field(start):
+    cluster = start(1)
+    note = "".join(map(chr, [*range(0x200), *range(0x2020, 0x2030)]))
+    operate(cluster.http(), [payment("bank", "ann", metadata={"note": note})])
+    rest = b" /v1/events HTTP/1.%d\r\nHost: node\r\nAccept: text/event-stream\r\n\r\n"
+    head, body = exchange(cluster, b"GET" + rest % 0)
+    assert b"chunked" not in head and b"X-Accel-Buffering: no" in head
+    first, second, end = body.decode().splitlines()[:3]
+    assert first.startswith("id: ") and not end
+    assert json.loads(second.removeprefix("data: "))["metadata"] == {"note": note}
+    assert b"Transfer-Encoding: chunked" in exchange(cluster, b"GET" + rest % 1)[0]
+    assert exchange(cluster, b"HEAD" + rest % 1)[1] == b""
