@@ -53,6 +53,7 @@ package enum RandomOperations {
     guard Int.random(in: 0..<4, using: &random) == 0 else {
       return step(earlier, payment, using: &random)
     }
+    if Int.random(in: 0..<16, using: &random) == 0 { return wide(earlier, payment, using: &random) }
     var members: [any OperationContent] = []
     for _ in 0..<Int.random(in: 1...4, using: &random) {
       let itself = ClientOperation(id: payment.id, GroupOperation(members))
@@ -64,6 +65,29 @@ package enum RandomOperations {
         default: step(earlier, payment, using: &random)
         }
       members.append(member is DefineCurrency ? PaymentOperation(payment) : member)
+    }
+    return GroupOperation(members)
+  }
+
+  /// A group of up to the most members, of which each is likely to be applied: refunds of earlier
+  /// groups, and small payments and holds.
+  private static func wide(
+    _ earlier: [ClientOperation], _ payment: PaymentDraft, using random: inout SeededGenerator
+  ) -> GroupOperation {
+    let most = GroupOperation.memberCountMax
+    let count = Bool.random(using: &random) ? most : Int.random(in: 5..<most, using: &random)
+    let groups = earlier.filter { $0.members.count > 4 && $0.id != payment.id }
+    var members: [any OperationContent] = groups.suffix(.random(in: 0...4, using: &random))
+      .map { RefundOperation(StepName($0.id)) }
+    let small = PaymentOperation(payment).limited(to: 1)
+    while members.count < count {
+      let own = StepName(payment.id, member: max(members.count - 1, 0))
+      switch (members.last, Int.random(in: 0..<4, using: &random)) {
+      case (is HoldOperation, 0...1): members.append(CaptureOperation(own))
+      case (is PaymentOperation, 0), (is CaptureOperation, 0): members.append(RefundOperation(own))
+      case (_, 1): members.append(HoldOperation(small, timeoutSeconds: 1))
+      default: members.append(small)
+      }
     }
     return GroupOperation(members)
   }

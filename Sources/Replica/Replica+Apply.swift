@@ -12,15 +12,18 @@ extension Replica {
     let target =
       configuration.appliesUncommitted && raft.role == .leader
       ? raft.durable : min(raft.commit, raft.durable)
+    var stepsLeft = configuration.inlineStepCountMax
     while !isLedgerAway, unreadableTick != tick, state.last.index < target {
       var (work, isSmall) = nextWork(through: target)
       if isSmall {
-        work.run(readsFiles: false)
+        work.stepsLeft = stepsLeft
+        work.run()
+        stepsLeft = work.stepsLeft ?? 0
         guard work.failure == .mustReadFiles else {
           guard finish(work, into: &effects) else { return }
           continue
         }
-        // The ledger stage may wait for the files of old ids.
+        // The ledger stage may wait for the files of old ids, and make any number of steps.
         if !work.applied.isEmpty { _ = finish(work, into: &effects) }
         (work, _) = nextWork(through: target)
       }

@@ -285,14 +285,16 @@ extension Replica {
   }
 
   /// Whether the next batch starts a new segment, because the current one would exceed its limit of
-  /// bytes or events. The leader decides and writes the decision into the batch, so boundaries are
-  /// the same on all nodes.
+  /// bytes, events or steps. The leader decides and writes the decision into the batch, so
+  /// boundaries are the same on all nodes.
   private func startsSegment(adding recordsByteCount: Int, events: Int) -> Bool {
     guard raft.last.index > .zero else { return true }
     let used = entries.segmentByteCount
     let isLong = used + BatchHeader.byteCount + recordsByteCount / 2 > segmentByteCountMax
     let count = entries.segmentEventCount
     let isFull = count > 0 && count + events > configuration.segmentEventCountMax
-    return used > 0 && (isLong || isFull)
+    // Only the ledger knows the steps, so those of the batches in flight come on top.
+    let steps = state.segmentSteps.flatMap { $0.first == entries.segmentFirstSequence ? $0 : nil }
+    return used > 0 && (isLong || isFull || steps?.count ?? 0 >= configuration.segmentStepCountMax)
   }
 }

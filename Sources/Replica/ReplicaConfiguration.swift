@@ -49,6 +49,9 @@ package struct ReplicaConfiguration: Sendable {
   /// Most bytes of uncompressed records that are built, opened or applied on the node's event loop.
   /// More are left to its stages.
   package var inlineByteCountMax = 16 << 10
+  /// Most steps of operations that the event loop applies at a time. Bytes do not bound them: a
+  /// group of refunds makes up to 4,096 steps from less than 1 KiB.
+  package var inlineStepCountMax = 512
   /// Most batches that wait to be proposed. Further events from other nodes are dropped; their
   /// senders send them again.
   package var openBatchesMax: Int
@@ -90,6 +93,8 @@ package struct ReplicaConfiguration: Sendable {
   /// Approximate number of transactions that the ledger keeps in memory. The ids of older ones are
   /// in files.
   package var heldTransactionsMax = LedgerState.recentCountDefault
+  /// Number of steps after which a segment ends. They stay in memory while it is open.
+  var segmentStepCountMax: Int { max(heldTransactionsMax / 2, 1 << 14) }
   /// Most bytes of the filters of these files.
   package var idFilterByteCountMax = LedgerState.filterByteCountDefault
   /// Most payments at a time whose ids are searched for in these files. Further ones are answered

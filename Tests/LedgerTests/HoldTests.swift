@@ -207,18 +207,13 @@ import Testing
     var pair = try pair()
     let rows = try #require(Self.stories[story])
     let all = try operations(rows.map(\.0), from: 2)
-    let originals = try OriginalSearch.run(pair.ledger.originalSearches(for: all))
-    let rehearsed = pair.ledger.rehearse(all, originals: originals)
+    let rehearsed = try pair.ledger.rehearse(all)
     try pair.apply(try bytes(rows.map(\.0), from: 2))
     #expect(pair.model.events.dropFirst(2).map(\.code) == rows.map(\.1))
     for (step, event) in zip(rehearsed, pair.model.events.dropFirst(2)) {
-      if case .applied(let entries) = step {
-        #expect(entries.map { ModelLedger.Line($0.entry) } == event.lines && event.code == .applied)
-      } else if case .rejected(let rejection) = step {
-        #expect(rejection == Rejection(event.code, of: event.party, member: event.member))
-      } else {
-        Issue.record("\(step)")
-      }
+      #expect(step.known == .new && step.entries.map { ModelLedger.Line($0.entry) } == event.lines)
+      let decision = Rejection(event.code, of: event.party, member: event.member)
+      #expect(step.rejection ?? Rejection(.applied) == decision)
     }
   }
 

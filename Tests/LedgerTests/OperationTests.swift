@@ -132,8 +132,8 @@ func operation(
     var ledger = LedgerState(seed: 1)
     let requests = [Self.open("a", ",'floor':-1"), Self.pay("ab", "1"), Self.pay("ab", "1")]
     let operations = try requests.enumerated().map { try operation($1, id: "\($0)") }
-    let balances = ledger.rehearse(operations).map { step -> [Int128]? in
-      if case .applied(let entries) = step { entries.map(\.entry.sums.balance) } else { nil }
+    let balances = try ledger.rehearse(operations).map {
+      $0.rejection == nil ? $0.entries.map(\.entry.sums.balance) : nil
     }
     #expect(balances == [[], [-100, 100], nil])
     let counts = (ledger.accountCount, ledger.currencies.count)

@@ -1,9 +1,8 @@
 package import Bytes
 
-/// The changes of operations that the ledger has not taken yet.
+/// The changes of one operation that the ledger has not taken yet.
 ///
-/// The rules of an operation read and change accounts only through it. The ledger then commits it;
-/// a dry run drops it.
+/// The rules of an operation read and change accounts only through it. The ledger then commits it.
 package struct Overlay: Sendable {
   /// An account that an operation has asked for.
   struct Slot {
@@ -14,7 +13,7 @@ package struct Overlay: Sendable {
     var state: AccountState?
   }
 
-  /// From so many accounts on, they are found through ``places``.
+  /// From so many accounts or steps on, they are found through a dictionary.
   private static let searchedCountMax = 8
 
   /// The event of the present operation.
@@ -30,6 +29,8 @@ package struct Overlay: Sendable {
   fileprivate var opened: [Int] = []
   /// The facts that were set, in order. An id may occur again.
   private(set) var steps: [StepFacts] = []
+  /// The last position of each id in the steps after the first ``searchedCountMax``.
+  private var stepPlaces: [StepID: Int] = [:]
   /// The change of the number of open holds.
   private var holdCountChange = 0
   /// The states that slots had before each change.
@@ -42,6 +43,11 @@ package struct Overlay: Sendable {
   /// The applied operations that the present one refers to.
   var originals: [TransactionID: Original] = [:]
 
+  /// In a dry run: the prefixes of the accounts whose limits are checked; nil for all.
+  var checkedPrefixes: [[UInt8]]?
+  /// The slots of the accounts whose limits were not checked. One may occur again.
+  private(set) var unchecked: [Int] = []
+
   /// No changes.
   package init() {}
 
@@ -50,6 +56,8 @@ package struct Overlay: Sendable {
     (self.sequence, scope, holdCountChange) = (sequence, nil, 0)
     slots.removeAll(keepingCapacity: true)
     if !places.isEmpty { places = [:] }
+    if !stepPlaces.isEmpty { stepPlaces = [:] }
+    if !unchecked.isEmpty { unchecked = [] }
     if !originals.isEmpty { originals.removeAll(keepingCapacity: true) }
     entries.removeAll(keepingCapacity: true)
     currencies.removeAll(keepingCapacity: true)
@@ -69,7 +77,9 @@ package struct Overlay: Sendable {
       for slot in opened[openedCount...] { slots[slot].number = nil }
       earlierStates.removeSubrange(stateCount...)
       entries.removeSubrange(entryCount...)
-      steps.removeSubrange(stepCount...)
+      let kept = steps[..<stepCount]
+      (steps, stepPlaces) = ([], [:])
+      for facts in kept { set(facts) }
       opened.removeSubrange(openedCount...)
       currencies.removeSubrange(currencyCount...)
       holdCountChange = holds
@@ -112,17 +122,29 @@ package struct Overlay: Sendable {
   func facts(of original: Original, member: Int?, over ledger: borrowing LedgerState) -> StepFacts?
   {
     let id = StepID(original.sequence, member: member)
-    return steps.last { $0.id == id } ?? ledger.steps[id] ?? original.steps.first { $0.id == id }
+    if !stepPlaces.isEmpty, let place = stepPlaces[id] { return steps[place] }
+    return steps.prefix(Self.searchedCountMax).last { $0.id == id } ?? ledger.steps[id]
+      ?? original.steps.first { $0.id == id }
   }
 
-  /// The entries from a position on, with their accounts.
-  func namedEntries(from first: Int) -> [NamedEntry] {
-    (first..<entries.count).map { place in
+  /// The entries with their accounts.
+  var namedEntries: [NamedEntry] {
+    entries.indices.map { place in
       let debit = place - Int(entries[place].entry.side.rawValue)
       return NamedEntry(
         entries[place].entry, sender: slots[entries[debit].slot].key,
         receiver: slots[entries[debit + 1].slot].key)
     }
+  }
+
+  /// Whether the rules that depend on an account's balance are checked. A dry run leaves no trace,
+  /// so it must not disclose a balance that its client may neither read nor spend.
+  mutating func checksLimits(of slot: Int) -> Bool {
+    guard let checkedPrefixes, case let name = slots[slot].key.name,
+      !checkedPrefixes.contains(where: { name.starts(with: $0) })
+    else { return true }
+    unchecked.append(slot)
+    return false
   }
 
   /// Rejects a further open hold if the rule of the cluster allows none.
@@ -180,7 +202,10 @@ package struct Overlay: Sendable {
   mutating func set(_ terms: AccountTerms, of slot: Int) { change(slot) { $0.terms = terms } }
 
   /// Sets the facts of a step.
-  mutating func set(_ facts: StepFacts) { steps.append(facts) }
+  mutating func set(_ facts: StepFacts) {
+    if steps.count >= Self.searchedCountMax { stepPlaces[facts.id] = steps.count }
+    steps.append(facts)
+  }
 
   /// Makes the two entries of a step between accounts that exist. `holdCount`: 1 if it opens a
   /// hold, −1 if it ends one.
@@ -229,12 +254,15 @@ extension LedgerState {
     return mark == 0 ? nil : Currency(letters: currency.letters, exponent: Int(mark) - 1)
   }
 
+  /// Fixes the decimals of a new currency.
+  mutating func fix(_ currency: Currency) {
+    exponents[currency.codeIndex] = UInt8(currency.exponent + 1)
+    currencies.append(currency)
+  }
+
   /// Takes the changes of an overlay.
   mutating func commit(_ overlay: Overlay) {
-    for currency in overlay.currencies {
-      exponents[currency.codeIndex] = UInt8(currency.exponent + 1)
-      currencies.append(currency)
-    }
+    for currency in overlay.currencies { fix(currency) }
     for slot in overlay.opened { _ = accounts.open(overlay.slots[slot].key) }
     for slot in overlay.slots {
       if let number = slot.number, let state = slot.state {

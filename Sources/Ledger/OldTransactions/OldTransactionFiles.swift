@@ -50,6 +50,15 @@ package struct OldTransactionFiles: Sendable {
     return .empty
   }
 
+  /// The applied events that may have an id. The files have only a part of it.
+  func appliedEvents(of id: TransactionID) throws(TransactionHistoryError) -> [EventSequence] {
+    let position = TransactionKey(id).position(seed: seed)
+    let found = try files.map { file throws(TransactionHistoryError) in
+      try events(in: file, at: position)
+    }
+    return found.joined().filter { $0.code == .applied && $0.sequence <= through }.map(\.sequence)
+  }
+
   /// The events that may have added the key of a step.
   func events(of key: TransactionKey) throws(TransactionHistoryError) -> [EventSequence] {
     let position = key.position(seed: seed)

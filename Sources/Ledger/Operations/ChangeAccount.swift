@@ -71,9 +71,10 @@ extension ChangeAccount: OperationContent {
     guard expectedVersion ?? terms.version == terms.version else {
       throw Rejection(.versionDiffers)
     }
-    guard status != .closed || state.sums.balance == 0 else { throw Rejection(.balanceNotZero) }
-    guard status != .closed || state.openHoldCount == 0 else { throw Rejection(.holdsOpen) }
-
+    if status == .closed, overlay.checksLimits(of: slot) {
+      guard state.sums.balance == 0 else { throw Rejection(.balanceNotZero) }
+      guard state.openHoldCount == 0 else { throw Rejection(.holdsOpen) }
+    }
     if let floor { terms.floor = floor }
     if let ceiling { terms.ceiling = ceiling }
     if let status { terms.status = status }

@@ -38,6 +38,7 @@ extension GroupOperation: OperationContent {
   package var accounts: [AccountKey] { members.flatMap(\.accounts) }
   package var rights: [OperationRight] { members.flatMap(\.rights) }
   package var references: [OperationReference] { members.flatMap(\.references) }
+  package var stepCountMax: Int { members.reduce(0) { $0 + $1.stepCountMax } }
 
   package var asRequested: GroupOperation {
     var requested = self

@@ -37,6 +37,9 @@ package protocol OperationContent: Hashable, Sendable {
   /// The members of a group; otherwise the operation itself.
   var members: [any OperationContent] { get }
 
+  /// Most steps that it can make, at least 1. The work for it and its answer grow with them.
+  var stepCountMax: Int { get }
+
   /// Checks the rules in their order. Only if all hold, it makes the changes in `overlay`.
   func apply(to overlay: inout Overlay, over ledger: borrowing LedgerState) throws(Rejection)
 
@@ -64,6 +67,9 @@ extension OperationContent {
   package var references: [OperationReference] { [] }
   /// The operation itself.
   package var members: [any OperationContent] { [self] }
+
+  /// One.
+  package var stepCountMax: Int { 1 }
 
   /// Writes the fields with the amount of the first step.
   package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {

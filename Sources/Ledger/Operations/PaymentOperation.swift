@@ -48,6 +48,11 @@ package struct PaymentOperation {
     self.minorUnits = minorUnits
   }
 
+  /// A plain payment of at most so many minor units between the same accounts.
+  package func limited(to units: Int64) -> PaymentOperation {
+    PaymentOperation(sender: sender, receiver: receiver, minorUnits: min(minorUnits, units))
+  }
+
   /// The operation of a plain payment.
   package init(_ draft: PaymentDraft) {
     self.init(
@@ -160,7 +165,9 @@ extension PaymentOperation: OperationContent {
     guard from.floorAllows(amount, needsFunds: ledger.cluster.needsFunds) else {
       throw Rejection(.insufficientFunds)
     }
-    guard to.ceilingAllows(amount) else { throw Rejection(.aboveCeiling) }
+    guard !overlay.checksLimits(of: slots.1) || to.ceilingAllows(amount) else {
+      throw Rejection(.aboveCeiling)
+    }
     try overlay.checkRoom(for: (found.0 == nil ? 1 : 0) + (found.1 == nil ? 1 : 0), over: ledger)
     return (slots, amount)
   }

@@ -24,6 +24,11 @@ extension RefundOperation: OperationContent {
   package static let fieldNames = ["payment", "member", "amount", "reference"]
   package var references: [OperationReference] { [.init(id: payment.id, mayBePayment: true)] }
 
+  /// Without a member and an amount, it may refund a whole group.
+  package var stepCountMax: Int {
+    payment.member == nil && amount == nil ? GroupOperation.memberCountMax : 1
+  }
+
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
     payment = try StepName("payment", of: fields)
     (amount, reference) = (try fields.decimalAmount(), try fields.reference())

@@ -94,6 +94,13 @@ package struct OperationScope: Hashable, Sendable {
   /// Whether the client may pay from an account, and so refund what that has received.
   package func mayPay(from name: [UInt8]) -> Bool { paying.contains { name.starts(with: $0) } }
 
+  /// Whether the client may refer to everything that one with another scope may.
+  package func includes(_ other: OperationScope?) -> Bool {
+    guard let other else { return paying.contains([]) }
+    return other.paying.allSatisfy(mayPay)
+      && other.capturing.allSatisfy { name in capturing.contains { name.starts(with: $0) } }
+  }
+
   /// Whether the client may capture and void a hold between these accounts.
   package func mayEndHold(from sender: [UInt8], to receiver: [UInt8]) -> Bool {
     mayPay(from: sender) || capturing.contains { receiver.starts(with: $0) }

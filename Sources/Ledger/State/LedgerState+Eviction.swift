@@ -94,26 +94,27 @@ extension LedgerState {
   /// Number of transactions whose ids are in files.
   package var oldTransactionCount: UInt64 { old.count }
 
-  /// Moves the oldest transactions to files, in small steps in proportion to `eventCount` applied
-  /// events.
-  mutating func age(_ eventCount: Int) {
-    guard transactions.count > recentCount else { return }
-    if forgets { return evict(transactions.count - recentCount, through: lastSequence) }
+  /// Moves the oldest transactions to files, in small parts in proportion to `workCount` applied
+  /// events and steps.
+  mutating func age(_ workCount: Int) {
+    let crowding = crowdingIDCount
+    var excess = max(transactions.count - recentCount, crowding)
+    guard excess > 0 else { return }
+    if forgets { return evict(excess, through: lastSequence) }
     guard let past else { return }
-    if waitsForFiles, transactions.count - recentCount > 2 * minimumForFile { old.awaitWriting() }
+    if waitsForFiles, crowding > 0 || excess > 2 * minimumForFile { old.awaitWriting() }
     if !old.continueWriting() { eventsToRest = minimumForFile }
-    eventsToRest = max(0, eventsToRest - eventCount)
-    let covered = old.coveredThrough
-    evict(
-      min(transactions.count - recentCount, eventCount * Self.evictedPerEvent), through: covered)
-    guard !old.isWriting, eventsToRest == 0,
-      transactions.count - recentCount >= minimumForFile
-    else { return }
+    eventsToRest = max(0, eventsToRest - workCount)
+    let (covered, countBefore) = (old.coveredThrough, transactions.count)
+    evict(min(excess, workCount * Self.evictedPerEvent), through: covered)
+    excess -= countBefore - transactions.count
+    let least = crowding > 0 ? 1 : minimumForFile
+    guard !old.isWriting, eventsToRest == 0, excess >= least else { return }
     let first = transactions.recent.count(through: covered)
     let last = min(
-      transactions.recent.count(through: past.searchableThrough), transactions.count - recentCount,
+      transactions.recent.count(through: past.searchableThrough), excess,
       first + (reportFileCount ?? Self.fileTransactionCountMax))
-    guard last - first >= minimumForFile else { return }
+    guard last - first >= least else { return }
     let end = transactions.recent.count(through: transactions.recent.entry(at: last - 1).sequence)
     old.write(transactions.recent, first..<end, seed: transactions.seed)
   }

@@ -89,6 +89,8 @@ package struct LedgerState: ~Copyable, Sendable {
   var suspects = FlatStorage<UInt32>(capacity: 64)
   /// The operations among them that have an envelope.
   var operations: [ClientOperation] = []
+  /// Most steps that these can make.
+  package private(set) var stepCountMax = 0
   /// Memory for the next operation's overlay.
   var spareOverlay: Overlay? = Overlay()
   /// The hash of the batch in ``decoded``, if that was decoded ahead and has not been used since.
@@ -168,9 +170,10 @@ package struct LedgerState: ~Copyable, Sendable {
 
   /// Decodes a batch and checks everything that could prevent applying it; changes nothing in the
   /// ledger. After ``LedgerError/pastUnreadable(segment:)`` and ``LedgerError/mustReadFiles`` the
-  /// call may be repeated. `readsFiles`: whether the calling thread may wait for files.
+  /// call may be repeated. `stepsLeft`: nil if the calling thread may take long. Otherwise it
+  /// waits for no file, and the batch's operations may make at most so many steps.
   package mutating func prepare(
-    _ batch: BatchContext, records: borrowing RawSpan, readsFiles: Bool = true
+    _ batch: BatchContext, records: borrowing RawSpan, stepsLeft: Int? = nil
   ) throws(LedgerError) {
     guard phase.isIdle else { throw .broken }
     guard !old.isDamaged else { throw .idFileUnreadable }
@@ -186,6 +189,9 @@ package struct LedgerState: ~Copyable, Sendable {
         throw error
       }
     }
+    stepCountMax = operations.reduce(0) { $0 + $1.content.stepCountMax }
+    guard stepCountMax <= stepsLeft ?? .max else { throw .mustReadFiles }
+    let readsFiles = stepsLeft == nil
     noteIDs(in: records, at: batch.stamp)
     // If this fails, the same batch can be applied later: its ids may be noted twice.
     try resolveOld(in: records, readsFiles: readsFiles)
@@ -241,8 +247,9 @@ package struct LedgerState: ~Copyable, Sendable {
       after: digest, batchHash: batch.hash, firstSequence: firstSequence, count: count)
     phase = .idle
     steps.tidy()
-    age(decoded.count)
-    ageSteps(decoded.count)
+    let workCount = decoded.count - operations.count + stepCountMax
+    age(workCount)
+    ageSteps(workCount)
   }
 
   /// Requests the places of the ids of the round of events from `first` on.

@@ -157,9 +157,9 @@ public enum LedgerError: Error, Hashable, Sendable {
   /// Nothing was changed: the batch can be applied after the segment that begins at this index has
   /// been repaired. Zero if no single segment is the cause.
   case pastUnreadable(segment: LogIndex)
-  /// An id of the batch may be old, and the calling thread must not wait for files. Nothing was
-  /// changed: the batch can be applied on another thread. Or the ledger has no such files: see
-  /// `LedgerState.keep(onlyNewest:)`.
+  /// An id of the batch may be old, or the batch has many steps, and the calling thread must not
+  /// take long. Nothing was changed: the batch can be applied on another thread. Or the ledger has
+  /// no files of ids: see `LedgerState.keep(onlyNewest:)`.
   case mustReadFiles
   /// A file of old ids or of results is damaged. The next start of the node writes it again.
   /// Nothing was changed.

@@ -12,70 +12,75 @@ package struct Original: Sendable {
 
 /// The id of an operation that another one refers to.
 package struct OperationReference: Hashable, Sendable {
-  let id: TransactionID
+  /// The id.
+  package let id: TransactionID
   /// Whether it may be a payment of which the ledger has no facts. Then its record is read.
-  let mayBePayment: Bool
+  package let mayBePayment: Bool
 }
 
-/// The search for an original that the ledger's memory does not describe. It reads files; any
-/// thread may run it.
+/// The search for originals that the ledger's memory does not describe. It reads files; any thread
+/// may run it.
 package struct OriginalSearch: Sendable {
-  fileprivate enum Place {
-    case known(EventSequence)
-    case old(OldTransactionFiles?, StepArchive)
-  }
-
-  /// The id of the original.
-  package let id: TransactionID
-  fileprivate let place: Place
+  /// The applied operations whose ids are in memory.
+  fileprivate var recent: [(id: TransactionID, sequence: EventSequence)] = []
+  /// The ids that may have left memory.
+  fileprivate var old: [TransactionID] = []
+  fileprivate var sources: (ids: OldTransactionFiles?, steps: StepArchive)?
   fileprivate let past: (any TransactionHistory)?
 
-  /// Runs searches, and returns the originals that exist.
-  package static func run(
-    _ searches: [OriginalSearch]
-  ) throws(TransactionHistoryError) -> [TransactionID: Original] {
-    var found: [TransactionID: Original] = [:]
-    for search in searches where found[search.id] == nil { found[search.id] = try search.run() }
-    return found
-  }
+  /// Whether there is nothing to search for.
+  package var isEmpty: Bool { recent.isEmpty && old.isEmpty }
 
-  private func run() throws(TransactionHistoryError) -> Original? {
-    var original: Original
-    switch place {
-    case .known(let sequence): original = Original(sequence: sequence)
-    case .old(let files, let archive):
-      guard case .applied(let found)? = try files?.search(for: id)?.lookup() else { return nil }
-      original = Original(sequence: found, steps: try archive.facts(of: found))
+  /// The originals that exist. Stops once they have more than `stepCountMax` steps together.
+  package func run(
+    stepCountMax: Int = .max
+  ) throws(TransactionHistoryError) -> [TransactionID: Original] {
+    guard let (ids, archive) = sources else { return [:] }
+    var places = recent.map { (id: $0.id, sequence: $0.sequence, isCertain: true) }
+    for id in old { places += try ids?.appliedEvents(of: id).map { (id, $0, false) } ?? [] }
+    // In this order each batch of the log is read once.
+    places.sort { $0.sequence < $1.sequence }
+    var (found, stepCount) = ([TransactionID: Original](), 0)
+    for (id, sequence, isCertain) in places where stepCount <= stepCountMax && found[id] == nil {
+      var original = Original(sequence: sequence, steps: try archive.facts(of: sequence))
+      if !isCertain || original.steps.isEmpty {
+        guard let logged = try past?.find(id, at: sequence) else {
+          guard !isCertain else { throw .segment(.zero) }
+          continue
+        }
+        if original.steps.isEmpty { original.payment = logged.payment }
+      }
+      found[id] = original
+      stepCount += original.steps.count
     }
-    guard original.steps.isEmpty else { return original }
-    guard let logged = try past?.find(id, at: original.sequence) else { throw .segment(.zero) }
-    original.payment = logged.payment
-    return original
+    return found
   }
 }
 
 extension LedgerState {
-  /// What must be read from files before these operations can be decided.
-  package func originalSearches(for operations: [ClientOperation]) -> [OriginalSearch] {
-    var searches: [OriginalSearch] = []
-    for operation in operations {
-      for reference in operation.content.references {
-        let key = TransactionKey(reference.id)
-        let position = transactions.position(key)
-        let entry = transactions.locate(key, at: position).entry
-        if entry.isEmpty {
-          guard old.evictedThrough > .zero, old.mayContain(reference.id, at: position) else {
-            continue
-          }
-          searches.append(
-            OriginalSearch(id: reference.id, place: .old(oldTransactions, stepArchive), past: past))
-        } else if entry.code == .applied, reference.mayBePayment, !steps.has(entry.sequence) {
-          searches.append(
-            OriginalSearch(id: reference.id, place: .known(entry.sequence), past: past))
+  /// What must be read from files before operations with these references can be decided.
+  /// `findsAll`: the search also returns the originals that memory describes.
+  package func originalSearch(
+    for references: some Sequence<OperationReference>, findsAll: Bool = false
+  ) -> OriginalSearch {
+    var search = OriginalSearch(past: past)
+    for reference in references {
+      let key = TransactionKey(reference.id)
+      let position = transactions.position(key)
+      let entry = transactions.locate(key, at: position).entry
+      if entry.isEmpty {
+        guard old.evictedThrough > .zero, old.mayContain(reference.id, at: position) else {
+          continue
         }
+        search.old.append(reference.id)
+      } else if entry.code == .applied, findsAll || reference.mayBePayment,
+        steps.has(entry.sequence) ? findsAll : reference.mayBePayment
+      {
+        search.recent.append((reference.id, entry.sequence))
       }
     }
-    return searches
+    if !search.isEmpty { search.sources = (oldTransactions, stepArchive) }
+    return search
   }
 
   /// Finds the originals of the decoded batch that only files describe. If it must not read files
@@ -83,10 +88,11 @@ extension LedgerState {
   mutating func resolveOriginals(readsFiles: Bool) throws(LedgerError) {
     if !originals.isEmpty { originals = [:] }
     guard claimed == nil else { return resolveClaimedOriginals() }
-    let searches = operations.isEmpty ? [] : originalSearches(for: operations)
-    guard !searches.isEmpty else { return }
+    guard !operations.isEmpty else { return }
+    let search = originalSearch(for: operations.lazy.flatMap(\.content.references))
+    guard !search.isEmpty else { return }
     guard readsFiles, past != nil else { throw .mustReadFiles }
-    do { originals = try OriginalSearch.run(searches) } catch { throw LedgerError(error) }
+    do { originals = try search.run() } catch { throw LedgerError(error) }
   }
 
   /// The event of the applied operation with an id, if that is in memory.

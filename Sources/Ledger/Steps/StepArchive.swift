@@ -122,9 +122,31 @@ extension LedgerState {
       at: transactions.locate(key, at: transactions.position(key)))
   }
 
-  /// Removes ended steps from memory, in small parts in proportion to `eventCount` applied events.
-  mutating func ageSteps(_ eventCount: Int) {
+  /// A ledger keeps at least so many ended steps.
+  private static let keptStepCountMin = 1 << 12
+
+  /// Number of the oldest ids that must leave memory because it has more ended steps than
+  /// ``recentCount``. Steps leave with the ids of their segment, and one id may have 64.
+  var crowdingIDCount: Int {
+    let endedCount = steps.count - steps.openHoldCount
+    let excess = endedCount - max(recentCount, Self.keptStepCountMin)
+    guard evictsSteps, excess > 0,
+      let oldest = results.sealed.dropFirst(archivedSegmentCount).first
+    else { return 0 }
+    // A segment's ids are known to have left only when a later one has.
+    let least = transactions.recent.count(through: oldest.events.upperBound) + 1
+    return min(max(least, transactions.count * excess / endedCount), transactions.count)
+  }
+
+  /// The first event of the open segment, and the number of its steps and rejections besides plain
+  /// payments; nil if there are no events or results.
+  package var openSegmentSteps: (first: EventSequence, count: UInt64)? {
+    results.stretches.first.map { ($0.events.lowerBound, results.rejectionSums.entryCount) }
+  }
+
+  /// Removes ended steps from memory, in small parts in proportion to `workCount` events and steps.
+  mutating func ageSteps(_ workCount: Int) {
     guard !steps.isEmpty else { return }
-    steps.evict(through: UInt32(archivedSegmentCount), chunkCountMax: 2 + eventCount / 512)
+    steps.evict(through: UInt32(archivedSegmentCount), chunkCountMax: 8 + workCount / 128)
   }
 }

@@ -3,9 +3,14 @@ import Bytes
 /// The facts of holds and captures, of the payments whose records do not state them, and of those
 /// that were refunded. A node keeps only those of open holds, and those that changed recently.
 struct StepTable: Sendable {
-  /// The facts of 4,096 successive events. An image of the ledger shares it until it changes.
+  /// Number of facts from which a chunk takes no further event. An insertion moves the facts of one
+  /// chunk, and a change after ``image()`` copies them.
+  private static let fullCount = 1024
+
+  /// All facts of some successive events. An image of the ledger shares it until it changes.
   private struct Chunk {
-    let number: UInt64
+    /// At most its first event, and after the events of the chunks before it.
+    var first: EventSequence
     /// Ascending by id.
     var facts: [StepFacts] = []
     var openHoldCount = 0
@@ -14,19 +19,32 @@ struct StepTable: Sendable {
     /// At least the greatest ``StepFacts/segment``.
     var segmentMax: UInt32 = 0
 
-    static func number(of id: StepID) -> UInt64 { id.sequence.rawValue >> 12 }
+    init(_ facts: some Sequence<StepFacts>, from first: EventSequence) {
+      // A copy has no unused capacity.
+      (self.first, self.facts) = (first, facts.map(\.self))
+      for one in self.facts {
+        segmentMax = max(segmentMax, one.segment)
+        if one.isOpenHold {
+          openHoldCount += 1
+        } else {
+          endedSegmentMin = min(endedSegmentMin, one.segment)
+        }
+      }
+    }
 
     func place(of id: StepID) -> Int { partition(facts.count) { facts[$0].id < id } }
   }
 
-  /// Ascending by number.
+  /// Ascending. None is empty.
   private var chunks: [Chunk] = []
   /// The deadlines of the open holds, and of some that have ended.
   private var deadlines = DeadlineQueue()
   /// The holds whose timeouts wait for a stamp that proves the time.
   private var unstarted: [StepID] = []
-  /// No earlier chunk has an open hold.
-  private var firstOpenChunk: UInt64 = 0
+  /// No earlier event has an open hold.
+  private var firstOpen = EventSequence.zero
+  /// Number of facts.
+  private(set) var count = 0
   private(set) var openHoldCount = 0
   /// All that ended up to this segment has been evicted.
   private var evictedSegment: UInt32 = 0
@@ -36,17 +54,18 @@ struct StepTable: Sendable {
   /// The same facts, to be listed only.
   func image() -> StepTable {
     var image = StepTable()
-    (image.chunks, image.movementCount) = (chunks, movementCount)
+    (image.chunks, image.count, image.movementCount) = (chunks, count, movementCount)
     return image
   }
 
-  private func chunkPlace(_ number: UInt64) -> Int {
-    partition(chunks.count) { chunks[$0].number < number }
+  /// The chunk for the facts of an event; 0 also if there is none.
+  private func chunkPlace(_ sequence: EventSequence) -> Int {
+    max(partition(chunks.count) { chunks[$0].first <= sequence } - 1, 0)
   }
 
   /// The first facts from `id` on, if they are in its chunk.
   private func first(from id: StepID) -> StepFacts? {
-    let place = chunkPlace(Chunk.number(of: id))
+    let place = chunkPlace(id.sequence)
     guard place < chunks.count else { return nil }
     let inner = chunks[place].place(of: id)
     return inner < chunks[place].facts.count ? chunks[place].facts[inner] : nil
@@ -62,15 +81,12 @@ struct StepTable: Sendable {
   /// The facts of an event and of its members, in order.
   func all(of sequence: EventSequence) -> ArraySlice<StepFacts> {
     let id = StepID(sequence, member: nil)
-    let place = chunkPlace(Chunk.number(of: id))
+    let place = chunkPlace(id.sequence)
     guard place < chunks.count else { return [] }
     return chunks[place].facts[chunks[place].place(of: id)...].prefix { $0.id.sequence == sequence }
   }
 
   var isEmpty: Bool { chunks.isEmpty }
-
-  /// Number of facts.
-  var count: Int { chunks.reduce(0) { $0 + $1.facts.count } }
 
   /// All facts in the order of their ids, in parts.
   var parts: [[StepFacts]] { chunks.map(\.facts) }
@@ -88,22 +104,36 @@ struct StepTable: Sendable {
       chunkCountMax)
     for place in places.reversed() {
       let kept = chunks[place].facts.filter { $0.isOpenHold || $0.segment > segment }
-      // A copy has no unused capacity.
-      chunks[place].facts = kept.map(\.self)
-      chunks[place].endedSegmentMin =
-        kept.lazy.filter { !$0.isOpenHold }.map(\.segment).min() ?? .max
+      count -= chunks[place].facts.count - kept.count
+      chunks[place] = Chunk(kept, from: chunks[place].first)
       if kept.isEmpty { chunks.remove(at: place) }
     }
     if places.count < chunkCountMax { evictedSegment = segment }
   }
 
+  /// The chunk that takes the facts of an event. It is made or split if necessary.
+  private mutating func makeRoom(for sequence: EventSequence) -> Int {
+    if chunks.isEmpty { chunks = [Chunk([], from: sequence)] }
+    let place = chunkPlace(sequence)
+    chunks[place].first = min(chunks[place].first, sequence)
+    guard chunks[place].facts.count >= Self.fullCount,
+      let last = chunks[place].facts.last?.id.sequence, last != sequence
+    else { return place }
+    if last < sequence, place == chunks.count - 1 {
+      chunks.append(Chunk([], from: sequence))
+      return place + 1
+    }
+    let full = chunks[place]
+    let middle = full.facts[full.facts.count / 2].id.sequence
+    let cut = full.place(of: StepID(middle, member: nil))
+    chunks[place] = Chunk(full.facts[..<cut], from: full.first)
+    chunks.insert(Chunk(full.facts[cut...], from: middle), at: place + 1)
+    return sequence < middle ? place : place + 1
+  }
+
   /// Adds facts, or replaces those with their id.
   mutating func set(_ facts: StepFacts) {
-    let number = Chunk.number(of: facts.id)
-    let place = chunkPlace(number)
-    if place == chunks.count || chunks[place].number != number {
-      chunks.insert(Chunk(number: number), at: place)
-    }
+    let place = makeRoom(for: facts.id.sequence)
     let inner = chunks[place].place(of: facts.id)
     var old: StepFacts?
     if inner < chunks[place].facts.count, chunks[place].facts[inner].id == facts.id {
@@ -111,6 +141,7 @@ struct StepTable: Sendable {
       chunks[place].facts[inner] = facts
     } else {
       chunks[place].facts.insert(facts, at: inner)
+      count += 1
     }
     let change = (facts.isOpenHold ? 1 : 0) - (old?.isOpenHold == true ? 1 : 0)
     chunks[place].openHoldCount += change
@@ -120,7 +151,7 @@ struct StepTable: Sendable {
       chunks[place].endedSegmentMin = min(chunks[place].endedSegmentMin, facts.segment)
       return
     }
-    if openHoldCount == 1 { firstOpenChunk = number }
+    if openHoldCount == 1 { firstOpen = facts.id.sequence }
     guard facts.timeoutSeconds > 0 else { return }
     if let deadline = facts.deadlineNanoseconds {
       if old?.deadlineNanoseconds == nil { deadlines.insert(.init(deadline, facts.id)) }
@@ -135,7 +166,7 @@ struct StepTable: Sendable {
     after id: StepID, visitedCountMax: Int, _ visit: (StepFacts) -> Bool
   ) -> StepID? {
     var (last, visitedCount) = (id, 0)
-    for chunk in chunks[chunkPlace(max(Chunk.number(of: id), firstOpenChunk))...]
+    for chunk in chunks[chunkPlace(max(id.sequence, firstOpen))...]
     where chunk.openHoldCount > 0 {
       guard visitedCount < visitedCountMax else { return last }
       for facts in chunk.facts[chunk.place(of: id)...] where facts.id > id {
@@ -177,8 +208,8 @@ struct StepTable: Sendable {
       unstarted = unstarted.filter { self[$0]?.isOpenHold == true }
     }
     guard openHoldCount > 0 else { return }
-    let first = chunks[chunkPlace(firstOpenChunk)...].first { $0.openHoldCount > 0 }
-    firstOpenChunk = first?.number ?? 0
+    let first = chunks[chunkPlace(firstOpen)...].first { $0.openHoldCount > 0 }
+    firstOpen = first?.first ?? .zero
   }
 
   /// Up to `limit` open holds whose deadlines are at or before `time`, the earliest first.

@@ -48,6 +48,7 @@ extension APISchema {
         "event?": named("Event"),
         "entries": array(named("Entry"), "As far as the client may read them"),
         "steps?": array(named("Member"), "In the feed with entries=false"),
+        "unchecked?": array(string(), "In a dry run: the accounts whose limits were not checked"),
         "refunded?": money, "refunded_members?": array(refunded),
       ])
     let entry = sums.adding(

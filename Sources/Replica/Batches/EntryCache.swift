@@ -30,6 +30,9 @@ struct EntryCache {
   /// Bytes of the batches in the last segment.
   var segmentByteCount: Int { elements.last?.segmentByteCount ?? 0 }
 
+  /// The first event of the last segment.
+  var segmentFirstSequence: EventSequence? { elements.last?.segmentFirstSequence }
+
   /// Number of events in the last segment.
   var segmentEventCount: Int {
     guard let last = elements.last else { return 0 }

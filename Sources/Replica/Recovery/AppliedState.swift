@@ -148,18 +148,18 @@ package struct AppliedState: ~Copyable {
   /// Applies the next batch. If it starts a segment, returns the seal of the segment before it.
   ///
   /// Throws ``LedgerError/pastUnreadable(segment:)`` if an older segment cannot be read; the caller
-  /// can try again. Throws ``LedgerError/mustReadFiles`` if the calling thread must not wait for
-  /// files (`readsFiles`). Throws other errors if the log contains something that this version
-  /// cannot apply; the node must stop.
+  /// can try again. Throws ``LedgerError/mustReadFiles`` if the batch takes too long for a thread
+  /// with a budget of `stepsLeft`. Throws other errors if the log contains something that this
+  /// version cannot apply; the node must stop.
   package mutating func apply(
-    _ batch: Batch, readsFiles: Bool = true
+    _ batch: Batch, stepsLeft: Int? = nil
   ) throws(LedgerError) -> SegmentSeal? {
     let header = batch.header
     precondition(header.index == last.index.next, "batches are applied in order")
     let records = batch.records
     // All steps that can fail come first, so that nothing has changed if this throws.
     try ledger.prepare(
-      header.context, records: records.span.bytes, readsFiles: readsFiles)
+      header.context, records: records.span.bytes, stepsLeft: stepsLeft)
     var seal: SegmentSeal?
     if header.startsSegment && last.index > .zero {
       let segmentTree = knownTree ?? tree.segment

@@ -24,6 +24,10 @@ package struct AppliedFacts: Sendable {
   package fileprivate(set) var ledgerDigest: Digest256
   /// Numbers of events by outcome.
   package fileprivate(set) var counts: LedgerCounts
+  /// Number of steps that moved money.
+  package fileprivate(set) var movementCount: UInt64
+  /// See `LedgerState.openSegmentSteps`.
+  fileprivate(set) var segmentSteps: (first: EventSequence, count: UInt64)?
   /// The cluster's members and policy.
   package fileprivate(set) var cluster: ClusterFacts
   /// Ledger time.
@@ -42,6 +46,8 @@ package struct AppliedFacts: Sendable {
     lastHash = state.lastHash
     ledgerDigest = state.ledger.digest
     counts = state.ledger.counts
+    movementCount = state.ledger.movementCount
+    segmentSteps = state.ledger.openSegmentSteps
     cluster = state.ledger.cluster
     time = state.time
     oldTransactions = state.ledger.oldTransactions
@@ -99,6 +105,8 @@ package struct LedgerWork: Sendable {
   private let node: NodeID?
   /// The payments whose clients were answered "in doubt".
   private var doubts: [TransactionID: Term]
+  /// On the event loop, which waits for no file: the steps that operations may still make there.
+  var stepsLeft: Int?
   /// The batches applied so far.
   private(set) var applied: [AppliedBatch] = []
   /// Why the next batch could not be applied; nil if all were.
@@ -124,18 +132,18 @@ package struct LedgerWork: Sendable {
   /// Number of events in the batches.
   package var eventCount: Int { batches.reduce(ahead?.header.count ?? 0) { $0 + $1.header.count } }
 
-  /// Applies or prepares the batches. On the thread that has the work. `readsFiles`: whether it may
-  /// wait for files.
-  package mutating func run(readsFiles: Bool = true) {
+  /// Applies or prepares the batches. On the thread that has the work.
+  package mutating func run() {
     // While they are shared, the replica copies them for each change.
     defer { doubts = [:] }
     if let ahead { ledger.state.prepareAhead(ahead) }
     applied.reserveCapacity(batches.count)
     for batch in batches {
-      do throws(LedgerError) { applied.append(try apply(batch, readsFiles)) } catch {
+      do throws(LedgerError) { applied.append(try apply(batch)) } catch {
         failure = error
         return
       }
+      stepsLeft? -= ledger.state.ledger.stepCountMax
     }
   }
 
@@ -146,13 +154,13 @@ package struct LedgerWork: Sendable {
   /// has the work.
   package func image() -> StateImage? { ledger.state.image() }
 
-  private func apply(_ batch: Batch, _ readsFiles: Bool) throws(LedgerError) -> AppliedBatch {
+  private func apply(_ batch: Batch) throws(LedgerError) -> AppliedBatch {
     // The checkpoint of the previous segment has the members and the level before this batch.
     let lines = batch.header.startsSegment ? ledger.state.laterCheckpointLines : []
     let before = batch.header.startsSegment ? ledger.state.members : nil
     let changeBefore =
       batch.header.startsSegment ? ledger.state.ledger.cluster.membership : nil
-    let seal = try ledger.state.apply(batch, readsFiles: readsFiles)
+    let seal = try ledger.state.apply(batch, stepsLeft: stepsLeft)
     let checkpoint = ledger.state.checkpoint(of: cluster)
     return AppliedBatch(
       batch: batch,

@@ -21,7 +21,7 @@ struct HTTPAnswer: Hashable {
   /// Whether the server closes the connection after the answer.
   var closes = false
   /// What follows the body; nil if that is complete.
-  var stream: EventStream?
+  var stream: AnswerStream?
 
   init(_ status: Int, _ body: [UInt8]) {
     self.status = status
@@ -46,7 +46,7 @@ struct HTTPAnswer: Hashable {
   /// Server-sent events. The connection serves no further request.
   init(events first: [UInt8], _ stream: EventStream) {
     self.init(200, first)
-    (contentType, self.stream, closes) = (RequestHeaders.eventsType, stream, true)
+    (contentType, self.stream, closes) = (RequestHeaders.eventsType, .events(stream), true)
   }
 
   init(_ problem: HTTPProblem) {
@@ -56,4 +56,10 @@ struct HTTPAnswer: Hashable {
     allow = problem.allow
     closes = problem.closes
   }
+}
+
+/// The rest of an answer whose length is not known when it begins.
+enum AnswerStream: Hashable, Sendable {
+  case events(EventStream)
+  case list(ListAnswer)
 }

@@ -45,6 +45,14 @@ struct RequestParty: Sendable {
     return RequestParty(principal, rules, roles: [role])
   }
 
+  /// The prefixes of the accounts whose limits its dry runs check: those whose balances it may read
+  /// or spend. Nil for all.
+  var checkedPrefixes: [[UInt8]]? {
+    principal.flatMap {
+      RequestParty($0, rules, roles: [.readBalances, .pay]).map(\.prefixes) ?? []
+    }
+  }
+
   /// Throws unless the party has a right that an operation needs.
   func require(_ right: OperationRight) throws(HTTPProblem) {
     guard let party = with(right.role), right.account != nil || !party.isLimited else {

@@ -36,6 +36,8 @@ struct OperationReader {
   /// Reads the batch that contains an event; nil if the log does not have it.
   let batch: (EventSequence) throws -> Batch?
   private var last: (header: BatchHeader, bytes: [UInt8], records: [Record])?
+  /// The last result. A group has thousands of entries, which all ask for it.
+  private var result: (logged: LoggedOperation, moment: PaymentMoment)?
 
   init(batch: @escaping (EventSequence) throws -> Batch?) { self.batch = batch }
 
@@ -44,6 +46,7 @@ struct OperationReader {
   mutating func operation(
     at sequence: EventSequence
   ) throws -> (logged: LoggedOperation, moment: PaymentMoment) {
+    if let result, result.logged.sequence == sequence { return result }
     if last.map({ $0.header.firstSequence > sequence || $0.header.lastSequence < sequence }) ?? true
     {
       guard let batch = try batch(sequence) else { throw LogError.failed }
@@ -72,7 +75,9 @@ struct OperationReader {
     }
     let logged = LoggedOperation(
       operation: operation, sequence: sequence, index: header.index, stamp: stamp, expired: expired)
-    return (logged, PaymentMoment(stamp, batchStamp: header.stamp))
+    let found = (logged, PaymentMoment(stamp, batchStamp: header.stamp))
+    result = found
+    return found
   }
 }
 
@@ -80,19 +85,23 @@ extension AccountResource {
   /// The steps of these events, which ascend, each as its credit. The sums of these mean nothing.
   func steps(at sequences: [EventSequence]) async throws(ReadProblem) -> [[NamedEntry]] {
     guard !sequences.isEmpty else { return [] }
-    let isLong = sequences.count > 64
+    let isLong = sequences.count > NodeResources.shortLookupCountMax
     let made = try await withLedger(isLong: isLong) { $0.rejections(at: sequences) }
     let steps = try await readFiles(isLong: false) { _ in
       var history = made
       return Array(try sequences.reversed().map { try history?.steps(at: $0) ?? [] }.reversed())
     }
-    return try await withLedger(isLong: isLong) { ledger in
+    let stepCount = steps.reduce(0) { $0 + $1.count }
+    return try await withLedger(isLong: stepCount > NodeResources.shortLookupCountMax) { ledger in
       steps.map { $0.compactMap { ledger.named($0) } }
     }
   }
 }
 
 extension NodeResources {
+  /// Most ids, accounts or entries that one read looks up on the node's event loop.
+  static let shortLookupCountMax = 128
+
   /// See ``AccountResource/withLedger(isLong:_:)``.
   func withLedger<Value: Sendable>(
     isLong: Bool = false, _ body: @escaping @Sendable (inout LedgerState) -> Value

@@ -2,7 +2,6 @@ import Bytes
 import HybridTime
 import JSONText
 import Ledger
-import Replica
 
 extension Endpoint {
   /// The parameter that asks what would happen, without doing it.
@@ -68,7 +67,8 @@ extension Endpoint {
         return isEmpty ? try parse(none.span.bytes) : try parse(body)
       }
     }
-    let settled = try await node.operate([operation], isDry: isDry)(0..<1)[0].get()
+    let run = try await node.operate([operation], isDry: isDry, for: request.party)
+    let settled = try await run.results(0..<1)[0].get()
     var json = JSONWriter(capacity: 1536)
     json.beginObject()
     node.text.members(of: settled, for: request.party.with(.readBalances), into: &json)
@@ -78,14 +78,11 @@ extension Endpoint {
     return answer
   }
 
-  /// An element of a list.
-  private typealias Item = Result<ClientOperation, HTTPProblem>
-
   @Sendable private static func operateList(
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let (isDry, isLines) = (try request.query.isDryRun, request.content == .jsonLines)
-    let items: [(item: Item, id: [UInt8]?)] = try await node.parsing { items in
+    let items: [ListAnswer.Element] = try await node.parsing { items in
       items.contains {
         if case .failure(let why) = $0.item { why.isUnknownCurrency } else { false }
       }
@@ -93,61 +90,19 @@ extension Endpoint {
       try self.items(of: request, rules: rules, node)
     }
     guard !items.isEmpty else { throw .noPayments }
-    let results = try await node.operate(items.compactMap { try? $0.item.get() }, isDry: isDry)
-    let reader = request.party.with(.readBalances)
-    // For each element, the number of operations before it.
-    let starts = items.reduce(into: [0]) { starts, element in
-      let isValid = if case .success = element.item { true } else { false }
-      starts.append(starts[starts.count - 1] + (isValid ? 1 : 0))
-    }
-    let parts = await inParts(items.count) { part in
-      var rest = await results(starts[part.lowerBound]..<starts[part.upperBound])[...]
-      var json = JSONWriter(capacity: 1536 * part.count)
-      if !isLines { json.prefix(part.lowerBound == 0 ? "[" : ",") }
-      for (item, id) in items[part] {
-        json.beginObject()
-        switch item.flatMap({ _ in rest.removeFirst() }) {
-        case .success(let settled): node.text.members(of: settled, for: reader, into: &json)
-        case .failure(let problem): problem.writeItem(id: id, to: &json)
-        }
-        json.endObject()
-        if isLines { json.endLine() }
-      }
-      if !isLines, part.upperBound == items.count { json.endArray() }
-      return json.bytes
-    }
-    var answer = HTTPAnswer(200, parts[0])
-    answer.body.reserveCapacity(parts.reduce(0) { $0 + $1.count })
-    for part in parts.dropFirst() { answer.body += part }
+    let run = try await node.operate(
+      items.compactMap { try? $0.item.get() }, isDry: isDry, for: request.party)
+    var answer = await ListAnswer(items, run, for: request.party, isLines: isLines).beginning()
     answer.contentType = request.content.mediaType
     return answer
-  }
-
-  /// Elements of a list that are answered together: their data stay in the processor's cache.
-  private static let partElementCount = 512
-
-  /// The results of `make` for successive parts of a list. Two are made at a time.
-  private static func inParts(
-    _ count: Int, _ make: @escaping @Sendable (Range<Int>) async -> [UInt8]
-  ) async -> [[UInt8]] {
-    guard count > partElementCount else { return [await make(0..<count)] }
-    @Sendable func parts(of half: Range<Int>) async -> [[UInt8]] {
-      var made: [[UInt8]] = []
-      for start in stride(from: half.lowerBound, to: half.upperBound, by: partElementCount) {
-        made.append(await make(start..<min(start + partElementCount, half.upperBound)))
-      }
-      return made
-    }
-    async let second = parts(of: count / 2..<count)
-    return await parts(of: 0..<count / 2) + second
   }
 
   /// The elements of a list, each with its id if that can be read.
   private static func items(
     of request: EndpointRequest, rules known: PaymentRules, _ node: NodeResources
-  ) throws(HTTPProblem) -> [(item: Item, id: [UInt8]?)] {
+  ) throws(HTTPProblem) -> [ListAnswer.Element] {
     try request.read { body throws(HTTPProblem) in
-      var (rules, items) = (known, [(item: Item, id: [UInt8]?)]())
+      var (rules, items) = (known, [ListAnswer.Element]())
       let ranges = try JSONList.elements(
         body, isLines: request.content == .jsonLines, countMax: node.identity.requestPaymentsMax)
       for range in ranges {
@@ -246,126 +201,6 @@ extension NodeResources {
     }
     json.endObject()
     return HTTPAnswer(200, json.bytes)
-  }
-
-  /// Applies operations in order, or (`isDry`) finds what that would do. Throws if none was
-  /// recorded, all for the same reason. Returns a function that reads the results of a range of
-  /// them.
-  fileprivate func operate(
-    _ operations: [ClientOperation], isDry: Bool
-  ) async throws(HTTPProblem)
-    -> @Sendable (Range<Int>) async -> [Result<SettledOperation, HTTPProblem>]
-  {
-    @Sendable func seen(
-      _ part: Range<Int>, _ results: [Result<SettledOperation, HTTPProblem>]
-    ) -> [Result<SettledOperation, HTTPProblem>] {
-      zip(operations[part], results).map { request, result in result.map { $0.seen(by: request) } }
-    }
-    guard !isDry else {
-      let results = try await rehearse(operations)
-      return { seen($0, Array(results[$0])) }
-    }
-    var submissions: [SubmittedRecords] = operations.count == 1 ? [operations[0].unstamped] : []
-    if submissions.isEmpty { for operation in operations { submissions.append(operation) } }
-    let results = try await submit(submissions)
-    return { [self] part in
-      let decided = zip(operations[part], results[part]).map { decision($0, $1) }
-      do { return seen(part, try await settled(decided)) } catch {
-        // They are in the log, so the client must not take this for a refusal.
-        return zip(operations[part], decided).map { operation, decision in
-          decision.flatMap { _ in .failure(.operationInDoubt(operation.id)) }
-        }
-      }
-    }
-  }
-
-  private func settled(
-    _ decided: [Result<DecidedOperation, HTTPProblem>]
-  ) async throws(HTTPProblem) -> [Result<SettledOperation, HTTPProblem>] {
-    var found = try await settled(decided.compactMap { try? $0.get() })[...]
-    return decided.map { $0.map { _ in found.removeFirst() } }
-  }
-
-  private func decision(
-    _ operation: ClientOperation, _ result: SubmissionResult
-  ) -> Result<DecidedOperation, HTTPProblem> {
-    switch result {
-    case .applied(let sequence, let index, let stamp):
-      let logged = LoggedOperation(
-        operation: operation, sequence: sequence, index: index, stamp: stamp)
-      return .success(DecidedOperation(sequence: sequence, code: .applied, logged: logged))
-    case .duplicate(let sequence):
-      return .success(DecidedOperation(sequence: sequence, code: .applied, isDuplicate: true))
-    case .rejected(let code, let sequence, let isRepeated):
-      return .success(DecidedOperation(sequence: sequence, code: code, isDuplicate: isRepeated))
-    case .refused(.inDoubt): return .failure(.operationInDoubt(operation.id))
-    case .refused(.idReused): return .failure(.idReused)
-    case .refused(.unavailable(let obstacle)):
-      return .failure(HTTPProblem(notRecorded: status.explain(obstacle)))
-    }
-  }
-
-  /// Rehearses operations, after reading the originals that only files describe. More may leave
-  /// memory meanwhile.
-  private func rehearsals(
-    of operations: [ClientOperation], known: [Precheck]? = nil
-  ) async throws(HTTPProblem) -> [Rehearsal] {
-    var (searched, originals) = (Set<TransactionID>(), [TransactionID: Original]())
-    while true {
-      let (searches, steps) = try await withLedger(isLong: operations.count > 64) {
-        [searched, originals] ledger in
-        let searches = ledger.originalSearches(for: operations).filter { !searched.contains($0.id) }
-        return (searches, ledger.rehearse(operations, known: known, originals: originals))
-      }
-      guard !searches.isEmpty else { return steps }
-      searched.formUnion(searches.map(\.id))
-      let found = try await readFiles(isLong: false) { _ in try OriginalSearch.run(searches) }
-      originals.merge(found) { $1 }
-    }
-  }
-
-  /// What the operations would do now. Those with a known id get the answer of a repetition.
-  private func rehearse(
-    _ operations: [ClientOperation]
-  ) async throws(HTTPProblem) -> [Result<SettledOperation, HTTPProblem>] {
-    try await confirm(.linearizable)
-    let steps = try await rehearsals(of: operations)
-    let isOld = steps.contains { if case .search = $0 { true } else { false } }
-    var known = steps.map { if case .known(let known) = $0 { known } else { Precheck.new } }
-    var last = steps
-    if isOld {
-      // The files decide whether some ids are new. Then those are rehearsed too.
-      known = try await readFiles(isLong: false) { [known] _ in
-        try zip(operations, zip(steps, known)).map { operation, step in
-          guard case .search(let search) = step.0 else { return step.1 }
-          return try search.precheck(fingerprint: operation.fingerprint)
-        }
-      }
-      last = try await rehearsals(of: operations, known: known)
-    }
-    let repeated = try await settled(
-      known.compactMap { known -> DecidedOperation? in
-        guard case .known(let sequence, let code) = known else { return nil }
-        return DecidedOperation(sequence: sequence, code: code, isDuplicate: true)
-      })
-    var (rest, answers) = (repeated[...], [Result<SettledOperation, HTTPProblem>]())
-    for (operation, step) in zip(operations, last) {
-      var settled = SettledOperation(operation: operation)
-      switch step {
-      case .applied(let entries): settled.entries = entries
-      case .rejected(let rejection): settled.rejection = rejection
-      case .known(.known): settled = rest.removeFirst()
-      case .repeats(let place):
-        settled = try answers[place].get()
-        settled.isDuplicate = true
-      case .known, .search, .reusesID:
-        answers.append(.failure(.idReused))
-        continue
-      }
-      settled.logged = nil
-      answers.append(.success(settled))
-    }
-    return answers
   }
 }
 

@@ -16,29 +16,11 @@ struct SettledOperation: Sendable {
   var isDuplicate = false
   /// If this is an expiry: the hold that it ended. ``operation`` has made that.
   var expired: StepID?
+  /// In a dry run: the names of the accounts whose limits were not checked.
+  var unchecked: [[UInt8]] = []
 
   /// One entry of each step.
   var steps: [NamedEntry] { entries.filter { $0.entry.side == .credit } }
-
-  /// The answer for a client that sent `request`. If that repeats an operation on a hold or a
-  /// payment that this client may not use, it learns nothing of it.
-  func seen(by request: ClientOperation) -> SettledOperation {
-    guard isDuplicate, let scope = request.scope, request.principal != operation.principal,
-      let place = request.members.firstIndex(where: { !$0.references.isEmpty })
-    else { return self }
-    let isAllowed = steps.allSatisfy { step in
-      switch step.entry.type {
-      case .capture, .void: scope.mayEndHold(from: step.sender.name, to: step.receiver.name)
-      case .refund: scope.mayPay(from: step.sender.name)
-      case .payment, .hold, .expiry: true
-      }
-    }
-    if isAllowed, rejection == nil { return self }
-    let code: OutcomeCode =
-      request.members[place] is RefundOperation ? .paymentUnknown : .holdUnknown
-    let member = request.content is GroupOperation ? place : nil
-    return SettledOperation(operation: request, rejection: Rejection(code, member: member))
-  }
 }
 
 /// An operation that the ledger has decided.
@@ -75,7 +57,8 @@ extension NodeResources {
       }
     }
     let rejected = order.filter { decided[$0].code != .applied }.map { decided[$0].sequence }
-    let results = try await withLedger(isLong: positions.count > 64) { [positions] ledger in
+    let isLong = moves.reduce(rejected.count) { $0 + 2 * $1.count } > Self.shortLookupCountMax
+    let results = try await withLedger(isLong: isLong) { [positions] ledger in
       var histories: [AccountKey: AccountHistory] = [:]
       for (account, places) in positions {
         histories[account] = ledger.history(of: account, at: places)
@@ -192,6 +175,12 @@ extension AnswerText {
       json.key("stamp")
       stamp(logged.stamp, into: &json)
       json.endObject()
+    }
+    if !settled.unchecked.isEmpty {
+      json.key("unchecked")
+      json.beginArray()
+      for name in settled.unchecked { json.string(utf8: name) }
+      json.endArray()
     }
     json.key("entries")
     json.beginArray()

@@ -86,19 +86,23 @@ final class HTTPResponder: Sendable {
     return answer
   }
 
-  /// The next piece of a stream, and whether it is the last. The client is admitted anew for each,
-  /// because its key may have been revoked.
+  /// The next piece of a stream, and whether it is the last. A reader of events is admitted anew
+  /// for each, because its key may have been revoked.
   func piece(
-    of stream: EventStream, _ facts: RequestFacts, on channel: any Channel
+    of stream: AnswerStream, _ facts: RequestFacts, on channel: any Channel
   ) async -> (bytes: [UInt8], isLast: Bool) {
     await withTaskExecutorPreference(globalConcurrentExecutor) {
-      var facts = facts
-      let party = await admit(&facts, on: channel)
-      do throws(HTTPProblem) {
-        _ = try facts.target.get()
-        return (try await stream.next(for: party), false)
-      } catch {
-        return (EventStream.end(error), true)
+      switch stream {
+      case .list(let list): return (await list.next(), list.isOver)
+      case .events(let events):
+        var facts = facts
+        let party = await admit(&facts, on: channel)
+        do throws(HTTPProblem) {
+          _ = try facts.target.get()
+          return (try await events.next(for: party), false)
+        } catch {
+          return (EventStream.end(error), true)
+        }
       }
     }
   }

@@ -73,7 +73,7 @@ final class RequestHandler: ChannelDuplexHandler {
   /// The part of the answer that the client has no room for yet.
   private var unwritten: ArraySlice<UInt8> = []
   /// What follows ``unwritten``; nil if the answer ends there.
-  private var stream: EventStream?
+  private var stream: AnswerStream?
   /// Whether the answer goes on when the client has room for it.
   private var isWaitingForRoom = false
   /// Whether the connection is closed after the present answer.
@@ -430,7 +430,7 @@ extension RequestHandler {
   /// Ends a stream whose reader takes nothing. If it reads again in time, it gets the rest of the
   /// present event and the reason.
   private func cutStream() {
-    guard stream != nil, isWaitingForRoom else { return }
+    guard case .events? = stream, isWaitingForRoom else { return }
     let end = unwritten.firstRange(of: [0x0a, 0x0a])?.upperBound ?? unwritten.endIndex
     unwritten = ArraySlice(Array(unwritten[..<end]) + EventStream.end(.readerTooSlow))
     stream = nil

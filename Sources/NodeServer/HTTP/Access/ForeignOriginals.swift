@@ -1,0 +1,64 @@
+import Ledger
+
+/// A client learns nothing of a hold or a payment that it may not use, also by repeating another
+/// principal's operation on it.
+extension NodeResources {
+  /// Replaces the outcomes of such repetitions by what the client would get for a new operation.
+  func concealingForeignOriginals(
+    in results: [OperationRun.Outcome], from requests: ArraySlice<ClientOperation>
+  ) async throws(HTTPProblem) -> [OperationRun.Outcome] {
+    // By the position of an operation: its first member whose original is foreign.
+    var foreign: [Int: Int] = [:]
+    var probes: [(place: Int, member: Int, operation: ClientOperation)] = []
+    for (place, (request, result)) in zip(requests, results).enumerated() {
+      guard case .success(let settled) = result, settled.isDuplicate, let scope = request.scope,
+        request.principal != settled.operation.principal, !scope.includes(settled.operation.scope)
+      else { continue }
+      guard let rejection = settled.rejection else {
+        foreign[place] = settled.steps.first { !scope.allows($0) }.map {
+          $0.entry.step?.member ?? 0
+        }
+        continue
+      }
+      // A rejection has no steps. The rules check the scope first, so a dry run of each member
+      // shows whether its original is foreign. A hold in the same group is the client's own.
+      for (member, content) in request.members.prefix((rejection.member ?? 0) + 1).enumerated()
+      where content.references.contains(where: { $0.mayBePayment || $0.id != request.id }) {
+        var probe = ClientOperation(id: makeTransactionID(), content)
+        probe.scope = scope
+        probes.append((place, member, probe))
+      }
+    }
+    if !probes.isEmpty {
+      let run = try await DryRun.begin(probes.map(\.operation), checkedPrefixes: nil, self)
+      for (probe, outcome) in zip(probes, run.next(probes.count))
+      where foreign[probe.place] == nil
+        && [.holdUnknown, .paymentUnknown].contains(outcome.rejection?.code)
+      {
+        foreign[probe.place] = probe.member
+      }
+    }
+    var results = results
+    for (place, member) in foreign {
+      let request = requests[requests.startIndex + place]
+      let isRefund = request.members[member] is RefundOperation
+      let rejection = Rejection(
+        isRefund ? .paymentUnknown : .holdUnknown,
+        member: request.content is GroupOperation ? member : nil)
+      // A rejection that says no more than this stays a repetition.
+      guard (try? results[place].get())?.rejection != rejection else { continue }
+      results[place] = .success(SettledOperation(operation: request, rejection: rejection))
+    }
+    return results
+  }
+}
+
+extension OperationScope {
+  fileprivate func allows(_ step: NamedEntry) -> Bool {
+    switch step.entry.type {
+    case .capture, .void: mayEndHold(from: step.sender.name, to: step.receiver.name)
+    case .refund: mayPay(from: step.sender.name)
+    case .payment, .hold, .expiry: true
+    }
+  }
+}

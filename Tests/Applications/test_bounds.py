@@ -1,0 +1,38 @@
+"""The largest requests leave room for other clients, and answers come in bounded parts."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+from conftest import group, operate, payment
+
+
+def wide_groups(http, count):
+    """Groups g0, g1, … of 64 payments."""
+    members = [payment(f"a{n}", f"b{n}") for n in range(64)]
+    for first in range(0, count, 128):
+        numbers = range(first, min(count, first + 128))
+        operate(http, [group(*members, transaction_id=f"g{n}") for n in numbers])
+
+
+def refunds(count):
+    return [{"type": "refund", "payment": f"g{n}"} for n in range(count)]
+
+
+def test_others_pay_between_the_parts_of_a_long_list_and_the_leader_stays(start):
+    cluster = start(3)
+    http, other = cluster.http(), cluster.http(1)
+    wide_groups(http, 1024)
+    term = http.get("/v1/leader").json()["term"]
+    with ThreadPoolExecutor() as threads:
+        for query in "?dry_run=true", "":
+            long = threads.submit(http.post, "/v1/operations" + query, json=refunds(1024))
+            paid = []
+            while not long.done():
+                paid += [one["event"]["sequence"] for one in operate(other, [payment("x", "y")])]
+            answer = long.result()
+            assert answer.headers["transfer-encoding"] == "chunked"
+            assert [(one["code"], len(one["entries"])) for one in answer.json()] == [
+                ("applied", 128)
+            ] * 1024
+    first, last = (answer.json()[n]["event"]["sequence"] for n in (0, -1))
+    assert any(first < sequence < last for sequence in paid)
+    assert http.get("/v1/leader").json()["term"] == term
