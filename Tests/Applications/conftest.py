@@ -59,7 +59,7 @@ class Cluster:
         settings = [
             f"node.id={n + 1}", f"node.data_directory={self.directory}/node{n}",
             f"cluster.members={peers}", f"http.port={self.ports[n]}", "time.kernel=false",
-            *self.settings,
+            *(setting.replace("{n}", str(n)) for setting in self.settings),
         ]  # fmt: skip
         with open(f"{self.directory}/node{n}.log", "a") as log:
             command = [f"{BIN}/{program}", *flags, *(f"--set={setting}" for setting in settings)]

@@ -11,7 +11,7 @@ const titles = [">Event", "Time (UTC)", "Operation", "Type", "Accounts", "Refere
 
 /** @param {import("./types.js").Operation} event */
 function line(event) {
-  const step = event.operations?.[0] ?? event;
+  const step = event.operations?.find((member) => !member.hidden) ?? event;
   return row(titles, [
     count(event.event.sequence), h("time", {}, exactTime(BigInt(event.event.stamp.corrected)).slice(11, 23)),
     operationLink(event.transaction_id), event.operations ? `group of ${event.operations.length}` : words(event.type),

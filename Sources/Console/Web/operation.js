@@ -68,7 +68,8 @@ const members = ({ operations = [], transaction_id: id, refunded_members: refund
     const [original, hold] = [step.hold ?? step.payment, holds.find((one) => one.member === member)];
     const isRefundable = refunds?.some((one) => one.member === member) && may("pay", step.receiver);
     return [
-      String(member), words(step.type), parties(step), original && operationLink(original),
+      String(member), step.hidden ? "hidden" : words(step.type), step.hidden ? "It concerns only other accounts" : parties(step),
+      original && operationLink(original),
       step.amount && money(step.amount, step.currency),
       h("span", { class: "tools" }, ...hold ? holdButtons(hold) : [], isRefundable && button("Refund…", () => refund(id, member))),
     ];

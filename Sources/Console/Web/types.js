@@ -14,7 +14,8 @@
  * @typedef {{corrected: string, bound: string, node: string, status: string, reference: string}} Stamp
  * @typedef {{type: string, sender?: string, receiver?: string, account?: string, amount?: string,
  *   currency?: string, reference?: string, metadata?: Record<string, string>, hold?: string,
- *   payment?: string, member?: number, state?: string, floor?: ?string, ceiling?: ?string}} Step
+ *   payment?: string, member?: number, state?: string, floor?: ?string, ceiling?: ?string,
+ *   hidden?: boolean}} Step
  * @typedef {Step & {transaction_id: string, status: string, code: string, error?: string,
  *   duplicate: boolean, principal?: string, event: {sequence: number, stamp: Stamp},
  *   entries?: Entry[], operations?: Step[], refunded?: string,

@@ -158,11 +158,14 @@ public struct ClientOperation: Hashable, Sendable {
   /// Writes `transaction_id`, the fields, and `principal` if there is one. `steps`: one entry of
   /// each step, if they are known; otherwise `moved` may be the amount of the first.
   package func write(
-    to json: inout JSONWriter, amounts: AmountStyle, moved: Int64? = nil, steps: [NamedEntry] = []
+    to json: inout JSONWriter, amounts: AmountStyle, moved: Int64? = nil, steps: [NamedEntry] = [],
+    hiddenMembers: Set<Int> = []
   ) {
     json.key("transaction_id")
     json.string(utf8: id.bytes)
-    if steps.isEmpty {
+    if !hiddenMembers.isEmpty, let group = content as? GroupOperation {
+      group.write(to: &json, amounts: amounts, steps: steps, hiding: hiddenMembers)
+    } else if steps.isEmpty {
       content.write(to: &json, amounts: amounts, moved: moved)
     } else {
       content.write(to: &json, amounts: amounts, steps: steps)

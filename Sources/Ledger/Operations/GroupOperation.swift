@@ -118,9 +118,20 @@ extension GroupOperation: OperationContent {
   }
 
   package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
+    write(to: &json, amounts: amounts, steps: steps, hiding: [])
+  }
+
+  /// Writes the fields without the members at some positions.
+  func write(
+    to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry], hiding hidden: Set<Int>
+  ) {
     json.key("operations")
     json.beginArray()
     for (place, member) in members.enumerated() {
+      guard !hidden.contains(place) else {
+        json.hidden()
+        continue
+      }
       json.beginObject()
       json.key("type")
       json.string(type(of: member).name)

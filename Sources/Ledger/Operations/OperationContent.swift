@@ -136,6 +136,14 @@ extension JSONWriter {
     string(currency.appendCode)
   }
 
+  /// Writes what stands for a member or a step that the client may not see.
+  package mutating func hidden() {
+    beginObject()
+    key("hidden")
+    boolean(true)
+    endObject()
+  }
+
   /// Writes the member `reference`, if there is one.
   package mutating func member(reference: [UInt8]?) {
     guard let reference else { return }

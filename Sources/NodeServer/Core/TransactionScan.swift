@@ -12,10 +12,13 @@ import SegmentLog
 struct TransactionScan {
   /// Number of events in one window.
   static let windowEvents: UInt64 = 4096
-  /// Maximum number of events that one request reads.
+  /// Maximum number of events and steps that one request reads.
   static let scannedEventsMax: UInt64 = 200_000
   /// A search in the index of a segment counts as so many events.
   static let indexSearchEvents: UInt64 = 200
+
+  /// A window ends early where its captures, refunds and groups may have so many steps.
+  static let windowStepCountMax = 16_384
 
   /// A range of events, including both ends.
   struct Window: Sendable {
@@ -121,6 +124,23 @@ struct TransactionScan {
     var payments: [PaymentRecord] = []
     /// The captures, refunds and groups. Only the ledger knows their rows.
     var stepped: [(logged: LoggedOperation, term: Term)] = []
+    /// Most steps that these have.
+    fileprivate(set) var stepCount = 0
+    /// The event at which the window ends early, in the order of the scan; nil if it does not.
+    fileprivate(set) var cut: EventSequence?
+
+    /// Drops what the scan would reach after ``windowStepCountMax`` steps.
+    fileprivate mutating func trim(newestFirst: Bool) {
+      var kept = stepped[...]
+      while stepCount > windowStepCountMax, kept.count > 1 {
+        let dropped = (newestFirst ? kept.removeFirst() : kept.removeLast()).logged
+        stepCount -= dropped.operation.content.stepCountMax
+        cut = newestFirst ? dropped.sequence.next : EventSequence(dropped.sequence.rawValue - 1)
+      }
+      guard kept.count < stepped.count, let cut else { return }
+      stepped = Array(kept)
+      payments.removeAll { newestFirst ? $0.sequence < cut : $0.sequence > cut }
+    }
 
     /// The rows of the applied payments, and of the steps that moved money of `account`.
     func rows(applied: [Bool], steps: [[NamedEntry]], account: [UInt8]?) -> [PaymentRecord] {
@@ -149,8 +169,12 @@ struct TransactionScan {
     guard let window = scan.nextWindow() else {
       return Step(scan: scan, window: nil, found: Found())
     }
-    return Step(
-      scan: scan, window: window, found: try Self.read(window, filter: filter, from: reader))
+    let found = try Self.read(window, filter: filter, newestFirst: newestFirst, from: reader)
+    scan.scanned += UInt64(found.stepCount)
+    let kept = Window(
+      first: newestFirst ? found.cut ?? window.first : window.first,
+      last: newestFirst ? window.last : found.cut ?? window.last)
+    return Step(scan: scan, window: kept, found: found)
   }
 
   /// Adds the applied payments of a window to the page. `found` is in the order of the log.
@@ -174,7 +198,7 @@ struct TransactionScan {
 
   /// Reads the payments in a window that match a filter, in the order of the log.
   static func read<FileSystem: LogFileSystem>(
-    _ window: Window, filter: Filter, from reader: LogReader<FileSystem>
+    _ window: Window, filter: Filter, newestFirst: Bool = false, from reader: LogReader<FileSystem>
   ) throws -> Found {
     guard var index = try reader.index(containing: window.first) else { return Found() }
     // Nil if the window ends after the log.
@@ -183,7 +207,11 @@ struct TransactionScan {
     while true {
       let batches = try reader.batches(
         from: index, byteLimit: index == last ? 1 : readByteCount, through: last)
-      for batch in batches { try read(batch, window, filter, into: &records) }
+      for batch in batches {
+        try read(batch, window, filter, into: &records)
+        records.trim(newestFirst: newestFirst)
+        if !newestFirst, records.cut != nil { return records }
+      }
       guard let end = batches.last, end.header.lastSequence < window.last else { return records }
       index = end.index.next
     }
@@ -213,6 +241,7 @@ struct TransactionScan {
           operation: client.operation(in: span), sequence: sequence, index: header.index,
           stamp: client.stamp)
         records.stepped.append((logged, header.term))
+        records.stepCount += logged.operation.content.stepCountMax
         continue
       }
       guard filter.account.map({ client.concerns($0, in: span) }) ?? true,

@@ -37,6 +37,10 @@ extension APISchema {
 
   private static var ledger: [(String, APISchema)] {
     let refunded = object("", ["member": integer(), "refunded": money])
+    let member = anyOf([named("Member"), named("Hidden")])
+    let hidden = object(
+      "A member or a step of accounts that the client may neither read nor pay from",
+      ["hidden": boolean()])
     let operation = asked.adding(
       "An operation with its outcome, or an expiry",
       [
@@ -44,10 +48,10 @@ extension APISchema {
         "duplicate": boolean("Whether the request repeated it"),
         "error?": string("Why it was rejected"),
         "field?": string("The field at fault"), "principal?": string("Who sent it"),
-        "operations?": array(named("Member"), "The members of a group"),
+        "operations?": array(member, "The members of a group"),
         "event?": named("Event"),
         "entries": array(named("Entry"), "As far as the client may read them"),
-        "steps?": array(named("Member"), "In the feed with entries=false"),
+        "steps?": array(member, "In the feed with entries=false"),
         "unchecked?": array(string(), "In a dry run: the accounts whose limits were not checked"),
         "refunded?": money, "refunded_members?": array(refunded),
       ])
@@ -78,7 +82,7 @@ extension APISchema {
       ])
     return [
       ("Operation", operation), ("Member", asked.described("A member of a group, or a step")),
-      ("Entry", entry), ("Hold", hold), ("EventPage", events),
+      ("Hidden", hidden), ("Entry", entry), ("Hold", hold), ("EventPage", events),
       ("EntryPage", object("", ["entries": array(named("Entry")), "next_cursor": cursor])),
       ("HoldPage", object("", ["holds": array(named("Hold")), "next_cursor": cursor])),
     ]

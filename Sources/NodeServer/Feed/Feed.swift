@@ -162,7 +162,8 @@ final class Feed: Sendable {
       return (waiter.position, true)
     }
     guard window.end.index > .zero else { return (waiter.position, false) }
-    let first = window.events(after: after).first(where: waiter.filter.passes)?.logged.sequence
+    let first = window.events(after: after, through: window.end.sequence).first(
+      where: waiter.filter.passes)?.logged.sequence
     let last = first.map { EventSequence($0.rawValue - 1) } ?? window.end.sequence
     return (window.position(at: last), first != nil)
   }

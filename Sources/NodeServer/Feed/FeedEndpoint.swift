@@ -22,11 +22,11 @@ extension Endpoint {
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let (query, isStream) = (request.query, request.headers.acceptsEvents)
-    let asked = try FeedPage.Request(query, for: request.party, isStream: isStream)
+    _ = try FeedPage.Request(query, for: request.party, isStream: isStream)
     let deadline = ContinuousClock.now + .seconds(try query.waitSeconds)
     let consistency = try query.consistency(default: .linearizable)
     let after = try request.after
-    let reader = try FeedReader(node)
+    let reader = try FeedReader(request, node)
     try await node.confirm(consistency)
     let end = try await reader.end()
     guard after ?? .zero <= end.sequence || consistency == .local else {
@@ -35,13 +35,14 @@ extension Endpoint {
         "The log ends at event \(end.sequence.rawValue): this position is of another cluster, "
           + "or later than the backup that this one was restored from", field: "after")
     }
-    var page = try await reader.page(asked, at: FeedPosition(next: after ?? end.sequence))
+    var page = try await reader.page(at: FeedPosition(next: after ?? end.sequence))
     guard !isStream else {
-      let stream = EventStream(reader, query, consistency, after: page)
+      let stream = EventStream(reader, consistency, after: page)
       return HTTPAnswer(events: page.finish(), stream)
     }
     while page.count == 0, .now < deadline, !Task.isCancelled {
-      page = try await reader.next(after: page.position, isAtEnd: page.isAtEnd, asked, by: deadline)
+      page = try await reader.next(
+        after: page.position, isAtEnd: page.isAtEnd, by: min(deadline, .now + FeedReader.waitMax))
     }
     return HTTPAnswer(200, page.finish())
   }
@@ -49,16 +50,20 @@ extension Endpoint {
 
 /// One request to the feed. It counts in the limit of readers while it exists.
 final class FeedReader: Sendable {
-  let node: NodeResources
+  /// Longest wait after which the client is admitted anew.
+  static let waitMax = Duration.seconds(3)
 
-  init(_ node: NodeResources) throws(HTTPProblem) {
+  let node: NodeResources
+  private let request: EndpointRequest
+
+  init(_ request: EndpointRequest, _ node: NodeResources) throws(HTTPProblem) {
     guard node.feed.readers.enter() else {
       throw HTTPProblem(
         503, "overloaded",
         "This node has as many readers of the feed as http.feed_readers_max allows; ask another",
         retryAfterSeconds: 1)
     }
-    self.node = node
+    (self.request, self.node) = (request, node)
     node.counters.feedReaderCount.add(1, ordering: .relaxed)
   }
 
@@ -71,12 +76,19 @@ final class FeedReader: Sendable {
     do { return try await node.feed.node.appliedEnd() } catch { throw HTTPProblem(error) }
   }
 
+  /// What the client asks for, with its present rights. Throws if its key was revoked.
+  private func asked() async throws(HTTPProblem) -> FeedPage.Request {
+    try FeedPage.Request(
+      request.query, for: try await request.admitAgain?() ?? request.party,
+      isStream: request.headers.acceptsEvents)
+  }
+
   /// The events that the node has now.
-  func page(
-    _ request: FeedPage.Request, at position: FeedPosition
-  ) async throws(HTTPProblem) -> FeedPage {
-    var page = FeedPage(request, at: position)
+  func page(at position: FeedPosition) async throws(HTTPProblem) -> FeedPage {
+    // In this order, no event is newer than the rights.
     let end = node.feed.node.publishedEnd()
+    let request = try await asked()
+    var page = FeedPage(request, at: position)
     guard position.next <= end.sequence else {
       return FeedPage(request, at: position, isAtEnd: true)
     }
@@ -88,13 +100,13 @@ final class FeedReader: Sendable {
 
   /// The page after another one. At the end of the log it waits for an event, until a deadline.
   func next(
-    after position: FeedPosition, isAtEnd: Bool, _ request: FeedPage.Request,
-    by deadline: ContinuousClock.Instant
+    after position: FeedPosition, isAtEnd: Bool, by deadline: ContinuousClock.Instant
   ) async throws(HTTPProblem) -> FeedPage {
-    guard isAtEnd else { return try await page(request, at: position) }
+    guard isAtEnd else { return try await page(at: position) }
+    let request = try await asked()
     let awaited = await node.feed.wait(from: position, for: request.filter, until: deadline)
     guard awaited.hasMore else { return FeedPage(request, at: awaited.position, isAtEnd: true) }
-    return try await page(request, at: awaited.position)
+    return try await page(at: awaited.position)
   }
 }
 
@@ -105,22 +117,20 @@ final class EventStream: Sendable, Hashable {
   private static let progressInterval = Duration.seconds(3)
 
   private let reader: FeedReader
-  private let query: QueryText
   private let consistency: ReadConsistency
   private let state: Mutex<(position: FeedPosition, isAtEnd: Bool, due: ContinuousClock.Instant)>
 
   fileprivate init(
-    _ reader: FeedReader, _ query: QueryText, _ consistency: ReadConsistency, after page: FeedPage
+    _ reader: FeedReader, _ consistency: ReadConsistency, after page: FeedPage
   ) {
-    (self.reader, self.query, self.consistency) = (reader, query, consistency)
+    (self.reader, self.consistency) = (reader, consistency)
     state = Mutex((page.position, page.isAtEnd, .now + Self.progressInterval))
   }
 
-  /// The next piece, for a party with its present rights. An error ends the stream.
-  func next(for party: RequestParty) async throws(HTTPProblem) -> [UInt8] {
+  /// The next piece. An error ends the stream.
+  func next() async throws(HTTPProblem) -> [UInt8] {
     let (position, isAtEnd, due) = state.withLock { $0 }
-    let request = try FeedPage.Request(query, for: party, isStream: true)
-    let page = try await reader.next(after: position, isAtEnd: isAtEnd, request, by: due)
+    let page = try await reader.next(after: position, isAtEnd: isAtEnd, by: due)
     guard !Task.isCancelled else { throw HTTPProblem(ReadProblem.stopping) }
     let isDue = due <= .now
     // A node that is cut off must not pass for an idle cluster.
@@ -146,7 +156,8 @@ extension FeedPage.Request {
     let listsSteps = try query.choice("entries", ["true", "false"]) == "false"
     self.init(
       filter: try FeedFilter(query, for: party),
-      balances: listsSteps ? nil : party.with(.readBalances), listsSteps: listsSteps,
+      balances: listsSteps ? nil : party.with(.readBalances), viewer: party.viewer,
+      listsSteps: listsSteps,
       limit: try query.limit(default: Self.limitDefault, max: Self.limitMax), isStream: isStream)
   }
 }

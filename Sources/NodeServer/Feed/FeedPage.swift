@@ -13,6 +13,8 @@ struct FeedPage: Sendable {
     let filter: FeedFilter
     /// Whose entries it gets; nil for none.
     let balances: RequestParty?
+    /// Whose members of groups it sees.
+    let viewer: RequestParty
     /// Whether it has asked for no entries. Groups and refunds then list their steps.
     let listsSteps: Bool
     /// Most events.
@@ -21,17 +23,19 @@ struct FeedPage: Sendable {
     let isStream: Bool
   }
 
-  /// A page ends after about so many steps, each with about 1.3 KB of text.
-  private static let stepCountMax = (page: 2400, withoutEntries: 6000, stream: 400)
+  /// A page ends with the event after which its text may have so many bytes. Usual texts take half
+  /// of that.
+  private static let byteCountMax = (page: 6 << 20, stream: 1 << 20)
   /// Most events that one page passes.
   private static let passedCountMax: UInt64 = 200_000
-  /// Most steps that one thread writes at once.
-  private static let partStepCountMax = 200
+  /// The same for the text that one thread writes at once.
+  private static let partByteCountMax = 512 << 10
 
   private let request: Request
   /// The text of its events.
   private var parts: [[UInt8]] = []
-  private var stepCount = 0
+  /// Most bytes that this can have.
+  private var byteCount = 0
   private(set) var count = 0
   private(set) var position: FeedPosition
   /// Whether it has reached the end of the log.
@@ -43,10 +47,8 @@ struct FeedPage: Sendable {
   }
 
   private var isFull: Bool {
-    let most = Self.stepCountMax
-    return count >= request.limit
-      || stepCount
-        >= (request.isStream ? most.stream : request.listsSteps ? most.withoutEntries : most.page)
+    count >= request.limit
+      || byteCount >= (request.isStream ? Self.byteCountMax.stream : Self.byteCountMax.page)
   }
 
   /// Adds events until it is full, or the log ends at `end`. Their text is written meanwhile, below
@@ -61,7 +63,8 @@ struct FeedPage: Sendable {
     var texts: [Task<[UInt8], any Error>] = []
     while !isFull, !isAtEnd, position.next.rawValue - start.rawValue < Self.passedCountMax {
       let window = try await feed.window(after: position.next, through: end)
-      let rest = window.events(after: position.next)
+      // Another reader's window may end later than this reader's rights are known.
+      let rest = window.events(after: position.next, through: end.sequence)
       let passing = select(from: rest)
       let events = rest.prefix(passing.count)
       let settled = try await sums.settle(
@@ -77,7 +80,9 @@ struct FeedPage: Sendable {
           })
       }
       let isWhole = events.count == rest.count
-      let last = isWhole ? window.end.sequence : events.last?.logged.sequence ?? position.next
+      let last =
+        isWhole
+        ? min(window.end.sequence, end.sequence) : events.last?.logged.sequence ?? position.next
       isAtEnd = isWhole && last >= end.sequence
       if !isAtEnd, last == position.next {
         // A node may apply a batch before its own disk has it.
@@ -95,13 +100,13 @@ struct FeedPage: Sendable {
   /// Takes the next events for one part. Returns for each whether it passes the filter.
   private mutating func select(from events: ArraySlice<FeedEvent>) -> [Bool] {
     var passing: [Bool] = []
-    let end = stepCount + Self.partStepCountMax
+    let end = byteCount + Self.partByteCountMax
     for event in events {
-      guard count < request.limit, stepCount < end else { break }
+      guard !isFull, byteCount < end else { break }
       passing.append(request.filter.passes(event))
       guard passing.last == true else { continue }
       count += 1
-      stepCount += event.steps.isEmpty ? event.logged.operation.members.count : event.steps.count
+      byteCount += event.textByteCountMax(hasEntries: request.balances != nil)
     }
     return passing
   }
@@ -111,11 +116,15 @@ struct FeedPage: Sendable {
   ) {
     if request.isStream { json.prefix("id: \(settled.logged?.sequence.rawValue ?? 0)\ndata: ") }
     json.beginObject()
-    text.members(of: settled, for: request.balances, into: &json)
+    let hidden =
+      settled.expired == nil
+      ? HiddenParts(of: settled.operation, steps: settled.steps, from: request.viewer)
+      : HiddenParts()
+    text.members(of: settled, for: request.balances, hiding: hidden, into: &json)
     if request.listsSteps, settled.expired == nil,
       [.group, .refund].contains(type(of: settled.operation.content).kind)
     {
-      json.steps(settled.steps, of: settled.operation)
+      json.steps(settled.steps, of: settled.operation, hiding: hidden)
     }
     json.endObject()
     if request.isStream { json.endEvent() }
@@ -159,10 +168,16 @@ extension JSONWriter {
   }
 
   /// Writes the member `steps`.
-  fileprivate mutating func steps(_ steps: [NamedEntry], of operation: ClientOperation) {
+  fileprivate mutating func steps(
+    _ steps: [NamedEntry], of operation: ClientOperation, hiding parts: HiddenParts
+  ) {
     key("steps")
     beginArray()
     for step in steps {
+      guard !parts.hides(step) else {
+        hidden()
+        continue
+      }
       beginObject()
       key("type")
       string(step.entry.type.name)

@@ -26,6 +26,8 @@ protocol FeedResource: AccountResource {
 struct FeedEvent: Sendable {
   /// Of an expiry: the operation that made the hold.
   let logged: LoggedOperation
+  /// Length of its record; 0 for an expiry.
+  var recordByteCount = 0
   var rejection: Rejection?
   /// The hold that an expiry ended.
   var expired: StepID?
@@ -33,6 +35,18 @@ struct FeedEvent: Sendable {
   var steps: [NamedEntry] = []
 
   var typeName: String { expired == nil ? logged.operation.typeName : StepType.expiry.name }
+
+  /// About the most bytes that its text can have. An escape takes six bytes for one of the record,
+  /// and two for one of a name or a reference.
+  func textByteCountMax(hasEntries: Bool) -> Int {
+    let operation = logged.operation
+    let own = 512 + 6 * recordByteCount + 64 * operation.members.count
+    return steps.reduce(own) { sum, step in
+      let reference = operation.reference(member: step.entry.step?.member)?.count ?? 0
+      let texts = 2 * (step.sender.name.count + step.receiver.name.count + reference)
+      return sum + (hasEntries ? 2 * (400 + texts) : 128 + texts)
+    }
+  }
 }
 
 /// Where a reader of the feed is.
@@ -47,18 +61,24 @@ struct FeedPosition: Sendable {
 struct FeedWindow: Sendable {
   /// Bytes of the log in a window, compressed: about 3,000 payments.
   private static let byteCount = 128 << 10
+  /// Groups and refunds compress well. So a window also ends, even within a batch, after so many
+  /// steps or bytes of records.
+  private static let stepCountMax = 16_384
+  private static let recordByteCountMax = 2 << 20
 
   /// The event before its first one.
   let after: EventSequence
   private(set) var events: [FeedEvent] = []
   /// The position at the end of each batch, ascending.
   private var marks: [FeedPosition] = []
-  /// Its last batch, and its last event.
+  /// The last batch that was read for it, and its last event.
   private(set) var end: AppliedEnd
 
-  /// The events after one.
-  func events(after sequence: EventSequence) -> ArraySlice<FeedEvent> {
-    events[partition(events.count) { events[$0].logged.sequence <= sequence }...]
+  /// The events after one, up to another.
+  func events(after sequence: EventSequence, through last: EventSequence) -> ArraySlice<FeedEvent> {
+    let first = partition(events.count) { events[$0].logged.sequence <= sequence }
+    return events[
+      first..<max(first, partition(events.count) { events[$0].logged.sequence <= last })]
   }
 
   /// The position of a reader that has passed an event of this window.
@@ -78,27 +98,31 @@ struct FeedWindow: Sendable {
     }
     marks = read.0.map { FeedPosition(next: $0.lastSequence, watermark: $0.closed) }
     guard let header = read.0.last else { return }
-    end = AppliedEnd(index: header.index, sequence: max(header.lastSequence, after))
-    guard let first = read.1.first?.sequence else { return }
-    events = try await Self.decide(read.1, in: first...end.sequence, node)
+    let (records, cut) = read.1
+    end = AppliedEnd(index: header.index, sequence: cut ?? max(header.lastSequence, after))
+    guard let first = records.first?.sequence else { return }
+    events = try await Self.decide(records, in: first...end.sequence, node)
   }
 
   /// A record that may be an event of the feed.
   fileprivate enum Candidate {
-    case operation(LoggedOperation, isPlain: Bool)
+    case operation(LoggedOperation, isPlain: Bool, byteCount: Int)
     case expiry(HoldExpiry, EventSequence, LogIndex)
 
     var sequence: EventSequence {
       switch self {
-      case .operation(let logged, _): logged.sequence
+      case .operation(let logged, _, _): logged.sequence
       case .expiry(_, let sequence, _): sequence
       }
     }
   }
 
-  private static func records(of batches: [Batch], after: EventSequence) throws -> [Candidate] {
-    var found: [Candidate] = []
-    found.reserveCapacity(batches.dropFirst().reduce(0) { $0 + $1.header.count })
+  /// The records after an event. `cut`: the last one's event, if the window ends early.
+  private static func records(of batches: [Batch], after: EventSequence) throws -> (
+    records: [Candidate], cut: EventSequence?
+  ) {
+    var (found, stepCount, byteCount) = ([Candidate](), 0, 0)
+    found.reserveCapacity(min(batches.dropFirst().reduce(0) { $0 + $1.header.count }, stepCountMax))
     for batch in batches where batch.header.lastSequence > after {
       let (bytes, index) = (batch.records, batch.header.index)
       let span = bytes.span.bytes
@@ -110,14 +134,20 @@ struct FeedWindow: Sendable {
           let logged = LoggedOperation(
             operation: client.operation(in: span), sequence: sequence, index: index,
             stamp: client.stamp)
-          found.append(.operation(logged, isPlain: record.kind == .payment))
+          found.append(
+            .operation(logged, isPlain: record.kind == .payment, byteCount: record.body.count))
+          stepCount += logged.operation.content.stepCountMax
+          byteCount += record.body.count
+          guard stepCount < stepCountMax, byteCount < recordByteCountMax else {
+            return (found, sequence)
+          }
         } else if record.kind == .expiry, case .expiry(let expiry) = try LogEvent(record, in: span)
         {
           found.append(.expiry(expiry, sequence, index))
         }
       }
     }
-    return found
+    return (found, nil)
   }
 
   /// Adds their outcomes to records, and leaves out repetitions and expiries without effect.
@@ -144,8 +174,8 @@ struct FeedWindow: Sendable {
       events.reserveCapacity(records.count)
       for (record, isApplied) in zip(records, applied) {
         guard place < decisions.count, decisions[place].sequence == record.sequence else {
-          if case .operation(let logged, isPlain: true) = record, isApplied {
-            events.append(FeedEvent(plain: logged))
+          if case .operation(let logged, isPlain: true, let byteCount) = record, isApplied {
+            events.append(FeedEvent(plain: logged, byteCount: byteCount))
           }
           continue
         }
@@ -161,8 +191,8 @@ struct FeedWindow: Sendable {
 
 extension FeedEvent {
   /// An applied plain payment.
-  fileprivate init(plain logged: LoggedOperation) {
-    self.logged = logged
+  fileprivate init(plain logged: LoggedOperation, byteCount: Int) {
+    (self.logged, recordByteCount) = (logged, byteCount)
     guard let payment = logged.operation.content as? PaymentOperation else { return }
     let credit = Entry.credit(payment.minorUnits, at: logged.sequence)
     steps = [NamedEntry(credit, sender: payment.sender, receiver: payment.receiver)]
@@ -171,7 +201,8 @@ extension FeedEvent {
   /// An event without its outcome.
   fileprivate init(_ record: FeedWindow.Candidate, _ reader: inout OperationReader) throws {
     switch record {
-    case .operation(let logged, _): self.logged = logged
+    case .operation(let logged, _, let byteCount):
+      (self.logged, recordByteCount) = (logged, byteCount)
     case .expiry(let expiry, let sequence, let index):
       let hold = try reader.operation(at: expiry.hold.sequence).logged.operation
       logged = LoggedOperation(

@@ -95,12 +95,21 @@ extension Endpoint {
       found = try await node.lookup(id, for: request.party)
     }
     guard let found else { throw HTTPProblem(ReadProblem.stopping) }
+    // A receipt has the whole record, and all steps.
+    func requireWhole(_ sequence: EventSequence) async throws(HTTPProblem) {
+      let hidden = try await node.require(request.party, mayRead: sequence, id, .linearizable)
+      guard hidden.isEmpty else {
+        throw HTTPProblem(
+          403, "members_hidden",
+          "A receipt shows the whole operation, and parts of this one concern only other accounts")
+      }
+    }
     switch found.known {
     case .applied(let sequence):
-      try await node.require(request.party, mayRead: sequence, id, .linearizable)
+      try await requireWhole(sequence)
       return HTTPAnswer(text: try await node.receipt(sequence).description)
     case .rejected(let sequence, let code):
-      try await node.require(request.party, mayRead: sequence, id, .linearizable)
+      try await requireWhole(sequence)
       let proof = ofRejection ? try await node.receipt(sequence) : nil
       guard let proof, proof.outcome != nil else { throw .notApplied(code) }
       return HTTPAnswer(text: proof.description)

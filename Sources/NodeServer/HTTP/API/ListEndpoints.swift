@@ -135,24 +135,40 @@ extension NodeResources {
   }
 
   /// Answers as for an unknown payment unless the party's rules cover the one at `sequence`.
+  /// Returns what the party may not see of it.
+  @discardableResult
   func require(
     _ party: RequestParty, mayRead sequence: EventSequence, _ id: TransactionID,
     _ consistency: ReadConsistency
-  ) async throws(HTTPProblem) {
-    guard party.isLimited else { return }
+  ) async throws(HTTPProblem) -> HiddenParts {
+    guard party.isLimited else { return HiddenParts() }
+    let unknown = HTTPProblem.transactionUnknown(id.text, consistency)
     let operation = try? await readFiles(isLong: false) {
       try $0.operation(at: sequence).logged.operation
     }
-    if let operation {
-      // A rejected capture, void or refund has no accounts.
-      let isOwn = !operation.content.references.isEmpty && operation.principal == party.principal
-      if isOwn || operation.content.accounts.contains(where: { party.covers($0.name) }) { return }
+    guard let operation else { throw unknown }
+    let content = operation.content
+    // A rejected capture, void or refund has no accounts.
+    let isOwn = !content.references.isEmpty && operation.principal == party.principal
+    let isKnown = isOwn || content.accounts.contains { party.covers($0.name) }
+    guard !content.references.isEmpty || content is GroupOperation else {
+      guard isKnown else { throw unknown }
+      return HiddenParts()
     }
-    let steps = (try? await self.accounts.steps(at: [sequence]))?.first ?? []
-    guard steps.contains(where: { party.covers($0.sender.name) || party.covers($0.receiver.name) })
-    else {
-      throw .transactionUnknown(id.text, consistency)
+    let steps: [NamedEntry]
+    do { steps = try await accounts.steps(at: [sequence])[0] } catch {
+      throw isKnown ? HTTPProblem(error) : unknown
     }
+    guard isKnown || steps.contains(where: party.covers) else { throw unknown }
+    return HiddenParts(of: operation, steps: steps, from: party.viewer)
+  }
+
+  /// Waits until ``StatusResource/access()`` has every change that was acknowledged earlier.
+  func confirmAccess() async throws(HTTPProblem) {
+    do throws(ReadProblem) {
+      try await ledger.confirmReads()
+      _ = try await feed.node.appliedEnd()
+    } catch { throw .accessUnknown }
   }
 
   /// For a linearizable read, waits until this node's state is up to date.

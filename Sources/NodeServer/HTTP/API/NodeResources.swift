@@ -74,32 +74,29 @@ extension NodeResources {
   func answer(
     _ target: EndpointTarget, from party: RequestParty = .anyone, body: ByteBuffer = ByteBuffer(),
     content: BodyContent = .json, key: IdempotencyKey = IdempotencyKey(),
-    headers: RequestHeaders = RequestHeaders()
+    headers: RequestHeaders = RequestHeaders(), admitAgain: EndpointRequest.Admission? = nil
   ) async -> HTTPAnswer {
-    let endpoint = target.endpoint
-    guard endpoint.isShort else {
+    let request = EndpointRequest(
+      name: target.name, party: party, body: body, content: content, idempotencyKey: key,
+      headers: headers, admitAgain: admitAgain)
+    guard target.endpoint.isShort else {
       return await withTaskExecutorPreference(globalConcurrentExecutor) {
-        await answer(target, party, body, content, key, headers)
+        await answer(request, at: target)
       }
     }
-    return await answer(target, party, body, content, key, headers)
+    return await answer(request, at: target)
   }
 
-  private func answer(
-    _ target: EndpointTarget, _ party: RequestParty, _ body: ByteBuffer, _ content: BodyContent,
-    _ key: IdempotencyKey, _ headers: RequestHeaders
-  ) async -> HTTPAnswer {
+  private func answer(_ given: EndpointRequest, at target: EndpointTarget) async -> HTTPAnswer {
+    var request = given
     let endpoint = target.endpoint
     do throws(HTTPProblem) {
       // Reads without parameters ignore them; a request to change something must be understood.
       let isIgnored = endpoint.parameters.isEmpty && !endpoint.hasBody
-      let query =
-        isIgnored || target.query.isEmpty
-        ? QueryText() : try QueryText(target.query, known: endpoint.parameters)
-      return try await endpoint.answer(
-        EndpointRequest(
-          name: target.name, query: query, party: party, body: body, content: content,
-          idempotencyKey: key, headers: headers), self)
+      if !isIgnored, !target.query.isEmpty {
+        request.query = try QueryText(target.query, known: endpoint.parameters)
+      }
+      return try await endpoint.answer(request, self)
     } catch {
       return HTTPAnswer(error)
     }

@@ -52,33 +52,57 @@ final class Authenticator: Sendable {
     self.trueSeconds = trueSeconds
   }
 
-  /// The party that sent a request, if it may use the endpoint.
+  /// The party that sent a request, if it may use the endpoint. `catchUp` waits until `state` has
+  /// the keys and rules that other nodes have acknowledged.
   func party(
-    for endpoint: Endpoint, _ credentials: Credentials, _ state: @autoclosure () -> AccessState
+    for endpoint: Endpoint, _ credentials: Credentials, _ state: @autoclosure () -> AccessState,
+    catchUp: () async throws(HTTPProblem) -> Void = {}
   ) async throws(HTTPProblem) -> RequestParty {
     guard mode != .off, !endpoint.roles.isEmpty else { return .anyone }
     let hasNone = credentials.certificate == nil && credentials.authorization == nil
     // Certificates gave all rights before.
     if mode == .optional, credentials.authorization == nil { return .anyone }
-    let now = trueSeconds()
-    let state = state()
-    guard state.leaderlessNanoseconds ?? 0 < Self.leaderlessNanosecondsMax else {
-      throw .accessUnknown
-    }
     do throws(HTTPProblem) {
-      let principal = try await principal(credentials, state.table, now)
-      // Swift compares texts by meaning: some names with other characters would equal valid ones.
-      let rules = AccessAction.isPrincipal(principal) ? state.table.rules[principal] : nil
-      guard let party = RequestParty(principal, rules ?? [], roles: endpoint.roles)
-      else { throw .roleMissing(principal, endpoint) }
-      return party
+      do { return try await party(for: endpoint, credentials, by: state()) } catch {
+        guard mayBeNew(error, credentials, state().table) else { throw error }
+      }
+      try await catchUp()
+      return try await party(for: endpoint, credentials, by: state())
     } catch {
+      if error == .apiKeyInvalid { counters.authenticationFailures.add("api_key") }
       if error.status == 401 {
         // Valid credentials of other clients behind the same address stay accepted.
         guard hasNone || failures.add(credentials.address) else { throw .tooManyFailures }
       }
       throw error
     }
+  }
+
+  /// Whether the cause of a refusal may be a key or a rule that this node has not applied yet. An
+  /// address that sends many invalid keys makes the node ask nobody.
+  private func mayBeNew(
+    _ refusal: HTTPProblem, _ credentials: Credentials, _ table: AccessTable
+  ) -> Bool {
+    guard refusal == .apiKeyInvalid else { return refusal.code == "role_missing" }
+    guard let key = credentials.authorization.flatMap({ APIKeyText(Self.bearer($0)) }) else {
+      return false
+    }
+    return table.keys[key.id] == nil && failures.hasRoom(for: credentials.address)
+  }
+
+  private func party(
+    for endpoint: Endpoint, _ credentials: Credentials, by state: AccessState
+  ) async throws(HTTPProblem) -> RequestParty {
+    guard state.leaderlessNanoseconds ?? 0 < Self.leaderlessNanosecondsMax else {
+      throw .accessUnknown
+    }
+    let principal = try await principal(credentials, state.table, trueSeconds())
+    // Swift compares texts by meaning: some names with other characters would equal valid ones.
+    let rules = AccessAction.isPrincipal(principal) ? state.table.rules[principal] : nil
+    guard let party = RequestParty(principal, rules ?? [], roles: endpoint.roles) else {
+      throw .roleMissing(principal, endpoint)
+    }
+    return party
   }
 
   /// Begins the principals of tokens, so that nobody becomes another principal by the name that he
@@ -104,13 +128,19 @@ final class Authenticator: Sendable {
     return name
   }
 
-  /// The principal of the header field `Authorization: Bearer …` (RFC 6750 §2.1).
+  /// The text after `Bearer` in the header field `Authorization` (RFC 6750 §2.1); empty for another
+  /// scheme.
+  private static func bearer(_ authorization: String) -> String {
+    let parts = Array(authorization.utf8).split(separator: UInt8(ascii: " "))
+    let isBearer = parts.count == 2 && parts[0].lazy.map { $0 | 0x20 }.elementsEqual("bearer".utf8)
+    return isBearer ? String(decoding: parts[1], as: UTF8.self) : ""
+  }
+
+  /// The principal of a key or a token.
   private func principal(
     _ authorization: String, _ table: AccessTable, _ now: ClosedRange<Int64>
   ) async throws(HTTPProblem) -> String {
-    let parts = Array(authorization.utf8).split(separator: UInt8(ascii: " "))
-    let isBearer = parts.count == 2 && parts[0].lazy.map { $0 | 0x20 }.elementsEqual("bearer".utf8)
-    let text = isBearer ? String(decoding: parts[1], as: UTF8.self) : ""
+    let text = Self.bearer(authorization)
     // Keys have no dots, and tokens have two.
     if let tokens, text.utf8.contains(UInt8(ascii: ".")) {
       do throws(TokenRefusal) {
@@ -121,7 +151,7 @@ final class Authenticator: Sendable {
     }
     guard let key = APIKeyText(text)?.key(in: table),
       key.expiresNanoseconds.map({ now.lowerBound < $0 / 1_000_000_000 }) ?? true
-    else { throw failure("api_key", .apiKeyInvalid) }
+    else { throw .apiKeyInvalid }
     return key.principal
   }
 

@@ -24,6 +24,14 @@ final class FailureLimit: Sendable {
     }
   ) { self.seconds = seconds }
 
+  /// Whether an address has not reached the limit.
+  func hasRoom(for address: String?) -> Bool {
+    let now = seconds()
+    return window.withLock {
+      $0.seconds != now || $0.counts[address ?? ""] ?? 0 < Self.perSecondMax
+    }
+  }
+
   /// Counts a failure. Returns false if the address has reached the limit.
   func add(_ address: String?) -> Bool {
     let now = seconds()

@@ -1,7 +1,7 @@
 import Ledger
 
 /// Who sent a request, and the accounts that it may concern.
-struct RequestParty: Sendable {
+struct RequestParty: Equatable, Sendable {
   /// The principal; nil if clients need no authentication, or for an administration socket.
   var principal: String?
   /// Prefixes of the accounts that the principal's rules allow for the endpoint; nil for all
@@ -43,6 +43,12 @@ struct RequestParty: Sendable {
   func with(_ role: AccessRole) -> RequestParty? {
     guard let principal else { return self }
     return RequestParty(principal, rules, roles: [role])
+  }
+
+  /// The party with all accounts whose members of a group it sees.
+  var viewer: RequestParty {
+    guard isLimited, let principal else { return self }
+    return RequestParty(principal, rules, roles: [.readEvents, .readBalances, .pay]) ?? self
   }
 
   /// The prefixes of the accounts whose limits its dry runs check: those whose balances it may read

@@ -126,10 +126,14 @@ extension NodeResources {
 
   /// Writes what was refunded: `refunded` for a payment or a capture, and `refunded_members` for a
   /// group that has some of these.
-  func writeRefunded(of settled: SettledOperation, to json: inout JSONWriter)
+  func writeRefunded(
+    of settled: SettledOperation, hiding hidden: HiddenParts, to json: inout JSONWriter
+  )
     async throws(HTTPProblem)
   {
-    let steps = settled.steps.filter { $0.entry.type == .payment || $0.entry.type == .capture }
+    let steps = settled.steps.filter {
+      [.payment, .capture].contains($0.entry.type) && !hidden.hides($0)
+    }
     guard let first = steps.first else { return }
     let facts = try await facts(of: first.entry.sequence)
     let refunded = steps.map { step in

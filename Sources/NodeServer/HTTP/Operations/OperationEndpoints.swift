@@ -192,12 +192,12 @@ extension NodeResources {
     about decided: DecidedOperation, _ id: TransactionID, to party: RequestParty,
     _ consistency: ReadConsistency
   ) async throws(HTTPProblem) -> HTTPAnswer {
-    try await require(party, mayRead: decided.sequence, id, consistency)
+    let hidden = try await require(party, mayRead: decided.sequence, id, consistency)
     var json = JSONWriter(capacity: 1536)
     json.beginObject()
     for settled in try await settled([decided]) {
-      text.members(of: settled, for: party.with(.readBalances), into: &json)
-      try await writeRefunded(of: settled, to: &json)
+      text.members(of: settled, for: party.with(.readBalances), hiding: hidden, into: &json)
+      try await writeRefunded(of: settled, hiding: hidden, to: &json)
     }
     json.endObject()
     return HTTPAnswer(200, json.bytes)

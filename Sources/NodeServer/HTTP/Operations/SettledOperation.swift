@@ -133,8 +133,10 @@ extension NodeResources {
 
 extension AnswerText {
   /// Writes the members of an operation's answer. `reader`: whose balances the client may read.
-  func members(of settled: SettledOperation, for reader: RequestParty?, into json: inout JSONWriter)
-  {
+  func members(
+    of settled: SettledOperation, for reader: RequestParty?,
+    hiding hidden: HiddenParts = HiddenParts(), into json: inout JSONWriter
+  ) {
     let operation = settled.operation
     json.key("type")
     json.string(settled.expired == nil ? operation.typeName : StepType.expiry.name)
@@ -163,7 +165,9 @@ extension AnswerText {
       StepName(operation.id, member: hold.member).write("hold", to: &json)
       json.members(ofSteps: settled.steps, as: .text)
     } else {
-      operation.write(to: &json, amounts: .text, steps: settled.steps)
+      operation.write(
+        to: &json, amounts: .text, steps: hidden.stated(settled.steps),
+        hiddenMembers: hidden.members)
     }
     if let logged = settled.logged {
       json.key("event")

@@ -51,11 +51,21 @@ final class HTTPResponder: Sendable {
         Authenticator.Credentials(
           certificate: client, authorization: facts.authorization,
           address: channel.remoteAddress?.ipAddress),
-        node.status.access())
+        node.status.access(), catchUp: node.confirmAccess)
     } catch {
       facts.target = .failure(error)
       return .anyone
     }
+  }
+
+  /// The party that sent a request, with its present rights.
+  private func admitAgain(
+    _ facts: RequestFacts, on channel: any Channel
+  ) async throws(HTTPProblem) -> RequestParty {
+    var facts = facts
+    let party = await admit(&facts, on: channel)
+    _ = try facts.target.get()
+    return party
   }
 
   /// Answers a request whose client was admitted. `body`: the complete body, or nothing if the
@@ -77,7 +87,15 @@ final class HTTPResponder: Sendable {
           target, from: party, body: body, content: content, key: facts.idempotencyKey)
       }
     case .success(let target):
-      answer = await node.answer(target, from: party, headers: facts.headers)
+      answer = await node.answer(target, from: party, headers: facts.headers) {
+        () async throws(HTTPProblem) in try await self.admitAgain(facts, on: channel)
+      }
+    }
+    // This node may not have applied the client's newest rules yet.
+    if answer.status == 403, party.principal != nil, (try? await node.confirmAccess()) != nil,
+      let renewed = try? await admitAgain(facts, on: channel), renewed != party
+    {
+      return await self.answer(facts, from: renewed, body: body, on: channel)
     }
     if let refusal = facts.refusedAdministration(answer.status) {
       node.administration.noteRefused(
@@ -86,21 +104,13 @@ final class HTTPResponder: Sendable {
     return answer
   }
 
-  /// The next piece of a stream, and whether it is the last. A reader of events is admitted anew
-  /// for each, because its key may have been revoked.
-  func piece(
-    of stream: AnswerStream, _ facts: RequestFacts, on channel: any Channel
-  ) async -> (bytes: [UInt8], isLast: Bool) {
+  /// The next piece of a stream, and whether it is the last.
+  func piece(of stream: AnswerStream) async -> (bytes: [UInt8], isLast: Bool) {
     await withTaskExecutorPreference(globalConcurrentExecutor) {
       switch stream {
       case .list(let list): return (await list.next(), list.isOver)
       case .events(let events):
-        var facts = facts
-        let party = await admit(&facts, on: channel)
-        do throws(HTTPProblem) {
-          _ = try facts.target.get()
-          return (try await events.next(for: party), false)
-        } catch {
+        do throws(HTTPProblem) { return (try await events.next(), false) } catch {
           return (EventStream.end(error), true)
         }
       }

@@ -403,12 +403,12 @@ extension RequestHandler {
       context.write(wrapOutboundOut(.body(.byteBuffer(piece))), promise: nil)
     }
     unwritten = []
-    if let stream, let facts = exchange?.facts {
+    if let stream {
       context.flush()
       isWaitingForRoom = !context.channel.isWritable
       guard !isWaitingForRoom else { return }
-      return work { [responder, channel = context.channel] in
-        let piece = await responder.piece(of: stream, facts, on: channel)
+      return work { [responder] in
+        let piece = await responder.piece(of: stream)
         return .piece(piece.bytes, isLast: piece.isLast)
       }
     }

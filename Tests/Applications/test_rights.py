@@ -1,0 +1,189 @@
+"""A client learns nothing of other clients' money, and has exactly its present rights."""
+
+import base64
+import hashlib
+import re
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import quote
+
+import pytest
+from conftest import BIN, eventually, group, operate, payment, run
+
+
+class Guarded:
+    """A cluster that demands keys."""
+
+    def __init__(self, cluster, socket):
+        self.cluster, self.socket, self.keys = cluster, socket, {}
+
+    def admin(self, *words):
+        return run(f"{BIN}/syncpay", *words, "--node", f"unix:{self.socket}")
+
+    def client(self, name, *rules):
+        self.admin("access", "set", name, *rules)
+        self.keys[name] = self.admin("keys", "create", name).split()[0]
+        return self.cluster.http(key=self.keys[name])
+
+
+@pytest.fixture
+def guarded(start):
+    # The path of a socket has at most 107 bytes.
+    with tempfile.TemporaryDirectory() as home:
+
+        def guarded(count=1):
+            cluster = start(count, "http.authentication=required", f"admin.socket={home}/{{n}}")
+            return Guarded(cluster, f"{home}/0")
+
+        yield guarded
+
+
+def plant(http):
+    """Operations of every type on marked accounts, alone and in groups with a member of shop/."""
+    note = {"marked-key": "marked-value"}
+    texts = {"reference": "marked-reference", "metadata": note}
+    own, ids = payment("shop/till", "bank"), []
+    for way in "alone", "grouped", "rejected":
+        a, b = f"marked/{way}", "marked/other"
+        hold = payment(a, b, "8642.07", type="hold", **texts)
+        setup = [payment("bank", a, "86420.01"), hold, hold, hold]
+        operate(
+            http, [{**one, "transaction_id": f"marked-{way}{n}"} for n, one in enumerate(setup)]
+        )
+        for operation in [
+            {"type": "open_account", "account": a + "2", "floor": "-8642", "metadata": note},
+            {"type": "change_account", "account": a, "ceiling": "864200"},
+            payment(a, b, "8642.03", **texts),
+            hold,
+            {"type": "capture", "hold": f"marked-{way}1", "amount": "8642.05"},
+            {"type": "capture", "hold": f"marked-{way}2"},
+            {"type": "void", "hold": f"marked-{way}3"},
+            {"type": "refund", "payment": f"marked-{way}0", "amount": "8642.09"},
+            payment(a, b, "all", balancing="sender"),
+        ]:  # fmt: skip
+            failing = [{"type": "void", "hold": "marked-absent"}] * (way == "rejected")
+            sent = operation if way == "alone" else group(own, operation, *failing)
+            [answer] = operate(http, [{**sent, "transaction_id": f"id{len(ids)}"}])
+            assert (answer["code"] == "applied") == (way != "rejected"), answer
+            ids.append(answer["transaction_id"])
+    whole = {"type": "refund", "payment": "id11"}
+    later = [
+        {**whole, "transaction_id": "back"},
+        group(own, own | {"type": "hold"}, transaction_id="own"),
+    ]
+    later += [group({"type": "refund", "payment": "id13"}, transaction_id="back-in-group")]
+    assert {one["code"] for one in operate(http, later)} == {"applied"}
+    return [*ids, "back", "own", "back-in-group"]
+
+
+def marks(answer):
+    """The marked texts and amounts in an answer, also in what it has in Base64."""
+    found = re.findall(rb'marked[^"]*|(?<![0-9a-zA-Z.])8642[0-9]*\.[0-9]+', answer.content)
+    for text in re.findall(rb"[A-Za-z0-9+/]{24,}", answer.content):
+        found += re.findall(rb"marked", base64.b64decode(text[: len(text) // 4 * 4]))
+    return found
+
+
+def test_no_byte_of_any_answer_shows_another_prefix(guarded):
+    node = guarded()
+    bank = node.client("bank", "pay", "accounts", "read:events", "read:balance")
+    roles = "pay", "capture", "accounts", "read:events", "read:balance"
+    shop = node.client("shop", *(f"{role}=shop/" for role in roles))
+    ids = plant(bank)
+    eventually(lambda: bank.get(f"/v1/receipts/{ids[-1]}").is_success)
+    names = {"account": ["shop/till", "bank"], "id": ids, "hold": ids}
+    queries = [
+        "", "?account=shop/till", "?prefix=shop/", "?entries=false", "?type=group,refund",
+        "?member=0", "?member=1", "?at=2200-01-01T00:00:00Z",
+        *(f"?from=2000-01-01T00:00:00Z&to=2200-01-01T00:00:00Z&format={form}"
+          for form in ("json", "csv", "camt053")),
+    ]  # fmt: skip
+    shown, answered = set(), set()
+    for path, methods in bank.get("/openapi.json").json()["paths"].items():
+        name = "".join(re.findall("{(\\w+)}", path))
+        known = {one["name"] for one in methods.get("get", {}).get("parameters", [])}
+        fitting = [query for query in queries if set(re.findall("(\\w+)=", query)) <= known]
+        for value in names.get(name, ["app.js"]) if "get" in methods else []:
+            for target in (path.format(**{name: quote(value, "")}) + query for query in fitting):
+                if "docs" in path or "console" in path:
+                    continue
+                answer = shop.get(target)
+                assert not marks(answer), target
+                answered |= {path} if answer.is_success else set()
+                shown |= {path} if marks(bank.get(target)) else set()
+    with shop.stream("GET", "/v1/events", headers={"Accept": "text/event-stream"}) as stream:
+        for line in stream.iter_lines():
+            assert "marked" not in line and "8642." not in line
+            if "back-in-group" in line:
+                break
+    # The search finds the marks where they may be, and the shop is not simply refused.
+    assert shown & answered >= {"/v1/events", "/v1/operations/{id}", "/v1/receipts/{id}"}
+    members = shop.get("/v1/operations/id11").json()["operations"]
+    assert (members[0]["sender"], members[1]) == ("shop/till", {"hidden": True})
+    assert shop.get("/v1/receipts/id11").json()["code"] == "members_hidden"
+
+
+def test_a_dry_run_checks_no_limit_of_a_foreign_account(guarded):
+    node = guarded()
+    bank, shop = node.client("bank", "pay", "accounts"), node.client("shop", "pay=shop/")
+    limits = [("ann", {"ceiling": "5"}), ("shop/till", {"floor": "-50"})]
+    operate(bank, [{"type": "open_account", "account": name, **limit} for name, limit in limits])
+
+    def dry(http, amount, **more):
+        return operate(http, [payment("shop/till", "ann", amount, **more)], "?dry_run=true")[0]
+
+    assert dry(bank, "6")["code"] != "applied"
+    for more in {}, {"type": "hold"}:
+        answer = dry(shop, "6", **more)
+        assert (answer["code"], answer["unchecked"]) == ("applied", ["ann"])
+    assert dry(shop, "51")["code"] == "insufficient_funds"
+
+
+def test_a_repetition_gets_the_first_answer_only_with_the_same_rights(guarded):
+    node = guarded()
+    first, second = (node.client(name, "pay=shop/") for name in ("first", "second"))
+    operate(first, [payment("shop/a", "hotel", "5", type="hold", transaction_id="h")])
+    capture = {"type": "capture", "hold": "h", "amount": "6"}
+    sent = [
+        capture | {"transaction_id": "c"},
+        group(payment("shop/a", "b"), capture, transaction_id="g"),
+    ]
+
+    def outcomes(http, count=2):
+        return [(one["code"], one.get("member")) for one in operate(http, sent[:count])]
+
+    assert outcomes(first) == outcomes(second) == [("above_hold", None), ("above_hold", 1)]
+    assert outcomes(node.client("stranger", "pay=other/"), 1) == [("hold_unknown", None)]
+
+
+@pytest.mark.parametrize("accept", ["application/json", "text/event-stream"])
+@pytest.mark.parametrize("loss", ["key", "rule"])
+def test_a_waiting_reader_gets_no_event_after_it_has_lost_its_right(accept, loss, guarded):
+    node = guarded()
+    bank, reader = node.client("bank", "pay"), node.client("reader", "read:events")
+    target = "/v1/events?type=payment" + "&wait=20" * (accept == "application/json")
+    with ThreadPoolExecutor() as threads:
+        waiting = threads.submit(reader.get, target, headers={"Accept": accept})
+        eventually(lambda: re.search(r"\n\w+feed_readers\S* 1\n", bank.get("/metrics").text))
+        revoke = "keys", "revoke", node.keys["reader"]
+        node.admin(*revoke if loss == "key" else ("access", "set", "reader", "pay"))
+        operate(bank, [payment("bank", "late")])
+        text = waiting.result().text
+    assert '"late"' not in text and ("api_key_invalid" if loss == "key" else "role_missing") in text
+
+
+def test_a_new_key_and_a_new_rule_work_at_once_at_every_node(guarded):
+    nodes = guarded(3)
+    admin = nodes.client("admin", "access")
+    clients = [nodes.cluster.http(n) for n in range(3)]
+    for n in range(30):
+        key = f"syncpay_{n:016x}_{'5' * 64}"
+        digest = hashlib.sha256(key.encode()).hexdigest()
+        rules = {"action": "set", "rules": [f"pay={n}/"]}
+        addition = {"action": "add_key", "id": f"{n:016x}", "secret_sha256": digest}
+        for body in [addition, rules] if n % 2 else [rules, addition]:
+            assert admin.post("/v1/access", json={"principal": "app", **body}).is_success
+        answer = clients[n % 3].post(
+            "/v1/payments", json=payment(f"{n}/a", "b"), headers={"Authorization": f"Bearer {key}"}
+        )
+        assert answer.status_code == 200, answer.text
