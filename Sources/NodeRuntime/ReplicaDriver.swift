@@ -328,7 +328,7 @@ extension ReplicaDriver {
           driftPartsPerBillion: snapshot.driftPartsPerBillion ?? 0,
           sources: snapshot.sources.compactMap(ClockSourceReport.init)))
     }
-    let appliedCount = replica.state.counts.applied
+    let appliedCount = replica.state.movementCount
     if reports.isBeaconDue(appliedCount: appliedCount, tick: tickCount) { step(.beacon) }
   }
 }

@@ -31,6 +31,8 @@ package struct RuntimeStatus: Sendable {
   package var ledgerDigest: Digest256
   /// The ledger's counts at the last applied entry.
   package var counts: LedgerCounts
+  /// Number of steps that moved money, up to the last applied entry.
+  package var movementCount: UInt64
   /// Number of payments that wait for their answer.
   package var pendingCount: Int
   /// Whether the node is about to stop.
@@ -88,6 +90,7 @@ extension ReplicaDriver {
       leader: replica.raft.leader, commit: replica.raft.commit, durable: replica.raft.durable,
       last: replica.raft.last, applied: replica.state.last, appliedHash: replica.state.lastHash,
       ledgerDigest: replica.state.ledgerDigest, counts: replica.state.counts,
+      movementCount: replica.state.movementCount,
       pendingCount: replica.pendingCount, isDraining: replica.isDraining,
       membership: replica.raft.membership,
       membershipIndex: replica.raft.memberships.current.index, members: replica.members,
@@ -121,6 +124,7 @@ extension ReplicaDriver {
     snapshot.appliedHash = replica.state.lastHash
     snapshot.ledgerDigest = replica.state.ledgerDigest
     snapshot.counts = replica.state.counts
+    snapshot.movementCount = replica.state.movementCount
     snapshot.access = replica.state.cluster.access
     snapshot.pendingCount = replica.pendingCount
     snapshot.isDraining = replica.isDraining

@@ -5,7 +5,7 @@ import random
 import socket
 
 import pytest
-from conftest import every_type, operate, payment
+from conftest import BIN, every_type, operate, payment, run
 
 
 def exchange(cluster, request):
@@ -61,7 +61,7 @@ def test_a_field_that_would_change_what_moves_is_refused(path, start):
         ("metadata", {}),
     ]:
         assert send(**{name: value})["ignored_fields"] == [name]
-    assert send(reference=None, currency=None, transaction_id=None)["status"] == "success"
+    assert send(reference=None, transaction_id=None)["status"] == "success"
     assert send(transaction_id=None, transactionId="given")["transaction_id"] == "given"
 
 
@@ -90,3 +90,30 @@ def test_a_stream_has_chunks_only_where_they_are_allowed_and_one_line_for_each_f
     assert json.loads(second.removeprefix("data: "))["metadata"] == {"note": note}
     assert b"Transfer-Encoding: chunked" in exchange(cluster, b"GET" + rest % 1)[0]
     assert exchange(cluster, b"HEAD" + rest % 1)[1] == b""
+
+
+def test_counts_leave_no_type_of_operation_out(start):
+    cluster = start(1)
+    http = cluster.http()
+    answers = [operate(http, [one])[0] for one in every_type()]
+    rejected = [one["transaction_id"] for one in answers if one["code"] != "applied"]
+    status = http.get("/status").json()
+    assert (status["transaction_count"], status["movement_count"], len(rejected)) == (2, 10, 3)
+    head, row = run(f"{BIN}/syncpay", "status", "--node", cluster.urls[0]).splitlines()[:2]
+    assert row[: head.index("movements") + len("movements")].endswith(" 10")
+    metrics = http.get("/metrics").text
+    assert "ledger_movements_total 10\n" in metrics
+    assert f'ack_duration_seconds_count{{role="leader"}} {len(answers)}\n' in metrics
+    cluster.processes[0].terminate()
+    cluster.processes[0].wait()
+
+    def audit(command):
+        return run(f"{BIN}/syncpay-audit", command, f"{cluster.directory}/node0", "--format=json")
+
+    replay = json.loads(audit("replay"))
+    figures = "applied", "operations_applied", "operations_rejected", "movements"
+    assert [replay[name] for name in figures] == [2, 11, 3, 10]
+    rows = [json.loads(line) for line in audit("timeline").splitlines() if line.startswith("{")]
+    assert [
+        row["transaction_id"] for row in rows if row["outcome"] == "insufficient_funds"
+    ] == rejected

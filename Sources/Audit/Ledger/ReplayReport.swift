@@ -18,8 +18,12 @@ package struct ReplaySummary: Hashable, Sendable {
   package var ledgerDigest = Digest256.zero
   /// Number of accounts.
   package var accountCount = 0
-  /// Number of events for each outcome.
+  /// Number of events, and of payments for each outcome.
   package var counts = LedgerCounts()
+  /// Number of operations of all types, by outcome.
+  package var operationCounts: [OutcomeCode: UInt64] = [:]
+  /// Number of steps that moved money.
+  package var movementCount: UInt64 = 0
   /// Uncompressed length of all records, in bytes.
   package var recordsByteCount: UInt64 = 0
 
@@ -45,6 +49,10 @@ extension AgreedLog {
     summary.ledgerDigest = ledger.state.digest
     summary.accountCount = ledger.state.accountCount
     summary.counts = ledger.state.counts
+    for (_, code, count) in ledger.state.operationsByOutcome {
+      summary.operationCounts[code, default: 0] += count
+    }
+    summary.movementCount = ledger.state.movementCount
     summary.recordsByteCount = ledger.recordsByteCount
     return summary
   }
@@ -70,21 +78,42 @@ package struct ReplayReport: Sendable {
 extension ReplayReport: Report {
   package var title: (heading: String, kind: String) { ("Replay", "replay report") }
 
+  /// The figures that count operations of all types: for programs, for people, and the number.
+  private var operationFigures: [(name: String, title: String, count: UInt64)] {
+    let counts = summary.operationCounts
+    let rejected = counts.filter(\.key.isRejection).values.reduce(0, +)
+    return [
+      ("operations_applied", "operations applied", counts[.applied] ?? 0),
+      ("operations_repeated", "operations repeated", counts[.duplicate] ?? 0),
+      ("operations_rejected", "operations rejected", rejected),
+      ("movements", "movements of money", summary.movementCount),
+    ]
+  }
+
   package var sections: [ReportSection] {
     let counts = summary.counts
-    let table = ReportTable(
-      [("replayed", .left), ("", .left)], names: ["name", "value"],
-      [
-        ["index", .number(summary.index.rawValue)], ["term", .number(summary.term.rawValue)],
-        ["events", .count(counts.events)], ["applied", .count(counts.applied)],
-        ["duplicates", .count(counts.duplicates)], ["rejected", .count(counts.rejected)],
-        ["noted", .count(counts.noted)], ["accounts", .count(summary.accountCount)],
-        ["chain hash", .text(summary.chainHash.hexadecimal)],
-        ["ledger digest", .text(summary.ledgerDigest.hexadecimal)],
-      ])
+    let first: [[ReportCell]] = [
+      ["index", .number(summary.index.rawValue)], ["term", .number(summary.term.rawValue)],
+      ["events", .count(counts.events)],
+    ]
+    let payments: [[ReportCell]] = [
+      ["applied", .count(counts.applied)], ["duplicates", .count(counts.duplicates)],
+      ["rejected", .count(counts.rejected)], ["noted", .count(counts.noted)],
+    ]
+    let last: [[ReportCell]] = [
+      ["accounts", .count(summary.accountCount)],
+      ["chain hash", .text(summary.chainHash.hexadecimal)],
+      ["ledger digest", .text(summary.ledgerDigest.hexadecimal)],
+    ]
+    func table(_ rows: [[ReportCell]]) -> ReportTable {
+      ReportTable([("replayed", .left), ("", .left)], names: ["name", "value"], rows)
+    }
+    let named: [[ReportCell]] = operationFigures.map { [.text($0.name), .count($0.count)] }
+    let titled: [[ReportCell]] = operationFigures.map { [.text($0.title), .count($0.count)] }
     return [
-      ReportSection(table: table), ReportSection(role: .summary, sentences: statement.lines),
-      provenance.section,
+      ReportSection(role: .facts, table: table(first + payments + last + named)),
+      ReportSection(table: table(first + titled + last)),
+      ReportSection(role: .summary, sentences: statement.lines), provenance.section,
     ]
   }
 
@@ -97,7 +126,7 @@ extension ReplayReport: Report {
       "committed_index": committed, "last_index": last,
       "records_bytes": summary.recordsByteCount,
     ]
-    return ends + statement.json
+    return ends + JSONMembers(operationFigures.map { ($0.name, $0.count) }) + statement.json
       + [
         "chain_hash": summary.chainHash, "ledger_digest": summary.ledgerDigest,
         "provenance": provenance,

@@ -172,7 +172,8 @@ struct TimelinePass<Files: LogFileSystem> {
     _ outcome: Outcome, _ index: LogIndex, _ movements: ArraySlice<NamedEntry>
   ) throws(AuditError) {
     if record.kind == .beacon { try heed(record, records, index) }
-    guard record.isPayment || !movements.isEmpty || options.showsAll else { return }
+    guard record.isPayment || !movements.isEmpty || outcome.code.isRejection || options.showsAll
+    else { return }
     guard record.isFromClient || options.account == nil else { return }
     let stamp = try decoding(index) { () throws(DecodeError) in try record.stamp(in: records) }
     let time = stamp.time(options.order)

@@ -271,6 +271,7 @@ extension NodeGateway: StatusResource {
     status.appliedIndex = snapshot.applied.index
     status.lastSequence = EventSequence(snapshot.counts.events)
     status.transactionCount = snapshot.counts.applied
+    status.movementCount = snapshot.movementCount
     status.ledgerDigest = snapshot.ledgerDigest.hexadecimal
     status.pendingPayments = snapshot.pendingCount
     status.clockSnapshot = snapshot.clock

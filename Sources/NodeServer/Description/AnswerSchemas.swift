@@ -217,10 +217,13 @@ extension APISchema {
     let alive = object(
       "", ["node_id": nodeName, "status": word("", ["ok", "healthy", "degraded"])])
     let refusal = object("Why payments are refused", ["code": string(), "reason": string()]).orNull
+    let paymentCount = integer("Applied payments outside groups")
+    let movementCount = integer("Applied payments, captures and refunds, also in groups")
     let health = alive.adding(
       "The node in short",
       [
-        "is_leader": boolean(), "timestamp": number(), "transaction_count": integer(),
+        "is_leader": boolean(), "timestamp": number(), "transaction_count": paymentCount,
+        "movement_count": movementCount,
         "payments_refused": refusal, "reasons?": array(string()), "consistency": consistency,
       ])
     let status = alive.adding(
@@ -229,7 +232,8 @@ extension APISchema {
         "cluster": string(), "payments_refused": refusal, "reasons": array(string()),
         "is_leader": boolean(), "role": word("", ["leader", "follower", "candidate"]),
         "leader": string().orNull, "term": integer(), "commit_index": integer(),
-        "applied_index": integer(), "last_sequence": integer(), "transaction_count": integer(),
+        "applied_index": integer(), "last_sequence": integer(), "transaction_count": paymentCount,
+        "movement_count": movementCount,
         "ledger_digest": string(), "ledger_time": object("era and wall"),
         "uptime": number("Seconds"),
         "time_offset": number("Seconds"), "clock": object("The clock and its sources"),

@@ -59,6 +59,8 @@ package struct NodeStatus: Sendable {
   package var lastSequence: EventSequence = .zero
   /// Number of applied payments.
   package var transactionCount: UInt64 = 0
+  /// Number of payments, captures, refunds and such members of groups that were applied.
+  package var movementCount: UInt64 = 0
   /// Running digest of the ledger at `appliedIndex`. It is the same on all nodes at the same index.
   package var ledgerDigest = ""
   /// Payments that this node received and has not answered yet.

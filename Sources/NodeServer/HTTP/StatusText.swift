@@ -15,7 +15,8 @@ extension AnswerText {
     [
       "node_id": identity.name, "status": status.health.rawValue, "is_leader": status.isLeader,
       "timestamp": ExactNumber(secondsOf: status.clock.correctedNanoseconds, decimals: 6),
-      "transaction_count": status.transactionCount, "payments_refused": status.unavailability,
+      "transaction_count": status.transactionCount, "movement_count": status.movementCount,
+      "payments_refused": status.unavailability,
     ] + (status.reasons.isEmpty ? [:] : ["reasons": status.reasons]) + members(consistency)
   }
 
@@ -31,6 +32,7 @@ extension AnswerText {
       "leader": status.leader.map(identity.name(of:)), "term": status.term,
       "commit_index": status.commitIndex, "applied_index": status.appliedIndex,
       "last_sequence": status.lastSequence, "transaction_count": status.transactionCount,
+      "movement_count": status.movementCount,
       "ledger_digest": status.ledgerDigest,
       "ledger_time": [
         "era": status.ledgerTime.era, "wall": String(status.ledgerTime.wallNanoseconds),

@@ -145,30 +145,30 @@ package enum NodeMetrics {
 
   private static let payments = [
     NodeMetric(
-      .counter, "transfers_total", "Payments of this node's clients, by outcome",
+      .counter, "transfers_total", "Operations of all types of this node's clients, by outcome",
       by: [
-        Metric.Label("kind", "payment", atMost: 1),
+        Metric.Label("kind", "always payment", atMost: 1),
         Metric.Label("outcome", "applied, duplicate, rejected, refused", atMost: 4),
       ]
     ) { counted($0.counters.outcomes.all, before: ["payment"]) },
     NodeMetric(
-      .counter, "rejections_total", "Payments that the ledger rejected",
+      .counter, "rejections_total", "Operations that the ledger rejected",
       by: [
         Metric.Label(
           "code", "the ledger's codes", atMost: OutcomeCode.allCases.count(where: \.isRejection))
       ]
     ) { counted($0.counters.rejections.all) },
     NodeMetric(
-      .counter, "refused_total", "Payments that were refused, or have no known outcome in time",
+      .counter, "refused_total", "Operations that were refused, or have no known outcome in time",
       by: [Metric.Label("reason", "why payments were refused, or in_doubt", atMost: 20)]
     ) { counted($0.counters.refusals.all) },
     NodeMetric(
       .counter, "idempotent_replays_total",
-      "Payments that were answered with the answer to an earlier one"
+      "Operations that were answered with the answer to an earlier one"
     ) { [Sample($0.counters.outcomes.all["duplicate"] ?? 0)] },
     NodeMetric(
       .histogram, "ack_duration_seconds", unit: "seconds",
-      "From a payment's arrival to its outcome",
+      "From the arrival of an operation of any type, or of a part of a list, to its outcome",
       by: [Metric.Label("role", "role of the node: leader, follower", atMost: 2)]
     ) { scrape in
       [("leader", scrape.counters.leaderSeconds), ("follower", scrape.counters.followerSeconds)]
@@ -183,6 +183,9 @@ package enum NodeMetrics {
     NodeMetric(.counter, "ledger_events_total", "Events that the ledger has applied") {
       [Sample($0.node.counts.events)]
     },
+    NodeMetric(
+      .counter, "ledger_movements_total", "Applied payments, captures and refunds, also in groups"
+    ) { [Sample($0.node.movementCount)] },
     NodeMetric(.gauge, "ledger_accounts", "Accounts; a name in two currencies counts twice") {
       $0.ledger.map { [Sample($0.totals.reduce(0) { $0 + $1.accountCount })] } ?? []
     },

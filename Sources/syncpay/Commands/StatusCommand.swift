@@ -134,7 +134,7 @@ extension NodeReport {
     var table = TextTable(
       [
         .init("node"), .init("role"), .init("term", .right), .init("leader"),
-        .init("commit", .right), .init("applied", .right), .init("transactions", .right),
+        .init("commit", .right), .init("applied", .right), .init("movements", .right),
         .init("clock"), .init("correction", .right), .init("bound", .right), .init("payments"),
         .init("peers"),
       ])
@@ -147,7 +147,9 @@ extension NodeReport {
       return [address.name, "unreachable"] + Array(repeating: "-", count: 9) + [reason]
     }
     let clock = status["clock"]
-    let count = status["transaction_count"] ?? health?["transaction_count"]
+    // Versions before 1.3.0 count only payments.
+    let count = ["movement_count", "transaction_count"].compactMap { status[$0] ?? health?[$0] }
+      .first
     let correction = clock?["correction"]?.nanoseconds ?? status["time_offset"]?.nanoseconds
     return [
       name, role, status["term"]?.text ?? "-", leader ?? "none",
