@@ -156,7 +156,7 @@ let package = Package(
         "CHost", "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger",
         "SegmentLog", "Trust", "Telemetry", "Certificates", "PlainText", "Console", "Diagnosis",
         "Books",
-        "HostFiles", "Replica", "NodeRuntime", nioCore, nioPosix, nioHTTP1, nioSSL,
+        "HostFiles", "OldPayments", "Replica", "NodeRuntime", nioCore, nioPosix, nioHTTP1, nioSSL,
         x509, jwt, hummingbird, httpClient, lifecycle,
         logging, configuration,
       ]),

@@ -86,6 +86,8 @@ enum PeerFrameSeeds {
       .refused(.otherDirectory),
       .checkpoint(
         SignedCheckpoint(note: "log\n1\nroot\n\n— a AAAAAAE=\n")),
+      .resultsRequest(ResultsPart(of: EventSequence(3)...EventSequence(9), number: 1)),
+      .results(ResultsPart(of: EventSequence(3)...EventSequence(9), number: 1), [1, 2]),
       .signedByRecipient(SignedCheckpoint(note: "log\n")), .succession(Array("steps\n".utf8)),
     ]
   }

@@ -87,6 +87,10 @@ package protocol HostEnvironment {
   func readAndSend(_ request: BatchesRequest, ends: LogEnds, to peer: NodeID)
   /// Receives a node's answer to a request for batches from this node's scrub.
   func receive(_ answer: BatchesAnswer, from peer: NodeID)
+  /// Sends a part of a file of results, without blocking.
+  func readAndSend(_ part: ResultsPart, to peer: NodeID)
+  /// Takes a part of a file of results that this node has asked for.
+  func receive(_ part: ResultsPart, _ bytes: [UInt8], from peer: NodeID)
   /// Sends submission answers to clients.
   func settle(_ settlements: [SubmissionAnswer])
   /// Informs clients whether their reads may proceed.

@@ -134,6 +134,8 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
     case .clockResponse(let answer): clock.take(answer, from: peer, at: time, &replica)
     case .batchesRequest(let request): help(request, from: peer)
     case .batches(let answer): environment.receive(answer, from: peer)
+    case .resultsRequest(let part): environment.readAndSend(part, to: peer)
+    case .results(let part, let bytes): environment.receive(part, bytes, from: peer)
     case .checkpoint(let message): checkpoints.take(message, from: peer, &replica)
     case .signedByRecipient(let message):
       if checkpoints.isBeyondLog(message, replica) { isOldCopy(newerStart: 0) }

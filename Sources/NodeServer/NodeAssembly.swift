@@ -100,6 +100,10 @@ struct NodeAssembly: Sendable {
     let catchUp = CatchUpReader(
       loop: loop, pool: pools.catchUp, reader: reader, transport: transport, logger: logger,
       met: { scrub.met($0) })
+    let results = ResultsRepair(
+      recovered.results, reader: reader, heldCount: settings.replica.heldTransactionsMax,
+      transport: transport, pools: (pools.results, pools.catchUp), logger: logger,
+      met: { scrub.met($0) })
     let disk = DiskWatch(settings, loop: loop, pool: pools.readers, logger: logger)
     let evidence = ReceiptService(
       startupEvidence, witnesses: settings.witnesses, reader: reader, pool: pools.evidence,
@@ -110,7 +114,7 @@ struct NodeAssembly: Sendable {
     return ServerEnvironment(
       corrected: corrected, transport: transport, storage: storage,
       stages: pools.stages(loop), reader: reader, readers: pools.readers, scans: pools.scans,
-      catchUp: catchUp, scrub: scrub, disk: disk, evidence: evidence,
+      catchUp: catchUp, scrub: scrub, results: results, disk: disk, evidence: evidence,
       timeServers: timeServers, journal: journal, logger: logger, names: names, counters: counters,
       haltProcess: { Halt.now($0, logger: logger) })
   }
@@ -405,6 +409,7 @@ extension NodeAssembly {
       try? await loop.scheduleTask(in: .milliseconds(Self.drainStepMilliseconds)) {}.futureResult
         .get()
     }
+    await environment.results.stop()
     try? await loop.flatSubmit { environment.storage.drained() }.get()
     try? await loop.flatSubmit {
       core.stop()
@@ -429,56 +434,4 @@ extension NodeAssembly {
 
   private static let drainSteps = 150
   private static let drainStepMilliseconds: Int64 = 20
-}
-
-/// Thread pools for work that may wait for the disk, so that the event loop never waits.
-private struct NodePools: Sendable {
-  /// Writes the log.
-  let storage = started(1)
-  /// Builds the indexes of segments that end.
-  let indexer = started(1)
-  /// Compresses, opens and hashes large batches.
-  let batches = started(1)
-  /// Applies large batches to the ledger, and answers long reads of it.
-  let ledger = started(1)
-  /// Searches for single payments that may be old.
-  let searches = started(1)
-  /// Searches for the payments of lists that may be old.
-  let lists = started(1)
-  /// Looks up ids for readers.
-  let lookups = started(1)
-  /// Reads single payments for clients. Also checks free disk space.
-  let readers = started(2)
-  /// Reads the log for lists of payments and for backups, and writes the text of pages.
-  let scans = started(2)
-  /// Reads the log for followers that are behind.
-  let catchUp = started(1)
-  /// Scrubs and archives segments, and writes snapshots.
-  let background = started(1)
-  /// Makes proofs for clients.
-  let proofs = started(1)
-  /// Writes evidence and the journal.
-  let evidence = started(1)
-
-  private static func started(_ threadCount: Int) -> NIOThreadPool {
-    let pool = NIOThreadPool(numberOfThreads: threadCount)
-    pool.start()
-    return pool
-  }
-
-  func stages(_ loop: any EventLoop) -> NodeStages {
-    NodeStages(
-      loop: loop, batches: batches, ledger: ledger, searches: searches, lists: lists,
-      lookups: lookups)
-  }
-
-  /// Shuts all pools down after their submitted work.
-  func stop() async {
-    for pool in [
-      evidence, background, batches, ledger, searches, lists, lookups, indexer, storage, readers,
-      scans, catchUp, proofs,
-    ] {
-      try? await pool.shutdownGracefully()
-    }
-  }
 }

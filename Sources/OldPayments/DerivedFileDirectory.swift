@@ -21,6 +21,7 @@ package final class DerivedFileDirectory<FileSystem: LogFileSystem>: DerivedFile
   private let report: @Sendable (DerivedFileProblem) -> Void
   private let saved = Mutex(EventSequence.zero)
   private let tasks = BackgroundTasks()
+  private let presentRestorer = Mutex<(any ResultsRestorer)?>(nil)
 
   private static var partialSuffix: String { ".partial" }
 
@@ -121,6 +122,12 @@ package final class DerivedFileDirectory<FileSystem: LogFileSystem>: DerivedFile
 
   /// Reports that a file could not be written.
   package func failed(_ problem: DerivedFileProblem) { report(problem) }
+
+  /// Who gets a file of results again that cannot be read.
+  package var restorer: (any ResultsRestorer)? {
+    get { presentRestorer.withLock { $0 } }
+    set { presentRestorer.withLock { $0 = newValue } }
+  }
 
   /// The last event in the newest snapshot.
   package var savedThrough: EventSequence { saved.withLock { $0 } }

@@ -368,7 +368,7 @@ package struct Replica {
       compareDigests(into: &effects)
     case .refused(let refusal): effects.append(.note(.refused(refusal, by: peer)))
     case .clockRequest, .clockResponse, .batchesRequest, .batches, .checkpoint,
-      .signedByRecipient, .succession:
+      .signedByRecipient, .succession, .resultsRequest, .results:
       preconditionFailure("the runtime answers these messages")
     }
   }

@@ -36,6 +36,8 @@ import Trust
     func readAndSend(_ request: AppendRequest, to peer: NodeID) {}
     func readAndSend(_ request: BatchesRequest, ends: LogEnds, to peer: NodeID) {}
     func receive(_ answer: BatchesAnswer, from peer: NodeID) {}
+    func readAndSend(_ part: ResultsPart, to peer: NodeID) {}
+    func receive(_ part: ResultsPart, _ bytes: [UInt8], from peer: NodeID) {}
     func settle(_ settlements: [SubmissionAnswer]) {}
     func answerReads(_ answers: [ReadAnswer]) {}
     func answerOperators(_ answers: [OperatorAnswer]) {}

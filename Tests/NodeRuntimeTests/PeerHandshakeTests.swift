@@ -87,7 +87,9 @@ private struct Pair {
     }
   }
 
-  @Test(arguments: [(11...11, 11), (5...12, 12), (12...40, 13)] as [(ClosedRange<UInt16>, UInt16)])
+  @Test(
+    arguments: [(11...11, 11), (5...12, 12), (11...13, 13), (12...40, 14)]
+      as [(ClosedRange<UInt16>, UInt16)])
   func `a connection has the highest version of both sides`(
     theirs: ClosedRange<UInt16>, agreed: UInt16
   ) throws {

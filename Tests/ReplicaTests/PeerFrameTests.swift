@@ -62,6 +62,8 @@ import Testing
         SignedCheckpoint(
           note: "syncpay/log\n7\nAAAA\n\n\u{2014} syncpay/log AAAA\n")),
       .refused(.notAMember),
+      .resultsRequest(ResultsPart(of: EventSequence(3)...EventSequence(9), number: 1)),
+      .results(ResultsPart(of: EventSequence(3)...EventSequence(9), number: 1), [1, 2]),
       .signedByRecipient(SignedCheckpoint(note: "a\n")), .succession(Array("steps\n".utf8)),
       .append(
         append,
@@ -217,6 +219,7 @@ import Testing
         let cut = Array(frame[..<end])
         if case .forward = message, end > 6 { continue }  // Records are checked by the leader.
         if case .succession = message, end > 0 { continue }  // The recipient checks steps.
+        if case .results = message, end > 20 { continue }  // And the whole file.
         #expect(throws: PeerFrameError.self, "seed \(seed)") {
           try PeerFrame.decode(cut.span.bytes, opener: &opener)
         }

@@ -34,6 +34,14 @@ package protocol DerivedFileStorage: AnyObject, Sendable {
   var savedThrough: EventSequence { get }
   /// Reports that a snapshot up to this event is durable.
   func saved(through sequence: EventSequence)
+
+  /// Who gets a file of results again that cannot be read; nil if only the next start does.
+  var restorer: (any ResultsRestorer)? { get }
+}
+
+extension DerivedFileStorage {
+  /// Nobody.
+  package var restorer: (any ResultsRestorer)? { nil }
 }
 
 /// An open file.

@@ -177,6 +177,7 @@ final class SealedResults: Sendable {
       failureCount.add(1, ordering: .relaxed)
       // Without the file, the next start replays the segment and writes it again.
       if error == .damaged { storage.remove(events) }
+      storage.restorer?.restore(LostResults(facts: facts))
       throw error
     }
   }

@@ -64,8 +64,9 @@ package struct StepArchive: Sendable {
     do throws(DerivedFileProblem) {
       return try segment.steps(of: sequence, accountCount: accountCount, in: storage)
     } catch {
-      // Another failure may pass.
-      throw error == .damaged || segment.isLost ? .idFile(error) : .segment(.zero)
+      // Another failure may pass, and so does any while the file is restored.
+      let isFinal = storage.restorer == nil && (error == .damaged || segment.isLost)
+      throw isFinal ? .idFile(error) : .segment(.zero)
     }
   }
 }

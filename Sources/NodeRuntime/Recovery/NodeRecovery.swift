@@ -1,7 +1,7 @@
 package import Bytes
 package import HybridTime
 package import Ledger
-import OldPayments
+package import OldPayments
 package import Raft
 package import Replica
 package import SegmentLog
@@ -14,6 +14,8 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
   package let positions: LogPositions
   /// Directory of the replicated log.
   package let logDirectory: String
+  /// The files with the results of its segments.
+  package let results: DerivedFileDirectory<FileSystem>
   /// The members with their addresses, according to the log, or to the configuration if the log
   /// does not name them.
   package let members: [ClusterMember]
@@ -110,7 +112,7 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
     isBehindSigned = isBehind
     directoryID = configuration.directoryID
     self.start = hardStateFile.state.start
-    self.logDirectory = logDirectory
+    (self.logDirectory, results) = (logDirectory, opening.results)
     positions = opened.store.positions
     report = opened.store.recoveryReport
     votingState = VotingState(term: remembered.term, vote: remembered.vote)

@@ -219,7 +219,7 @@ package struct NodeRepair<FileSystem: LogFileSystem>: ~Copyable {
       return []
     case .raft, .append, .forward, .forwardRefused, .clockRequest, .clockResponse,
       .operatorRequest, .operatorResponse, .digest, .refused, .succession, .signedByRecipient,
-      .checkpoint:
+      .checkpoint, .resultsRequest, .results:
       return []
     }
   }

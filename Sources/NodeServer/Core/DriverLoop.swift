@@ -296,6 +296,7 @@ extension DriverLoop: PeerTransportDelegate {
 
   func peerConnected(_ peer: NodeID, _ identity: PeerIdentity) {
     environment.scrub.setConnected(peer, true)
+    environment.results.setConnected(peer, true)
     driver.peerConnected(peer, identity)
     schedulePump()
   }
@@ -307,6 +308,7 @@ extension DriverLoop: PeerTransportDelegate {
 
   func peerLost(_ peer: NodeID) {
     environment.scrub.setConnected(peer, false)
+    environment.results.setConnected(peer, false)
     driver.peerLost(peer)
     schedulePump()
   }

@@ -8,6 +8,9 @@ extension NodeGateway: AccountResource {
   /// Accounts that are arranged by name while payments wait: a few milliseconds of work.
   private static let arrangedCount = 2000
 
+  /// Time that a read waits for a file of results that is being restored.
+  private static let restorePatience = Duration.seconds(2)
+
   func withLedger<Value: Sendable>(
     isLong: Bool, _ body: @escaping @Sendable (inout LedgerState) -> Value
   ) async throws(ReadProblem) -> Value {
@@ -36,17 +39,29 @@ extension NodeGateway: AccountResource {
       var reader = OperationReader { try environment.reader.batch(containing: $0) }
       return try body(&reader)
     }
-    do {
-      return isLong
+    func read() async throws -> Value {
+      isLong
         ? try await environment.scans.runBelowPayments(work)
         : try await environment.readers.runIfActive(work)
+    }
+    var deadline: ContinuousClock.Instant?
+    do {
+      while true {
+        do { return try await read() } catch {
+          guard error is DerivedFileProblem || error is TransactionHistoryError,
+            environment.results.isBusy
+          else { throw error }
+        }
+        deadline = deadline ?? .now + Self.restorePatience
+        repeat {
+          guard let deadline, .now < deadline else { throw DerivedFileProblem.damaged }
+          try await Task.sleep(for: .milliseconds(5))
+        } while environment.results.isBusy
+      }
     } catch let error as LogError {
       environment.scrub.met(error)
       throw .unreadable(reason: "\(error)")
-    } catch let error as DerivedFileProblem {
-      environment.logger.error(
-        "segment results cannot be read; the next start makes missing and damaged ones anew",
-        metadata: ["reason": "\(error)"])
+    } catch is DerivedFileProblem {
       throw .resultsUnreadable
     } catch is CancellationError {
       throw .stopping

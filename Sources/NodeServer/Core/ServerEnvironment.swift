@@ -30,6 +30,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   let readers: NIOThreadPool
   let scans: NIOThreadPool
   let scrub: ScrubService
+  let results: ResultsRepair
   let disk: DiskWatch
   let evidence: ReceiptService
   private let catchUp: CatchUpReader<PosixFileSystem>
@@ -73,7 +74,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
     storage: StorageQueue<PosixFileSystem>, stages: NodeStages,
     reader: LogReader<PosixFileSystem>,
     readers: NIOThreadPool, scans: NIOThreadPool, catchUp: CatchUpReader<PosixFileSystem>,
-    scrub: ScrubService,
+    scrub: ScrubService, results: ResultsRepair,
     disk: DiskWatch, evidence: ReceiptService,
     timeServers: NTPClient, journal: JournalService?, logger: Logger,
     names: MemberNames, counters: NodeCounters,
@@ -89,6 +90,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
     self.scans = scans
     self.catchUp = catchUp
     self.scrub = scrub
+    self.results = results
     self.disk = disk
     self.evidence = evidence
     self.timeServers = timeServers
@@ -135,6 +137,12 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   }
 
   func receive(_ answer: BatchesAnswer, from peer: NodeID) { scrub.received(answer, from: peer) }
+
+  func readAndSend(_ part: ResultsPart, to peer: NodeID) { results.send(part, to: peer) }
+
+  func receive(_ part: ResultsPart, _ bytes: [UInt8], from peer: NodeID) {
+    results.received(part, bytes, from: peer)
+  }
 
   func settle(_ settlements: [SubmissionAnswer]) {
     let now = clock.now().monotonicNanoseconds

@@ -123,7 +123,7 @@ extension APISchema {
       "A plain payment. Other members are ignored, unless they ask for another operation",
       [
         "sender": name, "receiver": name.example("shop"), "amount": amount,
-        "currency?": currency.orNull,
+        "currency?": currency,
         "transaction_id?": id.orNull, "reference?": reference.orNull,
       ])
     let address = string("host:port").example("node4.example:6001")

@@ -335,8 +335,8 @@ extension HTTPProblem {
     case .resultsUnreadable:
       self.init(
         500, "results_unreadable",
-        "This node could not read the results of a segment; ask another node. A restart of this "
-          + "node makes them anew")
+        "This node could not read the results of a segment, and is restoring them; ask again, or "
+          + "ask another node", retryAfterSeconds: 1)
     case .unreadable:
       self.init(
         500, "log_unreadable",

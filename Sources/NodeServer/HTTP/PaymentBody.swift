@@ -22,7 +22,7 @@ package enum PaymentBody {
   /// Parses a payment without validating it. A repeated key is an error.
   ///
   /// A key that differs from a field only in case, `_` or `-` is that field, if it is absent. Other
-  /// keys are ignored, as in the earlier system, and returned, unless they ask for another operation.
+  /// keys are ignored, as in the earlier system, and returned, unless they ask for more.
   static func request(
     _ bytes: borrowing RawSpan
   ) throws(HTTPProblem) -> (request: PaymentRequest, ignored: [String]) {
@@ -143,7 +143,6 @@ struct PaymentBodyReader {
   /// Reads absent fields from keys in another spelling. Returns the keys that remain ignored.
   mutating func adoptOthers(_ bytes: borrowing RawSpan) throws(HTTPProblem) -> [String] {
     // A field that is null is absent.
-    if currency == nil { seen &= ~Self.bit(.currency) }
     if transactionID == nil { seen &= ~Self.bit(.transactionID) }
     if reference == nil { seen &= ~Self.bit(.reference) }
     let exact = seen
@@ -189,7 +188,8 @@ struct PaymentBodyReader {
     // Clients of the earlier system send the amount as a string. Its digits are equally exact.
     case .string: break
     case .number where known == .amount: break
-    case .null where [.currency, .transactionID, .reference].contains(known): return
+    // A null currency is more likely a client's fault than a wish for the default.
+    case .null where known == .transactionID || known == .reference: return
     case .number, .object, .array, .boolean, .null:
       throw HTTPProblem(known == .amount ? .amountNotANumber : .notText(known))
     }

@@ -101,6 +101,11 @@ extension PeerFrame {
     case .signedByRecipient:
       return .signedByRecipient(try decodeCheckpoint(&reader, bytes))
     case .batches: return .batches(try decodeBatches(&reader, bytes, &opener))
+    case .resultsRequest: return .resultsRequest(try ResultsPart(from: &reader, in: bytes))
+    case .results:
+      let part = try ResultsPart(from: &reader, in: bytes)
+      return .results(
+        part, try reader.array(min(reader.remaining, ResultsPart.byteCount), in: bytes))
     case .clockRequest:
       return .clockRequest(nonce: try reader.integer(UInt64.self, in: bytes))
     case .clockResponse:
@@ -156,7 +161,7 @@ extension PeerFrame {
         index: LogIndex(try reader.integer(UInt64.self, in: bytes)))
     case .greeting, .proof, .succession, .admitted, .append, .forward, .forwardRefused,
       .clockRequest, .clockResponse, .operatorRequest, .operatorResponse, .digest, .batchesRequest,
-      .batches, .refusal, .checkpoint, .signedByRecipient:
+      .batches, .refusal, .checkpoint, .signedByRecipient, .resultsRequest, .results:
       preconditionFailure("not a consensus message: \(kind)")
     }
   }

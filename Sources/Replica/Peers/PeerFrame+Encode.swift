@@ -59,6 +59,12 @@ extension PeerFrame {
         writer.append(contentsOf: checkpoint.note.utf8)
       }
     case .batches(let answer): encode(answer, into: &writer)
+    case .resultsRequest(let part): frame(.resultsRequest, into: &writer) { part.encode(into: &$0) }
+    case .results(let part, let bytes):
+      frame(.results, into: &writer) { writer in
+        part.encode(into: &writer)
+        writer.append(contentsOf: bytes)
+      }
     case .clockRequest(let nonce): frame(.clockRequest, into: &writer) { $0.integer(nonce) }
     case .clockResponse(let answer):
       frame(.clockResponse, into: &writer) { answer.encode(into: &$0) }

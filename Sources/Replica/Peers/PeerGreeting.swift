@@ -353,7 +353,7 @@ extension PeerFrame {
         .appendResponse, .heartbeatRequest, .heartbeatResponse, .timeoutNow, .forward,
         .forwardRefused, .clockRequest, .clockResponse, .readRequest, .readResponse,
         .operatorRequest, .operatorResponse, .digest, .batchesRequest, .batches, .checkpoint,
-        .signedByRecipient, nil:
+        .signedByRecipient, .resultsRequest, .results, nil:
         throw PeerFrameError.notAGreeting
       }
     } catch let error as PeerFrameError {

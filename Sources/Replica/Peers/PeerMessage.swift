@@ -39,6 +39,42 @@ package enum PeerMessage: Sendable {
   case signedByRecipient(SignedCheckpoint)
   /// The signed changes of members that the sender keeps, as text.
   case succession([UInt8])
+  /// A request for a part of a file of results.
+  case resultsRequest(ResultsPart)
+  /// The bytes of that part. They are fewer at the end of the file, and none without the file.
+  case results(ResultsPart, [UInt8])
+}
+
+/// A part of the file with the results of a segment. The file is the same on all nodes.
+package struct ResultsPart: Hashable, Sendable {
+  /// Bytes of a part.
+  package static let byteCount = 256 << 10
+
+  /// The segment's events.
+  package let events: ClosedRange<EventSequence>
+  /// The position of the part in the file, from 0.
+  package let number: UInt32
+
+  /// The part at a position.
+  package init(of events: ClosedRange<EventSequence>, number: UInt32) {
+    (self.events, self.number) = (events, number)
+  }
+
+  /// Its first byte in the file.
+  package var offset: UInt64 { UInt64(number) * UInt64(Self.byteCount) }
+
+  func encode(into writer: inout ByteWriter) {
+    writer.integer(events.lowerBound.rawValue)
+    writer.integer(events.upperBound.rawValue)
+    writer.integer(number)
+  }
+
+  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    let first = EventSequence(try reader.integer(UInt64.self, in: bytes))
+    let last = EventSequence(try reader.integer(UInt64.self, in: bytes))
+    guard first <= last else { throw .invalidField("results.events", offset: reader.offset) }
+    self.init(of: first...last, number: try reader.integer(UInt32.self, in: bytes))
+  }
 }
 
 /// A checkpoint with a node's signatures, as sent to the other nodes.

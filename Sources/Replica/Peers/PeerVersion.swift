@@ -11,8 +11,10 @@ package enum PeerVersion {
   package static let levelRequests: UInt16 = 12
   /// The term in which requested batches were committed, leap seconds, and long client addresses.
   package static let additions: UInt16 = 13
+  /// Files of results. Without them, a node replays its own log.
+  package static let results: UInt16 = 14
   /// The newest version that this build supports.
-  package static let newest = additions
+  package static let newest = results
 
   /// The version of a connection with a peer that supports these; nil if there is no common one.
   package static func agreed(with theirs: ClosedRange<UInt16>) -> UInt16? {
@@ -32,6 +34,7 @@ extension PeerMessage {
       request.committedIn == nil ? PeerVersion.oldest : PeerVersion.additions
     case .clockResponse(let answer):
       answer.leap == .none ? PeerVersion.oldest : PeerVersion.additions
+    case .resultsRequest, .results: PeerVersion.results
     case .raft, .append, .forward, .digest, .batches, .clockRequest, .checkpoint,
       .signedByRecipient, .succession:
       PeerVersion.oldest

@@ -204,6 +204,10 @@ final class SimulatedEnvironment: HostEnvironment {
     world.scrubAnswered(answer, from: peer, at: host)
   }
 
+  // Simulated nodes make damaged results anew at their next start, and ask nobody.
+  func readAndSend(_ part: ResultsPart, to peer: NodeID) {}
+  func receive(_ part: ResultsPart, _ bytes: [UInt8], from peer: NodeID) {}
+
   func settle(_ settlements: [SubmissionAnswer]) {
     for settlement in settlements { world.settled(settlement) }
   }

@@ -57,8 +57,9 @@ extension EndToEnd {
         }
         let verified = try run("syncpay-audit", ["verify", node.data])
         #expect(verified.status == 1 && verified.output.contains("results differ"), "\(verified)")
-        let failed = try node.send("GET /v1/accounts/quiet/entries")
-        #expect(failed.json["code"].string == "results_unreadable", "\(failed)")
+        try eventually("the node has restored what the read needs") {
+          try node.send("GET /v1/accounts/quiet/entries").status == 200
+        }
         node.kill()
         try cluster.restart(node)
         #expect(

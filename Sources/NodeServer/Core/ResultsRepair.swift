@@ -1,0 +1,222 @@
+import Bytes
+import HostFiles
+import HybridTime
+import Ledger
+import Logging
+import NIOCore
+import NIOPosix
+import NodeRuntime
+import OldPayments
+import Replica
+import SegmentLog
+import Synchronization
+
+/// Gets missing and damaged files of results again while the node serves: from a peer, or else by a
+/// replay of the log. It also sends these files to peers.
+final class ResultsRepair: ResultsRestorer {
+  /// Time that a peer has for each part.
+  private static let answerLimit = TimeAmount.seconds(3)
+  /// Most parts of a file: 4 GiB.
+  private static let partCountMax: UInt32 = 1 << 14
+  /// Time after which the peers are asked again, a failed replay begins anew, and an idle one ends.
+  private static let pause = Duration.seconds(10)
+
+  private let files: DerivedFileDirectory<PosixFileSystem>
+  private let reader: LogReader<PosixFileSystem>
+  private let heldCount: Int
+  private let transport: PeerTransport
+  private let pools: (own: NIOThreadPool, sending: NIOThreadPool)
+  private let logger: Logger
+  private let met: @Sendable (LogError) -> Void
+  private let state = Mutex(State())
+  private let replay = Mutex<ResultsReplay<PosixFileSystem>?>(nil)
+
+  private struct State {
+    /// By their first events, each with the time from which on the peers are asked for it.
+    var lost: [EventSequence: (results: LostResults, due: ContinuousClock.Instant)] = [:]
+    var peers: Set<NodeID> = []
+    var question: (part: ResultsPart, peer: NodeID, answer: EventLoopPromise<[UInt8]>)?
+    var task: Task<Void, Never>?
+    var isStopped = false
+  }
+
+  /// The pools must be started. `heldCount`: the ids that a replay keeps in memory. `met` is called
+  /// with its errors of the log.
+  init(
+    _ files: DerivedFileDirectory<PosixFileSystem>, reader: LogReader<PosixFileSystem>,
+    heldCount: Int, transport: PeerTransport, pools: (own: NIOThreadPool, sending: NIOThreadPool),
+    logger: Logger, met: @escaping @Sendable (LogError) -> Void
+  ) {
+    (self.files, self.reader, self.heldCount) = (files, reader, heldCount)
+    (self.transport, self.pools, self.logger, self.met) = (transport, pools, logger, met)
+    files.restorer = self
+  }
+
+  /// Whether a file is being restored.
+  var isBusy: Bool { state.withLock { !$0.lost.isEmpty } }
+
+  func restore(_ lost: LostResults) {
+    let isNew = state.withLock { state in
+      guard !state.isStopped, state.lost[lost.events.lowerBound] == nil else { return false }
+      state.lost[lost.events.lowerBound] = (lost, .now)
+      if state.task == nil { state.task = Task.detached { await self.run() } }
+      return true
+    }
+    if isNew { logger.error("the results of a segment cannot be read", metadata: name(lost)) }
+  }
+
+  /// Returns when nothing works for it any more.
+  func stop() async {
+    let task = state.withLock { state in
+      state.isStopped = true
+      return state.task
+    }
+    task?.cancel()
+    state.withLock { $0.question }?.answer.succeed([])
+    await task?.value
+    files.restorer = nil
+  }
+
+  private func name(_ lost: LostResults) -> Logger.Metadata {
+    ["file": "\(files.name(lost.events))"]
+  }
+
+  private func run() async {
+    // A reader that meets one missing file often meets the next one, so a replay waits for that.
+    var idleEnd = ContinuousClock.now
+    while !Task.isCancelled {
+      let waiting = state.withLock { Array($0.lost.values) }
+      for (lost, due) in waiting where due <= .now { await fetch(lost) }
+      if isBusy {
+        await advanceReplay()
+        idleEnd = .now + Self.pause
+      } else if .now < idleEnd {
+        try? await Task.sleep(for: .milliseconds(10))
+      } else {
+        replay.withLock { $0 = nil }
+        let isOver = state.withLock { state in
+          if state.lost.isEmpty { state.task = nil }
+          return state.task == nil
+        }
+        if isOver { return }
+      }
+    }
+  }
+
+  /// Ends the repair of a file if that is whole.
+  private func finish(_ lost: LostResults, by source: String) async -> Bool {
+    let checked: Void? = try? await pools.own.runBelowPayments { [files] in
+      try lost.check(files.open(lost.events))
+    }
+    guard checked != nil else { return false }
+    state.withLock { $0.lost[lost.events.lowerBound] = nil }
+    logger.notice(
+      "the results of a segment are restored",
+      metadata: name(lost).merging(["by": "\(source)"]) { $1 })
+    return true
+  }
+
+  // MARK: Replay
+
+  private func advanceReplay() async {
+    let waiting = state.withLock { $0.lost.values.filter { $0.due > .now }.map(\.results) }
+    guard let first = waiting.map(\.events.lowerBound).min() else { return }
+    do {
+      let written = try await pools.own.runBelowPayments { try self.advanceReplay(toward: first) }
+      for lost in waiting where lost.events.upperBound <= written {
+        guard await finish(lost, by: "a replay") else { throw DerivedFileProblem.damaged }
+      }
+    } catch {
+      if case ResultsReplay<PosixFileSystem>.Failure.log(let damage) = error { met(damage) }
+      replay.withLock { $0 = nil }
+      logger.error("a replay could not restore results", metadata: ["reason": "\(error)"])
+      try? await Task.sleep(for: Self.pause)
+    }
+  }
+
+  /// Begins anew if the replay has passed `event`. Returns the last event with results.
+  private func advanceReplay(toward event: EventSequence) throws -> EventSequence {
+    try replay.withLock { present in
+      if present?.writtenThrough ?? event >= event {
+        present = ResultsReplay(
+          PosixFileSystem(), reader: reader, results: files, heldCount: heldCount)
+      }
+      try present?.advance()
+      return present?.writtenThrough ?? .zero
+    }
+  }
+
+  // MARK: Peers
+
+  /// A connection to the peer was established or closed.
+  func setConnected(_ peer: NodeID, _ isConnected: Bool) {
+    state.withLock { if isConnected { $0.peers.insert(peer) } else { $0.peers.remove(peer) } }
+  }
+
+  private func fetch(_ lost: LostResults) async {
+    // The failure may have passed.
+    if await finish(lost, by: "a second read") { return }
+    for peer in state.withLock({ $0.peers }).sorted() where !Task.isCancelled {
+      do { try await copy(lost, from: peer) } catch {
+        try? await pools.own.runBelowPayments { [files] in files.remove(lost.events) }
+        continue
+      }
+      if await finish(lost, by: "node \(peer.rawValue)") { return }
+    }
+    state.withLock { $0.lost[lost.events.lowerBound]?.due = .now + Self.pause }
+  }
+
+  /// Throws unless the peer's file has these results.
+  private func copy(_ lost: LostResults, from peer: NodeID) async throws {
+    let file = try await pools.own.runBelowPayments { [files] in try files.create(lost.events) }
+    for number in 0..<Self.partCountMax {
+      let part = ResultsPart(of: lost.events, number: number)
+      let bytes = await ask(peer, for: part)
+      try await pools.own.runBelowPayments {
+        try bytes.withUnsafeBytes { try file.write($0, at: part.offset) }
+      }
+      if bytes.count < ResultsPart.byteCount { break }
+    }
+    try await pools.own.runBelowPayments { [files] in
+      try lost.check(file)
+      try file.sync()
+      try files.complete(lost.events)
+    }
+  }
+
+  /// The bytes of a part; none if the peer does not answer in time.
+  private func ask(_ peer: NodeID, for part: ResultsPart) async -> [UInt8] {
+    guard !Task.isCancelled else { return [] }
+    let answer = transport.loop.makePromise(of: [UInt8].self)
+    let timer = transport.loop.scheduleTask(in: Self.answerLimit) { answer.succeed([]) }
+    defer { timer.cancel() }
+    state.withLock { $0.question = (part, peer, answer) }
+    defer { state.withLock { $0.question = nil } }
+    transport.sendLater(.resultsRequest(part), to: peer)
+    return (try? await answer.futureResult.get()) ?? []
+  }
+
+  /// Takes a peer's answer.
+  func received(_ part: ResultsPart, _ bytes: [UInt8], from peer: NodeID) {
+    guard let question = state.withLock({ $0.question }), question.part == part,
+      question.peer == peer
+    else { return }
+    question.answer.succeed(bytes)
+  }
+
+  /// Answers a peer's request, without blocking.
+  func send(_ part: ResultsPart, to peer: NodeID) {
+    pools.sending.submit { [files, transport] state in
+      guard case .active = state else { return }
+      HostThread.giveWay()
+      func read() throws -> [UInt8] {
+        let file = try files.open(part.events)
+        let rest = max(try file.size(), part.offset) - part.offset
+        var bytes = [UInt8](repeating: 0, count: Int(min(rest, UInt64(ResultsPart.byteCount))))
+        try bytes.withUnsafeMutableBytes { try file.read(at: part.offset, into: $0) }
+        return bytes
+      }
+      transport.sendLater(.results(part, (try? read()) ?? []), to: peer)
+    }
+  }
+}
