@@ -18,6 +18,11 @@ def test_a_restricted_key_sees_only_its_prefix_and_stays_in_its_tab(start, page,
     url = cluster.urls[0]
     for name in ["shop/a1", "shop/a2/x", "shop/secret", "secret/1"]:
         pay(url, "to-" + name, receiver=name)
+    members = [
+        {"type": "payment", "sender": sender, "receiver": receiver, "amount": "1"}
+        for sender, receiver in [("secret/1", "bank"), ("shop/a1", "fees"), ("fees", "shop/a1")]
+    ]
+    post(url, "/v1/groups", "payout", operations=members)
     rules = [f"{role}=shop/a" for role in ["pay", "read:balance", "read:events"]]
     syncpay(socket, "access", "set", "clerk", *rules)
     key = re.search(r"syncpay_\w+", syncpay(socket, "keys", "create", "clerk"))[0]
@@ -36,6 +41,7 @@ def test_a_restricted_key_sees_only_its_prefix_and_stays_in_its_tab(start, page,
     for view, shown in {
         "accounts?prefix=shop/": "a2/",
         "feed": "to-shop/a1",
+        "operation?id=payout": "It concerns only other accounts",
         "search?q=secre": "No operation has this id",
         "settings": "pay=shop/a",
         "": "This needs the role operate",
