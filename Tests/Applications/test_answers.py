@@ -117,3 +117,4 @@ def test_counts_leave_no_type_of_operation_out(start):
     assert [
         row["transaction_id"] for row in rows if row["outcome"] == "insufficient_funds"
     ] == rejected
+    assert json.loads(audit("skew"))["other_operation_count"] == 11

@@ -2,9 +2,12 @@
 
 import base64
 import hashlib
+import json
 import re
+import signal
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from http.client import HTTPConnection
 from urllib.parse import quote
 
 import pytest
@@ -149,11 +152,18 @@ def test_a_repetition_gets_the_first_answer_only_with_the_same_rights(guarded):
         group(payment("shop/a", "b"), capture, transaction_id="g"),
     ]
 
-    def outcomes(http, count=2):
-        return [(one["code"], one.get("member")) for one in operate(http, sent[:count])]
+    def outcomes(http):
+        return [(one["code"], one.get("member")) for one in operate(http, sent)]
 
     assert outcomes(first) == outcomes(second) == [("above_hold", None), ("above_hold", 1)]
-    assert outcomes(node.client("stranger", "pay=other/"), 1) == [("hold_unknown", None)]
+    stranger = node.client("stranger", "pay=other/")
+    guesses = [sent[0] | {"amount": amount} for amount in "567"]
+    for query in "", "?dry_run=true":
+        assert [one["code"] for one in operate(stranger, guesses, query)] == ["hold_unknown"] * 3
+    back = {"type": "refund", "payment": "own", "member": 0, "amount": "6"}
+    own = [group(payment("shop/a", "shop/b"), back, transaction_id="own")]
+    codes = [operate(http, own)[0]["code"] for http in (node.client("bank", "pay"), second)]
+    assert codes == ["above_refundable"] * 2
 
 
 @pytest.mark.parametrize("accept", ["application/json", "text/event-stream"])
@@ -172,18 +182,54 @@ def test_a_waiting_reader_gets_no_event_after_it_has_lost_its_right(accept, loss
     assert '"late"' not in text and ("api_key_invalid" if loss == "key" else "role_missing") in text
 
 
-def test_a_new_key_and_a_new_rule_work_at_once_at_every_node(guarded):
+def lagging(nodes, admin, changes, requests):
+    """The answers of a follower that was paused while changes were acknowledged."""
+    cluster = nodes.cluster
+    states = [cluster.http(n).get("/health").json()["is_leader"] for n in range(3)]
+    leader, follower = cluster.http(states.index(True), admin), states.index(False)
+    connections = [HTTPConnection("127.0.0.1", cluster.ports[follower]) for _ in requests]
+    for connection in connections:
+        connection.request("GET", "/ping")
+        connection.getresponse().read()
+    cluster.processes[follower].send_signal(signal.SIGSTOP)
+    try:
+        for path, body in changes:
+            assert leader.post(path, json=body).is_success
+        for connection, (key, path, body) in zip(connections, requests, strict=True):
+            fields = {"Authorization": f"Bearer {key}", "Content-Type": "application/json"}
+            connection.request("POST" if body else "GET", path, body and json.dumps(body), fields)
+    finally:
+        cluster.processes[follower].send_signal(signal.SIGCONT)
+    return [json.load(connection.getresponse()) for connection in connections]
+
+
+def test_a_follower_that_lags_goes_by_the_newest_keys_and_rules(guarded):
     nodes = guarded(3)
-    admin = nodes.client("admin", "access")
-    clients = [nodes.cluster.http(n) for n in range(3)]
-    for n in range(30):
-        key = f"syncpay_{n:016x}_{'5' * 64}"
-        digest = hashlib.sha256(key.encode()).hexdigest()
-        rules = {"action": "set", "rules": [f"pay={n}/"]}
-        addition = {"action": "add_key", "id": f"{n:016x}", "secret_sha256": digest}
-        for body in [addition, rules] if n % 2 else [rules, addition]:
-            assert admin.post("/v1/access", json={"principal": "app", **body}).is_success
-        answer = clients[n % 3].post(
-            "/v1/payments", json=payment(f"{n}/a", "b"), headers={"Authorization": f"Bearer {key}"}
+    nodes.client("admin", "access", "pay")
+    for n in range(3):
+        nodes.client("app", "pay=old/", "read:events=old/")
+        nodes.client("former", "read:events")
+        old, former = nodes.keys["app"], nodes.keys["former"]
+        eventually(
+            lambda key=former: all(
+                nodes.cluster.http(m, key).get("/v1/identity").is_success for m in range(3)
+            )
         )
-        assert answer.status_code == 200, answer.text
+        new = f"syncpay_{n:016x}_{'5' * 64}"
+        digest = hashlib.sha256(new.encode()).hexdigest()
+        actions = [
+            {"action": "set", "principal": "app", "rules": ["pay=new/", "read:events=new/"]},
+            {"action": "add_key", "principal": "app", "id": f"{n:016x}", "secret_sha256": digest},
+            {"action": "remove_key", "id": former.split("_")[1]},
+        ]
+        paid = payment("new/a", "b")
+        changes = [("/v1/access", one) for one in actions]
+        changes += [("/v1/payments", paid | {"transaction_id": f"late{n}"})]
+        requests = [
+            (new, "/v1/payments", paid), (old, "/v1/payments", paid),
+            (old, f"/v1/operations/late{n}", None), (former, f"/v1/operations/late{n}", None),
+            (old, "/v1/operations", [paid]), (old, "/v1/payments", [paid]),
+        ]  # fmt: skip
+        *single, [operation], [plain] = lagging(nodes, nodes.keys["admin"], changes, requests)
+        assert [one["code"] for one in single] == ["applied"] * 3 + ["api_key_invalid"]
+        assert operation["code"] == "applied" and plain["status"] == "success"

@@ -24,6 +24,15 @@ struct TestLog {
     return try appending([event], term, commit, changesMembers: false)
   }
 
+  /// Appends a hold of one dollar from a to b.
+  func hold(_ term: UInt64, commit: UInt64) throws -> TestLog {
+    let text = Array(#"{"type":"hold","sender":"a","receiver":"b","amount":1}"#.utf8)
+    let fields = try OperationFields(json: text.span.bytes)
+    let hold = try ClientOperation(fields, rules: PaymentRules()) { TransactionID(high: 1, low: 1) }
+    let stamp = Self.cluster.stamp(1, at: TestCluster.start)
+    return try appending([.operation(hold, stamp)], term, commit, changesMembers: false)
+  }
+
   /// Appends a change to these voters.
   func members(
     _ term: UInt64, _ voters: [UInt16], outgoing: [UInt16] = [], commit: UInt64 = 0

@@ -302,6 +302,13 @@ private func open(
     + #""unread_from":null,"first_index":3,"last_index":3,"reason":{"majority":"held_by_too_few","#
     + #""election":"voters_missing","#
 
+  @Test func `a pending hold counts too`() throws {
+    try cluster.write(1, TestLog.begun().hold(1, commit: 2), term: 1)
+    let pending = try #require(try log().pending(of: Array("a".utf8)))
+    #expect(pending.line(isShown: false).hasPrefix("Pending: 1 batch (1 operation)"))
+    #expect(pending.paymentCount == 0 && pending.concerningCount == 1)
+  }
+
   @Test func `an account with only pending payments is not called unknown`() throws {
     var options = LedgerOptions()
     options.account = Array("a".utf8)

@@ -202,7 +202,7 @@ private let membersText =
     #expect(
       text(await answer("GET", "/health"))
         == #"{"node_id":"node1","status":"degraded","is_leader":true,"#
-        + #""timestamp":1727123456.789012,"transaction_count":42,"movement_count":0,"#
+        + #""timestamp":1727123456.789012,"transaction_count":42,"movement_count":45,"#
         + #""payments_refused":null,"reasons":["node2 is silent"],"#
         + #""consistency":"local"}"#)
     #expect(text(await answer("GET", "/ping")) == #"{"status":"ok","node_id":"node1"}"#)
@@ -217,7 +217,7 @@ private let membersText =
           "role":"leader","leader":"node1",
           """#
         + #""term":2,"commit_index":0,"applied_index":0,"last_sequence":0,"#
-        + #""transaction_count":42,"movement_count":0,"#
+        + #""transaction_count":42,"movement_count":45,"#
         + #""ledger_digest":"","ledger_time":{"era":0,"wall":"0"},"#
         + #""uptime":0.000,"time_offset":0.001012000,"#
         + #""clock":{"status":"synchronized","reference":"cluster","correction":0.001012000,"#

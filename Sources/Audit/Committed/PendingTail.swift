@@ -12,7 +12,9 @@ package struct PendingTail: Hashable, Sendable {
   package private(set) var eventCount: UInt64 = 0
   /// Number of payments among these events.
   package private(set) var paymentCount: UInt64 = 0
-  /// Number of these payments that concern the requested account.
+  /// Number of operations of all types among these events.
+  package private(set) var operationCount: UInt64 = 0
+  /// Number of these operations that concern the requested account.
   package private(set) var concerningCount: UInt64 = 0
   /// Index of the first batch that cannot be read. Batches from there on are not counted. Nil if
   /// all can be read.
@@ -27,11 +29,12 @@ package struct PendingTail: Hashable, Sendable {
   /// Count and reason, in one line. `isShown`: the report includes these batches.
   package func line(isShown: Bool) -> String {
     let what = ReportText.count(batchCount, "batch", "batches")
-    var payments = ReportText.count(paymentCount, "payment")
+    var payments = ReportText.count(
+      operationCount, operationCount == paymentCount ? "payment" : "operation")
     if let unreadFrom {
       payments =
-        "\(paymentCount == 0 ? "" : "at least ")"
-        + "\(paymentCount == 0 ? "payments unknown" : payments): the batches from index "
+        "\(operationCount == 0 ? "" : "at least ")"
+        + "\(operationCount == 0 ? "payments unknown" : payments): the batches from index "
         + "\(unreadFrom.rawValue) on cannot be read"
     }
     return "Pending: \(what) (\(payments)) after index \(firstIndex.previous.rawValue) "
@@ -45,7 +48,7 @@ extension PendingTail: JSONObject {
     [
       "batches": batchCount, "events": eventCount, "payments": paymentCount,
       "unread_from": unreadFrom, "first_index": firstIndex, "last_index": lastIndex,
-      "reason": reason,
+      "reason": reason, "operations": operationCount,
     ]
   }
 }
@@ -116,8 +119,9 @@ extension PendingTail {
     eventCount += UInt64(count)
     var cursor = RecordCursor(records)
     while let record = try cursor.next(in: records) {
-      guard record.isPayment else { continue }
-      paymentCount += 1
+      guard record.isFromClient else { continue }
+      operationCount += 1
+      if record.isPayment { paymentCount += 1 }
       guard let account else { continue }
       if try ClientRecord(record, in: records)?.concerns(account, in: records) == true {
         concerningCount += 1

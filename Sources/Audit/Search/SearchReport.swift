@@ -131,7 +131,9 @@ package struct SearchReport: Sendable {
     line.cell(width: 24) { $0.append(contentsOf: event.segment.fileName.utf8) }
     try line.event(record, in: records, partiesWidth: 0)
     if statement.map({ event.index > $0.finding.index }) ?? false { line.append(", pending") }
-    if record.isFromClient { line.append(", outcome: see timeline") }
+    if record.isFromClient {
+      line.append(", outcome: see timeline" + (record.isPayment ? "" : " --all"))
+    }
     line.append("\n")
     writer.row(line)
   }

@@ -13,6 +13,7 @@ extension SkewReport: Report {
     let found: JSONMembers =
       [
         "verdict": verdict, "payment_count": paymentCount,
+        "other_operation_count": otherOperationCount,
         "payment_outcomes": [
           "applied": outcomes.applied, "duplicates": outcomes.duplicates,
           "rejected": outcomes.rejected,

@@ -37,6 +37,8 @@ package struct SkewReport: Sendable {
   package let paymentCount: Int
   /// Numbers of events by outcome, in the ledger rebuilt from the log.
   package let outcomes: LedgerCounts
+  /// Number of operations that are no payments outside groups. The report does not order them.
+  package let otherOperationCount: UInt64
   /// Order of payments by raw clocks, compared with the log's order.
   package let rawAgainstLog: Disorder
   /// Order of payments by corrected time, compared with the log's order.
@@ -106,6 +108,8 @@ extension AgreedLog {
       return .proceed
     }
     let outcomes = ledger.state.counts
+    let operationCount = ledger.state.operationsByOutcome.reduce(0) { $0 + $1.2 }
+    let otherCount = operationCount - min(operationCount, outcomes.events - outcomes.noted)
     // Its memory is needed now.
     _ = consume ledger
     var stamps = try reader.finish()
@@ -130,6 +134,7 @@ extension AgreedLog {
     }
     return SkewReport(
       nodes: clocks.map(\.skew), paymentCount: stamps.paymentCount, outcomes: outcomes,
+      otherOperationCount: otherCount,
       rawAgainstLog: found.raw.disorder, correctedAgainstLog: found.corrected.disorder,
       hybridAgainstLog: found.hybrid.disorder, rawAgainstCorrected: found.rawAgainstCorrected,
       pairs: stamps.pairs, allPairs: found.pairs, causality: causality.finish(),

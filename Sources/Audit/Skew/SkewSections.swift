@@ -55,7 +55,9 @@ extension SkewReport {
 
   private var leadSection: ReportSection {
     guard let times, let bounds else {
-      return ReportSection(role: .lead, sentences: ["The log contains no payment."])
+      return ReportSection(
+        role: .lead,
+        sentences: ["The log contains no \(otherOperationCount > 0 ? "plain " : "")payment."])
     }
     return ReportSection(
       role: .lead,

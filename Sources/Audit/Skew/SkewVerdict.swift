@@ -67,6 +67,8 @@ package struct SkewVerdict: Hashable, Sendable {
   package let paymentCount: Int
   /// Numbers of events by outcome, in the ledger rebuilt from the log.
   package let outcomes: LedgerCounts
+  /// Number of operations that are no payments outside groups. The report does not order them.
+  package let otherOperationCount: UInt64
   /// Number of payments that the system clocks put in another order than the log's.
   package let affectedCount: Int
   /// Number of payments that corrected time puts in another order than the log's.
@@ -105,7 +107,8 @@ extension SkewReport {
       unreadJournals: unreadJournals, effectsStoppedAfter: effects?.stoppedAfter,
       earlyCommitCount: causality.earlyCommitCount,
       contradictedPairCount: allPairs.contradicted,
-      paymentCount: paymentCount, outcomes: outcomes, affectedCount: rawAgainstLog.affectedCount,
+      paymentCount: paymentCount, outcomes: outcomes, otherOperationCount: otherOperationCount,
+      affectedCount: rawAgainstLog.affectedCount,
       correctedAffectedCount: correctedAgainstLog.affectedCount,
       contradictedPaymentCount: self.clocks.reduce(0) {
         $0 + (suspects.contains($1.node) ? $1.paymentCount : 0)
@@ -273,6 +276,12 @@ extension SkewVerdict {
   }
 
   private var paymentSentence: String {
+    guard otherOperationCount > 0 else { return orderSentence }
+    let others = ReportText.count(otherOperationCount, "other operation")
+    return "\(orderSentence) This is about plain payments only, and leaves out \(others)."
+  }
+
+  private var orderSentence: String {
     guard paymentCount > 0 else { return "The log contains none." }
     let all = outcomes.paymentText
     var parts = [

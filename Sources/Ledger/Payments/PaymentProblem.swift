@@ -27,6 +27,20 @@ public enum PaymentField: String, Sendable, CaseIterable {
     return String(scalars.filter { $0 != "_" && $0 != "-" && !$0.properties.isWhitespace })
   }
 
+  /// Whether a key that is no field asks for something else than to pay the whole amount now.
+  /// `value`: its text, empty for null.
+  package static func changesEffect(_ key: String, _ value: @autoclosure () -> String) -> Bool {
+    switch simpleName(key) {
+    case "type", "operationtype": otherTypes.contains(simpleName(value()))
+    case "balancing", "timeoutseconds", "hold", "operations", "dryrun":
+      !["", "false"].contains(simpleName(value()))
+    default: false
+    }
+  }
+
+  private static let otherTypes = EventKind.operationTypes.filter { $0.name != Payment.name }
+    .map { simpleName($0.name) }
+
   private static let bySimpleName = Dictionary(
     uniqueKeysWithValues: allCases.map { (simpleName($0.rawValue), $0) })
 }

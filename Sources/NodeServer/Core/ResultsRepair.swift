@@ -127,6 +127,7 @@ final class ResultsRepair: ResultsRestorer {
         guard await finish(lost, by: "a replay") else { throw DerivedFileProblem.damaged }
       }
     } catch {
+      guard !Task.isCancelled else { return }
       if case ResultsReplay<PosixFileSystem>.Failure.log(let damage) = error { met(damage) }
       replay.withLock { $0 = nil }
       logger.error("a replay could not restore results", metadata: ["reason": "\(error)"])

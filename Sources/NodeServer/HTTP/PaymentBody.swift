@@ -151,7 +151,13 @@ struct PaymentBodyReader {
       let name = key.text(in: bytes)
       guard let known = PaymentField(loosely: name), exact & Self.bit(known) == 0, value != .null
       else {
-        guard !Self.changesEffect(name, value, in: bytes) else { throw .notPlain(name) }
+        let text =
+          switch value {
+          case .string(let text): text.text(in: bytes)
+          case .null, .boolean(false): ""
+          case .number, .object, .array, .boolean: "given"
+          }
+        guard !PaymentField.changesEffect(name, text) else { throw .notPlain(name) }
         ignored.append(name)
         continue
       }
@@ -161,22 +167,6 @@ struct PaymentBodyReader {
     }
     return ignored
   }
-
-  /// Whether a member asks for something else than to pay the whole amount now.
-  private static func changesEffect(
-    _ name: String, _ value: JSONValue, in bytes: borrowing RawSpan
-  ) -> Bool {
-    switch (PaymentField.simpleName(name), value) {
-    case (_, .null), (_, .boolean(false)): false
-    case ("type", .string(let text)):
-      otherTypes.contains(PaymentField.simpleName(text.text(in: bytes)))
-    case (let key, _):
-      ["balancing", "timeoutseconds", "hold", "operations", "dryrun"].contains(key)
-    }
-  }
-
-  private static let otherTypes = EventKind.operationTypes.filter { $0.name != Payment.name }
-    .map { PaymentField.simpleName($0.name) }
 
   private mutating func claim(_ known: PaymentField, _ key: JSONString) throws(HTTPProblem) {
     guard seen & Self.bit(known) == 0 else { throw duplicate(key) }

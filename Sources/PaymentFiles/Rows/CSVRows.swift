@@ -103,6 +103,7 @@ struct CSVRows: RowSource {
     var row = FileRow(line: line)
     row.isExported = isExported
     for position in 0..<width {
+      try header.columns[position].requireNoEffect(of: cells[position], line: line)
       for field in header.columns[position].fields {
         var cell = cells[position]
         guard cell.bytes.allSatisfy({ $0 < 0x80 }) || cell.isUTF8 else {

@@ -10,6 +10,7 @@ struct ColumnName {
   let isIgnored: Bool
   /// Whether an export adds it.
   let isAdded: Bool
+  private let mayChangeEffect: Bool
 
   private static let otherWords: [PaymentField: [String]] = [
     .transactionID: ["id", "txid", "txnid", "paymentid", "transaction", "idempotencykey"],
@@ -33,6 +34,8 @@ struct ColumnName {
     }
     isIgnored = fields.isEmpty && (isNamed || own != nil)
     isAdded = fields.isEmpty && PaymentFile.addedColumns.contains(where: isMeant)
+    mayChangeEffect =
+      fields.isEmpty && !isNamed && PaymentField.changesEffect(name, HoldOperation.name)
   }
 
   var isUnknown: Bool { fields.isEmpty && !isIgnored && !isAdded }
@@ -46,6 +49,15 @@ struct ColumnName {
       return simple.contains(word) || Spelling.distance(simple, word) <= 2
         || Self.otherWords[field, default: []].contains(simple)
     }
+  }
+
+  /// Throws if the column is not read, although its cell asks for more than a plain payment.
+  func requireNoEffect(of cell: Cell, line: Int) throws(FileFault) {
+    guard mayChangeEffect, PaymentField.changesEffect(name, cell.bytes.text) else { return }
+    throw FileFault(
+      line: line,
+      "'\(name)' is \(cell.bytes.shown), but a file pays each whole amount at once. Send such"
+        + " operations to POST /v1/operations, or say --ignore-column '\(name)'.")
   }
 
   /// The fault of a name that is near a field which is absent.

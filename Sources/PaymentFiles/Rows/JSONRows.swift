@@ -122,6 +122,7 @@ struct JSONRows: RowSource {
     var row = FileRow(line: line)
     let keys = members.map { key($0.key) }
     for (member, key) in zip(members, keys) {
+      try key.column.requireNoEffect(of: member.cell, line: line)
       if key.column.isUnknown || key.column.isAdded {
         row.others.append(Self.oneLine(object[member.range]))
       }

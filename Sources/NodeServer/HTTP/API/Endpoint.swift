@@ -88,7 +88,7 @@ struct EndpointRequest: Sendable {
   /// The id of payments that have none.
   var idempotencyKey = IdempotencyKey()
   var headers = RequestHeaders()
-  /// The party with its present rights, for a request that lasts; nil if they cannot change.
+  /// The party with its present rights; nil if they cannot change.
   var admitAgain: Admission?
 
   typealias Admission = @Sendable () async throws(HTTPProblem) -> RequestParty

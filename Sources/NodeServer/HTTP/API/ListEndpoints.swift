@@ -163,14 +163,6 @@ extension NodeResources {
     return HiddenParts(of: operation, steps: steps, from: party.viewer)
   }
 
-  /// Waits until ``StatusResource/access()`` has every change that was acknowledged earlier.
-  func confirmAccess() async throws(HTTPProblem) {
-    do throws(ReadProblem) {
-      try await ledger.confirmReads()
-      _ = try await feed.node.appliedEnd()
-    } catch { throw .accessUnknown }
-  }
-
   /// For a linearizable read, waits until this node's state is up to date.
   func confirm(_ consistency: ReadConsistency) async throws(HTTPProblem) {
     guard consistency == .linearizable else { return }

@@ -96,7 +96,7 @@ extension NodeResources {
       if !isIgnored, !target.query.isEmpty {
         request.query = try QueryText(target.query, known: endpoint.parameters)
       }
-      return try await endpoint.answer(request, self)
+      return try await answerWithPresentRights(request, at: endpoint)
     } catch {
       return HTTPAnswer(error)
     }

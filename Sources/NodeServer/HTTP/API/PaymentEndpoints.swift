@@ -55,6 +55,9 @@ extension Endpoint {
     guard packed.problems.count <= node.identity.requestPaymentsMax else {
       throw .tooManyPayments(limit: node.identity.requestPaymentsMax)
     }
+    if packed.problems.contains(.accountNotAllowed), let renewed = await node.renewed(request) {
+      return try await payPacked(renewed, node)
+    }
     let results = try await node.submit(packed.submissions)
     var answer = HTTPAnswer(200, PackedAnswer.bytes(packed.problems, results))
     answer.contentType = BodyContent.packedPayments.mediaType
@@ -77,6 +80,11 @@ extension Endpoint {
       }
     }
     guard !list.ids.isEmpty else { throw .noPayments }
+    if list.refusals.values.contains(where: { $0.problem.status == 403 }),
+      let renewed = await node.renewed(request)
+    {
+      return try await payList(renewed, node)
+    }
     let results = try await node.submit(list.submissions)
     var answer = HTTPAnswer(200, list.answer(results, isLines: isLines, problem: node.problem))
     answer.contentType = request.content.mediaType

@@ -11,19 +11,26 @@ extension NodeResources {
     var foreign: [Int: Int] = [:]
     var probes: [(place: Int, member: Int, operation: ClientOperation)] = []
     for (place, (request, result)) in zip(requests, results).enumerated() {
-      guard case .success(let settled) = result, settled.isDuplicate, let scope = request.scope,
-        request.principal != settled.operation.principal, !scope.includes(settled.operation.scope)
-      else { continue }
-      guard let rejection = settled.rejection else {
-        foreign[place] = settled.steps.first { !scope.allows($0) }.map {
-          $0.entry.step?.member ?? 0
+      guard let scope = request.scope else { continue }
+      var members = request.members[...]
+      switch result {
+      // A wrong guess of the other's operation must get the same answer as the right one.
+      case .failure(let problem): guard problem == .idReused else { continue }
+      case .success(let settled):
+        guard settled.isDuplicate, request.principal != settled.operation.principal,
+          !scope.includes(settled.operation.scope)
+        else { continue }
+        guard let rejection = settled.rejection else {
+          let step = settled.steps.first { !scope.allows($0) }
+          foreign[place] = step.map { $0.entry.step?.member ?? 0 }
+          continue
         }
-        continue
+        members = members.prefix((rejection.member ?? 0) + 1)
       }
-      // A rejection has no steps. The rules check the scope first, so a dry run of each member
-      // shows whether its original is foreign. A hold in the same group is the client's own.
-      for (member, content) in request.members.prefix((rejection.member ?? 0) + 1).enumerated()
-      where content.references.contains(where: { $0.mayBePayment || $0.id != request.id }) {
+      // There are no steps. The rules check the scope first, so a dry run of each member shows
+      // whether its original is foreign. One in the same group is the client's own.
+      for (member, content) in members.enumerated()
+      where content.references.contains(where: { $0.id != request.id }) {
         var probe = ClientOperation(id: makeTransactionID(), content)
         probe.scope = scope
         probes.append((place, member, probe))

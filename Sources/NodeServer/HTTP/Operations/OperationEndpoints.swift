@@ -90,6 +90,12 @@ extension Endpoint {
       try self.items(of: request, rules: rules, node)
     }
     guard !items.isEmpty else { throw .noPayments }
+    let isForbidden = items.contains {
+      if case .failure(let why) = $0.item { why.status == 403 } else { false }
+    }
+    if isForbidden, let renewed = await node.renewed(request) {
+      return try await operateList(renewed, node)
+    }
     let run = try await node.operate(
       items.compactMap { try? $0.item.get() }, isDry: isDry, for: request.party)
     var answer = await ListAnswer(items, run, for: request.party, isLines: isLines).beginning()

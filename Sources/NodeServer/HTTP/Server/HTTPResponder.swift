@@ -74,6 +74,10 @@ final class HTTPResponder: Sendable {
     _ facts: RequestFacts, from party: RequestParty, body: ByteBuffer, on channel: any Channel
   ) async -> HTTPAnswer {
     var answer: HTTPAnswer
+    var again: EndpointRequest.Admission?
+    if party.principal != nil {
+      again = { () async throws(HTTPProblem) in try await self.admitAgain(facts, on: channel) }
+    }
     switch facts.target {
     case .failure where facts.wayToConsole != nil && node.identity.hasConsole:
       answer = HTTPAnswer(text: "")
@@ -84,18 +88,11 @@ final class HTTPResponder: Sendable {
       case .failure(let problem): answer = HTTPAnswer(problem)
       case .success(let content):
         answer = await node.answer(
-          target, from: party, body: body, content: content, key: facts.idempotencyKey)
+          target, from: party, body: body, content: content, key: facts.idempotencyKey,
+          admitAgain: again)
       }
     case .success(let target):
-      answer = await node.answer(target, from: party, headers: facts.headers) {
-        () async throws(HTTPProblem) in try await self.admitAgain(facts, on: channel)
-      }
-    }
-    // This node may not have applied the client's newest rules yet.
-    if answer.status == 403, party.principal != nil, (try? await node.confirmAccess()) != nil,
-      let renewed = try? await admitAgain(facts, on: channel), renewed != party
-    {
-      return await self.answer(facts, from: renewed, body: body, on: channel)
+      answer = await node.answer(target, from: party, headers: facts.headers, admitAgain: again)
     }
     if let refusal = facts.refusedAdministration(answer.status) {
       node.administration.noteRefused(
