@@ -6,6 +6,14 @@ from .answers import Event
 class SyncpayError(Exception):
     """The base of all errors of this package."""
 
+    def __reduce__(self) -> tuple[object, ...]:
+        # By default, pickle and copy would call the constructor with the message alone.
+        return _restored, (type(self), self.args), self.__dict__
+
+
+def _restored(kind: type[SyncpayError], args: tuple[object, ...]) -> SyncpayError:
+    return kind.__new__(kind, *args)
+
 
 class Rejected(SyncpayError):
     """The ledger has logged and rejected the operation. Its id stays rejected."""

@@ -33,6 +33,13 @@ class Operation:
     fields: Fields
     id: str = field(default_factory=new_id)
 
+    def __post_init__(self) -> None:
+        # A node makes a new id for each request without one, so a retry would pay again.
+        if not isinstance(self.id, str):
+            raise TypeError(f"an id is a str, and not {self.id!r}")
+        if not self.id.strip():
+            raise ValueError("an id must not be empty")
+
     def with_id(self, id: str) -> "Operation":
         """The same with an id that the application can derive again after its own crash."""
         return replace(self, id=id)
