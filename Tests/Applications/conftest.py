@@ -1,9 +1,13 @@
 """Real nodes on loopback, for the tests that tools/test_applications.sh runs."""
 
+import asyncio
+import importlib
+import inspect
 import os
 import socket
 import ssl
 import subprocess
+import threading
 import time
 from pathlib import Path
 
@@ -146,3 +150,40 @@ def events(http, query=""):
     while (page := http.get(f"/v1/events?after={after}&{query}")).json()["next"] != after:
         yield page
         after = page.json()["next"]
+
+
+class Awaited:
+    """An AsyncClient with blocking calls, so that the same tests drive both clients."""
+
+    def __init__(self, *arguments, **options):
+        self.client = importlib.import_module("syncpay").AsyncClient(*arguments, **options)
+        self.loop = asyncio.new_event_loop()
+        threading.Thread(target=self.loop.run_forever, daemon=True).start()
+
+    def wait(self, awaitable):
+        async def result():
+            return await awaitable
+
+        return asyncio.run_coroutine_threadsafe(result(), self.loop).result()
+
+    def __getattr__(self, name):
+        def call(*arguments, **options):
+            value = getattr(self.client, name)(*arguments, **options)
+            if inspect.isasyncgen(value):
+                return iter(lambda: self.wait(anext(value, None)), None)
+            return self.wait(value)
+
+        return call
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.wait(self.client.aclose())
+        self.loop.call_soon_threadsafe(self.loop.stop)
+
+
+@pytest.fixture(params=["blocking", "asyncio"])
+def connect(request):
+    """Makes a Python client of each kind."""
+    return importlib.import_module("syncpay").Client if request.param == "blocking" else Awaited

@@ -2,6 +2,7 @@ import os
 import re
 import signal
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, date, datetime
 from decimal import Decimal
 
 import pytest
@@ -14,8 +15,8 @@ def kind(outcome):
     return type(outcome).__name__, getattr(outcome, "code", None)
 
 
-def test_every_type_is_made_and_errors_differ_by_type(start):
-    with s.Client(start().urls[0]) as client:
+def test_every_type_is_made_and_errors_differ_by_type(start, connect):
+    with connect(start().urls[0]) as client:
         hold = s.hold("../a", "b", Decimal("30.50"), timeout_seconds=999)
         sale = s.group([s.capture(hold.id, 20, final=False), s.payment("b", "fees", "0.10")])
         outcomes = client.send_all([
@@ -98,10 +99,10 @@ def test_the_client_and_the_console_know_the_ledgers_codes():
     assert listed == [name for number, name in CODES.items() if number >= 16]
 
 
-def test_lists_and_the_feed_go_on_when_their_node_is_killed(start):
+def test_lists_and_the_feed_go_on_when_their_node_is_killed(start, connect):
     cluster = start()
     payments = [s.payment("a", "b", "0.01") for _ in range(3500)]
-    with s.Client(cluster.urls[0], timeout=30) as client, ThreadPoolExecutor() as pool:
+    with connect(cluster.urls[0], timeout=30) as client, ThreadPoolExecutor() as pool:
         sending, ids = pool.submit(client.send_all, payments), []
         for event in client.events(types=["payment"]):
             ids.append(event.transaction_id)
@@ -114,9 +115,9 @@ def test_lists_and_the_feed_go_on_when_their_node_is_killed(start):
         assert client.account("b").sums.balance == 35
 
 
-def test_the_deadline_says_what_is_known_and_no_other_cluster_is_asked(start):
+def test_the_deadline_says_what_is_known_and_no_other_cluster_is_asked(start, connect):
     cluster, other = start(1), start(1)
-    with s.Client(cluster.urls + other.urls, timeout=2) as client:
+    with connect(cluster.urls + other.urls, timeout=2) as client:
         client.send(s.open_account("a"))
         cluster.processes[0].send_signal(signal.SIGSTOP)
         os.waitpid(cluster.processes[0].pid, os.WUNTRACED)
@@ -127,7 +128,7 @@ def test_the_deadline_says_what_is_known_and_no_other_cluster_is_asked(start):
             client.send(s.payment("a", "b", 1))
 
 
-def test_tls_with_a_key(start, tmp_path):
+def test_tls_with_a_key(start, tmp_path, connect):
     ca, private = certificate(tmp_path)
     cluster = start(
         1, f"http.certificate={ca}", f"http.key={private}", "http.authentication=required",
@@ -137,12 +138,49 @@ def test_tls_with_a_key(start, tmp_path):
     run(f"{BIN}/syncpay", "access", "set", "app", "pay=w/", socket)
     output = run(f"{BIN}/syncpay", "keys", "create", "app", socket)
     key = next(word for word in output.split() if word.startswith("syncpay_"))
-    with s.Client(cluster.urls, ca=ca, key=lambda: key) as client:
+    with connect(cluster.urls, ca=ca, key=lambda: key) as client:
         assert client.send(s.payment("w/1", "b", 1)).fields["principal"] == "app"
         with pytest.raises(s.Refused, match="account_not_allowed"):
             client.send(s.payment("b", "w/1", 1))
-    with s.Client(cluster.urls, ca=ca) as client, pytest.raises(s.Refused, match="credentials"):
+    with connect(cluster.urls, ca=ca) as client, pytest.raises(s.Refused, match="credentials"):
         client.account("b")
     distrust = pytest.raises(s.Unavailable, match="CERTIFICATE_VERIFY_FAILED")
-    with s.Client(cluster.urls, key=key, timeout=1) as client, distrust:
+    with connect(cluster.urls, key=key, timeout=1) as client, distrust:
         client.account("b")
+
+
+def test_every_read_has_a_typed_call_and_lists_go_over_pages(start, connect):
+    with connect(start(1).urls) as client:
+        hold = s.hold("shop", "bank", 5, "EUR", timeout_seconds=999)
+        sales = [s.payment(f"w/{n:04}", "shop", 1, "EUR", reference=f"r{n}") for n in range(1100)]
+        events = client.send_all([*sales, hold, s.group([hold]).with_id("g")])
+        assert [one.name for one in client.accounts("w/")] == [f"w/{n:04}" for n in range(1100)]
+        assert [one.number for one in client.entries("shop")] == list(range(1, 1103))
+        assert next(client.entries("shop", order="desc")).sums.available == 1090
+        assert [one.other_account for one in client.entries("shop", reference="r7")] == ["w/0007"]
+        assert client.sums_after("shop", events[9].sequence).balance == 10
+        assert client.balance_at("shop", datetime(2200, 1, 1, tzinfo=UTC)).greatest == 1100
+        statement = client.statement("shop", date(2020, 1, 1), "2200-01-01")
+        assert (statement.opening, statement.lines[7].reference, statement.closing) == (
+            0,
+            "r7",
+            1100,
+        )
+        assert [(one.account_count, one.sums.sent) for one in client.totals("w/")] == [(1100, 1100)]
+        assert [one.name for one in client.branches()] == ["bank", "shop", "w/"]
+        assert {one.code: one.decimals for one in client.currencies()}["KWD"] == 3
+        holds = list(client.holds("shop", "EUR"))
+        assert holds == [client.hold(hold.id), client.hold("g", 0)] and not client.hold("none")
+        assert holds[1].member == 0 and holds[0].expires > statement.lines[0].time
+
+        void = s.void(hold.id)
+        trials = client.dry_run_all([void, s.void(hold.id), s.payment("a", "a", 1)])
+        assert [one.code for one in trials] == ["applied", "hold_voided", "same_account"]
+        assert client.dry_run(void).entries == client.send(void).entries
+
+        assert client.account("shop").currency == "EUR" and not client.account("shop", "USD")
+        client.send(s.open_account("shop", "CHF"))
+        with pytest.raises(s.Refused, match="CHF, EUR"):
+            client.account("shop")
+        with pytest.raises(ValueError, match="time zone"):
+            client.balance_at("shop", datetime(2020, 1, 1))

@@ -76,9 +76,9 @@ def test_a_forked_process_has_its_own_connections_and_hands_back_errors(link):
 
 
 @pytest.mark.parametrize("change", [lambda items: items[::-1], lambda items: items[:1], len])
-def test_no_answer_about_another_operation_is_accepted(change, link):
+def test_no_answer_about_another_operation_is_accepted(change, link, connect):
     url = link(lambda _, answer: [json.dumps(change(json.loads(answer))).encode()])
-    with s.Client(url, timeout=2) as client:
+    with connect(url, timeout=2) as client:
         outcomes = client.send_all([s.payment("a", "b", 1), s.payment("a", "a", 1)])
     assert [type(one) for one in outcomes] == [s.InDoubt] * 2
 
@@ -89,11 +89,11 @@ def test_an_operation_always_has_an_id():
             s.payment("a", "b", 1).with_id(id)
 
 
-def test_a_list_is_divided_until_each_operation_has_its_own_outcome(link):
+def test_a_list_is_divided_until_each_operation_has_its_own_outcome(link, connect):
     sent = [s.payment("a", "b", 1, metadata={"note": "x" * 100}) for _ in range(1200)]
     sent[7] = s.payment("a", "b", 1, reference="\ud83d")
     sent[1100] = s.payment("a", "b", 1, reference="x" * 60_000)
-    with s.Client(link(lambda _, answer: [answer], "http.batch_events_max=100")) as client:
+    with connect(link(lambda _, answer: [answer], "http.batch_events_max=100")) as client:
         outcomes = client.send_all(sent)
     refused = {n: one.status for n, one in enumerate(outcomes) if isinstance(one, s.Refused)}
     sequences = [one.sequence for one in outcomes if isinstance(one, s.Event)]
@@ -101,15 +101,15 @@ def test_a_list_is_divided_until_each_operation_has_its_own_outcome(link):
     assert len(sequences) == 1198 and sequences == sorted(sequences)
 
 
-def test_an_answer_without_an_end_does_not_outlast_the_timeout(link):
+def test_an_answer_without_an_end_does_not_outlast_the_timeout(link, connect):
     url = link(lambda *_: itertools.repeat(b" "))
-    with s.Client(url, timeout=1) as client, pytest.raises(s.Unavailable):
+    with connect(url, timeout=1) as client, pytest.raises(s.Unavailable):
         client.account("a")
 
 
-def test_reading_ends_under_traffic_and_waiting_readers_leave_room(start):
+def test_reading_ends_under_traffic_and_waiting_readers_leave_room(start, connect):
     cluster = start(1)
-    with s.Client(cluster.urls) as client:
+    with connect(cluster.urls) as client:
         client.send_all([s.payment("a", "b", 1) for _ in range(3)])
         existing = itertools.islice(client.events(follow=False), 20)
         assert len([client.send(s.payment("a", "b", 1)) for _ in existing]) == 3

@@ -1,7 +1,7 @@
 """A client of the payment ledger syncpay."""
 
-from .answers import Account, Entry, Event, Sums
-from .client import Client
+from .answers import Account, Entry, Event, Sums, Trial
+from .client import AsyncClient, Client
 from .errors import InDoubt, Refused, Rejected, SyncpayError, Unavailable, Unproven
 from .operations import (
     Operation,
@@ -16,10 +16,12 @@ from .operations import (
     void,
 )
 from .receipts import Receipt, verify_receipt
+from .reports import BalanceRange, Branch, Currency, Hold, Statement, StatementLine, Total
 
 __all__ = [
-    "Account", "Client", "Entry", "Event", "InDoubt", "Operation", "Receipt", "Refused", "Rejected",
-    "Sums", "SyncpayError", "Unavailable", "Unproven", "capture", "change_account",
-    "define_currency", "group", "hold", "open_account", "payment", "refund", "verify_receipt",
-    "void",
+    "Account", "AsyncClient", "BalanceRange", "Branch", "Client", "Currency", "Entry", "Event",
+    "Hold", "InDoubt", "Operation", "Receipt", "Refused", "Rejected", "Statement", "StatementLine",
+    "Sums", "SyncpayError", "Total", "Trial", "Unavailable", "Unproven", "capture",
+    "change_account", "define_currency", "group", "hold", "open_account", "payment", "refund",
+    "verify_receipt", "void",
 ]  # fmt: skip

@@ -45,7 +45,10 @@ class Account:
 
 @dataclass(frozen=True)
 class Entry:
-    """The change of one account by one step, and its sums after that."""
+    """The change of one account by one step, and its sums after that.
+
+    `fields` has everything that the node said, such as `transaction_id`, `reference` and `time`.
+    """
 
     account: str
     currency: str
@@ -54,12 +57,13 @@ class Entry:
     other_account: str
     amount: Decimal
     sums: Sums
+    fields: Fields = field(default_factory=dict, repr=False, compare=False)
 
     @classmethod
     def read(cls, given: Fields) -> "Entry":
         return cls(
             given["account"], given["currency"], given["number"], given["type"],
-            given["other_account"], Decimal(given["amount"]), Sums.read(given),
+            given["other_account"], Decimal(given["amount"]), Sums.read(given), given,
         )  # fmt: skip
 
 
@@ -86,4 +90,28 @@ class Event:
             given["event"]["sequence"], given["transaction_id"], given["type"], given["code"],
             given["duplicate"], Decimal(given["amount"]) if "amount" in given else None,
             tuple(Entry.read(entry) for entry in given["entries"]), given,
+        )  # fmt: skip
+
+
+@dataclass(frozen=True)
+class Trial:
+    """What a dry run says. `unchecked`: the accounts whose limits the client may not try out."""
+
+    code: str
+    is_duplicate: bool
+    amount: Decimal | None
+    entries: tuple[Entry, ...]
+    unchecked: tuple[str, ...]
+    fields: Fields = field(repr=False)
+
+    @property
+    def is_applied(self) -> bool:
+        return self.code == "applied"
+
+    @classmethod
+    def read(cls, given: Fields) -> "Trial":
+        return cls(
+            given["code"], given["duplicate"],
+            Decimal(given["amount"]) if "amount" in given else None,
+            tuple(map(Entry.read, given["entries"])), tuple(given.get("unchecked", ())), given,
         )  # fmt: skip

@@ -1,6 +1,6 @@
 """Why a call has no result. The type says what became of an operation."""
 
-from .answers import Event
+from .answers import Event, Fields
 
 
 class SyncpayError(Exception):
@@ -27,8 +27,9 @@ class Rejected(SyncpayError):
 class Refused(SyncpayError):
     """A node has refused the request, and logged nothing: it is wrong, or not allowed."""
 
-    def __init__(self, status: int, code: str, message: str) -> None:
+    def __init__(self, status: int, code: str, message: str, fields: Fields | None = None) -> None:
         super().__init__(f"{message} ({code})")
+        self.fields = fields or {}
         self.status = status
         self.code = code
 

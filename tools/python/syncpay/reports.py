@@ -1,0 +1,133 @@
+"""What reads return, other than accounts and events. `fields` has everything that the node said."""
+
+from dataclasses import dataclass, field
+from datetime import datetime
+from decimal import Decimal
+
+from .answers import Fields, Sums
+
+
+@dataclass(frozen=True)
+class Hold:
+    """Reserved money. `member` is its position, if a group has made it."""
+
+    transaction_id: str
+    member: int | None
+    state: str
+    sender: str
+    receiver: str
+    currency: str
+    amount: Decimal
+    captured: Decimal
+    remaining: Decimal
+    expires: datetime | None
+    fields: Fields = field(repr=False)
+
+    @classmethod
+    def read(cls, given: Fields) -> "Hold":
+        expires = given.get("expires")
+        return cls(
+            given["transaction_id"], given.get("member"), given["state"], given["sender"],
+            given["receiver"], given["currency"], Decimal(given["amount"]),
+            Decimal(given["captured"]), Decimal(given["remaining"]),
+            datetime.fromisoformat(expires) if expires else None, given,
+        )  # fmt: skip
+
+
+@dataclass(frozen=True)
+class Total:
+    """The sums of some accounts in one currency."""
+
+    currency: str
+    account_count: int
+    sums: Sums
+
+    @classmethod
+    def read(cls, given: Fields) -> "Total":
+        return cls(given["currency"], given["accounts"], Sums.read(given))
+
+
+@dataclass(frozen=True)
+class Branch:
+    """An account, or a name that ends with `/` and stands for all accounts below it."""
+
+    name: str
+    is_account: bool
+    totals: tuple[Total, ...]
+
+    @classmethod
+    def read(cls, given: Fields) -> "Branch":
+        return cls(given["name"], given["is_account"], tuple(map(Total.read, given["totals"])))
+
+
+@dataclass(frozen=True)
+class Currency:
+    """A currency's code, and the decimals of its amounts."""
+
+    code: str
+    decimals: int
+    fields: Fields = field(repr=False)
+
+    @classmethod
+    def read(cls, given: Fields) -> "Currency":
+        return cls(given["currency"], given["decimals"], given)
+
+
+@dataclass(frozen=True)
+class BalanceRange:
+    """The bounds of a past balance. They allow for entries whose time no stamp proves."""
+
+    least: Decimal
+    greatest: Decimal
+    fields: Fields = field(repr=False)
+
+    @classmethod
+    def read(cls, given: Fields) -> "BalanceRange":
+        least, greatest = (
+            Decimal(given.get(name + "_with_undatable") or given[name])
+            for name in ("balance_least", "balance_greatest")
+        )
+        return cls(least, greatest, given)
+
+
+@dataclass(frozen=True)
+class StatementLine:
+    """An entry in a statement, with the balance after it."""
+
+    number: int
+    transaction_id: str
+    type: str
+    other_account: str
+    amount: Decimal
+    balance: Decimal
+    reference: str | None
+    time: datetime
+    fields: Fields = field(repr=False)
+
+    @classmethod
+    def read(cls, given: Fields) -> "StatementLine":
+        return cls(
+            given["number"], given["transaction_id"], given["type"], given["other_account"],
+            Decimal(given["amount"]), Decimal(given["balance"]), given["reference"],
+            datetime.fromisoformat(given["time"]), given,
+        )  # fmt: skip
+
+
+@dataclass(frozen=True)
+class Statement:
+    """The entries of a period, and the balances before and after them."""
+
+    account: str
+    currency: str
+    opening: Decimal
+    lines: tuple[StatementLine, ...]
+    closing: Decimal
+    fields: Fields = field(repr=False)
+
+    @classmethod
+    def read(cls, given: Fields) -> "Statement":
+        return cls(
+            given["account"], given["currency"], Decimal(given["opening"]["balance"]),
+            tuple(map(StatementLine.read, given["entries"])), Decimal(given["closing"]["balance"]),
+            given,
+        )  # fmt: skip

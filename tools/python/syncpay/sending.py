@@ -1,0 +1,119 @@
+"""Sends lists of operations until each has a definite outcome."""
+
+import json
+import re
+from collections.abc import Iterable
+
+from .answers import Event, Fields
+from .errors import InDoubt, Refused, Rejected, SyncpayError, Unavailable
+from .nodes import Nodes
+from .operations import Operation
+from .transport import Call, Reply
+
+# Most operations and bytes in one request. nginx takes 1 MiB by default.
+LIST_COUNT, LIST_BYTES = 1000, 1_000_000
+
+Outcomes = list[Event | SyncpayError]
+# An operation's id, and its JSON.
+Line = tuple[str, str]
+
+
+def is_about(item: object, id: str) -> bool:
+    """Whether something is a node's answer about the operation with this id."""
+    if not isinstance(item, dict):
+        return False
+    named = item.get("transaction_id")
+    if "http_status" in item and (named is None or not re.fullmatch(r"[!-~]{1,100}", id)):
+        return True
+    return named == id
+
+
+def as_line(operation: Operation) -> Line:
+    return operation.id, json.dumps(operation.fields | {"transaction_id": operation.id})
+
+
+def request_for(lines: Iterable[Line]) -> Fields:
+    body = "[" + ",".join(text for _, text in lines) + "]"
+    return {"method": "POST", "path": "/v1/operations", "content": body}
+
+
+def items_about(reply: Reply, ids: list[str]) -> list[Fields]:
+    """The answers about these operations; none if the reply has not exactly these."""
+    if reply.status != 200:
+        return []
+    items = reply.body
+    if isinstance(items, list) and len(items) == len(ids) and all(map(is_about, items, ids)):
+        return items
+    reply.cause, reply.may_have_recorded = "the answer is about other operations", True
+    return []
+
+
+def send_all(nodes: Nodes, seconds: float, operations: Iterable[Operation]) -> Call[Outcomes]:
+    lines = list(map(as_line, operations))
+    outcomes: Outcomes = []
+    while len(outcomes) < len(lines):
+        part: list[Line] = []
+        size = 0
+        for line in lines[len(outcomes) : len(outcomes) + LIST_COUNT]:
+            size += len(line[1]) + 1
+            if part and size > LIST_BYTES:
+                break
+            part.append(line)
+        decided, failure = yield from _send(nodes, seconds, part, set())
+        outcomes += decided
+        if failure:
+            # Later ones would fail in the same way, each after its own time.
+            outcomes += [failure] * (len(lines) - len(outcomes))
+    return outcomes
+
+
+def _send(
+    nodes: Nodes, seconds: float, lines: list[Line], in_doubt: set[str]
+) -> Call[tuple[Outcomes, SyncpayError | None]]:
+    """The outcomes, and the failure that later operations would meet too.
+
+    `in_doubt` has the ids that a try may have recorded.
+    """
+    outcomes: dict[int, Event | SyncpayError] = {}
+    open_lines = dict(enumerate(lines))
+
+    def take(reply: Reply) -> bool:
+        ids = [id for id, _ in open_lines.values()]
+        items = items_about(reply, ids)
+        if reply.may_have_recorded:
+            in_doubt.update(ids)
+        for place, id, item in zip(list(open_lines), ids, items, strict=False):
+            status = item.get("http_status")
+            if status is None:
+                event = Event.read(item)
+                outcomes[place] = event if event.is_applied else Rejected(event)
+            elif status >= 500:
+                reply.cause = f"{item['error']} ({item['code']})"
+                if status == 500 or item["code"] == "outcome_unknown":
+                    in_doubt.add(id)
+                continue
+            elif id in in_doubt and status != 422:
+                # This says nothing of the earlier try.
+                outcomes[place] = InDoubt(id, item["error"])
+            else:
+                outcomes[place] = Refused(status, item["code"], item["error"], item)
+            del open_lines[place]
+        return not open_lines
+
+    failure: SyncpayError | None = None
+    try:
+        yield from nodes.ask(seconds, lambda: request_for(open_lines.values()), take)
+    except (Refused, Unavailable) as error:
+        # One operation may spoil a list's JSON, and a node or a proxy may take shorter ones.
+        if not (isinstance(error, Refused) and error.status in (400, 413)):
+            failure = error
+        places, half = list(open_lines), len(open_lines) // 2
+        for part in places[:half], places[half:]:
+            if half and failure is None:
+                rest = [lines[place] for place in part]
+                decided, failure = yield from _send(nodes, seconds, rest, in_doubt)
+                outcomes.update(zip(part, decided, strict=True))
+        cause = failure or error
+        for place, (id, _) in open_lines.items():
+            outcomes.setdefault(place, InDoubt(id, str(cause)) if id in in_doubt else cause)
+    return [outcomes[place] for place in range(len(lines))], failure
