@@ -35,4 +35,5 @@ if [ ! -x "$witness/bin/aics-witness" ]; then
 fi
 
 SYNCPAY_BIN=$BIN PATH=$environment/bin:$PATH PYTHONPATH=$PWD/tools:$PWD/tools/python \
-  PYTHONDONTWRITEBYTECODE=1 exec pytest -q -p no:cacheprovider --tb=short Tests/Applications "$@"
+  PYTHONDONTWRITEBYTECODE=1 exec pytest -q -p no:cacheprovider --tb=short -o markers=slow \
+  -m 'not slow' Tests/Applications "$@"

@@ -5,7 +5,8 @@
 #     worlds    2,000 simulated clusters with new seeds, and 1,000 clocks
 #     chaos     10 minutes of faults on real nodes; needs root
 #     fuzz      one minute for each decoder
-#     upgrade   a rolling upgrade from each of the releases f1c1077d and d0bd516b
+#     upgrade   a rolling upgrade from each of the releases f1c1077d, d0bd516b and 484cbf6a
+#     applications   the tests of tools/test_applications.sh that are marked as slow
 #     clients   payments by real HTTP clients, directly and through nginx
 #     install   a fresh clone: installation, the demo, a package that uses SyncpayKit
 #     deployment   the package, the image, and clusters from them; needs root
@@ -13,8 +14,8 @@
 #     figures   every section of tools/evaluate.sh at a tiny size
 set -euo pipefail
 
-usage() { sed -n '2,13s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
-all=(debug worlds chaos fuzz upgrade clients install deployment spark figures)
+usage() { sed -n '2,14s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
+all=(debug worlds chaos fuzz upgrade applications clients install deployment spark figures)
 for check in "$@"; do
   case $check in -h | --help) usage && exit 0 ;; esac
   [[ " ${all[*]} " == *" $check "* ]] || { usage >&2 && exit 64; }
@@ -35,7 +36,8 @@ for check in "$@"; do
       ;;
     chaos) tools/chaos.sh --minutes 10 ;;
     fuzz) tools/fuzz.sh all 60 ;;
-    upgrade) for release in f1c1077d d0bd516b; do tools/upgrade_test.sh "$release"; done ;;
+    upgrade) for release in f1c1077d d0bd516b 484cbf6a; do tools/upgrade_test.sh "$release"; done ;;
+    applications) tools/test_applications.sh -m slow ;;
     clients) tools/test_clients.sh ;;
     install) tools/test_install.sh ;;
     deployment) tools/test_deployment.sh --slow ;;

@@ -9,6 +9,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote
 
+import pytest
 from conftest import BIN, ENVIRONMENT, eventually, every_type, operate, run
 
 INTEGERS = [0, 1, -1] + [
@@ -176,6 +177,7 @@ def commands(program):
             yield words, command.get("arguments", [])
 
 
+@pytest.mark.slow
 def test_no_option_ends_a_command_with_a_trap(start, tmp_path):
     cluster = ledger(start)
     data = f"{cluster.directory}/node0"

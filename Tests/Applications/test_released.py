@@ -135,7 +135,9 @@ def read(http, path):
     return items + (read(http, rest) if rest else [])
 
 
-@pytest.mark.parametrize("removed", [[], ["snapshots", "ids", "results"]], ids=["whole", "log"])
+@pytest.mark.parametrize(
+    "removed", [[], pytest.param(["snapshots", "ids", "results"], marks=pytest.mark.slow)]
+)
 def test_stored_operations_keep_their_answers_and_digests(removed, start, tmp_path):
     with tarfile.open(RELEASED / "484cbf6a-operations.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")

@@ -6,7 +6,11 @@ from conftest import eventually, group, operate, payment
 
 @pytest.mark.parametrize(
     ("count", "source", "fault"),
-    [(1, "a replay", "missing"), (1, "a replay", "cut"), (3, "node ", "damaged")],
+    [
+        (1, "a replay", "missing"),
+        pytest.param(1, "a replay", "cut", marks=pytest.mark.slow),
+        (3, "node ", "damaged"),
+    ],
 )
 def test_reads_and_refunds_get_their_results_again(count, source, fault, start):
     cluster = start(count, "segment.bytes_max=65536", "ledger.payments_in_memory=1000")

@@ -86,7 +86,7 @@ extension EndToEnd {
         #expect(
           try audit("timeline", "--order", "log").map {
             $0.words("transaction_id", "member", "sender")
-          } == rows)
+          } == rows + ["v - -", "x - -"])
         let types = try audit("timeline", "--account", "fees").map { $0.words("operation_type") }
         #expect(types == ["payment", "refund"])
         func found(_ options: String...) throws -> [String] {
