@@ -48,21 +48,27 @@ public struct EventFeed: AsyncSequence, Sendable {
     fileprivate let feed: EventFeed
     fileprivate var after: UInt64
     fileprivate var events: ArraySlice<LedgerEvent> = []
+    /// Without following: the last event of the log when the reading began.
+    fileprivate var end: UInt64?
 
     /// The next event; nil at the end, and when the task is cancelled.
     public mutating func next() async throws(ClientError) -> LedgerEvent? {
       while events.isEmpty {
         let page: EventPage
-        do { page = try await feed.page(after: after, waits: feed.follows) } catch {
+        do throws(ClientError) {
+          if !feed.follows, end == nil { end = try await feed.end() }
+          guard after != end else { return nil }
+          page = try await feed.page(after: after, waits: feed.follows)
+        } catch {
           if Task.isCancelled { return nil }
           throw error
         }
-        guard page.next > after || feed.follows else { return nil }
         let read = page.events.compactMap { try? LedgerEvent(JSONDocument(parsing: Array($0))) }
         guard read.count == page.events.count else {
           throw .unavailable(cause: "an event is malformed")
         }
-        (events, after) = (read[...], page.next)
+        let last = end ?? .max
+        (events, after) = (read.prefix { $0.sequence <= last }, Swift.min(page.next, last))
       }
       return events.popFirst()
     }
@@ -74,8 +80,8 @@ public struct EventFeed: AsyncSequence, Sendable {
 
 extension LedgerClient {
   /// The events after a sequence. `prefix`: only those of accounts that begin with it. `types`:
-  /// only these, unless it is empty. `follows`: whether it waits for new events at the end of the
-  /// log.
+  /// only these, unless it is empty. `follows`: whether it waits for new events, or ends with
+  /// those that exist when it begins.
   public func events(
     after: UInt64 = 0, prefix: String? = nil, types: [String] = [], follows: Bool = true
   ) -> EventFeed {

@@ -116,7 +116,8 @@ public final class LedgerClient: Sendable {
         return NodeRequest(method: "POST", path: "/v1/operations", body: Array(body.utf8))
       } judge: { outcome throws(ClientError) in
         guard case .success(let answer) = outcome, answer.isSuccess,
-          let items = answer.body?.elements, items.count == open.count
+          let items = answer.body?.elements, items.count == open.count,
+          zip(items, open).allSatisfy({ Self.isAnswer($0, about: list[$1].id) })
         else {
           if Self.mayHaveRecorded(outcome) { inDoubt.formUnion(open) }
           return try Self.cause(outcome)
@@ -153,9 +154,17 @@ public final class LedgerClient: Sendable {
     return (all, failure)
   }
 
+  /// Whether an element of an answer can be read, and is about the operation with an id.
+  private static func isAnswer(_ item: JSONDocument, about id: String) -> Bool {
+    guard item["http_status"] != nil else { return LedgerEvent(item)?.transactionID == id }
+    // A refusal need not repeat an id that is not valid.
+    let isValid = id.utf8.count <= 100 && id.utf8.allSatisfy { (0x21...0x7e).contains($0) }
+    return !isValid || item["transaction_id"]?.text ?? id == id
+  }
+
   private static func mayHaveRecorded(_ outcome: Result<Answer, NoAnswer>) -> Bool {
     switch outcome {
-    case .success(let answer): answer.mayHaveRecorded
+    case .success(let answer): answer.isSuccess || answer.mayHaveRecorded
     case .failure(let silence): !silence.isUnsent
     }
   }
@@ -175,7 +184,7 @@ public final class LedgerClient: Sendable {
   /// The outcome of the operation with an id, also if it was rejected; nil if there is none.
   public func operation(_ id: String) async throws(ClientError) -> LedgerEvent? {
     try await read(.get("/v1/operations/" + id.queryEncoded), unless: "transaction_unknown") {
-      $0.body.flatMap(LedgerEvent.init)
+      $0.body.flatMap(LedgerEvent.init).flatMap { $0.transactionID == id ? $0 : nil }
     }
   }
 
@@ -238,8 +247,9 @@ public final class LedgerClient: Sendable {
     switch outcome {
     case .failure(let silence): return silence.reason
     case .success(let answer) where answer.isWorthRetrying: return answer.sentence
-    case .success(let answer) where answer.isSuccess || !answer.isOfNode:
-      return "no syncpay node answers there"
+    case .success(let answer) where answer.isSuccess:
+      return "no syncpay node answers there, or its answer does not fit the request"
+    case .success(let answer) where !answer.isOfNode: return "no syncpay node answers there"
     case .success(let answer): throw ClientError(answer.body, status: answer.status)
     }
   }

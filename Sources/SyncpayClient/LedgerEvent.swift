@@ -91,7 +91,9 @@ public struct LedgerEvent: Hashable, Sendable {
     (document, self.sequence, transactionID, self.type, self.code) = (
       json, sequence, id, type, code
     )
-    entries = (json["entries"]?.elements ?? []).compactMap(LedgerEntry.init)
+    let given = json["entries"]?.elements ?? []
+    entries = given.compactMap(LedgerEntry.init)
+    guard entries.count == given.count else { return nil }
   }
 
   /// Whether the ledger applied it.

@@ -9,7 +9,10 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
   package var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
   /// Whether only this host can reach the address.
-  var isLoopback: Bool { host.hasPrefix("127.") || ["localhost", "::1"].contains(host) }
+  var isLoopback: Bool {
+    host.hasPrefix("127.") && host.allSatisfy(".0123456789".contains)
+      || ["localhost", "::1"].contains(host)
+  }
 
   /// Creates an address from its parts.
   init(host: String, port: Int) {

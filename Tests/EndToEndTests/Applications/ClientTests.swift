@@ -90,6 +90,62 @@ extension EndToEnd {
       }
     }
 
+    @Test func `without following, the feed ends although payments go on`() async throws {
+      try await withCluster(nodes: 1) { cluster in
+        try await LedgerClient.with(options(cluster.nodes[0])) { client in
+          for _ in 0..<3 { try await client.send(.payment(1, from: "a", to: "b")) }
+          var count = 0
+          for try await _ in client.events(follows: false).prefix(20) {
+            count += 1
+            try await client.send(.payment(1, from: "a", to: "b"))
+          }
+          #expect(count == 3)
+        }
+      }
+    }
+
+    @Test(arguments: [(#""mine""#, #""other""#), (#""-1.00""#, #""minus one""#)])
+    func `an answer about another id, or with an unreadable entry, is not accepted`(
+      old: String, new: String
+    ) async throws {
+      let proxy = """
+        import http.client, http.server, sys
+        port, node, old, new = sys.argv[1:]
+        class Proxy(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                body = self.rfile.read(int(self.headers["Content-Length"] or 0))
+                link = http.client.HTTPConnection("127.0.0.1", int(node))
+                link.request(self.command, self.path, body, {"Content-Type": "application/json"})
+                text = link.getresponse().read().decode().replace(old, new)
+                text = text.replace(f'1:{node}"', f'1:{port}"').encode()
+                self.send_response(200)
+                self.send_header("Content-Length", len(text))
+                self.end_headers()
+                self.wfile.write(text)
+            do_POST = do_GET
+        http.server.HTTPServer(("127.0.0.1", int(port)), Proxy).serve_forever()
+        """
+      try await withCluster(nodes: 1) { cluster in
+        let (port, node, server) = (try freePorts(1)[0], cluster.nodes[0], Process())
+        server.executableURL = URL(filePath: "/usr/bin/env")
+        server.arguments = ["python3", "-c", proxy, "\(port)", "\(node.httpPort)", old, new]
+        server.standardError = FileHandle.nullDevice
+        try server.run()
+        defer { kill(server.processIdentifier, SIGKILL) }
+        var options = options(node, seconds: 2)
+        options.nodes = ["http://127.0.0.1:\(port)"]
+        try eventually("the proxy listens") {
+          try run("/usr/bin/env", ["curl", "-s", options.nodes[0] + "/ping"]).status == 0
+        }
+        try await LedgerClient.with(options) { client in
+          let payment = LedgerOperation.payment(1, from: "a", to: "b").with(id: "mine")
+          #expect(await client.send([payment]).map(kind) == ["in doubt mine"])
+          await #expect(throws: ClientError.self) { try await client.operation("mine") }
+        }
+        #expect(try node.get("/v1/operations/mine").status == 200)
+      }
+    }
+
     @Test func `at its deadline it says whether an operation may have been made`() async throws {
       try await withCluster(nodes: 1) { cluster in
         let node = cluster.nodes[0]
