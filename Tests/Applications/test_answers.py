@@ -5,7 +5,7 @@ import random
 import socket
 
 import pytest
-from conftest import BIN, every_type, operate, payment, run
+from conftest import BIN, Cluster, eventually, every_type, operate, payment, run
 
 
 def exchange(cluster, request):
@@ -118,3 +118,22 @@ def test_counts_leave_no_type_of_operation_out(start):
         row["transaction_id"] for row in rows if row["outcome"] == "insufficient_funds"
     ] == rejected
     assert json.loads(audit("skew"))["other_operation_count"] == 11
+
+
+def test_a_dry_run_says_so_if_the_cluster_is_not_upgraded(tmp_path):
+    # The third member never starts, so its feature level is not known.
+    cluster = Cluster(tmp_path, 3, (), None)
+    try:
+        for n in range(2):
+            cluster.start(n)
+        for n in range(2):
+            eventually(lambda n=n: socket.socket().connect_ex(("127.0.0.1", cluster.ports[n])) == 0)
+            http, plain = cluster.http(n), {"sender": "a", "receiver": "b", "amount": "1"}
+            eventually(lambda http=http, plain=plain: http.post("/payment", json=plain).is_success)
+            for query in "?dry_run=true", "":
+                assert http.post("/v1/payments" + query, json=plain).json()["code"] == "applied"
+                hold = http.post("/v1/holds" + query, json=plain)
+                assert (hold.status_code, hold.json()["code"]) == (503, "cluster_not_upgraded")
+    finally:
+        for n in cluster.processes:
+            cluster.kill(n)
