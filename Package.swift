@@ -142,7 +142,10 @@ let package = Package(
       ]),
     library(
       "SyncpayClient",
-      ["JSONText", "PlainText", "Ledger", "SyncpayKit", httpClient, nioCore, nioHTTP1, nioSSL]),
+      [
+        "Bytes", "JSONText", "PlainText", "HybridTime", "Ledger", "SyncpayKit", httpClient, nioCore,
+        nioHTTP1, nioSSL,
+      ]),
     library(
       "CommandKit",
       [
@@ -186,7 +189,8 @@ let package = Package(
       [
         "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence", "Ledger",
         "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit", x509,
-        "Diagnosis", "Books", "Trust", "ClusterKit", arguments, crypto, nioCore, nioPosix, nioHTTP1,
+        "Diagnosis", "Books", "Trust", "ClusterKit", "Telemetry", arguments, crypto, nioCore,
+        nioPosix, nioHTTP1,
       ]),
     command(
       "syncpay-audit",

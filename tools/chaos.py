@@ -10,7 +10,8 @@ certificates, authorities and evidence keys that are replaced while the nodes ru
 This script records which payments were acknowledged, independently of the nodes. At the end each of
 them must be in the log files exactly once, and `syncpay-audit verify` must find no fault and no
 difference between the nodes. Four more clients make all other operations (chaos_operations.py).
-With --readers, a stream and two relays must arrive at the cluster's balances (chaos_readers.py).
+With --readers, a stream and two relays must arrive at the cluster's balances (chaos_readers.py),
+and must stop after the cluster is restored from an older backup.
 
 Needs root, iproute2 and libfaketime. Exit status: 0 all promises were kept; 1 one was broken;
 3 this machine does not permit the test.
@@ -228,7 +229,7 @@ class Node:
         with open(f"{self.home}.json", "w") as file:
             json.dump(settings, file)
 
-    def start(self):
+    def start(self, *flags):
         self.configure()
         environment = dict(
             os.environ, LD_PRELOAD=self.chaos.faketime, FAKETIME_TIMESTAMP_FILE=self.clock, FAKETIME_CACHE_DURATION="1",
@@ -240,7 +241,7 @@ class Node:
         # preloaded library moves the environment. `env` runs in between, so that the library moves
         # it before the daemon starts.
         self.process = subprocess.Popen(
-            ["ip", "netns", "exec", space, "/usr/bin/env", f"{self.chaos.bin}/syncpayd", "--config", f"{self.home}.json"],
+            ["ip", "netns", "exec", space, "/usr/bin/env", f"{self.chaos.bin}/syncpayd", "--config", f"{self.home}.json", *flags],
             stdout=log, stderr=log, env=environment)
 
     def send(self, number):
@@ -550,6 +551,38 @@ class Chaos:
             f"longest time without an acknowledgement {self.longestSilence:.1f} s; faults: "
             + ", ".join(f"{kind} {count}" for kind, count in sorted(self.counts.items())))
 
+    def payMany(self, prefix, count):
+        """Makes payments, and returns their ids."""
+        with open(f"{self.directory}/{prefix}.csv", "w") as file:
+            file.write("transaction_id,sender,receiver,amount\n")
+            file.writelines(f"{prefix}{n},bank,{prefix},1\n" for n in range(count))
+        if not self.ask("pay", "--file", file.name):
+            self.fail(f"the payments {prefix} were not made")
+        return {f"{prefix}{n}" for n in range(count)}
+
+    def backUp(self):
+        """Makes a backup, and payments that the readers get and the restore loses."""
+        with open(f"{self.directory}/policy", "wb") as file:
+            file.write(self.members()[0].get("/v1/trust-policy")[1])
+        if not self.ask("backup", f"{self.directory}/backup"):
+            self.fail("there is no backup")
+        self.acknowledged |= self.payMany("lost", 100)
+
+    def restore(self):
+        """Loses all nodes. The restored log gets longer than the lost one before a reader sees it."""
+        self.readers.pause(True)
+        for node in self.members():
+            shutil.rmtree(node.data)
+            sh(f"{self.bin}/syncpay", "restore", f"{self.directory}/backup", "--data", node.data,
+               "--number", str(node.n), "--policy", f"{self.directory}/policy")
+            node.start("--vouch-for-log")
+        self.settle()
+        self.payMany("restored", 2000)
+        self.readers.pause(False)
+        for name in self.readers.going_on("restored"):
+            self.fail(f"the reader {name} goes on after the restore")
+        self.say("restored from an older backup")
+
     def run(self):
         for node in self.members():
             node.start()
@@ -580,12 +613,15 @@ class Chaos:
         for buyer in buyers:
             buyer.join()
         if self.readers:
+            self.backUp()
             for name in self.readers.differing():
                 self.fail(f"the balances of the reader {name} differ from the cluster's")
             self.say(f"readers: {self.readers.streamed.count} events, {len(self.readers.posted.balances)} accounts")
         for node in self.members():
             node.end(signal.SIGTERM)
         self.judge()
+        if self.readers and not self.failures:
+            self.restore()
 
     def clean(self):
         self.isPaying = False

@@ -1,9 +1,11 @@
 """The readers of chaos.py: a stream of the feed, and relays to a webhook and to PostgreSQL.
 
-Each adds up the entries that it gets. The relays, the receiver and the database fail too.
+Each adds up the entries that it gets. The relays, the receiver and the database fail too. After a
+restore from an older backup, each must stop.
 """
 
 import base64
+import contextlib
 import glob
 import http.client
 import http.server
@@ -11,6 +13,7 @@ import json
 import os
 import random
 import shutil
+import signal
 import socket
 import subprocess
 import tempfile
@@ -31,8 +34,8 @@ def by_account(rows: list[dict[str, Any]]) -> Balances:
 class Postgres:
     """A server of its own on loopback."""
 
-    def __init__(self) -> None:
-        self.bin = os.path.dirname(max(glob.glob("/usr/lib/postgresql/*/bin/initdb")))
+    def __init__(self, programs: str | None = None) -> None:
+        self.bin = programs or os.path.dirname(max(glob.glob("/usr/lib/postgresql/*/bin/initdb")))
         self.home = tempfile.mkdtemp(prefix="syncpay-postgres-")
         # The server refuses to run as root.
         self.user = "nobody" if os.geteuid() == 0 else None
@@ -58,6 +61,9 @@ class Postgres:
     def remove(self) -> None:
         self.crash()
         shutil.rmtree(self.home)
+
+    def execute(self, statements: str) -> None:
+        subprocess.run(["psql", "-Xq", self.url, "-c", statements], check=True)
 
     def rows(self, query: str) -> list[Any]:
         """The rows of a query as dictionaries; none if it fails."""
@@ -119,6 +125,8 @@ class Readers:
         self.program, self.directory, self.addresses = program, directory, addresses
         self.streamed, self.posted = Sums(), Sums()
         self.is_striking = self.is_reading = True
+        self.position, self.is_stream_refused, self.is_paused = "0", False, False
+        self.posted_ids: set[str] = set()
         self.lock = threading.Lock()
         self.database = Postgres()
         self.receiver = Receiver(self.receive)
@@ -141,6 +149,7 @@ class Readers:
     def receive(self, _: dict[str, str], body: bytes) -> int:
         event = json.loads(body)["data"]
         with self.lock:
+            self.posted_ids.add(event["transaction_id"])
             if event["event"]["sequence"] > self.posted.last:
                 self.posted.add(event)
         # The event is stored, but the relay does not learn that.
@@ -148,17 +157,25 @@ class Readers:
 
     def stream(self) -> None:
         headers = {"Accept": "text/event-stream"}
-        while self.is_reading:
+        while self.is_reading and not self.is_stream_refused:
             connection = http.client.HTTPConnection(*random.choice(self.addresses()), timeout=8)
             try:
-                connection.request("GET", f"/v1/events?after={self.streamed.last}", None, headers)
-                for line in connection.getresponse():
-                    if line.startswith(b'data: {"type"') and line.endswith(b"\n"):
+                path = f"/v1/events?id=position&after={self.position}"
+                connection.request("GET", path, None, headers)
+                answer, position = connection.getresponse(), self.position
+                self.is_stream_refused = answer.status == 409
+                for line in answer:
+                    if line.startswith(b"id: "):
+                        position = line[4:].decode().strip()
+                    elif line.startswith(b'data: {"type"') and line.endswith(b"\n"):
                         self.streamed.add(json.loads(line[6:]))
+                        self.position = position
             except (OSError, http.client.HTTPException):
                 pass
             connection.close()
             time.sleep(0.1)
+            while self.is_paused:
+                time.sleep(0.1)
 
     def strike(self) -> None:
         while self.is_striking:
@@ -202,6 +219,34 @@ class Readers:
             if not differing or time.monotonic() > deadline:
                 return differing
             time.sleep(2)
+
+    def pause(self, is_paused: bool) -> None:
+        self.is_paused = is_paused
+        for relay in self.relays.values():
+            relay.send_signal(signal.SIGSTOP if is_paused else signal.SIGCONT)
+
+    def going_on(self, prefix: str) -> list[str]:
+        """The readers that do not stop after a restore. The new events' ids have the prefix."""
+        for relay in self.relays.values():
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                relay.wait(90)
+        query = f"SELECT 1 FROM syncpay.operations WHERE starts_with(transaction_id, '{prefix}')"
+        webhook, database = self.relays.values()
+        has_stopped = {
+            "stream": self.is_stream_refused,
+            "webhook": webhook.poll() == 1
+            and not any(id.startswith(prefix) for id in self.posted_ids),
+            "PostgreSQL": database.poll() == 1 and not self.database.rows(query),
+        }
+        # Neither may a relay that starts again go on.
+        for name, target in zip(["webhook", "PostgreSQL"], self.relays, strict=True):
+            self.relays[target].kill()
+            self.relays[target].wait()
+            self.relays[target] = self.relay(target)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                self.relays[target].wait(30)
+            has_stopped[name] &= self.relays[target].poll() == 1
+        return [name for name in has_stopped if not has_stopped[name]]
 
     def close(self) -> None:
         self.is_striking = self.is_reading = False

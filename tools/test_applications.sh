@@ -16,6 +16,11 @@ if ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || ! command -v ps
 fi
 type hledger xmllint >/dev/null 2>&1 || install_packages hledger libxml2-utils ||
   fail "missing: hledger, libxml2-utils"
+PATH=$PATH:/usr/sbin type pgbouncer kcat jq >/dev/null 2>&1 || install_packages pgbouncer kcat jq ||
+  fail "missing: pgbouncer, kcat, jq"
+[ -x .build/postgres14/bin/initdb ] ||
+  micromamba create -q -y -p "$PWD/.build/postgres14" -c conda-forge postgresql=14 >/dev/null ||
+  fail "missing: micromamba, to install PostgreSQL 14"
 [ -e /usr/share/zoneinfo/Europe/Berlin ] || install_packages tzdata || fail "missing: tzdata"
 command -v openssl >/dev/null || install_packages openssl || fail "missing: openssl"
 

@@ -1,4 +1,5 @@
 import Bytes
+import HybridTime
 import JSONText
 import Ledger
 import NodeServer
@@ -14,6 +15,16 @@ enum BodyFuzzing {
     checkPayment(bytes)
     OperationFuzzing.run(bytes)
     for action in OperatorAction.allCases { checkOperator(action, bytes) }
+    checkFields(String(decoding: bytes, as: UTF8.self))
+  }
+
+  /// Parses the same text as the header fields `Last-Event-ID` and `Retry-After`.
+  private static func checkFields(_ text: String) {
+    if let position = EventPosition(text) {
+      precondition(EventPosition(position.description) == position, "a position is read again")
+    }
+    let delay = HTTPDate.delay(retryAfter: text, date: nil, now: 1 << 31) ?? .zero
+    precondition((.zero ... .seconds(3600)).contains(delay), "a delay is at most an hour")
   }
 
   // MARK: A payment
@@ -187,6 +198,7 @@ enum BodySeeds {
     #"{"action":"demote","id":4}"#, #"{"action":"remove","id":1023}"#,
     #"{"action":"rotate_key","id":3}"#, "{}", #"{"to":2}"#,
     #"{"key":"clock.policy","value":"refuse"}"#, #"{"key":"segment.bytes","value":1048576}"#,
-    #"{"key":"accounts.overdraft","value":"no"}"#,
+    #"{"key":"accounts.overdraft","value":"no"}"#, "812-9f3a61c07be2d415",
+    "Sun, 06 Nov 1994 08:49:37 GMT", "Sun Nov  6 08:49:37 1994",
   ]
 }

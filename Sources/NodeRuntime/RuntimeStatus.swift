@@ -46,6 +46,8 @@ package struct RuntimeStatus: Sendable {
   package var members: [ClusterMember]
   /// The policy that all nodes follow.
   package var policy: ClusterPolicy
+  /// ``ClusterFacts/markedIDsAfter``.
+  package var markedIDsAfter: EventSequence?
   /// What principals may do.
   package var access: AccessTable
   /// How long the node has known no leader; `nil` if it knows one. `.max` until it has caught up
@@ -94,7 +96,8 @@ extension ReplicaDriver {
       pendingCount: replica.pendingCount, isDraining: replica.isDraining,
       membership: replica.raft.membership,
       membershipIndex: replica.raft.memberships.current.index, members: replica.members,
-      policy: replica.state.cluster.policy, access: replica.state.cluster.access,
+      policy: replica.state.cluster.policy, markedIDsAfter: replica.state.cluster.markedIDsAfter,
+      access: replica.state.cluster.access,
       leaderlessNanoseconds: replica.leaderlessTicks.map { ticks in
         let (time, isLonger) = Int64(ticks).multipliedReportingOverflow(by: timing.tickNanoseconds)
         return isLonger ? .max : time
@@ -126,6 +129,7 @@ extension ReplicaDriver {
     snapshot.counts = replica.state.counts
     snapshot.movementCount = replica.state.movementCount
     snapshot.access = replica.state.cluster.access
+    snapshot.markedIDsAfter = replica.state.cluster.markedIDsAfter
     snapshot.pendingCount = replica.pendingCount
     snapshot.isDraining = replica.isDraining
   }

@@ -1,34 +1,49 @@
-import JSONText
+import Bytes
+package import Ledger
 
 /// The events of the log in order, each once, whichever nodes fail meanwhile. To go on after an
-/// error or a restart, keep the `sequence` of the last event, and pass it as `after`.
+/// error or a restart, keep the ``LedgerEvent/position`` of the last event.
 public struct EventFeed: AsyncSequence, Sendable {
   /// Seconds for which a node waits for an event. A node that hangs is left a little later.
   private static let waitSeconds = 5
 
   let client: LedgerClient
-  let after: UInt64
+  /// Nil if the text that was given is no position.
+  let after: EventPosition?
   let follows: Bool
   /// Further parameters of the requests.
   package var query: [(String, String?)]
 
-  /// The events after one. `waits`: whether the node waits if there are none.
-  package func page(after: UInt64, waits: Bool) async throws(ClientError) -> EventPage {
+  /// The events after a position. `waits`: whether the node waits if there are none.
+  package func page(after: EventPosition, waits: Bool) async throws(ClientError) -> EventPage {
     let wait = waits ? Self.waitSeconds : 0
     var request = NodeRequest.get(
-      "/v1/events", [("after", String(after)), ("wait", String(wait))] + query)
-    request.isAnswerParsed = false
-    return try await client.read(request, wait: .seconds(wait)) { try? EventPage($0.bytes) }
+      "/v1/events", [("after", after.description), ("wait", String(wait))] + query)
+    request.reading = .bytes
+    var page: EventPage
+    do {
+      page = try await client.read(request, wait: .seconds(wait), refusesOthers: true) {
+        try? EventPage($0.bytes, after: after)
+      }
+    } catch {
+      // Nodes before 1.3.0 know only plain numbers.
+      guard case .refused(400, "parameter_invalid", let message) = error, after.mark != nil,
+        message.hasPrefix("after ")
+      else { throw error }
+      page = try await self.page(after: EventPosition(after.sequence), waits: waits)
+    }
+    if page.position == EventPosition(after.sequence) { page.position = after }
+    return page
   }
 
   /// Calls `take` with each page, until one has passed the event `end`. Without an end it waits for
   /// new events. The next page is read meanwhile.
   package func read(
-    after: UInt64, through end: UInt64?, _ take: (EventPage) throws -> Void
+    after: EventPosition, through end: EventPosition?, _ take: (EventPage) throws -> Void
   ) async throws {
     var page = try await page(after: after, waits: end == nil)
-    while page.next < end ?? .max {
-      let passed = page.next
+    while end.map({ page.position.sequence < $0.sequence }) ?? true {
+      let passed = page.position
       async let next = self.page(after: passed, waits: end == nil)
       try take(page)
       page = try await next
@@ -36,39 +51,47 @@ public struct EventFeed: AsyncSequence, Sendable {
     try take(page)
   }
 
-  /// The last event of the log.
-  package func end() async throws(ClientError) -> UInt64 {
-    try await client.read(.get("/v1/events", [("after", "end"), ("limit", "1")])) {
-      try? EventPage($0.bytes).next
+  /// The position after the last event of the log.
+  package func end() async throws(ClientError) -> EventPosition {
+    try await client.read(
+      .get("/v1/events", [("after", "end"), ("limit", "1")]), refusesOthers: true
+    ) {
+      try? EventPage($0.bytes, after: .start).position
     }
   }
 
   /// Reads a feed.
   public struct AsyncIterator: AsyncIteratorProtocol {
     fileprivate let feed: EventFeed
-    fileprivate var after: UInt64
+    fileprivate var after: EventPosition?
     fileprivate var events: ArraySlice<LedgerEvent> = []
     /// Without following: the last event of the log when the reading began.
     fileprivate var end: UInt64?
+    fileprivate var isAtEnd = false
 
     /// The next event; nil at the end, and when the task is cancelled.
     public mutating func next() async throws(ClientError) -> LedgerEvent? {
-      while events.isEmpty {
+      while events.isEmpty, !isAtEnd {
+        guard let after else { throw .invalidOptions("that is not the position of an event.") }
         let page: EventPage
         do throws(ClientError) {
-          if !feed.follows, end == nil { end = try await feed.end() }
-          guard after != end else { return nil }
+          if !feed.follows, end == nil { end = try await feed.end().sequence.rawValue }
           page = try await feed.page(after: after, waits: feed.follows)
         } catch {
           if Task.isCancelled { return nil }
           throw error
         }
-        let read = page.events.compactMap { try? LedgerEvent(JSONDocument(parsing: Array($0))) }
+        let read = zip(page.events, page.positions).compactMap { text, position in
+          var event = try? LedgerEvent(JSONDocument(parsing: Array(text)))
+          event?.position = position.description
+          return event
+        }
         guard read.count == page.events.count else {
           throw .unavailable(cause: "an event is malformed")
         }
         let last = end ?? .max
-        (events, after) = (read.prefix { $0.sequence <= last }, Swift.min(page.next, last))
+        (events, self.after) = (read.prefix { $0.sequence <= last }, page.position)
+        isAtEnd = page.position.sequence.rawValue >= last
       }
       return events.popFirst()
     }
@@ -85,41 +108,16 @@ extension LedgerClient {
   public func events(
     after: UInt64 = 0, prefix: String? = nil, types: [String] = [], follows: Bool = true
   ) -> EventFeed {
+    events(from: String(after), prefix: prefix, types: types, follows: follows)
+  }
+
+  /// The same after an event's ``LedgerEvent/position``. Reading is refused if the cluster has
+  /// another history up to there: it is another one, or was restored from an earlier backup.
+  public func events(
+    from position: String, prefix: String? = nil, types: [String] = [], follows: Bool = true
+  ) -> EventFeed {
     EventFeed(
-      client: self, after: after, follows: follows,
+      client: self, after: EventPosition(position), follows: follows,
       query: [("prefix", prefix), ("type", types.isEmpty ? nil : types.joined(separator: ","))])
   }
-}
-
-/// A page of the feed, with the text of each event.
-package struct EventPage: Sendable {
-  /// The events as JSON, each without a line end.
-  package private(set) var events: [ArraySlice<UInt8>] = []
-  /// The last event that the page has passed.
-  package let next: UInt64
-
-  /// Splits the body of an answer.
-  package init(_ body: [UInt8]) throws {
-    let bytes = body.span.bytes
-    var (scanner, next) = (JSONScanner(bytes), UInt64?.none)
-    guard try scanner.value(in: bytes) == .object else { throw Malformed() }
-    while let name = try scanner.member(in: bytes)?.text(in: bytes) {
-      switch (name, try scanner.value(in: bytes)) {
-      case ("events", .array):
-        while try scanner.element(in: bytes) {
-          guard try scanner.value(in: bytes) == .object else { throw Malformed() }
-          let start = scanner.offset - 1
-          try scanner.skipRest(of: .object, in: bytes)
-          events.append(body[start..<scanner.offset])
-        }
-      case ("next", .number(let number)):
-        next = UInt64(String(decoding: number.text(in: bytes), as: UTF8.self))
-      case (_, let value): try scanner.skipRest(of: value, in: bytes)
-      }
-    }
-    guard let next else { throw Malformed() }
-    self.next = next
-  }
-
-  private struct Malformed: Error {}
 }

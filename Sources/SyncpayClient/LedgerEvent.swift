@@ -57,15 +57,23 @@ public struct LedgerEntry: Hashable, Sendable {
   public let amount: ExactAmount
   /// The account's sums after it.
   public let sums: AccountFigures
+  /// The id of its operation.
+  public let transactionID: String
+  /// The operation's reference.
+  public let reference: String?
+  /// Its corrected time (RFC 3339); nil in a dry run.
+  public let time: String?
 
   init?(_ json: JSONDocument) {
     guard let account = json["account"]?.text, let currency = json["currency"]?.text,
-      let number = json["number"]?.integer, let type = json["type"]?.text,
+      let id = json["transaction_id"]?.text, let number = json["number"]?.integer,
+      let type = json["type"]?.text,
       let other = json["other_account"]?.text, let amount = json["amount"]?.amount,
       let sums = AccountFigures(json)
     else { return nil }
     (self.account, self.currency, self.number, self.type) = (account, currency, number, type)
     (otherAccount, self.amount, self.sums) = (other, amount, sums)
+    (transactionID, reference, time) = (id, json["reference"]?.text, json["time"]?.text)
   }
 }
 
@@ -82,19 +90,26 @@ public struct LedgerEvent: Hashable, Sendable {
   public let code: String
   /// The entries that it made, as far as the client may read them.
   public let entries: [LedgerEntry]
+  /// In the feed: where to go on after it (``LedgerClient/events(from:prefix:types:follows:)``). It
+  /// takes no part in comparisons.
+  public internal(set) var position: String?
 
   init?(_ json: JSONDocument) {
     guard let sequence = json["event"]?["sequence"]?.text.flatMap({ UInt64($0) }),
       let id = json["transaction_id"]?.text, let type = json["type"]?.text,
-      let code = json["code"]?.text
+      let code = json["code"]?.text, let entries = json["entries"]?.all(LedgerEntry.init),
+      json.hasReadableAmount
     else { return nil }
     (document, self.sequence, transactionID, self.type, self.code) = (
       json, sequence, id, type, code
     )
-    let given = json["entries"]?.elements ?? []
-    entries = given.compactMap(LedgerEntry.init)
-    guard entries.count == given.count else { return nil }
+    self.entries = entries
   }
+
+  /// Compares all fields.
+  public static func == (left: Self, right: Self) -> Bool { left.document == right.document }
+  /// Hashes all fields.
+  public func hash(into hasher: inout Hasher) { hasher.combine(document) }
 
   /// Whether the ledger applied it.
   public var isApplied: Bool { code == "applied" }
@@ -111,5 +126,16 @@ public struct LedgerEvent: Hashable, Sendable {
 }
 
 extension JSONDocument {
-  fileprivate var amount: ExactAmount? { text.flatMap { ExactAmount($0) } }
+  var amount: ExactAmount? { text.flatMap { ExactAmount($0) } }
+
+  /// A rejected operation has what was asked for, which may be `all`, or too precise.
+  var hasReadableAmount: Bool {
+    self["code"] != "applied" || self["amount"].map { $0.amount != nil } ?? true
+  }
+
+  /// The elements of an array; nil if one of them cannot be read.
+  package func all<Value>(_ read: (JSONDocument) -> Value?) -> [Value]? {
+    let values = elements?.compactMap(read)
+    return values?.count == elements?.count ? values : nil
+  }
 }

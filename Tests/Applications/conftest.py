@@ -1,12 +1,16 @@
 """Real nodes on loopback, for the tests that tools/test_applications.sh runs."""
 
 import asyncio
+import base64
 import importlib
 import inspect
 import os
+import shlex
+import shutil
 import socket
 import ssl
 import subprocess
+import tempfile
 import threading
 import time
 from pathlib import Path
@@ -16,7 +20,12 @@ import pytest
 
 BIN = os.environ["SYNCPAY_BIN"]
 ROOT = Path(__file__).resolve().parents[2]
-ENVIRONMENT = {k: v for k, v in os.environ.items() if not k.startswith("SYNCPAY_")}
+ENVIRONMENT = {
+    k: v
+    for k, v in os.environ.items()
+    if not k.startswith(("SYNCPAY_", "PG")) and not k.lower().endswith("_proxy")
+}
+SECRETS = ["whsec_" + base64.b64encode(bytes([n]) * 32).decode() for n in (1, 2)]
 
 
 def eventually(condition, seconds=60):
@@ -34,6 +43,32 @@ def run(*command, status=0, **options):
     )
     assert done.returncode == status, done.stdout[-200_000:] + done.stderr[-5000:]
     return done.stdout + done.stderr
+
+
+def free_address():
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        return f"127.0.0.1:{free.getsockname()[1]}"
+
+
+def swift_program(source, directory):
+    """Compiles as another package, and links with what the build of `syncpay` has made."""
+    (directory / "main.swift").write_text(source)
+    listed = shlex.split(Path(f"{BIN}/syncpay.product/Objects.LinkFileList").read_text())
+    objects = [path for path in listed if "/syncpay.build/" not in path]
+    (directory / "objects").write_text("\n".join(map(shlex.quote, objects)))
+    built = sorted({path.removeprefix(BIN + "/").split("/")[0] for path in objects})
+    maps = [f"{BIN}/{name}/module.modulemap" for name in built]
+    maps = [path for path in maps if os.path.exists(path)]
+    maps += ROOT.glob("Sources/C*/**/module.modulemap")
+    for name in (name.removesuffix(".build") for name in built):
+        maps += ROOT.glob(f".build/checkouts/*/Sources/{name}/include/module.modulemap")
+    options = [word for path in maps for word in ("-Xcc", f"-fmodule-map-file={path}")]
+    run(
+        "swiftc", "main.swift", "-swift-version", "6", "-package-name", "other", "-o", "program",
+        "-I", f"{BIN}/Modules", *options, "@objects", "-static-stdlib", "-llz4", "-lstdc++",
+        cwd=directory,
+    )  # fmt: skip
+    return directory / "program"
 
 
 def certificate(directory):
@@ -77,6 +112,24 @@ class Cluster:
         self.processes[n].kill()
         self.processes[n].wait()
 
+    def back_up(self):
+        (self.directory / "policy").write_text(self.http().get("/v1/trust-policy").text)
+        run(f"{BIN}/syncpay", "backup", self.directory / "backup", "--node", self.urls[0])
+
+    def replace(self, restores):
+        """Loses the only node, and starts one at its address: from the backup, or a new one."""
+        self.kill(0)
+        shutil.rmtree(self.directory / "node0")
+        if restores:
+            words = "restore", "backup", "--data=node0", "--number=1", "--policy=policy"
+            run(f"{BIN}/syncpay", *words, cwd=self.directory)
+        self.start(0, "syncpayd", *["--vouch-for-log"] * restores)
+        eventually(lambda: self.is_ready(self.urls[0]))
+
+    def pay(self, *ids, receiver="shop", key=None):
+        with self.http(key=key) as http:
+            return operate(http, [payment("bank", receiver, transaction_id=id) for id in ids])
+
     def is_ready(self, url):
         tls = ssl.create_default_context(cafile=self.ca)
         try:
@@ -106,6 +159,59 @@ def start(tmp_path):
     for cluster in clusters:
         for n in cluster.processes:
             cluster.kill(n)
+
+
+class Guarded:
+    """A cluster that demands keys."""
+
+    def __init__(self, cluster, socket):
+        self.cluster, self.socket, self.keys = cluster, socket, {}
+
+    def admin(self, *words):
+        return run(f"{BIN}/syncpay", *words, "--node", f"unix:{self.socket}")
+
+    def client(self, name, *rules):
+        self.admin("access", "set", name, *rules)
+        self.keys[name] = self.admin("keys", "create", name).split()[0]
+        return self.cluster.http(key=self.keys[name])
+
+
+@pytest.fixture
+def guarded(start):
+    # The path of a socket has at most 107 bytes.
+    with tempfile.TemporaryDirectory() as home:
+
+        def guarded(count=1):
+            cluster = start(count, "http.authentication=required", f"admin.socket={home}/{{n}}")
+            return Guarded(cluster, f"{home}/0")
+
+        yield guarded
+
+
+@pytest.fixture
+def relay(tmp_path):
+    """Starts relays, and ends them after the test. `said()` is what one has written."""
+    started = []
+
+    def relay(*arguments, **variables):
+        path = tmp_path / f"relay{len(started)}.log"
+        environment = ENVIRONMENT | {"SYNCPAY_WEBHOOK_SECRET": " ".join(SECRETS)} | variables
+        with open(path, "w") as log:
+            command = [f"{BIN}/syncpay", "relay", *arguments]
+            started.append(subprocess.Popen(command, cwd=tmp_path, env=environment, stderr=log))
+        started[-1].said = path.read_text
+        return started[-1]
+
+    def once(*arguments, status=0, **variables):
+        process = relay(*arguments, "--once", **variables)
+        assert process.wait(60) == status, process.said()
+        return process.said()
+
+    relay.once = once
+    yield relay
+    for process in started:
+        process.kill()
+        process.wait()
 
 
 def payment(sender, receiver, amount="1", **more):

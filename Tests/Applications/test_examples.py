@@ -1,14 +1,11 @@
 """The examples of the manual, run outside the checkout as a user would."""
 
-import os
 import re
-import shlex
 import shutil
 import sys
-from pathlib import Path
 
 import pytest
-from conftest import BIN, ENVIRONMENT, ROOT, run
+from conftest import ENVIRONMENT, ROOT, run, swift_program
 
 PAGE = (ROOT / "Sources/Manual/Clients.md").read_text()
 OUTPUT = ["ann has 60.00", "rejected: insufficient_funds", "top-up-1 payment", "order-17 payment"]
@@ -44,21 +41,4 @@ def test_the_python_package_installs_and_runs_the_example(source, start, tmp_pat
 
 
 def test_the_swift_example_needs_only_the_library(start, tmp_path):
-    """It is compiled as another package, and linked with what the build of `syncpay` has made."""
-    (tmp_path / "main.swift").write_text(example("swift"))
-    listed = shlex.split(Path(f"{BIN}/syncpay.product/Objects.LinkFileList").read_text())
-    objects = [path for path in listed if "/syncpay.build/" not in path]
-    (tmp_path / "objects").write_text("\n".join(map(shlex.quote, objects)))
-    built = sorted({path.removeprefix(BIN + "/").split("/")[0] for path in objects})
-    maps = [f"{BIN}/{name}/module.modulemap" for name in built]
-    maps = [path for path in maps if os.path.exists(path)]
-    maps += ROOT.glob("Sources/C*/**/module.modulemap")
-    for name in (name.removesuffix(".build") for name in built):
-        maps += ROOT.glob(f".build/checkouts/*/Sources/{name}/include/module.modulemap")
-    options = [word for path in maps for word in ("-Xcc", f"-fmodule-map-file={path}")]
-    run(
-        "swiftc", "main.swift", "-swift-version", "6", "-package-name", "other", "-o", "wallet",
-        "-I", f"{BIN}/Modules", *options, "@objects", "-static-stdlib", "-llz4", "-lstdc++",
-        cwd=tmp_path,
-    )  # fmt: skip
-    assert run(tmp_path / "wallet", start(1).urls[0]).splitlines() == OUTPUT
+    assert run(swift_program(example("swift"), tmp_path), start(1).urls[0]).splitlines() == OUTPUT

@@ -1,17 +1,23 @@
-import base64
+"""Relays deliver every event, whatever fails."""
+
+import fcntl
 import json
+import re
+import shutil
+import signal
 import ssl
 import subprocess
+import sys
+import termios
 from decimal import Decimal
 
 import pytest
 import syncpay as s
 from chaos_readers import Postgres, Receiver
 from cloudevents.v1.http import from_http
-from conftest import BIN, ENVIRONMENT, certificate, eventually, run
+from conftest import BIN, ENVIRONMENT, ROOT, SECRETS, certificate, eventually, run
 from standardwebhooks import Webhook
 
-SECRETS = ["whsec_" + base64.b64encode(bytes([n]) * 32).decode() for n in (1, 2)]
 NAMES = ["'); DROP TABLE syncpay.entries; --", "\\.", '\\u0000 "é" $$ :x', "\\"]
 
 
@@ -23,24 +29,6 @@ def operate(client, rounds):
         sale = s.group([s.capture(hold.id, 2), s.payment("shop", "fees", "0.07")])
         operations += [hold, sale, s.refund(sale.id, 1, member=0), s.void(hold.id)]
     client.send_all(operations)
-
-
-@pytest.fixture
-def relay(tmp_path):
-    """Starts relays, and ends them after the test."""
-    started = []
-
-    def relay(*arguments):
-        with open(tmp_path / "relay.log", "a") as log:
-            environment = ENVIRONMENT | {"SYNCPAY_WEBHOOK_SECRET": " ".join(SECRETS)}
-            command = [f"{BIN}/syncpay", "relay", *arguments]
-            started.append(subprocess.Popen(command, cwd=tmp_path, env=environment, stderr=log))
-        return started[-1]
-
-    yield relay
-    for process in started:
-        process.kill()
-        process.wait()
 
 
 def test_a_webhook_gets_every_event_signed_and_in_order(start, relay, tmp_path):
@@ -86,7 +74,7 @@ def test_a_webhook_gets_every_event_signed_and_in_order(start, relay, tmp_path):
         statuses.append(410)
         operate(client, 1)
         assert relay(*to, "--node", cluster.urls[1]).wait() == 1
-    log = (tmp_path / "relay.log").read_text()
+    log = "".join(path.read_text() for path in tmp_path.glob("relay*.log"))
     for words in "not followed", "another relay", "other filters", "no more events", ", lag ":
         assert words in log
     assert "a=1" not in log
@@ -137,7 +125,69 @@ def test_postgresql_gets_every_event_once(start, relay):
         (["--to", "https://127.0.0.1/"], "must have a secret"),
         (["--to", "postgres://127.0.0.1", "--schema", 'a"b'], "--schema must be"),
         (["--to", "postgres://127.0.0.1", "--after", "x"], "--after must be"),
+        (["--to", "postgres://127.0.0.1", "--after", "7-abc"], "--after must be"),
+        (["--to", "postgres://127.0.0.1", "--skip", "next"], "--skip must be"),
+        (["--to", "postgres://127.0.0.1", "--metrics", "9100"], "--metrics must be"),
     ],
 )
 def test_a_wrong_command_line_says_why(arguments, words, tmp_path):
     assert words in run(f"{BIN}/syncpay", "relay", *arguments, status=64, cwd=tmp_path)
+
+
+@pytest.mark.parametrize("length", [1, 900])
+@pytest.mark.parametrize("command", ["events --follow", "export --output ndjson"])
+def test_a_signal_leaves_no_half_line(command, length, start):
+    cluster = start(1)
+    with s.Client(cluster.urls) as client:
+        notes = {"note": "\x01" * length}
+        client.send_all([s.payment("a", "b", 1, metadata=notes) for _ in range(900)])
+    words = [f"{BIN}/syncpay", *command.split(), "--node", cluster.urls[0]]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, env=ENVIRONMENT) as process:
+
+        def waiting():
+            count = fcntl.ioctl(process.stdout, termios.FIONREAD, bytes(4))
+            return int.from_bytes(count, sys.byteorder)
+
+        try:
+            eventually(lambda: waiting() > 32_000)
+        finally:
+            process.terminate()
+        text = process.stdout.read()
+    assert process.returncode in (-signal.SIGTERM, 143) and text.endswith(b"}\n")
+    assert 0 < len(list(map(json.loads, text.splitlines()))) < 900
+
+
+def test_the_manuals_recipe_for_kafka_publishes_each_event_once(start, tmp_path):
+    """The broker is the one that librdkafka has for tests."""
+    page = (ROOT / "Sources/Manual/Feed.md").read_text()
+    [recipe] = [code for code in re.findall("```text\n(.*?)```", page, re.DOTALL) if "kcat" in code]
+    cluster, ids = start(1), [f"p{n}" for n in range(40)]
+    environment = ENVIRONMENT | {"SYNCPAY_NODES": cluster.urls[0]}
+    environment["PATH"] = f"{BIN}:{environment['PATH']}"
+
+    def publish(broker, status=0):
+        script = recipe.replace("broker:9092", broker).replace(" --follow", "")
+        return run("bash", "-c", script, status=status, env=environment)
+
+    mock = ["kcat", "-P", "-b127.0.0.1:1", "-tledger", "-Xtest.mock.num.brokers=1"]
+    with subprocess.Popen(mock, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as kafka:
+        broker = re.search(r"127\.0\.0\.1:\d+", kafka.stderr.readline())[0]
+        cluster.pay(*ids[:10])
+        cluster.back_up()
+        publish(broker)
+        cluster.pay(*ids[10:])
+        publish(broker)
+        # Only the first command fails.
+        (tmp_path / "kcat").write_text(
+            f'#!/bin/sh\n[ "$1" != -C ] && exec {shutil.which("kcat")} "$@"\nexit 9\n'
+        )
+        (tmp_path / "kcat").chmod(0o755)
+        path = environment["PATH"]
+        environment["PATH"] = f"{tmp_path}:{path}"
+        publish(broker, status=9)
+        environment["PATH"] = path
+        cluster.replace(restores=True)
+        cluster.pay(*(f"new{n}" for n in range(60)))
+        assert "history_differs" in publish(broker, status=1)
+        lines = run(*f"kcat -C -b {broker} -t ledger -p 0 -e -q".split()).splitlines()
+    assert [json.loads(line)["transaction_id"] for line in lines] == ids

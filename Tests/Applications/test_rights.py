@@ -5,40 +5,12 @@ import hashlib
 import json
 import re
 import signal
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
 from urllib.parse import quote
 
 import pytest
-from conftest import BIN, eventually, group, operate, payment, run
-
-
-class Guarded:
-    """A cluster that demands keys."""
-
-    def __init__(self, cluster, socket):
-        self.cluster, self.socket, self.keys = cluster, socket, {}
-
-    def admin(self, *words):
-        return run(f"{BIN}/syncpay", *words, "--node", f"unix:{self.socket}")
-
-    def client(self, name, *rules):
-        self.admin("access", "set", name, *rules)
-        self.keys[name] = self.admin("keys", "create", name).split()[0]
-        return self.cluster.http(key=self.keys[name])
-
-
-@pytest.fixture
-def guarded(start):
-    # The path of a socket has at most 107 bytes.
-    with tempfile.TemporaryDirectory() as home:
-
-        def guarded(count=1):
-            cluster = start(count, "http.authentication=required", f"admin.socket={home}/{{n}}")
-            return Guarded(cluster, f"{home}/0")
-
-        yield guarded
+from conftest import eventually, group, operate, payment
 
 
 def plant(http):

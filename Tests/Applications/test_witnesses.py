@@ -197,6 +197,9 @@ def test_a_fork_from_a_restored_backup_is_refused_and_reported(start, spawn, tmp
         run(f"{BIN}/syncpay", *restore, "--policy", "nodes.txt", cwd=tmp_path)
     assert own_witness(spawn, tmp_path, address)[1] == entry
     seen = get(f"http://{address}/checkpoint").text
+    origin = hashlib.sha256(seen.split("\n")[0].encode()).hexdigest()
+    assert get(f"http://{address}/{origin}/checkpoint").text == seen
+    assert get(f"http://{address}/{origin[::-1]}/checkpoint").status_code == 404
     restart(cluster, [entry], "--vouch-for-log")
     eventually(lambda: count(node, "audit", "ahead"))
     assert get(f"http://{address}/health").status_code == 200

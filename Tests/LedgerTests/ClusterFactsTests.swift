@@ -74,6 +74,14 @@ import Testing
     }
   }
 
+  @Test func `the event that raised the level for marked ids outlasts a snapshot`() throws {
+    var ledger = LedgerState(seed: 1)
+    _ = try apply([set(.featureLevel, 5), set(.featureLevel, 6), set(.overdraft, 0)], to: &ledger)
+    var writer = ByteWriter()
+    ledger.cluster.encode(into: &writer)
+    #expect(try ClusterFacts(decoding: writer.bytes.span.bytes).markedIDsAfter == EventSequence(2))
+  }
+
   @Test func `policy values are parsed by name or number, and only within their range`() {
     #expect(PolicyKey(name: "clock.policy")?.value("refuse") == 1)
     #expect(PolicyKey.clockPolicy.value("2") == nil)

@@ -216,7 +216,7 @@ private func request(
     #expect(
       members.hasPrefix(
         #"{"node_id":"node1","leader":"node1","leader_id":1,"term":2,"cluster":"loopback","#
-          + #""public_key":null,"index":5,"changing":false,"feature_level":1,"#
+          + #""ledger":null,"public_key":null,"index":5,"changing":false,"feature_level":1,"#
           + #""members":[{"id":1,"name":"node1","role":"voter","peer":"10.0.0.1:6001","#))
     let policy = text(await get("/v1/policy"))
     #expect(

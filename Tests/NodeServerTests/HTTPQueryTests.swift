@@ -1,5 +1,6 @@
 import Bytes
 import Foundation
+import HybridTime
 import Testing
 
 @testable import NodeServer
@@ -108,6 +109,17 @@ private func balances(_ query: String) -> Result<BalanceQuery, HTTPProblem> {
   @Test func `the date field is an IMF-fixdate`() {  // RFC 9110 §5.6.7
     #expect(HTTPDate.text(unixSeconds: 784_111_777) == "Sun, 06 Nov 1994 08:49:37 GMT")
     #expect(HTTPDate.text(unixSeconds: 0) == "Thu, 01 Jan 1970 00:00:00 GMT")
+  }
+
+  @Test(
+    arguments: [
+      ("120", 120), ("Tue, 06 Nov 2040 08:49:37 GMT", 37), ("Tuesday, 06-Nov-40 08:49:37 GMT", 37),
+      ("Tue Nov  6 08:49:37 2040", 37), ("Sun, 06 Nov 1994 08:49:37 GMT", 0), ("999999", 3600),
+      ("Tue, 31 Nov 2040 08:49:37 GMT", nil), ("soon", nil), ("", nil),
+    ] as [(String, Int?)])
+  func `a delay is seconds, or a date by the server's clock`(text: String, seconds: Int?) {
+    let delay = HTTPDate.delay(retryAfter: text, date: "Tue, 06 Nov 2040 08:49:00 GMT", now: 0)
+    #expect(delay == seconds.map { .seconds($0) })
   }
 }
 

@@ -18,6 +18,8 @@ extension ScriptedNode {
   func noteBackup() async {}
 
   func publishedEnd() -> AppliedEnd { AppliedEnd() }
+  func markedIDsAfter() -> EventSequence? { nil }
+  func hash(containing sequence: EventSequence) -> Digest256? { nil }
   func appliedEnd() async -> AppliedEnd { AppliedEnd() }
   func batches(after: EventSequence, through end: AppliedEnd, byteCount: Int) -> [Batch] { [] }
 

@@ -40,10 +40,14 @@ package enum CommandLineTool {
     await root.main(arguments)
   }
 
-  /// Ends the process if an invalid command line has control characters. ArgumentParser would
-  /// repeat them in its message, and the terminal would obey them.
+  /// Ends the process if an invalid command line has control characters or a password.
+  /// ArgumentParser would repeat them in its message, and the terminal would obey the former.
   private static func refuseWithoutEcho(_ arguments: [String], of root: any ParsableCommand.Type) {
-    guard arguments.contains(where: { $0.printable.utf8.count != $0.utf8.count }) else { return }
+    guard
+      arguments.contains(where: {
+        $0.printable.utf8.count != $0.utf8.count || "'\($0)".withoutPasswords != "'\($0)"
+      })
+    else { return }
     do { _ = try root.parseAsRoot(arguments) } catch {
       let status = root.exitCode(for: error)
       guard !status.isSuccess else { return }

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import Glibc
+import HostFiles
 import PlainText
 
 /// Reads and writes small files as a whole.
@@ -7,6 +8,10 @@ package enum Files {
   /// The first 64 KiB of a file; nil if it cannot be read. This works in `/proc` too, where a
   /// file's size is not known in advance.
   package static func small(_ path: String) -> String? {
+    start(of: path).map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  private static func start(of path: String) -> [UInt8]? {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }
@@ -20,7 +25,17 @@ package enum Files {
       guard got > 0 else { break }
       count += got
     }
-    return String(decoding: bytes[..<count], as: UTF8.self)
+    return Array(bytes[..<count])
+  }
+
+  /// The text of a small file that a person has saved, with any line ends and byte order mark.
+  package static func settings(_ path: String) throws(CommandFailure) -> String {
+    guard let bytes = start(of: path),
+      bytes.count < 65_536, let text = SavedText.lines(bytes)
+    else {
+      throw CommandFailure(.usage, "\(path) cannot be read, or is no text of less than 64 KiB.")
+    }
+    return text
   }
 
   /// The last lines of a file, searched for in its last 64 KiB.
@@ -35,6 +50,16 @@ package enum Files {
     do {
       try replace(path, with: Array(text.utf8))
     } catch {
+      throw CommandFailure(.refused, "\(path) cannot be written.")
+    }
+  }
+
+  /// Appends to a file, which it creates if necessary, and waits until the disk has that.
+  package static func append(_ bytes: [UInt8], to path: String) throws(CommandFailure) {
+    let descriptor = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o666)
+    defer { close(descriptor) }
+    guard descriptor >= 0, HostOutput.write(bytes, to: descriptor) == 0, fsync(descriptor) == 0
+    else {
       throw CommandFailure(.refused, "\(path) cannot be written.")
     }
   }

@@ -26,10 +26,10 @@ package enum Terminal {
     HostOutput.line(text, of: program) { cleanUp.withLock { $0 }?() }
   }
 
-  /// Like ``data(_:)`` for UTF-8 in which each line has its end.
+  /// Like ``data(_:)`` for UTF-8 in which each line has its end. A signal leaves no half line.
   package static func data(lines: [UInt8]) {
     endProgress()
-    HostOutput.lines(lines, of: program) { cleanUp.withLock { $0 }?() }
+    WholeLines.write(lines) { HostOutput.lines($0, of: program) { cleanUp.withLock { $0 }?() } }
   }
 
   /// Like ``data(_:)``, but never ends the process. Returns 0, or the system's error number:
@@ -69,11 +69,11 @@ package enum Terminal {
   package static func complain(_ text: String) { note("\(program): \(text)") }
 
   /// Writes lines to standard error, no wider than the terminal. Messages repeat what was typed or
-  /// read, so control characters are shown, not sent.
+  /// read, so control characters are shown, not sent, and passwords are left out.
   package static func note(_ text: String) {
     endProgress()
     let lines = text.unicodeScalars.split(separator: "\n", omittingEmptySubsequences: false)
-    let shown = lines.map { String($0).printable }.joined(separator: "\n")
+    let shown = lines.map { String($0).withoutPasswords.printable }.joined(separator: "\n")
     write(folded(shown, to: errorWidth) + "\n")
   }
 

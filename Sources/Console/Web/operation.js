@@ -33,7 +33,10 @@ async function relatives(original, signal) {
     for (let pages = 0; pages < 5 && !isAtEnd; pages++) {
       const type = "capture,void,expiry,refund,group";
       /** @type {import("./types.js").EventPage} */
-      const page = await get("v1/events", { after, type, prefix: original.sender, entries: "false" }, signal);
+      const page = await get("v1/events", { after, type, prefix: original.sender, entries: "false" }, signal).catch((error) => {
+        if (error.status !== 403) throw error;
+        return get("v1/events", { after, type, prefix: original.receiver, entries: "false" }, signal);
+      });
       found.push(...page.events.filter((event) => [event, ...event.operations ?? []]
         .some((step) => (step.hold ?? step.payment) === id)));
       [isAtEnd, after] = [page.next === after, page.next];

@@ -61,7 +61,7 @@ extension PolicyChange: EventContent {
   package var featureLevel: Int64 { key.featureLevel }
 
   package func change(_ cluster: inout ClusterFacts, at sequence: EventSequence) {
-    cluster.setPolicy(key, to: value)
+    cluster.setPolicy(key, to: value, at: sequence)
   }
 
   package var text: String { "(\(words))" }

@@ -12,7 +12,7 @@ package enum LedgerSnapshot {
   /// Most bytes of the ``ClusterFacts`` piece: every rule, what clients may do, one change of
   /// members, and the former members.
   static let factsByteCountMax =
-    10 + PolicyKey.allCases.count * 12 + MembershipChange.byteCountMax + AccessTable.byteCountMax
+    18 + PolicyKey.allCases.count * 12 + MembershipChange.byteCountMax + AccessTable.byteCountMax
     + ClusterFacts.formerCountMax * (64 + 3 * ClusterMember.addressByteCountMax)
   /// Size of an account up to its name.
   static let accountByteCountMin = 22

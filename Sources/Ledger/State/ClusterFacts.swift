@@ -17,6 +17,8 @@ package struct ClusterFacts: Hashable, Sendable {
   package static let formerCountMax = 64
   /// The greatest member number ever used. Numbers are never reused.
   package private(set) var memberNumberMax = NodeID(0)
+  /// The event that raised the log to ``FeatureLevel/markedIDs``; nil below that level.
+  package private(set) var markedIDsAfter: EventSequence?
   /// What clients may do.
   package private(set) var access = AccessTable()
   /// Whether the policy lets payments open accounts.
@@ -44,8 +46,10 @@ package struct ClusterFacts: Hashable, Sendable {
     memberNumberMax = max(memberNumberMax, change.members.last?.id ?? memberNumberMax)
   }
 
-  mutating func setPolicy(_ key: PolicyKey, to value: Int64) {
+  mutating func setPolicy(_ key: PolicyKey, to value: Int64, at sequence: EventSequence) {
     policy.set(key, to: value)
+    markedIDsAfter =
+      policy[.featureLevel] >= FeatureLevel.markedIDs ? markedIDsAfter ?? sequence : nil
     needsFunds = policy[.overdraft] == 0
     opensAccounts = policy[.accountsOpen] == 1
   }
@@ -53,9 +57,10 @@ package struct ClusterFacts: Hashable, Sendable {
   mutating func changeAccess(_ action: AccessAction) { access.apply(action) }
 
   /// Appends all facts, for a snapshot. Policy: u8 count, then each rule that is set as u16 key and
-  /// zigzag varint. Then what clients may do (``AccessTable``). Then u16, the greatest member
-  /// number. If there was a change of members: its sequence as u64, u8 count of former members,
-  /// each of these with its name, and the change's record.
+  /// zigzag varint. Then ``markedIDsAfter`` as u64, if there is one. Then what clients may do
+  /// (``AccessTable``). Then u16, the greatest member number. If there was a change of members: its
+  /// sequence as u64, u8 count of former members, each of these with its name, and the change's
+  /// record.
   package func encode(into writer: inout ByteWriter) {
     let set = PolicyKey.allCases.filter { policy.isSet($0) }
     writer.integer(UInt8(set.count))
@@ -63,6 +68,7 @@ package struct ClusterFacts: Hashable, Sendable {
       writer.integer(key.rawValue)
       writer.signedVarint(policy[key])
     }
+    if let markedIDsAfter { writer.integer(markedIDsAfter.rawValue) }
     access.encode(into: &writer)
     writer.integer(memberNumberMax.rawValue)
     guard let membership else { return }
@@ -85,7 +91,10 @@ package struct ClusterFacts: Hashable, Sendable {
       guard let key, key.range.contains(value), !policy.isSet(key) else {
         throw .invalidField("facts.policy", offset: start)
       }
-      setPolicy(key, to: value)
+      setPolicy(key, to: value, at: .zero)
+    }
+    if markedIDsAfter != nil {
+      markedIDsAfter = EventSequence(try reader.integer(UInt64.self, in: bytes))
     }
     access = try AccessTable(from: &reader, in: bytes)
     let numberOffset = reader.offset

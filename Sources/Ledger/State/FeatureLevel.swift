@@ -11,9 +11,10 @@
 /// | 3 | every node checks records against the log's level, and takes requests to raise it |
 /// | 4 | addresses and principals of over 64 bytes; all operations but plain payments |
 /// | 5 | checkpoints cover outcomes; nodes sign their plain form for witnesses |
+/// | 6 | the `webhook-id` of an event names its history |
 public enum FeatureLevel {
   /// The level of this version.
-  public static let current: Int64 = 5
+  public static let current: Int64 = 6
 
   /// The level of a log in which no event has set one.
   package static let first: Int64 = 1
@@ -27,6 +28,8 @@ public enum FeatureLevel {
   package static let accounts: Int64 = 4
   /// The tree of outcomes in checkpoints, and signatures under their first three lines alone.
   package static let outcomes: Int64 = 5
+  /// Relays identify an event by its ``EventPosition``, and no longer by its sequence.
+  package static let markedIDs: Int64 = 6
 
   /// The limits of addresses, names and principals, ascending, each with the level that allows it.
   private static let textLimits: [(byteCountMax: Int, level: Int64)] = [

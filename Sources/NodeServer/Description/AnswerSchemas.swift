@@ -79,6 +79,12 @@ extension APISchema {
       [
         "events": array(named("Operation")), "next": integer("The after to go on with"),
         "watermark": watermark.orNull,
+        "position?": string("The same as next, with the mark of the history; use it as after"),
+        "positions?": array(string("The position after each of the events")),
+        "rights?": object(
+          "Prefixes of the accounts whose events and whose entries this page would have",
+          ["events": array(string()), "entries": array(string())]),
+        "marked_ids_after?": integer("The webhook-id of later events has their position").orNull,
       ])
     return [
       ("Operation", operation), ("Member", asked.described("A member of a group, or a step")),
@@ -277,6 +283,7 @@ extension APISchema {
     let members = leader.adding(
       "",
       [
+        "ledger?": text.described("Identifies the ledger; a client may send it as Syncpay-Ledger"),
         "cluster": string(), "public_key": text, "index": integer(), "changing": boolean(),
         "feature_level": integer(), "members": array(named("Node")),
       ])

@@ -173,8 +173,15 @@ extension Endpoint {
       inputs.append(("header", .init("Idempotency-Key?", key.with("pattern", "^[!-~]{1,102}$"))))
     }
     if self === Self.feed[0] {
-      let id = APISchema.string("Resumes a stream; it wins over after")
-      inputs.append(("header", .init("Last-Event-ID?", id.with("pattern", "^[0-9]{0,19}$"))))
+      let id = APISchema.anyOf(
+        [.string().with("pattern", "^[0-9]{0,19}$"), .position],
+        "Resumes a stream; it wins over after")
+      inputs.append(
+        (
+          "header",
+          .init(
+            "Last-Event-ID?", id)
+        ))
     }
     return inputs
   }

@@ -191,8 +191,10 @@ extension APISchema {
       case "format": choice("prometheus by default", ["prometheus", "json", "summary"])
       case "offset": count.described("The first byte")
       case "after":
-        string("next of the last page; 0 by default; end for what happens from now on")
-          .with("pattern", "^([0-9]{1,19}|end)$")
+        .anyOf(
+          [string().with("pattern", "^([0-9]{1,19}|end)$"), position],
+          "position or next of the last page; 0 by default; end for what happens from now on")
+      case "id": choice("The ids of a stream; sequence by default", ["sequence", "position"])
       case "type":
         string("Only these types, with commas between them")
           .with("pattern", "^\(types)(,\(types))*$").example("payment,refund")
@@ -202,4 +204,9 @@ extension APISchema {
       }
     return schema.map { Field(isRequired ? name : name + "?", $0) }
   }
+}
+
+extension APISchema {
+  /// An ``EventPosition`` with its mark.
+  static var position: APISchema { string().with("pattern", "^[1-9][0-9]{0,18}-[0-9a-f]{16}$") }
 }

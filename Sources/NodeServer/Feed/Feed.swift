@@ -82,6 +82,29 @@ final class Feed: Sendable {
     return result
   }
 
+  /// The position after an event that this node has applied.
+  func position(after sequence: EventSequence) async throws(ReadProblem) -> FeedPosition {
+    guard sequence > .zero else { return FeedPosition(next: .zero) }
+    var mark = state.withLock {
+      $0.windows.reversed().lazy.compactMap { $0.mark(of: sequence) }.first
+    }
+    let deadline = ContinuousClock.now + .seconds(3)
+    while mark == nil {
+      mark = try await node.readFiles(isLong: true) { [node] _ in
+        try node.hash(containing: sequence).map(EventPosition.mark)
+      }
+      if mark == nil { try await Self.awaitDisk(until: deadline) }
+    }
+    return FeedPosition(next: sequence, mark: mark)
+  }
+
+  /// Pauses before the next look at the files. A node may apply a batch before its own disk has it.
+  static func awaitDisk(until deadline: ContinuousClock.Instant) async throws(ReadProblem) {
+    guard .now < deadline, (try? await Task.sleep(for: .milliseconds(2))) != nil else {
+      throw .busy(retryAfterSeconds: 1)
+    }
+  }
+
   /// The sums that an earlier page has left after an event, or new ones.
   func takeSums(after sequence: EventSequence) -> RunningSums {
     state.withLock { state in
@@ -165,6 +188,8 @@ final class Feed: Sendable {
     let first = window.events(after: after, through: window.end.sequence).first(
       where: waiter.filter.passes)?.logged.sequence
     let last = first.map { EventSequence($0.rawValue - 1) } ?? window.end.sequence
-    return (window.position(at: last), first != nil)
+    var position = waiter.position
+    window.move(&position, to: last)
+    return (position, first != nil)
   }
 }

@@ -13,7 +13,7 @@ extension Endpoint {
       "GET", "/v1/events", for: [.readEvents],
       "lists operations and expiries in the order of the log, or streams them",
       parameters: [
-        "after", "prefix", "type", "wait", "limit", "entries", ReadConsistency.parameter,
+        "after", "prefix", "type", "wait", "limit", "entries", "id", ReadConsistency.parameter,
       ],
       events)
   ]
@@ -27,24 +27,22 @@ extension Endpoint {
     let consistency = try query.consistency(default: .linearizable)
     let after = try request.after
     let reader = try FeedReader(request, node)
-    try await node.confirm(consistency)
-    let end = try await reader.end()
-    guard after ?? .zero <= end.sequence || consistency == .local else {
-      throw HTTPProblem(
-        409, "after_beyond_log",
-        "The log ends at event \(end.sequence.rawValue): this position is of another cluster, "
-          + "or later than the backup that this one was restored from", field: "after")
-    }
-    var page = try await reader.page(at: FeedPosition(next: after ?? end.sequence))
+    let start = try await reader.start(at: after, consistency)
+    var page = try await reader.page(at: start)
     guard !isStream else {
       let stream = EventStream(reader, consistency, after: page)
-      return HTTPAnswer(events: page.finish(), stream)
+      return HTTPAnswer(events: page.piece(), stream)
     }
+    // The answer's rights hold for all events that it has passed.
+    let rights = page.request.rights
     while page.count == 0, .now < deadline, !Task.isCancelled {
       page = try await reader.next(
         after: page.position, isAtEnd: page.isAtEnd, by: min(deadline, .now + FeedReader.waitMax))
+      guard page.request.rights != rights else { continue }
+      page = try await reader.page(at: start)
+      break
     }
-    return HTTPAnswer(200, page.finish())
+    return HTTPAnswer(200, page.body(markedIDsAfter: node.feed.node.markedIDsAfter()))
   }
 }
 
@@ -72,8 +70,36 @@ final class FeedReader: Sendable {
     node.counters.feedReaderCount.subtract(1, ordering: .relaxed)
   }
 
-  func end() async throws(HTTPProblem) -> AppliedEnd {
-    do { return try await node.feed.node.appliedEnd() } catch { throw HTTPProblem(error) }
+  /// Where the reader begins; at the end if `after` is nil. Throws if that is not of this log.
+  func start(
+    at after: EventPosition?, _ consistency: ReadConsistency
+  ) async throws(HTTPProblem) -> FeedPosition {
+    let (feed, sequence) = (node.feed, after?.sequence ?? .zero)
+    // A node that is behind cannot compare the mark.
+    let isLocal =
+      consistency == .local && (after?.mark == nil || sequence <= feed.node.publishedEnd().sequence)
+    try await node.confirm(isLocal ? .local : .linearizable)
+    let (end, position): (EventSequence, FeedPosition)
+    do throws(ReadProblem) {
+      end = try await feed.node.appliedEnd().sequence
+      position =
+        sequence > end
+        ? FeedPosition(next: sequence) : try await feed.position(after: after?.sequence ?? end)
+    } catch { throw HTTPProblem(error) }
+    let cause =
+      "this position is of another cluster, or later than the backup "
+      + "that this one was restored from"
+    guard sequence <= end || isLocal else {
+      throw HTTPProblem(
+        409, "after_beyond_log", "The log ends at event \(end.rawValue): \(cause)", field: "after")
+    }
+    guard after?.mark == nil || after?.mark == position.mark else {
+      throw HTTPProblem(
+        409, "history_differs",
+        "The log has other events up to \(sequence.rawValue) than the reader has seen: \(cause)",
+        field: "after")
+    }
+    return position
   }
 
   /// What the client asks for, with its present rights. Throws if its key was revoked.
@@ -138,7 +164,7 @@ final class EventStream: Sendable, Hashable {
     state.withLock {
       $0 = (page.position, page.isAtEnd, isDue ? .now + Self.progressInterval : due)
     }
-    return page.finish(isProgressDue: isDue)
+    return page.piece(isProgressDue: isDue)
   }
 
   /// The last event of a stream.
@@ -158,23 +184,32 @@ extension FeedPage.Request {
       filter: try FeedFilter(query, for: party),
       balances: listsSteps ? nil : party.with(.readBalances), viewer: party.viewer,
       listsSteps: listsSteps,
-      limit: try query.limit(default: Self.limitDefault, max: Self.limitMax), isStream: isStream)
+      limit: try query.limit(default: Self.limitDefault, max: Self.limitMax), isStream: isStream,
+      hasMarkedIDs: try query.choice("id", ["sequence", "position"]) == "position")
   }
 }
 
 extension EndpointRequest {
   /// The event after which the reader begins; nil for the end of the log.
-  fileprivate var after: EventSequence? {
+  fileprivate var after: EventPosition? {
     get throws(HTTPProblem) {
-      guard let id = headers.lastEventID, !id.isEmpty else {
-        return query["after"] == Array("end".utf8) ? nil : try query.sequence("after") ?? .zero
+      if let id = headers.lastEventID, !id.isEmpty {
+        guard let position = EventPosition(id) else {
+          throw HTTPProblem(
+            400, "header_invalid",
+            "Last-Event-ID must be the id of an event: a whole number, or a position",
+            field: "Last-Event-ID")
+        }
+        return position
       }
-      guard let number = UInt64(id) else {
+      let text = query["after"].map { String(decoding: $0, as: UTF8.self) } ?? "0"
+      guard text != "end" else { return nil }
+      guard let position = EventPosition(text) else {
         throw HTTPProblem(
-          400, "header_invalid", "Last-Event-ID must be the id of an event: a whole number",
-          field: "Last-Event-ID")
+          400, "parameter_invalid", "after must be a whole number, a position, or end",
+          field: "after")
       }
-      return EventSequence(number)
+      return position
     }
   }
 }

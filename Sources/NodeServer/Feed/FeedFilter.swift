@@ -6,6 +6,8 @@ struct FeedFilter: Sendable {
   /// The values of the parameter `type`.
   static let typeNames = EventKind.operationTypes.map { $0.name } + [StepType.expiry.name]
 
+  /// The prefixes of the accounts that it has asked for and may see, ascending.
+  let scope: [[UInt8]]
   /// An event must concern an account with one of these prefixes; nil for all events.
   private let prefixes: [[UInt8]]?
   /// Whose captures, voids and refunds pass without an account. Rejected ones have none.
@@ -16,7 +18,10 @@ struct FeedFilter: Sendable {
   /// The filter of a request's parameters `prefix` and `type`.
   init(_ query: QueryText, for party: RequestParty) throws(HTTPProblem) {
     let prefix = query["prefix"] ?? []
-    prefixes = prefix.isEmpty ? party.prefixes : party.prefixes(within: prefix)
+    scope = party.prefixes(within: prefix)
+    // Its position would pass all the events that it has asked for.
+    if scope.isEmpty { try party.require(prefix, field: "prefix") }
+    prefixes = scope == [[]] ? nil : scope
     principal = prefix.isEmpty ? party.principal : nil
     types = query["type"]?.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
       .map { String(decoding: $0, as: UTF8.self) }

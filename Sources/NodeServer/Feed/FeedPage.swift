@@ -21,6 +21,18 @@ struct FeedPage: Sendable {
     let limit: Int
     /// Whether it reads server-sent events.
     let isStream: Bool
+    /// Whether the ids of these are positions, instead of sequences.
+    let hasMarkedIDs: Bool
+
+    /// The accounts whose events it gets, and those of them whose entries it gets, as prefixes.
+    var rights: [[[UInt8]]] {
+      [filter.scope, filter.scope.flatMap { balances?.prefixes(within: $0) ?? [] }]
+    }
+
+    /// The id of a server-sent event.
+    func id(_ position: EventPosition) -> String {
+      hasMarkedIDs ? position.description : String(position.sequence.rawValue)
+    }
   }
 
   /// A page ends with the event after which its text may have so many bytes. Usual texts take half
@@ -31,9 +43,11 @@ struct FeedPage: Sendable {
   /// The same for the text that one thread writes at once.
   private static let partByteCountMax = 512 << 10
 
-  private let request: Request
+  let request: Request
   /// The text of its events.
   private var parts: [[UInt8]] = []
+  /// The position after each event.
+  private var positions: [EventPosition] = []
   /// Most bytes that this can have.
   private var byteCount = 0
   private(set) var count = 0
@@ -70,11 +84,18 @@ struct FeedPage: Sendable {
       let settled = try await sums.settle(
         events, passing: passing, for: request.balances, feed.node)
       if !settled.isEmpty {
+        let marked = settled.compactMap(\.logged?.sequence).map {
+          EventPosition($0, mark: window.mark(of: $0))
+        }
+        positions += marked
         texts.append(
           Task { [request] in
             try await feed.node.readFiles(isLong: true) { _ in
               var json = JSONWriter(capacity: (request.listsSteps ? 640 : 1600) * settled.count)
-              for one in settled { Self.write(one, request, text, to: &json) }
+              for (one, position) in zip(settled, marked) {
+                if request.isStream { json.prefix("id: \(request.id(position))\ndata: ") }
+                Self.write(one, request, text, to: &json)
+              }
               return json.bytes
             }
           })
@@ -84,13 +105,8 @@ struct FeedPage: Sendable {
         isWhole
         ? min(window.end.sequence, end.sequence) : events.last?.logged.sequence ?? position.next
       isAtEnd = isWhole && last >= end.sequence
-      if !isAtEnd, last == position.next {
-        // A node may apply a batch before its own disk has it.
-        guard .now < deadline, (try? await Task.sleep(for: .milliseconds(2))) != nil else {
-          throw .busy(retryAfterSeconds: 1)
-        }
-      }
-      if window.end.index > .zero { position = window.position(at: last) }
+      if !isAtEnd, last == position.next { try await Feed.awaitDisk(until: deadline) }
+      if window.end.index > .zero { window.move(&position, to: last) }
     }
     sums.sequence = position.next
     if addsUp, !isAtEnd { feed.keep(sums) }
@@ -114,7 +130,6 @@ struct FeedPage: Sendable {
   private static func write(
     _ settled: SettledOperation, _ request: Request, _ text: AnswerText, to json: inout JSONWriter
   ) {
-    if request.isStream { json.prefix("id: \(settled.logged?.sequence.rawValue ?? 0)\ndata: ") }
     json.beginObject()
     let hidden =
       settled.expired == nil
@@ -130,30 +145,50 @@ struct FeedPage: Sendable {
     if request.isStream { json.endEvent() }
   }
 
-  /// The body of the answer, or the next piece of a stream. That has an event `progress` if it has
-  /// no other, or if `isProgressDue`.
-  func finish(isProgressDue: Bool = false) -> [UInt8] {
+  private var watermark: JSONMembers? {
     let time = position.watermark
-    let watermark: JSONMembers? =
-      time == .zero
+    return time == .zero
       ? nil : ["era": time.era, "wall": String(time.wallNanoseconds), "logical": time.logical]
-    var json = JSONWriter(capacity: request.isStream ? 0 : parts.reduce(512) { $0 + $1.count + 1 })
-    guard request.isStream else {
-      json.beginObject()
-      json.key("events")
-      json.beginArray()
-      for part in parts { json.verbatim(part) }
-      json.endArray()
-      json.key("next")
-      json.integer(position.next.rawValue)
-      json.key("watermark")
-      json.value(watermark)
-      json.endObject()
-      return json.bytes
-    }
+  }
+
+  /// The body of the answer.
+  func body(markedIDsAfter: EventSequence?) -> [UInt8] {
+    var json = JSONWriter(capacity: parts.reduce(512 + 40 * count) { $0 + $1.count + 1 })
+    json.beginObject()
+    json.key("events")
+    json.beginArray()
+    for part in parts { json.verbatim(part) }
+    json.endArray()
+    json.key("next")
+    json.integer(position.next.rawValue)
+    json.key("watermark")
+    json.value(watermark)
+    json.key("position")
+    json.string(position.marked.description)
+    json.key("positions")
+    json.beginArray()
+    for position in positions { json.string(position.description) }
+    json.endArray()
+    let rights = request.rights.map { $0.map { String(decoding: $0, as: UTF8.self) } }
+    json.key("rights")
+    json.value(["events": rights[0], "entries": rights[1]] as JSONMembers)
+    json.key("marked_ids_after")
+    json.value(markedIDsAfter?.rawValue)
+    json.endObject()
+    return json.bytes
+  }
+
+  /// The next piece of a stream. It has an event `progress` if it has no other, or if
+  /// `isProgressDue`.
+  func piece(isProgressDue: Bool = false) -> [UInt8] {
+    var json = JSONWriter(capacity: 0)
     if count == 0 || isProgressDue {
-      json.prefix("id: \(position.next.rawValue)\nevent: progress\ndata: ")
-      json.value(["next": position.next.rawValue, "watermark": watermark] as JSONMembers)
+      json.prefix("id: \(request.id(position.marked))\nevent: progress\ndata: ")
+      json.value(
+        [
+          "next": position.next.rawValue, "watermark": watermark,
+          "position": position.marked.description,
+        ] as JSONMembers)
       json.endEvent()
     }
     return parts.reduce(into: []) { $0 += $1 } + json.bytes

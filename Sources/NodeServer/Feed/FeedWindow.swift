@@ -17,6 +17,12 @@ protocol FeedResource: AccountResource {
   /// An end that includes everything which was confirmed before the call.
   func appliedEnd() async throws(ReadProblem) -> AppliedEnd
 
+  /// ``ClusterFacts/markedIDsAfter``, as it was last published.
+  func markedIDsAfter() -> EventSequence?
+
+  /// The hash of the batch with an event; nil if the log's files do not have that. Reads files.
+  func hash(containing sequence: EventSequence) throws -> Digest256?
+
   /// Reads about `byteCount` bytes of batches up to `end`. They begin with the last one that lies
   /// wholly at or before the event `after`, if there is one. Reads files.
   func batches(after: EventSequence, through end: AppliedEnd, byteCount: Int) throws -> [Batch]
@@ -55,6 +61,10 @@ struct FeedPosition: Sendable {
   var next: EventSequence
   /// The `closed` time of the last batch that lies wholly at or before ``next``; zero if unknown.
   var watermark = HybridTimestamp.zero
+  /// The ``EventPosition/mark`` of ``next``; nil at the start, and beyond this node's log.
+  var mark: UInt64?
+
+  var marked: EventPosition { EventPosition(next, mark: mark) }
 }
 
 /// The feed's events in a range of the log, for all readers.
@@ -69,8 +79,10 @@ struct FeedWindow: Sendable {
   /// The event before its first one.
   let after: EventSequence
   private(set) var events: [FeedEvent] = []
-  /// The position at the end of each batch, ascending.
-  private var marks: [FeedPosition] = []
+  /// The position at the end of each batch, ascending. Only a batch with events has a mark.
+  private var ends: [FeedPosition] = []
+  /// The first event of the first batch.
+  private var first = EventSequence.zero
   /// The last batch that was read for it, and its last event.
   private(set) var end: AppliedEnd
 
@@ -81,10 +93,18 @@ struct FeedWindow: Sendable {
       first..<max(first, partition(events.count) { events[$0].logged.sequence <= last })]
   }
 
-  /// The position of a reader that has passed an event of this window.
-  func position(at sequence: EventSequence) -> FeedPosition {
-    let count = partition(marks.count) { marks[$0].next <= sequence }
-    return FeedPosition(next: sequence, watermark: count > 0 ? marks[count - 1].watermark : .zero)
+  /// Moves a reader to an event of this window, or to the one before it.
+  func move(_ position: inout FeedPosition, to sequence: EventSequence) {
+    let count = partition(ends.count) { ends[$0].next <= sequence }
+    position = FeedPosition(
+      next: sequence, watermark: count > 0 ? ends[count - 1].watermark : .zero,
+      mark: sequence == position.next ? position.mark : mark(of: sequence))
+  }
+
+  /// The mark of an event; nil if it is in none of the batches that were read.
+  func mark(of sequence: EventSequence) -> UInt64? {
+    let place = partition(ends.count) { ends[$0].next < sequence }
+    return sequence >= first && place < ends.count ? ends[place].mark : nil
   }
 
   /// Reads the window that follows an event. It is empty if the log's files have nothing more.
@@ -96,12 +116,17 @@ struct FeedWindow: Sendable {
       let batches = try node.batches(after: after, through: last, byteCount: Self.byteCount)
       return (batches.map(\.header), try Self.records(of: batches, after: after))
     }
-    marks = read.0.map { FeedPosition(next: $0.lastSequence, watermark: $0.closed) }
+    ends = read.0.map {
+      FeedPosition(
+        next: $0.lastSequence, watermark: $0.closed,
+        mark: $0.count > 0 ? EventPosition.mark(of: $0.hash) : nil)
+    }
     guard let header = read.0.last else { return }
+    first = read.0[0].firstSequence
     let (records, cut) = read.1
     end = AppliedEnd(index: header.index, sequence: cut ?? max(header.lastSequence, after))
-    guard let first = records.first?.sequence else { return }
-    events = try await Self.decide(records, in: first...end.sequence, node)
+    guard let start = records.first?.sequence else { return }
+    events = try await Self.decide(records, in: start...end.sequence, node)
   }
 
   /// A record that may be an event of the feed.

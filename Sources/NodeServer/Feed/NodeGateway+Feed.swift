@@ -17,6 +17,12 @@ extension NodeGateway: FeedResource {
     do { return try await core.loop.submit { self.publishedEnd() }.get() } catch { throw .stopping }
   }
 
+  func markedIDsAfter() -> EventSequence? { environment.currentSnapshot().markedIDsAfter }
+
+  func hash(containing sequence: EventSequence) throws -> Digest256? {
+    try environment.reader.header(containing: sequence)?.hash
+  }
+
   func batches(after: EventSequence, through end: AppliedEnd, byteCount: Int) throws -> [Batch] {
     let reader = environment.reader
     guard after < end.sequence else {

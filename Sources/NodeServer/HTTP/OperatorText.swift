@@ -7,10 +7,11 @@ import NodeRuntime
 /// JSON answers for operators: members, leader, rules.
 extension AnswerText {
   /// Answer to `GET /v1/members`.
-  func members(_ status: NodeStatus, _ consistency: ReadConsistency) -> JSONMembers {
+  func members(_ status: NodeStatus, _ consistency: ReadConsistency, ledger: String?) -> JSONMembers
+  {
     leadership(status)
       + [
-        "cluster": identity.clusterName,
+        "cluster": identity.clusterName, "ledger": ledger,
         "public_key": status.evidence.publicKeys[identity.id]?.base64,
         "index": status.membershipIndex, "changing": status.isChangingMembers,
         "feature_level": status.policy[.featureLevel], "members": memberList(status),

@@ -1,6 +1,8 @@
 import AsyncHTTPClient
 import Bytes
 import Evidence
+import Glibc
+import HybridTime
 import NIOCore
 import NIOHTTP1
 import NodeRuntime
@@ -104,6 +106,7 @@ struct WitnessExchange: Sendable {
   private func post(_ file: ConsistencyFile, _ http: HTTPClient) async throws(Failure) -> Answer {
     var request = HTTPClientRequest(url: address.url + "/add-checkpoint")
     request.method = .POST
+    request.headers.add(name: "user-agent", value: "syncpay/\(Release.version)")
     request.body = .bytes(ByteBuffer(string: file.description))
     do {
       // The library's own time limit ends with the head of the answer.
@@ -111,10 +114,13 @@ struct WitnessExchange: Sendable {
         group.addTask {
           let response = try await http.execute(request, deadline: .distantFuture)
           let body = try await response.body.collect(upTo: Self.answerByteCountMax)
-          let seconds = response.headers.first(name: "retry-after").flatMap { UInt16($0) }
+          let delay = response.headers.first(name: "retry-after").flatMap {
+            HTTPDate.delay(
+              retryAfter: $0, date: response.headers.first(name: "date"), now: Int64(time(nil)))
+          }
           return Answer(
             status: response.status.code, text: String(buffer: body),
-            retryAfter: .seconds(min(seconds ?? 0, 3600)))
+            retryAfter: delay ?? .zero)
         }
         group.addTask {
           try await Task.sleep(for: Self.answerLimit)

@@ -66,8 +66,13 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
   /// Returns the index of the batch that contains an event. Nil if the log does not contain the
   /// event.
   package func index(containing sequence: EventSequence) throws(LogError) -> LogIndex? {
+    try header(containing: sequence)?.index
+  }
+
+  /// Returns the header of that batch.
+  package func header(containing sequence: EventSequence) throws(LogError) -> BatchHeader? {
     try reading { () throws(LogError) in
-      try search(sequence, stepByteCountMax: Self.searchByteCount)?.header.index
+      try search(sequence, stepByteCountMax: Self.searchByteCount)?.header
     }
   }
 

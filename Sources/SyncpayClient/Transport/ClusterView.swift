@@ -33,8 +33,14 @@ package struct ClusterView: Sendable {
   /// The cluster's name; nil if no node answered.
   package var name: String?
 
-  /// Whether both views contain the same member.
+  /// The identity of its ledger; nil if no node has reported one.
+  var ledger: String?
+  /// Whether the nodes will report one later: their logs are empty.
+  var isLedgerPending = false
+
+  /// Whether both views have the same ledger, or else the same member.
   package func isSameCluster(as other: ClusterView) -> Bool {
+    if let ledger, let other = other.ledger { return ledger == other }
     let keys = Set(other.members.compactMap(\.key))
     return members.contains { $0.key.map { keys.contains($0) } ?? false }
   }
@@ -67,13 +73,17 @@ extension NodeClient {
       case .success(let list):
         isNear = isNear || seed.isLoopback
         if list.ownKey == nil || !lists.contains(where: { $0.ownKey == list.ownKey }) {
-          view.nodes.append(NodeAddress(url: seed.url, name: seed.name))
+          var node = NodeAddress(url: seed.url, name: seed.name)
+          node.ledger = list.ledger?.text
+          view.nodes.append(node)
         }
         lists.append(list)
       }
     }
     guard let newest = lists.max(by: { $0.index < $1.index }) else { return view }
     (view.members, view.name) = (newest.members, newest.cluster)
+    view.ledger = lists.compactMap { $0.ledger?.text }.first
+    view.isLedgerPending = view.ledger == nil && lists.contains { $0.ledger == .null }
     let known = Set(lists.compactMap(\.ownKey))
     var candidates: [(key: String, address: NodeAddress)] = []
     for member in newest.members {
@@ -92,6 +102,7 @@ extension NodeClient {
       }
       if list.ownKey == candidate.key {
         view.nodes.append(candidate.address)
+        view.nodes[view.nodes.count - 1].ledger = list.ledger?.text
       } else {
         view.otherKeys.insert(candidate.address.url)
       }
@@ -132,7 +143,9 @@ extension NodeClient {
     of node: NodeAddress, within limit: Duration
   ) async -> Result<MemberList, NoAnswer> {
     do throws(NoAnswer) {
-      let answer = try await send(.get("/v1/members"), to: node, within: limit)
+      // Without the ledger: the caller compares it.
+      let address = NodeAddress(url: node.url, name: node.name)
+      let answer = try await send(.get("/v1/members"), to: address, within: limit)
       guard answer.isSuccess, let list = answer.body.flatMap(MemberList.init) else {
         let reason = answer.isOfNode ? answer.sentence : "no syncpay node answers there"
         return .failure(NoAnswer(reason: reason, isDenial: answer.isDenial))
@@ -151,6 +164,8 @@ private struct MemberList: Sendable {
   let members: [ClusterView.Member]
   /// The public key of the node that answered; nil if it reported none.
   let ownKey: String?
+  /// Nil from a node before 1.3.0.
+  let ledger: JSONDocument?
 
   init?(_ body: JSONDocument) {
     guard let members = body["members"]?.elements, body["node_id"]?.text != nil else { return nil }
@@ -158,6 +173,7 @@ private struct MemberList: Sendable {
     index = body["index"]?.integer ?? 0
     self.members = members.compactMap(ClusterView.Member.init)
     ownKey = body["public_key"]?.text
+    ledger = body["ledger"]
   }
 
   /// False if the cluster names differ, or if both lists contain all keys and have none in common.

@@ -7,6 +7,9 @@ package struct NodeAddress: Hashable, Sendable {
   /// The name in the node's configuration file or in the member list; the URL if the name is
   /// unknown.
   package let name: String
+  /// The ledger that requests expect there; a node of another one refuses them. Nil for any. It
+  /// takes no part in comparisons.
+  package var ledger: String?
 
   /// An address from its parts.
   package init(url: String, name: String? = nil) {
@@ -51,6 +54,14 @@ package struct NodeAddress: Hashable, Sendable {
     return colon > text.startIndex && digits.allSatisfy { ("0"..."9").contains($0) }
       && (1...65_535).contains(Int(digits) ?? 0)
   }
+
+  /// Compares the URL and the name.
+  package static func == (left: Self, right: Self) -> Bool {
+    left.url == right.url && left.name == right.name
+  }
+
+  /// Hashes the URL.
+  package func hash(into hasher: inout Hasher) { hasher.combine(url) }
 
   /// Whether this is a Unix socket, which serves changes of the cluster.
   package var isSocket: Bool { url.hasPrefix(Self.socketScheme) }

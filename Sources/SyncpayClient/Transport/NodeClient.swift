@@ -1,4 +1,7 @@
 import AsyncHTTPClient
+import Bytes
+import Glibc
+import HybridTime
 import NIOCore
 import NIOHTTP1
 import NIOSSL
@@ -36,7 +39,9 @@ package struct Answer: Sendable {
 
   /// Whether the same request may succeed later or at another node. Payments carry their id, so it
   /// is always safe to send one again.
-  package var isWorthRetrying: Bool { [408, 425, 429].contains(status) || status >= 500 }
+  package var isWorthRetrying: Bool {
+    [408, 425, 429].contains(status) || status >= 500 || body?["code"] == "other_ledger"
+  }
 
   /// Whether a node refuses the client's credentials, or their use for this request.
   package var isDenial: Bool {
@@ -80,8 +85,18 @@ package struct NodeRequest: Sendable {
   package let contentType: String
   /// Further header fields.
   package var headers: [(name: String, value: String)] = []
-  /// Whether a successful answer gets ``Answer/body`` and ``Answer/text``.
-  package var isAnswerParsed = true
+  /// What is needed of the answer.
+  package var reading = Reading.parsed
+
+  /// How much of an answer is read.
+  package enum Reading: Sendable {
+    /// The body as bytes, as text and as JSON.
+    case parsed
+    /// Of a success only ``Answer/bytes``.
+    case bytes
+    /// The head. It counts whatever becomes of the body.
+    case head
+  }
 
   /// A request from its parts.
   package init(
@@ -160,12 +175,14 @@ package struct NodeClient: Sendable {
   /// Maximum size of an answer, bytes. A larger answer is an error; nodes limit the size of their
   /// pages.
   private static let answerBytesMax = 64 << 20
+  private static let agent = "syncpay/\(Release.version)"
 
   private let http: HTTPClient
   /// Sent with every request; nil for none.
   var apiKey: String?
   /// Whether the key is sent only over HTTPS and to Unix sockets.
   private let isKeySecret: Bool
+  private let proxy: HTTPProxy?
 
   /// Runs `body` with a client and closes the client afterwards. `tls`: files for HTTPS.
   /// `apiKey`: sent with every request; with `isKeySecret` only over HTTPS and to Unix sockets.
@@ -174,21 +191,29 @@ package struct NodeClient: Sendable {
     apiKey: String? = nil,
     isKeySecret: Bool = false, _ body: (NodeClient) async throws -> Result
   ) async throws -> Result {
-    let client = try NodeClient(
-      connectionsPerNode: connectionsPerNode, tls: tls, apiKey: apiKey, isKeySecret: isKeySecret)
+    try await NodeClient(
+      connectionsPerNode: connectionsPerNode, tls: tls, apiKey: apiKey, isKeySecret: isKeySecret
+    ).closing(after: body)
+  }
+
+  /// Runs `body`, and closes the client afterwards.
+  package func closing<Result>(after body: (NodeClient) async throws -> Result) async throws
+    -> Result
+  {
     do {
-      let result = try await body(client)
-      await client.close()
+      let result = try await body(self)
+      await close()
       return result
     } catch {
-      await client.close()
+      await close()
       throw error
     }
   }
 
   /// A client that must be closed.
-  init(
-    connectionsPerNode: Int = 64, tls: ClientTLSFiles, apiKey: String?, isKeySecret: Bool
+  package init(
+    connectionsPerNode: Int = 64, tls: ClientTLSFiles, apiKey: String? = nil,
+    isKeySecret: Bool = false, proxy: HTTPProxy? = nil
   ) throws(ClientError) {
     var configuration = HTTPClient.Configuration()
     configuration.tlsConfiguration = try tls.configuration()
@@ -197,11 +222,15 @@ package struct NodeClient: Sendable {
     configuration.timeout.connect = .seconds(2)
     configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = connectionsPerNode
     configuration.connectionPool.retryConnectionEstablishment = false
+    proxy?.configure(&configuration)
     http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
-    (self.apiKey, self.isKeySecret) = (apiKey, isKeySecret)
+    // A key from a file ends with a line break.
+    self.apiKey = apiKey?.filter { !$0.isWhitespace }
+    (self.isKeySecret, self.proxy) = (isKeySecret, proxy)
   }
 
-  func close() async { try? await http.shutdown() }
+  /// Closes all connections.
+  package func close() async { try? await http.shutdown() }
 
   /// Sends a request once, without retries.
   package func send(
@@ -209,48 +238,57 @@ package struct NodeClient: Sendable {
   ) async throws(NoAnswer) -> Answer {
     var wire = HTTPClientRequest(url: node.url + request.path)
     wire.method = HTTPMethod(rawValue: request.method)
-    wire.headers.add(name: "accept", value: "application/json")
+    wire.headers.add(contentsOf: request.headers.map { ($0.name, $0.value) })
+    for (name, value) in [("accept", "application/json"), ("user-agent", Self.agent)]
+    where !wire.headers.contains(name: name) {
+      wire.headers.add(name: name, value: value)
+    }
+    if let ledger = node.ledger { wire.headers.add(name: "syncpay-ledger", value: ledger) }
+    proxy?.address(&wire)
     // The library sends no Host to a Unix socket, but HTTP/1.1 demands one (RFC 9112 §3.2).
     if node.isSocket { wire.headers.add(name: "host", value: "localhost") }
     if let apiKey, !isKeySecret || node.isSocket || node.url.hasPrefix("https:") {
       wire.headers.add(name: "authorization", value: "Bearer \(apiKey)")
     }
-    wire.headers.add(contentsOf: request.headers.map { ($0.name, $0.value) })
     if let body = request.body {
       wire.headers.add(name: "content-type", value: request.contentType)
       wire.body = .bytes(ByteBuffer(bytes: body))
     }
     do {
-      // The library's own time limit ends with the head of the answer.
-      return try await withThrowingTaskGroup { [wire] group in
-        group.addTask {
-          try await answer(to: wire, within: timeout, isParsed: request.isAnswerParsed)
-        }
-        group.addTask {
-          // A little later than that limit, whose error says whether the request was sent.
-          try await Task.sleep(for: timeout + .milliseconds(50))
-          throw HTTPClientError.deadlineExceeded
-        }
-        defer { group.cancelAll() }
-        guard let answer = try await group.next() else { throw HTTPClientError.cancelled }
-        return answer
-      }
+      let deadline = ContinuousClock.now + timeout
+      let response = try await http.execute(wire, timeout: TimeAmount(timeout))
+      let bytes =
+        request.reading == .head
+        // A body that is read leaves the connection for the next request.
+        ? (try? await Self.body(of: response, until: .now + .milliseconds(100))) ?? []
+        : try await Self.body(of: response, until: deadline)
+      let isText = request.reading == .parsed || request.reading == .bytes && response.status != .ok
+      return Answer(
+        status: Int(response.status.code), body: isText ? try? JSONDocument(parsing: bytes) : nil,
+        text: isText ? String(decoding: bytes, as: UTF8.self) : "", bytes: bytes,
+        retryAfter: response.headers.first(name: "retry-after").flatMap {
+          HTTPDate.delay(
+            retryAfter: $0, date: response.headers.first(name: "date"), now: Int64(time(nil)))
+        })
     } catch {
       throw Self.noAnswer(error)
     }
   }
 
-  private func answer(to wire: HTTPClientRequest, within timeout: Duration, isParsed: Bool)
-    async throws -> Answer
-  {
-    let response = try await http.execute(wire, timeout: TimeAmount(timeout))
-    let body = try await response.body.collect(upTo: Self.answerBytesMax)
-    let seconds = response.headers.first(name: "retry-after").flatMap { Int($0) }
-    let (bytes, isText) = (Array(buffer: body), isParsed || response.status != .ok)
-    return Answer(
-      status: Int(response.status.code), body: isText ? try? JSONDocument(parsing: bytes) : nil,
-      text: isText ? String(buffer: body) : "", bytes: bytes,
-      retryAfter: seconds.map { .seconds(min(max($0, 0), 3_600)) })
+  /// The library's own time limit ends with the head of the answer.
+  private static func body(
+    of response: HTTPClientResponse, until deadline: ContinuousClock.Instant
+  ) async throws -> [UInt8] {
+    try await withThrowingTaskGroup { group in
+      group.addTask { Array(buffer: try await response.body.collect(upTo: answerBytesMax)) }
+      group.addTask {
+        try await Task.sleep(until: deadline + .milliseconds(50))
+        throw HTTPClientError.deadlineExceeded
+      }
+      defer { group.cancelAll() }
+      guard let bytes = try await group.next() else { throw HTTPClientError.cancelled }
+      return bytes
+    }
   }
 
   private static func noAnswer(_ error: any Error) -> NoAnswer {

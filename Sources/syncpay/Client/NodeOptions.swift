@@ -68,6 +68,11 @@ struct NodeOptions: ParsableArguments {
 
   /// Runs `body` with a client for the nodes.
   func withClient<Result>(_ body: (NodeClient) async throws -> Result) async throws -> Result {
+    try await makeClient().closing(after: body)
+  }
+
+  /// A client for the nodes, which the caller closes. `keyFile` has the API key.
+  func makeClient(keyFile: String? = nil) throws -> NodeClient {
     let files = ClientTLSFiles(
       authorities: authorities ?? Self.environment("SYNCPAY_CA"),
       certificate: certificate ?? Self.environment("SYNCPAY_CERT"),
@@ -75,9 +80,8 @@ struct NodeOptions: ParsableArguments {
     // Not an option: the arguments of a process are visible to all users of its host.
     // Members that were found through a node with HTTPS may have announced plain HTTP.
     let isSecret = try addresses().contains { $0.url.hasPrefix("https:") }
-    // A secret that was made from a file ends with the file's line break.
-    let apiKey = Self.environment("SYNCPAY_API_KEY")?.filter { !$0.isWhitespace }
-    return try await NodeClient.with(tls: files, apiKey: apiKey, isKeySecret: isSecret, body)
+    let apiKey = try keyFile.map(Files.settings) ?? Self.environment("SYNCPAY_API_KEY")
+    return try NodeClient(tls: files, apiKey: apiKey, isKeySecret: isSecret)
   }
 
   /// The value of an environment variable; nil if it is absent or empty.

@@ -1,5 +1,7 @@
 import ArgumentParser
+import Bytes
 import CommandKit
+import Ledger
 import PlainText
 import Synchronization
 
@@ -96,19 +98,20 @@ struct ExportCommand: OperatorCommand {
     _ reader: Reader, _ write: ([ExportRow]) -> Void, _ reached: (String?) -> Void
   ) async throws -> Bool {
     guard filter.query.allSatisfy({ $0.1 == nil }),
-      let after = cursor.map({ $0.hasPrefix("e") ? UInt64($0.dropFirst()) : nil }) ?? 0
+      let after = cursor.map({ $0.hasPrefix("e") ? EventPosition(String($0.dropFirst())) : nil })
+        ?? .start
     else { return false }
     let client = LedgerClient(reader.client, seeds: reader.nodes, timeout: reader.timeout)
     var feed = client.events(types: ["payment", "capture", "refund", "group"])
     feed.query += [("entries", "false"), ("limit", "10000")]
-    let end: UInt64
+    let end: EventPosition
     do { end = try await feed.end() } catch {
       guard case .refused(404, _, _) = error, cursor == nil else { throw error }
       return false
     }
     try await feed.read(after: after, through: end) { page in
       write(try page.events.flatMap { try ExportRow.all(ofEvent: $0) })
-      reached(page.next < end ? "e\(page.next)" : nil)
+      reached(page.position.sequence < end.sequence ? "e\(page.position)" : nil)
     }
     return true
   }

@@ -1,5 +1,7 @@
 import ArgumentParser
+import Bytes
 import CommandKit
+import Ledger
 import PlainText
 
 /// Which events a command reads.
@@ -8,7 +10,8 @@ struct FeedOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "Begin after this event; 'end' begins with what happens from now on.", valueName: "sequence"))
+      "Begin after this position or sequence; 'end' begins with what happens from now on.",
+      valueName: "position"))
   var after: String?
 
   @Option(help: "Only events of accounts that begin with this text.")
@@ -20,22 +23,24 @@ struct FeedOptions: ParsableArguments {
   var types: [String] = []
 
   func validate() throws {
-    guard after.map({ $0 == "end" || UInt64($0) != nil }) ?? true else {
-      throw ValidationError("--after must be the sequence of an event, or 'end'.")
+    guard after.map({ $0 == "end" || EventPosition($0) != nil }) ?? true else {
+      throw ValidationError("--after must be the position or the sequence of an event, or 'end'.")
     }
   }
 
-  /// Runs `body` with a client and its feed.
-  func read(_ body: (LedgerClient, EventFeed) async throws -> Void) async throws {
-    try await nodes.withClient { http in
-      let client = LedgerClient(http, seeds: try nodes.addresses(), timeout: nodes.timeoutDuration)
-      try await body(client, client.events(prefix: prefix, types: types))
-    }
+  /// Runs `body` with a client and its feed. `keyFile` has the API key.
+  func read(keyFile: String? = nil, _ body: (LedgerClient, EventFeed) async throws -> Void)
+    async throws
+  {
+    let seeds = try nodes.addresses()
+    let client = LedgerClient(
+      try nodes.makeClient(keyFile: keyFile), seeds: seeds, timeout: nodes.timeoutDuration)
+    try await client.closing { try await body($0, $0.events(prefix: prefix, types: types)) }
   }
 
-  /// The event after which the command begins.
-  func start(of feed: EventFeed) async throws(ClientError) -> UInt64 {
-    after == "end" ? try await feed.end() : after.flatMap { UInt64($0) } ?? 0
+  /// The position after which the command begins.
+  func start(of feed: EventFeed) async throws(ClientError) -> EventPosition {
+    after == "end" ? try await feed.end() : after.flatMap(EventPosition.init) ?? .start
   }
 }
 
@@ -47,7 +52,8 @@ struct EventsCommand: OperatorCommand {
     discussion: """
       Prints each event as one line of JSON, with its entries. Without --follow it ends with the \
       events that exist when it starts. If a node fails, it goes on at another one; it ends if \
-      none answers for --timeout seconds. To resume, give the last event.sequence as --after.
+      none answers for --timeout seconds. To resume, use --positions, and give the last \
+      position as --after: that is refused if the cluster has lost events that were printed.
 
       Example: syncpay events --follow --prefix wallets/ --type payment
       """)
@@ -57,6 +63,9 @@ struct EventsCommand: OperatorCommand {
   @Flag(help: "Wait for new events.")
   var follow = false
 
+  @Flag(help: "Add the field position to each event.")
+  var positions = false
+
   func perform() async throws {
     try await options.read { _, feed in
       var after = try await options.start(of: feed)
@@ -64,12 +73,13 @@ struct EventsCommand: OperatorCommand {
         try await feed.read(after: after, through: follow ? nil : try await feed.end()) { page in
           var lines: [UInt8] = []
           lines.reserveCapacity(page.events.reduce(0) { $0 + $1.count + 1 })
-          for event in page.events {
-            lines += event
+          for (event, position) in zip(page.events, page.positions) {
+            lines += event.dropLast(positions ? 1 : 0)
+            if positions { lines += #","position":"\#(position)"}"#.utf8 }
             lines.append(0x0a)
           }
           Terminal.data(lines: lines)
-          after = page.next
+          after = page.position
         }
       } catch ClientError.unavailable(let cause) {
         Terminal.note("Continue with --after \(after)")

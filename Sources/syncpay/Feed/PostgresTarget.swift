@@ -1,49 +1,52 @@
 import Bytes
 import CommandKit
-import PlainText
+import Ledger
 
-/// Writes events to PostgreSQL through `psql`: each page with the position in one transaction.
-/// Events travel as the data of `COPY`, and never as SQL.
-struct PostgresTarget: RelayTarget {
-  private let url: String
+/// Writes events to PostgreSQL: each page with the position in one transaction.
+final class PostgresTarget: RelayTarget {
+  private let psql: Psql
   private let schema: String
+  private let skipped: [EventPosition]
+  private let monitor: RelayMonitor
+  /// Whether the table `position` has that column; nil until the relay has tried to add it.
+  private var hasDetails: Bool?
 
-  init(url: String, schema: String) throws(CommandFailure) {
+  init(url: String, schema: String, skipped: [EventPosition], _ monitor: RelayMonitor)
+    throws(CommandFailure)
+  {
     guard (1...63).contains(schema.utf8.count), !schema.hasPrefix("pg_"),
       schema.utf8.allSatisfy({ $0 == 95 || $0 &- 97 < 26 || $0 &- 48 < 10 })
     else { throw CommandFailure(.usage, "--schema must be small letters, digits and underscores.") }
-    (self.url, self.schema) = (url, #""\#(schema)""#)
+    (psql, self.schema) = (try Psql(url: url), #""\#(schema)""#)
+    (self.skipped, self.monitor) = (skipped, monitor)
   }
 
-  /// Runs a script in one transaction, and returns what it prints.
-  private func run(_ script: [UInt8]) async throws -> String {
-    let start = """
-      SET client_encoding = 'UTF8'; SET client_min_messages = 'error';
-      SET standard_conforming_strings = on; SET idle_in_transaction_session_timeout = '60s';
-      BEGIN;
+  var needsEntries: Bool { true }
 
-      """
-    let result: ChildProcess.Result
-    do {
-      result = try await ChildProcess.run(
-        "psql", ["-XqAtw", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=terse", "-d", url],
-        input: Array(start.utf8) + script + "\nCOMMIT;\n".utf8, within: .seconds(120))
-    } catch {
-      throw CommandFailure(.refused, "psql cannot be run; on Debian it is in postgresql-client.")
-    }
-    guard result.exitCode == 0 else {
-      let line = result.output.split(separator: "\n").first ?? "no answer in time"
-      throw RelayDelay(reason: "PostgreSQL: " + line.replacing(url, with: "--to"))
-    }
-    return result.output
+  var wayToBeginAnew: String {
+    "begin anew in another --schema, or after TRUNCATE "
+      + "\(schema).position, \(schema).operations, \(schema).entries"
   }
+
+  /// `psql` reads its files each time.
+  func reload() {}
+
+  private func failure(_ refusal: Psql.Refusal) -> CommandFailure {
+    let hint =
+      refusal.state == "42501"
+      ? " The relay's role needs USAGE and CREATE on the schema \(schema), or CREATE on the"
+        + " database to make it; and SELECT, INSERT and UPDATE on tables that it does not own."
+      : ""
+    return CommandFailure(.refused, "PostgreSQL: \(refusal.message).\(hint)")
+  }
+
+  // MARK: The position
 
   private var tables: String {
     """
-    CREATE SCHEMA IF NOT EXISTS \(schema);
     CREATE TABLE \(schema).position (
       is_one boolean PRIMARY KEY DEFAULT true CHECK (is_one), feed text NOT NULL,
-      next bigint NOT NULL, updated timestamptz NOT NULL DEFAULT now());
+      next bigint NOT NULL, updated timestamptz NOT NULL DEFAULT now(), details jsonb);
     CREATE TABLE \(schema).operations (
       sequence bigint PRIMARY KEY, transaction_id text NOT NULL, type text NOT NULL,
       status text NOT NULL, code text NOT NULL, time timestamptz NOT NULL, sender text,
@@ -64,72 +67,174 @@ struct PostgresTarget: RelayTarget {
     """
   }
 
-  func position(of feed: String) async throws -> UInt64? {
-    let script = """
-      SELECT to_regclass('\(schema).position') IS NOT NULL AS is_made \\gset
-      \\if :is_made
-      SELECT 'position', next, feed FROM \(schema).position FOR UPDATE;
-      \\endif
-      """
-    let lines = try await run(Array(script.utf8)).split(separator: "\n")
-    let fields = lines.first { $0.hasPrefix("position|") }?.split(separator: "|", maxSplits: 2)
-    guard let fields, fields.count == 3, let next = UInt64(fields[1]) else { return nil }
-    guard fields[2] == feed else {
-      throw CommandFailure.otherFeed(String(fields[2]), in: schema, cure: "--schema")
-    }
-    return next
-  }
-
-  func begin(_ feed: String, after: UInt64) async throws {
-    let name = "convert_from('\\x\(Array(feed.utf8).hexadecimal)', 'UTF8')"
-    _ = try await run(
-      Array(
-        (tables + "INSERT INTO \(schema).position (feed, next) VALUES (\(name), \(after));").utf8))
-  }
-
-  func deliver(_ page: EventPage, after: UInt64) async throws {
-    var script = Array(
-      """
-      DO $$ BEGIN
-        UPDATE \(schema).position SET next = \(page.next), updated = now() WHERE next = \(after);
-        IF NOT FOUND THEN RAISE 'another relay has moved the position'; END IF;
-      END $$;
-      CREATE TEMPORARY TABLE page (d jsonb) ON COMMIT DROP;
-      COPY page FROM STDIN;
-
-      """.utf8)
-    for event in page.events { Self.append(row: event, to: &script) }
-    script +=
-      """
-      \\.
-      INSERT INTO \(schema).operations
-        SELECT (d#>>'{event,sequence}')::bigint, d->>'transaction_id', d->>'type', d->>'status',
-          d->>'code', timestamptz 'epoch'
-            + ((d#>>'{event,stamp,corrected}')::bigint / 1000 || ' microseconds')::interval,
-          d->>'sender', d->>'receiver', (d->>'amount')::numeric, d->>'currency', d->>'reference',
-          d - 'entries'
-        FROM page;
-      INSERT INTO \(schema).entries
-        SELECT e.* FROM page, jsonb_populate_recordset(NULL::\(schema).entries, d->'entries') e;
-      """.utf8
-    _ = try await run(script)
-  }
-
-  /// Appends JSON as a row of `COPY`. It has no control characters, so only backslashes need
-  /// escapes. PostgreSQL cannot store U+0000, which metadata may have: that becomes U+FFFD.
-  private static func append(row json: ArraySlice<UInt8>, to script: inout [UInt8]) {
-    let backslash = UInt8(ascii: "\\")
-    var rest = json
-    while let place = rest.firstIndex(of: backslash), place + 1 < rest.endIndex {
-      script += rest[...place] + [backslash]
-      rest = rest[(place + 1)...]
-      if rest.starts(with: "u0000".utf8) {
-        script += "ufffd".utf8
-        rest.removeFirst(5)
-      } else if rest.first == backslash {
-        script += [rest.removeFirst(), backslash]
+  func position(of feed: String) async throws -> RelayPosition? {
+    do {
+      let output = try await psql.run(
+        """
+        SELECT to_regclass('\(schema).position') IS NOT NULL AS is_made \\gset
+        \\if :is_made
+        SELECT to_jsonb(p) FROM \(schema).position p FOR UPDATE;
+        \\endif
+        """)
+      guard let line = output.split(separator: "\n").first(where: { $0.hasPrefix("{") }) else {
+        return nil
       }
+      guard let row = try? JSONDocument(parsing: String(line)), let position = RelayPosition(row)
+      else {
+        throw CommandFailure(
+          .refused, "\(schema).position has no position of a relay; \(wayToBeginAnew).")
+      }
+      guard row["feed"]?.text == feed else {
+        throw CommandFailure.otherFeed(row["feed"]?.text ?? "", in: schema, cure: "--schema")
+      }
+      if row["details"] != nil {
+        hasDetails = true
+      } else if hasDetails != false {
+        try await addDetails()
+      }
+      return position
+    } catch let refusal as Psql.Refusal { throw failure(refusal) }
+  }
+
+  /// Upgrades the table of a relay before 1.3.0.
+  private func addDetails() async throws {
+    let statement = "ALTER TABLE \(schema).position ADD COLUMN IF NOT EXISTS details jsonb;"
+    do {
+      try await psql.run(statement)
+      hasDetails = true
+    } catch let refusal as Psql.Refusal where refusal.state == "42501" {
+      Terminal.complain(
+        "a restore between two starts goes unnoticed until the table's owner runs: \(statement)")
+      hasDetails = false
     }
-    script += rest + [0x0a]
+  }
+
+  func begin(_ feed: String, at position: RelayPosition) async throws {
+    do {
+      try await psql.run(
+        """
+        SELECT to_regnamespace('\(schema)') IS NULL AS lacks_schema,
+          to_regclass('\(schema).position') IS NULL AS lacks_tables \\gset
+        \\if :lacks_schema
+        CREATE SCHEMA \(schema);
+        \\endif
+        \\if :lacks_tables
+        \(tables)
+        \\endif
+        DO $$ BEGIN
+          IF EXISTS (SELECT FROM \(schema).operations)
+            OR EXISTS (SELECT FROM \(schema).entries)
+          THEN
+            RAISE 'the tables have events, but no position; \(wayToBeginAnew)';
+          END IF;
+        END $$;
+        INSERT INTO \(schema).position (feed, next)
+          VALUES (\(Psql.literal(feed.utf8)), \(position.next));
+        """)
+    } catch let refusal as Psql.Refusal {
+      // Another relay may have been first.
+      guard try await self.position(of: feed) != nil else { throw failure(refusal) }
+    }
+  }
+
+  // MARK: Delivering
+
+  func deliver(_ page: EventPage, after position: RelayPosition) async throws -> RelayPosition {
+    let end = position.moved(to: page.position)
+    do { try await deliver(page.events.indices, of: page, from: position, to: end) } catch let
+      refusal as Psql.Refusal
+    {
+      throw failure(refusal)
+    }
+    return end
+  }
+
+  /// Halves the events until it has found the one that the database refuses.
+  private func deliver(
+    _ places: Range<Int>, of page: EventPage, from start: RelayPosition, to end: RelayPosition
+  ) async throws {
+    let events = Self.literal(page.events[places])
+    do {
+      try await psql.run(move(from: start, to: end) + (places.isEmpty ? "" : insert(events)))
+      monitor.note(end.after, deliveredCount: places.count)
+    } catch let refusal as Psql.Refusal where refusal.isAboutRows && !places.isEmpty {
+      let half = places.lowerBound + places.count / 2
+      guard places.count == 1 else {
+        let middle = start.moved(to: page.positions[half - 1])
+        try await deliver(places.lowerBound..<half, of: page, from: start, to: middle)
+        return try await deliver(half..<places.upperBound, of: page, from: middle, to: end)
+      }
+      let event = page.positions[half]
+      guard skipped.names(event) else {
+        throw CommandFailure(
+          .refused,
+          "PostgreSQL refuses event \(event): \(refusal.message)."
+            + " To go on without it, add --skip \(event)."
+        )
+      }
+      // As bytes: the database's encoding may be the cause.
+      try await psql.run(
+        move(from: start, to: end) + """
+          CREATE TABLE IF NOT EXISTS \(schema).skipped (
+            position text NOT NULL, time timestamptz NOT NULL, reason text NOT NULL,
+            event bytea NOT NULL);
+          INSERT INTO \(schema).skipped VALUES ('\(event)', now(),
+            \(Psql.literal(refusal.message.utf8)),
+            decode('\(Array(page.events[half]).base64)', 'base64'));
+          """)
+      monitor.noteSkipped(event, reason: refusal.message, place: "\(schema).skipped")
+    }
+  }
+
+  private func move(from start: RelayPosition, to end: RelayPosition) -> String {
+    let details =
+      hasDetails == true ? ", details = \(Psql.literal(end.details.description.utf8))::jsonb" : ""
+    return """
+      DO $$ BEGIN
+        UPDATE \(schema).position SET next = \(end.next), updated = now()\(details)
+          WHERE next = \(start.next);
+        IF NOT FOUND THEN
+          RAISE serialization_failure USING MESSAGE = 'another relay has moved the position';
+        END IF;
+      END $$;
+
+      """
+  }
+
+  /// Before version 15, a number in the text of an interval has 32 bits.
+  private func insert(_ events: String) -> String {
+    """
+    WITH page AS (
+      SELECT d, (d#>>'{event,stamp,corrected}')::bigint / 1000 AS microseconds
+      FROM jsonb_array_elements(\(events)::jsonb) d
+    ), made AS (
+      INSERT INTO \(schema).operations
+        (sequence, transaction_id, type, status, code, time, sender, receiver, amount, currency,
+          reference, document)
+      SELECT (d#>>'{event,sequence}')::bigint, d->>'transaction_id', d->>'type', d->>'status',
+        d->>'code',
+        to_timestamp(microseconds / 1000000) + microseconds % 1000000 * interval '1 microsecond',
+        d->>'sender', d->>'receiver', nullif(d->>'amount', 'all')::numeric,
+        d->>'currency', d->>'reference', d - 'entries'
+      FROM page
+    )
+    INSERT INTO \(schema).entries
+      SELECT e.* FROM page, jsonb_populate_recordset(NULL::\(schema).entries, d->'entries') e;
+    """
+  }
+
+  /// Events as the text of a JSON array. PostgreSQL cannot store U+0000, which metadata may have:
+  /// that becomes U+FFFD.
+  private static func literal(_ events: ArraySlice<ArraySlice<UInt8>>) -> String {
+    var bytes =
+      [UInt8(ascii: "[")] + events.joined(separator: [UInt8(ascii: ",")]) + [UInt8(ascii: "]")]
+    var start = 0
+    while let place = bytes[start...].firstIndex(of: UInt8(ascii: "\\")) {
+      if bytes[place...].starts(with: #"\u0000"#.utf8) {
+        bytes.replaceSubrange(place + 2..<place + 6, with: "fffd".utf8)
+      }
+      start = place + 2
+    }
+    return Psql.literal(bytes)
   }
 }

@@ -1,160 +1,198 @@
-import ArgumentParser
 import Bytes
 import CommandKit
 import Crypto
 import Glibc
 import HybridTime
 import JSONText
-import PlainText
-
-/// The options of a relay to a webhook.
-struct WebhookOptions: ParsableArguments {
-  @Option(
-    help: ArgumentHelp(
-      "File with the secret: whsec_ and base 64. During a rotation it has several.",
-      valueName: "file"))
-  var secretFile: String?
-
-  @Option(help: ArgumentHelp("File for the relay's position.", valueName: "file"))
-  var state = "syncpay-relay.position"
-
-  @Option(
-    name: .customLong("to-ca"),
-    help: ArgumentHelp("File with the authorities of the receiver (PEM).", valueName: "file"))
-  var authorities: String?
-
-  @Flag(help: "Allow http:// to another host.")
-  var allowHttp = false
-}
+import Ledger
 
 /// Posts each event as a CloudEvent (1.0, structured mode) with a Standard Webhooks signature.
-struct WebhookTarget: RelayTarget {
+final class WebhookTarget: RelayTarget {
   /// Time for the receiver's answer.
   private static let answerLimit = Duration.seconds(20)
 
-  private let http: NodeClient
-  private let receiver: NodeAddress
-  private let secrets: [SymmetricKey]
-  private let path: String
+  private let options: WebhookOptions
+  /// The path and the query may be a secret, so no message has them.
+  private let receiver: (server: NodeAddress, target: String)
+  /// Identifies the receiver in the file.
+  private let urlDigest: String
+  private let skipped: [EventPosition]
+  private let monitor: RelayMonitor
+  private var link: Link
   /// The cluster and the filters.
   private var feed = ""
   private var cluster = ""
 
-  init(_ url: String, _ options: WebhookOptions, over http: NodeClient) throws(CommandFailure) {
-    let end = url.firstRange(of: "://").map { scheme in
-      url[scheme.upperBound...].firstIndex { "/?".contains($0) } ?? url.endIndex
+  /// What comes from files.
+  private struct Link {
+    let secrets: [SymmetricKey]
+    let fields: [(name: String, value: String)]
+    let http: NodeClient
+
+    init(_ options: WebhookOptions, to server: NodeAddress) throws {
+      (secrets, fields) = (try options.secrets(), try options.fields())
+      http = try NodeClient(
+        tls: ClientTLSFiles(authorities: options.authorities), proxy: .named(for: server))
     }
-    guard let end, let host = NodeAddress(typed: String(url[..<end])),
-      url.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
-    else {
-      throw CommandFailure(
-        .usage, "--to must be https://HOST/PATH or postgres://USER@HOST/DATABASE.")
-    }
-    guard host.url.hasPrefix("https:") || host.isLoopback || options.allowHttp else {
-      throw CommandFailure(
-        .usage, "everybody on the way could read the events: use https://, or --allow-http.")
-    }
-    // The path may be a secret too.
-    (self.http, receiver, path) = (http, NodeAddress(url: url, name: host.url), options.state)
-    secrets = try Self.secrets(in: options.secretFile)
+  }
+
+  /// Call ``close()`` at the end.
+  init(_ url: String, _ options: WebhookOptions, skipped: [EventPosition], _ monitor: RelayMonitor)
+    throws
+  {
+    (self.options, self.skipped, self.monitor) = (options, skipped, monitor)
+    receiver = try options.receiver(url)
+    urlDigest = Digest256Hasher.digest(Array(url.utf8).span.bytes).hexadecimal
     // It stays open and locked until the process ends.
-    let lock = open(path + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o666)
+    let lock = open(options.state + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o666)
     guard lock >= 0 else {
-      throw CommandFailure(.usage, "\(path) cannot be written; name another file with --state.")
+      throw CommandFailure(
+        .usage, "\(options.state) cannot be written; name another file with --state.")
     }
     guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
-      throw CommandFailure(.refused, "another relay uses \(path); name another file with --state.")
-    }
-  }
-
-  private static func secrets(in file: String?) throws(CommandFailure) -> [SymmetricKey] {
-    let text = file.map(Files.small) ?? NodeOptions.environment("SYNCPAY_WEBHOOK_SECRET")
-    let lines = text.map { SavedText.lines(Array($0.utf8)) ?? $0 } ?? ""
-    let words = lines.split(whereSeparator: \.isWhitespace)
-    let keys = words.compactMap { [UInt8](base64: String($0.trimmingPrefix("whsec_"))) }
-    guard !keys.isEmpty, keys.count == words.count,
-      keys.allSatisfy({ (24...64).contains($0.count) })
-    else {
       throw CommandFailure(
-        .usage,
-        "\(file ?? "SYNCPAY_WEBHOOK_SECRET or --secret-file") must have a secret: whsec_ and 24 to"
-          + " 64 random bytes in base 64, such as whsec_$(openssl rand -base64 32).")
+        .refused, "another relay uses \(options.state); name another file with --state.")
     }
-    return keys.map { SymmetricKey(data: $0) }
+    link = try Link(options, to: receiver.server)
   }
 
-  mutating func position(of feed: String) throws(CommandFailure) -> UInt64? {
+  var needsEntries: Bool { false }
+
+  var wayToBeginAnew: String {
+    "remove \(options.state) and begin anew; an event that arrives again has the same webhook-id"
+  }
+
+  func reload() async throws {
+    await exchange(&link, with: try Link(options, to: receiver.server)).http.close()
+  }
+
+  func close() async { await link.http.close() }
+
+  // MARK: The position
+
+  func position(of feed: String) throws(CommandFailure) -> RelayPosition? {
     (self.feed, cluster) = (feed, (try? JSONDocument(parsing: feed))?["cluster"]?.text ?? "")
+    let path = options.state
     guard Files.mayExist(path) else { return nil }
-    let stored = Files.small(path).flatMap { try? JSONDocument(parsing: $0) }
-    guard let next = stored?["next"]?.text.flatMap({ UInt64($0) }), let name = stored?["feed"]
+    guard let stored = Files.small(path).flatMap({ try? JSONDocument(parsing: $0) }),
+      let position = RelayPosition(stored), let name = stored["feed"]
     else {
       throw CommandFailure(
         .refused, "\(path) has no position of a relay; remove it, and begin anew with --after.")
     }
     guard name.description == feed else { throw .otherFeed("\(name)", in: path, cure: "--state") }
-    return next
+    guard let other = stored["to"]?.text, other != urlDigest else { return position }
+    guard options.moved else {
+      throw CommandFailure(
+        .refused,
+        "the position in \(path) is of a receiver with another URL. Give each receiver its own"
+          + " --state. If it is the same one, add --moved.")
+    }
+    try store(position)
+    return position
   }
 
-  func begin(_ feed: String, after: UInt64) throws(CommandFailure) { try store(after) }
-
-  private func store(_ next: UInt64) throws(CommandFailure) {
-    try Files.write(#"{"feed":\#(feed),"next":\#(next)}"# + "\n", to: path)
+  func begin(_ feed: String, at position: RelayPosition) throws(CommandFailure) {
+    try store(position)
   }
 
-  func deliver(_ page: EventPage, after: UInt64) async throws {
-    var (delivered, stored) = (after, ContinuousClock.now)
+  private func store(_ position: RelayPosition) throws(CommandFailure) {
+    let text =
+      #"{"feed":\#(feed),"next":\#(position.next),"#
+      + #""to":"\#(urlDigest)","details":\#(position.details)}"#
+    try Files.write(text + "\n", to: options.state)
+  }
+
+  // MARK: Delivering
+
+  func deliver(_ page: EventPage, after start: RelayPosition) async throws -> RelayPosition {
+    var (reached, stored, isWhole) = (start, ContinuousClock.now, true)
+    let plainThrough = page.markedIDsAfter.map { max($0, start.plainIDsThrough ?? .zero) }
     do {
-      for event in page.events {
-        delivered = try await post(event)
+      for (event, position) in zip(page.events, page.positions) {
+        isWhole = !HangUp.isPending
+        guard isWhole else { break }
+        try await deliver(
+          event, at: position, isMarked: plainThrough.map { position.sequence > $0 } ?? false)
+        reached.after = position
         guard stored + .seconds(1) < .now else { continue }
-        try store(delivered)
+        try store(reached)
         stored = .now
       }
     } catch {
-      try store(delivered)
+      try store(reached)
       throw error
     }
-    try store(page.next)
+    if isWhole { reached.after = page.position }
+    try store(reached)
+    return reached
   }
 
-  /// Delivers one event, and returns its sequence.
-  private func post(_ event: ArraySlice<UInt8>) async throws -> UInt64 {
-    let document = try JSONDocument(parsing: Array(event))
-    let sequence = document["event"]?["sequence"]?.text.flatMap { UInt64($0) } ?? 0
-    let body = cloudEvent(document, sequence, data: event)
-    let id = "evt_\(cluster.queryEncoded.replacing(".", with: "%2E"))_\(sequence)"
-    let seconds = String(time(nil))
-    let signatures = secrets.map { secret in
+  /// `isMarked`: whether the id has the whole position. Otherwise an earlier version may have
+  /// delivered the event, under its sequence.
+  private func deliver(_ event: ArraySlice<UInt8>, at position: EventPosition, isMarked: Bool)
+    async throws
+  {
+    let body = cloudEvent(try JSONDocument(parsing: Array(event)), position, data: event)
+    let name = isMarked ? position : EventPosition(position.sequence)
+    let id = "evt_\(cluster.queryEncoded.replacing(".", with: "%2E"))_\(name)"
+    guard let failure = try await post(body, id: id) else {
+      return monitor.note(position, deliveredCount: 1)
+    }
+    guard skipped.names(position) else {
+      throw RelayDelay(
+        reason: "event \(position): \(failure.reason)", retryAfter: failure.retryAfter)
+    }
+    let (path, now) = (
+      options.state + ".skipped",
+      TimeText.text(nanoseconds: Int64(time(nil)) * 1_000_000_000, decimals: 0)
+    )
+    let record: JSONDocument = [
+      "time": .string(now), "webhook_id": .string(id), "reason": .string(failure.reason),
+      "body": try JSONDocument(parsing: body),
+    ]
+    try Files.append(Array("\(record)\n".utf8), to: path)
+    monitor.noteSkipped(position, reason: failure.reason, place: path)
+  }
+
+  /// Nil if the receiver has taken the event.
+  private func post(_ body: [UInt8], id: String) async throws(CommandFailure) -> RelayDelay? {
+    let (seconds, name) = (String(time(nil)), receiver.server.name)
+    let signatures = link.secrets.map { secret in
       let signed = Array("\(id).\(seconds).".utf8) + body
       return "v1," + Array(HMAC<SHA256>.authenticationCode(for: signed, using: secret)).base64
     }
     var request = NodeRequest(
-      method: "POST", path: "", body: body, contentType: "application/cloudevents+json")
-    request.headers = [
-      ("webhook-id", id), ("webhook-timestamp", seconds),
-      ("webhook-signature", signatures.joined(separator: " ")),
-    ]
+      method: "POST", path: receiver.target, body: body, contentType: "application/cloudevents+json"
+    )
+    request.reading = .head
+    request.headers =
+      link.fields + [
+        ("webhook-id", id), ("webhook-timestamp", seconds),
+        ("webhook-signature", signatures.joined(separator: " ")),
+      ]
     let answer: Answer
-    do { answer = try await http.send(request, to: receiver, within: Self.answerLimit) } catch {
-      let reason = error.reason.replacing("--ca", with: "--to-ca")
-      throw RelayDelay(reason: "event \(sequence): \(receiver.name): \(reason)")
+    do {
+      answer = try await link.http.send(request, to: receiver.server, within: Self.answerLimit)
+    } catch {
+      return RelayDelay(reason: "\(name): " + error.reason.replacing("--ca", with: "--to-ca"))
     }
     guard answer.status != 410 else {
-      throw CommandFailure(.refused, "\(receiver.name) answered 410: it wants no more events.")
+      throw CommandFailure(.refused, "\(name) answered 410: it wants no more events.")
     }
-    guard answer.isSuccess else {
-      let hint = answer.status / 100 == 3 ? ", and redirects are not followed" : ""
-      throw RelayDelay(
-        reason: "event \(sequence): \(receiver.name) answered \(answer.status)\(hint)",
-        retryAfter: answer.retryAfter)
-    }
-    return sequence
+    guard !answer.isSuccess else { return nil }
+    let hint =
+      answer.status / 100 == 3
+      ? ", and redirects are not followed"
+      : [400, 413, 422].contains(answer.status) ? " (if it always will, see --skip)" : ""
+    return RelayDelay(
+      reason: "\(name) answered \(answer.status)\(hint)", retryAfter: answer.retryAfter)
   }
 
   private func cloudEvent(
-    _ event: JSONDocument, _ sequence: UInt64, data: ArraySlice<UInt8>
+    _ event: JSONDocument, _ position: EventPosition, data: ArraySlice<UInt8>
   ) -> [UInt8] {
+    let sequence = position.sequence.rawValue
     func text(_ name: String) -> String { event[name]?.text ?? "" }
     let time = event["event"]?["stamp"]?["corrected"]?.text.flatMap { Int64($0) } ?? 0
     let attributes = [
@@ -164,6 +202,7 @@ struct WebhookTarget: RelayTarget {
       ("time", TimeText.text(nanoseconds: time)), ("datacontenttype", "application/json"),
       // The extension compares as text.
       ("sequence", String((String(repeating: "0", count: 20) + String(sequence)).suffix(20))),
+      ("position", position.description),
     ]
     var json = JSONWriter(capacity: data.count + 512)
     json.beginObject()

@@ -1,4 +1,5 @@
 import Audit
+import Bytes
 import CommandKit
 import Evidence
 import Glibc
@@ -9,16 +10,7 @@ import Trust
 
 /// A witness with its directory: `key`, `checkpoint`, and after a refusal `fork` or `unproven`.
 final class Witness: Sendable {
-  /// An HTTP answer.
-  struct Answer {
-    let status: Int
-    let text: String
-    var type = "text/plain; charset=utf-8"
-
-    init(_ status: Int, _ text: String) {
-      (self.status, self.text) = (status, text.hasSuffix("\n") ? text : text + "\n")
-    }
-  }
+  typealias Answer = SmallServer.Answer
 
   private let files = PosixFileSystem()
   private let directory: String
@@ -68,6 +60,12 @@ final class Witness: Sendable {
     known.withLock { $0 }.map { Answer(200, $0.description) } ?? Answer(404, "none yet")
   }
 
+  /// Where monitors ask for the checkpoint (C2SP tlog-witness).
+  var monitorPath: String {
+    let origin = Array(known.withLock { $0?.text ?? "" }.utf8.prefix { $0 != 0x0a })
+    return "/\(Digest256Hasher.digest(origin.span.bytes).hexadecimal)/checkpoint"
+  }
+
   var health: Answer {
     Files.mayExist(directory + "/fork")
       ? Answer(409, "the nodes have signed two histories") : Answer(200, "no fork was proven")
@@ -98,9 +96,7 @@ final class Witness: Sendable {
       case .consistent: return cosign(request.checkpoint, &known)
       case .sizesReversed: return Answer(400, "the old size is above the checkpoint's")
       case .otherSize(let size):
-        var answer = Answer(409, "\(size)")
-        answer.type = "text/x.tlog.size"
-        return answer
+        return Answer(409, "\(size)", type: "text/x.tlog.size")
       case .fork, .unproven: return refuse(request, isFork: verdict == .fork, known)
       }
     }

@@ -90,77 +90,56 @@ extension EndToEnd {
       }
     }
 
-    @Test func `without following, the feed ends although payments go on`() async throws {
+    @Test func `every read has a typed call, and lists go over pages`() async throws {
       try await withCluster(nodes: 1) { cluster in
         try await LedgerClient.with(options(cluster.nodes[0])) { client in
-          for _ in 0..<3 { try await client.send(.payment(1, from: "a", to: "b")) }
-          var count = 0
-          for try await _ in client.events(follows: false).prefix(20) {
-            count += 1
-            try await client.send(.payment(1, from: "a", to: "b"))
+          let hold = LedgerOperation.hold(
+            5, currency: "EUR", from: "shop", to: "..", timeoutSeconds: 999)
+          let names = (1000..<2100).map { "w/\($0)" }
+          let sales = names.map {
+            LedgerOperation.payment(1, currency: "EUR", from: $0, to: "shop", reference: $0)
           }
-          #expect(count == 3)
-        }
-      }
-    }
+          let events = try await client.send(sales + [hold, .group([hold]).with(id: "g")]).map {
+            try $0.get()
+          }
+          #expect(try await client.accounts(prefix: "w/").all.map(\.name) == names)
+          #expect(try await client.entries(of: "shop").all.map(\.number) == Array(1...1102))
+          #expect(
+            try await client.entries(of: "shop", isNewestFirst: true).all[0].sums.available == 1090)
+          #expect(
+            try await client.entries(of: "shop", reference: names[7]).all == [events[7].entries[1]])
+          #expect(try await client.sums(of: "shop", after: events[9].sequence).balance == 10)
+          #expect(try await client.balance(of: "shop", at: "2200-01-01").upperBound == 1100)
+          let statement = try await client.statement(
+            of: "shop", from: "2020-01-01", to: "2200-01-01")
+          #expect(
+            statement.opening == 0 && statement.closing == 1100
+              && statement.lines[7].reference == names[7])
+          #expect(try await client.totals(prefix: "w/").map(\.sums.sent) == [1100])
+          #expect(try await client.branches().all.map(\.name) == ["..", "shop", "w/"])
+          #expect(try await client.currencies().first { $0.code == "KWD" }?.decimals == 3)
+          let holds = try await [
+            client.hold(hold.id), client.hold("g", member: 0), client.hold("none"),
+          ]
+          #expect(try await client.holds(account: "shop").all + [nil] == holds)
 
-    @Test(arguments: [(#""mine""#, #""other""#), (#""-1.00""#, #""minus one""#)])
-    func `an answer about another id, or with an unreadable entry, is not accepted`(
-      old: String, new: String
-    ) async throws {
-      let proxy = """
-        import http.client, http.server, sys
-        port, node, old, new = sys.argv[1:]
-        class Proxy(http.server.BaseHTTPRequestHandler):
-            def do_GET(self):
-                body = self.rfile.read(int(self.headers["Content-Length"] or 0))
-                link = http.client.HTTPConnection("127.0.0.1", int(node))
-                link.request(self.command, self.path, body, {"Content-Type": "application/json"})
-                text = link.getresponse().read().decode().replace(old, new)
-                text = text.replace(f'1:{node}"', f'1:{port}"').encode()
-                self.send_response(200)
-                self.send_header("Content-Length", len(text))
-                self.end_headers()
-                self.wfile.write(text)
-            do_POST = do_GET
-        http.server.HTTPServer(("127.0.0.1", int(port)), Proxy).serve_forever()
-        """
-      try await withCluster(nodes: 1) { cluster in
-        let (port, node, server) = (try freePorts(1)[0], cluster.nodes[0], Process())
-        server.executableURL = URL(filePath: "/usr/bin/env")
-        server.arguments = ["python3", "-c", proxy, "\(port)", "\(node.httpPort)", old, new]
-        server.standardError = FileHandle.nullDevice
-        try server.run()
-        defer { kill(server.processIdentifier, SIGKILL) }
-        var options = options(node, seconds: 2)
-        options.nodes = ["http://127.0.0.1:\(port)"]
-        try eventually("the proxy listens") {
-          try run("/usr/bin/env", ["curl", "-s", options.nodes[0] + "/ping"]).status == 0
+          let void = LedgerOperation.void(hold.id)
+          let trials = try await client.dryRun([void, .void(hold.id)])
+          #expect(try trials.map { try $0.get().code } == ["applied", "hold_voided"])
+          #expect(
+            try await client.dryRun(void).entries.map(\.sums)
+              == client.send(void).entries.map(\.sums))
+          await #expect(throws: ClientError.self) {
+            try await client.dryRun(.payment(1, from: "a", to: "a"))
+          }
         }
-        try await LedgerClient.with(options) { client in
-          let payment = LedgerOperation.payment(1, from: "a", to: "b").with(id: "mine")
-          #expect(await client.send([payment]).map(kind) == ["in doubt mine"])
-          await #expect(throws: ClientError.self) { try await client.operation("mine") }
-        }
-        #expect(try node.get("/v1/operations/mine").status == 200)
       }
     }
+  }
+}
 
-    @Test func `at its deadline it says whether an operation may have been made`() async throws {
-      try await withCluster(nodes: 1) { cluster in
-        let node = cluster.nodes[0]
-        let payment = LedgerOperation.payment(1, from: "a", to: "b").with(id: "p")
-        try await LedgerClient.with(options(node, seconds: 2)) { client in
-          try await client.send(.openAccount("a"))
-          try node.pause()
-          #expect(await client.send([payment]).map(kind) == ["in doubt p"])
-          node.kill()
-        }
-        try await LedgerClient.with(options(node, seconds: 0.5)) { client in
-          let result = await client.send([payment])[0]
-          #expect(kind(result) == "unavailable" && "\(result)".contains("connection refused"))
-        }
-      }
-    }
+extension LedgerList {
+  fileprivate var all: [Element] {
+    get async throws { try await reduce(into: []) { $0.append($1) } }
   }
 }

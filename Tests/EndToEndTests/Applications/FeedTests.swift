@@ -190,7 +190,12 @@ extension EndToEnd {
         #expect(
           seen.flatMap { $0["entries"].array }
             == answers.flatMap { $0["entries"].array }.filter { $0.words("account") == "u/2" })
-        #expect(try node.events("prefix=s/", key: key).isEmpty)
+        #expect(
+          try node.send("GET /v1/events?prefix=s/", key: key).json.words("code")
+            == "account_not_allowed")
+        #expect(
+          try node.send("GET /v1/events?prefix=u/", key: key).json["rights"]
+            == JSON(#"{"events":["u/1","u/2"],"entries":["u/2"]}"#))
         let stream = try Subscriber(node, "after=end", headers: ["Authorization: Bearer \(key)"])
         try node.syncpay("access", "set", "app", at: node.socketOption)
         _ = try stream.process.wait()

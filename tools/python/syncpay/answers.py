@@ -1,10 +1,27 @@
 """What the ledger answers. Amounts are exact; arithmetic on them follows the decimal context."""
 
+import re
 from dataclasses import dataclass, field, fields
 from decimal import Decimal
 from typing import Any
 
 Fields = dict[str, Any]
+# What the `read` methods raise for an answer that has another form.
+UNREADABLE = (AttributeError, LookupError, TypeError, ValueError)
+_AMOUNT = re.compile(r"-?[0-9]+(\.[0-9]+)?")
+
+
+def exact(text: str) -> Decimal:
+    """An amount. Decimal itself would also take NaN."""
+    if not _AMOUNT.fullmatch(text):
+        raise ValueError(f"{text!r} is not an amount")
+    return Decimal(text)
+
+
+def _amount(given: Fields) -> Decimal | None:
+    # A rejected operation has what was asked for.
+    is_absent = given.get("amount", "all") == "all"
+    return None if is_absent else exact(given["amount"])
 
 
 @dataclass(frozen=True)
@@ -20,7 +37,7 @@ class Sums:
 
     @classmethod
     def read(cls, given: Fields) -> "Sums":
-        return cls(*(Decimal(given[one.name]) for one in fields(cls)))
+        return cls(*(exact(given[one.name]) for one in fields(cls)))
 
 
 @dataclass(frozen=True)
@@ -63,13 +80,16 @@ class Entry:
     def read(cls, given: Fields) -> "Entry":
         return cls(
             given["account"], given["currency"], given["number"], given["type"],
-            given["other_account"], Decimal(given["amount"]), Sums.read(given), given,
+            given["other_account"], exact(given["amount"]), Sums.read(given), given,
         )  # fmt: skip
 
 
 @dataclass(frozen=True)
 class Event:
-    """An operation with its outcome, or an expiry. `fields` has everything that the node said."""
+    """An operation with its outcome, or an expiry. `fields` has everything that the node said.
+
+    In the feed it has a `position`: where to go on after it.
+    """
 
     sequence: int
     transaction_id: str
@@ -79,17 +99,18 @@ class Event:
     amount: Decimal | None
     entries: tuple[Entry, ...]
     fields: Fields = field(repr=False)
+    position: str | None = field(default=None, compare=False)
 
     @property
     def is_applied(self) -> bool:
         return self.code == "applied"
 
     @classmethod
-    def read(cls, given: Fields) -> "Event":
+    def read(cls, given: Fields, position: str | None = None) -> "Event":
         return cls(
             given["event"]["sequence"], given["transaction_id"], given["type"], given["code"],
-            given["duplicate"], Decimal(given["amount"]) if "amount" in given else None,
-            tuple(Entry.read(entry) for entry in given["entries"]), given,
+            given["duplicate"], _amount(given),
+            tuple(Entry.read(entry) for entry in given["entries"]), given, position,
         )  # fmt: skip
 
 
@@ -112,6 +133,6 @@ class Trial:
     def read(cls, given: Fields) -> "Trial":
         return cls(
             given["code"], given["duplicate"],
-            Decimal(given["amount"]) if "amount" in given else None,
+            _amount(given),
             tuple(map(Entry.read, given["entries"])), tuple(given.get("unchecked", ())), given,
         )  # fmt: skip

@@ -1,14 +1,16 @@
 """What both clients can do. Nothing here waits: see transport.py."""
 
+import contextlib
 import math
+import re
 from collections.abc import Callable, Iterable, Sequence
 from datetime import date, datetime
 from typing import Any, Literal
 from urllib.parse import quote
 
 from . import sending
-from .answers import Account, Entry, Event, Fields, Sums, Trial
-from .errors import Refused, SyncpayError, Unavailable, Unproven
+from .answers import UNREADABLE, Account, Entry, Event, Fields, Sums, Trial
+from .errors import Refused, SyncpayError, Unproven
 from .nodes import Nodes
 from .operations import Operation
 from .receipts import Receipt, verify_receipt
@@ -31,6 +33,27 @@ def _time(time: Time | None) -> str | None:
     if isinstance(time, datetime) and time.utcoffset() is None:
         raise ValueError("a datetime needs a time zone")
     return time.isoformat() if isinstance(time, date) else time
+
+
+def _all(name: str, read: Callable[[Fields], T]) -> Callable[[Fields], list[T]]:
+    return lambda body: list(map(read, body[name]))
+
+
+def _about(id: str, read: Callable[[Fields], T]) -> Callable[[Fields], T]:
+    def checked(body: Fields) -> T:
+        if body["transaction_id"] != id:
+            raise ValueError("the answer is about another operation")
+        return read(body)
+
+    return checked
+
+
+def _page(body: Fields) -> tuple[list[Event], int, str]:
+    """The events of a page, and where it ends: as a sequence, and as a position."""
+    # Nodes before 1.3.0 give only sequences.
+    positions = body.get("positions") or [str(one["event"]["sequence"]) for one in body["events"]]
+    events = [Event.read(*pair) for pair in zip(body["events"], positions, strict=True)]
+    return events, int(body["next"]), str(body.get("position", body["next"]))
 
 
 class Calls:
@@ -64,62 +87,75 @@ class Calls:
         lines = list(map(sending.as_line, operations))
         request = sending.request_for(lines) | {"params": {"dry_run": "true"}}
 
-        def is_final(reply: Reply) -> bool:
-            items = sending.items_about(reply, [id for id, _ in lines])
-            for item in items:
-                if item.get("http_status", 200) >= 500:
-                    reply.cause = f"{item['error']} ({item['code']})"
-            return bool(items) and not reply.cause
+        trials: list[Trial | Refused] = []
 
-        if not lines:
-            return []
-        reply = yield from self._nodes.ask(self._timeout, lambda: request, is_final)
-        return [
-            Refused(item["http_status"], item["code"], item["error"], item)
-            if "http_status" in item
-            else Trial.read(item)
-            for item in reply.body
-        ]
+        def is_final(reply: Reply) -> bool:
+            trials[:] = sending.items_about(reply, [id for id, _ in lines], Trial.read)
+            for trial in trials:
+                if isinstance(trial, Refused) and trial.status >= 500:
+                    reply.cause = str(trial)
+            return bool(trials) and not reply.cause
+
+        if lines:
+            yield from self._nodes.ask(self._timeout, lambda: request, is_final)
+        return trials
 
     def get(self, /, path: str, **parameters: str | int | None) -> Call[Any]:
         """Reads any route from any node. JSON numbers with a point are Decimals.
 
         An answer in another format is a str, or bytes if it is no text.
         """
-        query = {name: value for name, value in parameters.items() if value is not None}
-        request = {"method": "GET", "path": path, "params": query or None}
-        wait = float(query.get("wait", 0))
-        reply = yield from self._nodes.ask(
-            self._timeout, lambda: request, lambda reply: reply.status == 200, wait
-        )
-        return reply.body
+        return self._read(path, parameters, lambda body: body)
 
-    def _get(self, path: str, query: Fields) -> Call[Any]:
+    def _read(self, path: str, query: Fields, read: Callable[[Any], T]) -> Call[T]:
+        """An answer that `read` does not understand counts as none."""
+        given = {name: value for name, value in query.items() if value is not None}
+        request = {"method": "GET", "path": path, "params": given or None}
+        values: list[T] = []
+
+        def is_final(reply: Reply) -> bool:
+            if reply.status == 200:
+                reply.cause = "the answer does not fit the request"
+                with contextlib.suppress(*UNREADABLE):
+                    values.append(read(reply.body))
+            return bool(values)
+
+        wait, is_feed = float(given.get("wait", 0)), path == "/v1/events"
+        yield from self._nodes.ask(self._timeout, lambda: request, is_final, wait, is_feed)
+        return values[0]
+
+    def _get(self, path: str, query: Fields, read: Callable[[Fields], T]) -> Call[T]:
         """Without a currency in `query`, an account that has only one is taken in that."""
         try:
-            return (yield from self.get(path, **query))
+            return (yield from self._read(path, query, read))
         except Refused as refusal:
             currencies = refusal.fields.get("currencies", [])
-            if query.get("currency") or len(currencies) != 1:
+            if query.get("currency") or not currencies:
                 raise
+            if len(currencies) > 1:
+                message = refusal.fields["error"]
+                raise Refused(404, "currency_ambiguous", message, refusal.fields) from None
         query["currency"] = currencies[0]
-        return (yield from self.get(path, **query))
+        return (yield from self._read(path, query, read))
 
-    def _find(self, path: str, absence: str, **query: str | int | None) -> Call[Any]:
+    def _find(
+        self, path: str, query: Fields, absence: str, read: Callable[[Fields], T]
+    ) -> Call[T | None]:
         try:
-            return (yield from self._get(path, query))
+            return (yield from self._get(path, query, read))
         except Refused as refusal:
-            is_ambiguous = refusal.fields.get("currencies") and not query.get("currency")
-            if refusal.code != absence or is_ambiguous:
+            if refusal.code != absence:
                 raise
             return None
 
     def _pages(self, path: str, read: Callable[[Fields], T], **query: str | None) -> Listing[T]:
         asked: Fields = {**query, "limit": PAGE_COUNT, "cursor": None}
+        items = _all(path.rsplit("/", 1)[1], read)
         while True:
-            page = yield from self._get(path, asked)
-            yield list(map(read, page[path.rsplit("/", 1)[1]]))
-            asked["cursor"] = page["next_cursor"]
+            found, asked["cursor"] = yield from self._get(
+                path, asked, lambda page: (items(page), page["next_cursor"])
+            )
+            yield found
             if not asked["cursor"]:
                 return
 
@@ -129,18 +165,17 @@ class Calls:
         Here and in the other reads of an account, no currency means USD, or else its only one.
         """
         path = "/v1/accounts/" + _segment(name)
-        found = yield from self._find(path, "unknown_account", currency=currency)
-        return Account.read(found) if found else None
+        return self._find(path, {"currency": currency}, "unknown_account", Account.read)
 
     def sums_after(self, name: str, sequence: int, currency: str | None = None) -> Call[Sums]:
         """The sums of an account after an event."""
         query = {"currency": currency, "at_sequence": sequence}
-        return Sums.read((yield from self._get("/v1/accounts/" + _segment(name), query)))
+        return self._get("/v1/accounts/" + _segment(name), query, Sums.read)
 
     def balance_at(self, name: str, time: Time, currency: str | None = None) -> Call[BalanceRange]:
         """The balance of an account at a time, as far as the error bounds of the stamps say."""
         query = {"currency": currency, "at": _time(time)}
-        return BalanceRange.read((yield from self._get("/v1/accounts/" + _segment(name), query)))
+        return self._get("/v1/accounts/" + _segment(name), query, BalanceRange.read)
 
     def accounts(self, prefix: str | None = None, currency: str | None = None) -> Listing[Account]:
         """The accounts in the order of their names."""
@@ -168,11 +203,11 @@ class Calls:
         """The statement of an account for the period from `start` to before `end`."""
         query = {"currency": currency, "from": _time(start), "to": _time(end)}
         path = f"/v1/accounts/{_segment(name)}/statement"
-        return Statement.read((yield from self._get(path, query)))
+        return self._get(path, query, Statement.read)
 
     def totals(self, prefix: str | None = None) -> Call[list[Total]]:
         """The sums of the accounts with a prefix, for each currency."""
-        return list(map(Total.read, (yield from self.get("/v1/totals", prefix=prefix))["totals"]))
+        return self._read("/v1/totals", {"prefix": prefix}, _all("totals", Total.read))
 
     def branches(self, prefix: str | None = None) -> Listing[Branch]:
         """The names that continue a prefix up to the next `/`, with their totals."""
@@ -180,12 +215,12 @@ class Calls:
 
     def currencies(self) -> Call[list[Currency]]:
         """The currencies of ISO 4217, and the defined ones."""
-        return list(map(Currency.read, (yield from self.get("/v1/currencies"))["currencies"]))
+        return self._read("/v1/currencies", {}, _all("currencies", Currency.read))
 
     def hold(self, id: str, member: int | None = None) -> Call[Hold | None]:
         """A hold as it is now, also after its end; None if there is none."""
-        found = yield from self._find("/v1/holds/" + _segment(id), "hold_unknown", member=member)
-        return Hold.read(found) if found else None
+        path = "/v1/holds/" + _segment(id)
+        return self._find(path, {"member": member}, "hold_unknown", _about(id, Hold.read))
 
     def holds(self, account: str | None = None, currency: str | None = None) -> Listing[Hold]:
         """The open holds."""
@@ -193,37 +228,48 @@ class Calls:
 
     def operation(self, id: str) -> Call[Event | None]:
         """The outcome of an operation, also if it was rejected; None if the id is unknown."""
-        found = yield from self._find("/v1/operations/" + _segment(id), "transaction_unknown")
-        if found and not sending.is_about(found, id):
-            raise Unavailable("the answer is about another operation")
-        return Event.read(found) if found else None
+        path = "/v1/operations/" + _segment(id)
+        return self._find(path, {}, "transaction_unknown", _about(id, Event.read))
 
     def events(
         self,
-        after: int = 0,
+        after: int | str = 0,
         *,
         prefix: str | None = None,
         types: Sequence[str] = (),
         follow: bool = True,
     ) -> Listing[Event]:
-        """The events after a sequence, in order and each once, whichever nodes fail meanwhile.
+        """The events after a position or sequence, in order and each once, whichever nodes fail.
 
         With `follow` it waits for new ones; without, it ends with those that exist when it begins.
-        To go on after an error or a restart, pass the `sequence` of the last event.
+        To go on after an error or a restart, pass the `position` of the last event. That is refused
+        if the cluster has another history up to there: it is another one, or was restored from an
+        earlier backup.
         """
         wanted = types if isinstance(types, str) else ",".join(types)
-        end = math.inf
+        query = {"prefix": prefix, "type": wanted or None, "wait": WAIT_SECONDS if follow else 0}
+        end, position = math.inf, str(after)
         if not follow:
-            end = (yield from self.get("/v1/events", after="end", prefix=prefix))["next"]
+            end = (yield from self._read("/v1/events", {"after": "end", "prefix": prefix}, _page))[
+                1
+            ]
         while True:
-            page = yield from self.get(
-                "/v1/events", after=after, prefix=prefix, type=wanted or None,
-                wait=WAIT_SECONDS if follow else 0,
-            )  # fmt: skip
-            yield [one for one in map(Event.read, page["events"]) if one.sequence <= end]
-            if page["next"] >= end:
+            events, passed, reached = yield from self._events(position, query)
+            yield [one for one in events if one.sequence <= end]
+            if passed >= end:
                 return
-            after = page["next"]
+            if not position.startswith(reached + "-"):
+                position = reached
+
+    def _events(self, position: str, query: Fields) -> Call[tuple[list[Event], int, str]]:
+        try:
+            return (yield from self._read("/v1/events", {"after": position, **query}, _page))
+        except Refused as refusal:
+            # Nodes before 1.3.0 know only plain numbers.
+            is_unknown = refusal.status == 400 and refusal.fields.get("field") == "after"
+            if not (is_unknown and re.fullmatch(r"[1-9][0-9]*-[0-9a-f]{16}", position)):
+                raise
+        return (yield from self._events(position.partition("-")[0], query))
 
     def trust_policy(self) -> Call[str]:
         """The public keys whose signatures count. Save them when you trust the nodes."""

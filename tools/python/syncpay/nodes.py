@@ -1,5 +1,6 @@
 """The nodes of one cluster, and the tries of a request."""
 
+import contextlib
 import ipaddress
 import random
 import re
@@ -9,7 +10,7 @@ from typing import Any
 
 import httpx
 
-from .errors import Unavailable
+from .errors import Refused, Unavailable
 from .transport import Call, Reply, Request
 
 # A little more than a node takes to say that an outcome is unknown.
@@ -26,7 +27,7 @@ def _is_loopback(url: str) -> bool:
 
 def _without_passwords(text: str) -> str:
     """Text with URLs, fit for a message."""
-    return re.sub(r"(^|://)[^/\s]*@", r"\1", text)
+    return re.sub(r"^([a-z]+://)?.*@", r"\1", text, flags=re.DOTALL)
 
 
 def _authorization(key: str) -> str:
@@ -38,11 +39,12 @@ def _authorization(key: str) -> str:
 
 def _url(text: str) -> str:
     url = (text if "://" in text else "http://" + text).rstrip("/")
-    if not url.startswith(("http://", "https://")) or not httpx.URL(url).host:
-        raise ValueError(
-            f"{_without_passwords(text)!r} is not a node's URL; write http://HOST:PORT"
-        )
-    return url
+    # The errors of httpx would quote a password that has a slash.
+    with contextlib.suppress(httpx.InvalidURL):
+        parts = httpx.URL(url)
+        if parts.scheme in ("http", "https") and parts.host and b"@" not in parts.raw_path:
+            return url
+    raise ValueError(f"{_without_passwords(text)!r} is not a node's URL; write http://HOST:PORT")
 
 
 class Nodes:
@@ -58,6 +60,8 @@ class Nodes:
         self.is_secret = any(url.startswith("https:") for url in self.urls)
         self.confirmed: frozenset[str] = frozenset()
         self.member_keys: frozenset[str] = frozenset()
+        # Requests name it, and a node of another ledger refuses them.
+        self.ledger: str | None = None
 
     def _request(
         self, url: str, silence: float, deadline: float, path: str, **options: Any
@@ -66,6 +70,8 @@ class Nodes:
         headers = {"Content-Type": "application/json"}
         if key and (url.startswith("https:") or not self.is_secret):
             headers["Authorization"] = _authorization(key)
+        if self.ledger:
+            headers["Syncpay-Ledger"] = self.ledger
         return Request(silence, deadline, {"url": url + path, "headers": headers, **options})
 
     def _confirm(self, url: str, deadline: float) -> Call[Reply | None]:
@@ -77,10 +83,15 @@ class Nodes:
         if not isinstance(reply.body, dict) or "members" not in reply.body:
             return Reply(cause="no syncpay node answers there")
         keys = {member["public_key"] for member in reply.body["members"]} - {None}
-        if self.member_keys and not keys & self.member_keys:
+        ledger = reply.body.get("ledger")
+        is_known = ledger is not None and ledger == self.ledger
+        if not is_known and self.member_keys and not keys & self.member_keys:
             return Reply(cause="it belongs to another cluster")
         self.member_keys |= keys
-        self.confirmed |= {url}
+        self.ledger = self.ledger or ledger
+        # A cluster has no ledger at its very start, and none at all before 1.3.0.
+        if self.ledger or "ledger" not in reply.body:
+            self.confirmed |= {url}
         for member in reply.body["members"]:
             found = _url(member["client"]) if member["client"] else url
             is_safe = found.startswith("https:") or not self.is_secret
@@ -95,15 +106,17 @@ class Nodes:
         request: Callable[[], dict[str, Any]],
         is_final: Callable[[Reply], bool],
         wait: float = 0,
+        refuses_others: bool = False,
     ) -> Call[Reply]:
         """Sends `request()` to one node after the other, until a reply is final.
 
-        `wait` is how long a node may wait before it answers. Raises Refused or Unavailable.
+        `wait` is how long a node may wait before it answers. Raises Refused or Unavailable; with
+        `refuses_others` the former, if another ledger is at all addresses.
         """
         deadline, pause = time.monotonic() + seconds + wait, 0.05
         causes: dict[str, str] = {}
         while True:
-            asked, retry_after = set(), 0.0
+            asked, retry_after, is_other_ledger = set(), 0.0, refuses_others
             while url := next((url for url in self.urls if url not in asked), None):
                 asked.add(url)
                 if time.monotonic() >= deadline:
@@ -119,6 +132,9 @@ class Nodes:
                 self.urls = [other for other in self.urls if other != url] + [url]
                 self.confirmed = frozenset()
                 retry_after = max(retry_after, reply.retry_after)
+                is_other_ledger = is_other_ledger and reply.is_other_ledger
+            if is_other_ledger:
+                raise Refused(421, "other_ledger", "Another cluster is at the nodes' addresses")
             rest = min(max(pause, retry_after), 1) * random.uniform(0.5, 1)
             yield max(min(rest, deadline - time.monotonic()), 0)
             pause *= 2

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from decimal import Decimal
 
-from .answers import Fields, Sums
+from .answers import Fields, Sums, exact
 
 
 @dataclass(frozen=True)
@@ -28,8 +28,8 @@ class Hold:
         expires = given.get("expires")
         return cls(
             given["transaction_id"], given.get("member"), given["state"], given["sender"],
-            given["receiver"], given["currency"], Decimal(given["amount"]),
-            Decimal(given["captured"]), Decimal(given["remaining"]),
+            given["receiver"], given["currency"], exact(given["amount"]),
+            exact(given["captured"]), exact(given["remaining"]),
             datetime.fromisoformat(expires) if expires else None, given,
         )  # fmt: skip
 
@@ -84,7 +84,7 @@ class BalanceRange:
     @classmethod
     def read(cls, given: Fields) -> "BalanceRange":
         least, greatest = (
-            Decimal(given.get(name + "_with_undatable") or given[name])
+            exact(given.get(name + "_with_undatable") or given[name])
             for name in ("balance_least", "balance_greatest")
         )
         return cls(least, greatest, given)
@@ -108,7 +108,7 @@ class StatementLine:
     def read(cls, given: Fields) -> "StatementLine":
         return cls(
             given["number"], given["transaction_id"], given["type"], given["other_account"],
-            Decimal(given["amount"]), Decimal(given["balance"]), given["reference"],
+            exact(given["amount"]), exact(given["balance"]), given["reference"],
             datetime.fromisoformat(given["time"]), given,
         )  # fmt: skip
 
@@ -127,7 +127,7 @@ class Statement:
     @classmethod
     def read(cls, given: Fields) -> "Statement":
         return cls(
-            given["account"], given["currency"], Decimal(given["opening"]["balance"]),
-            tuple(map(StatementLine.read, given["entries"])), Decimal(given["closing"]["balance"]),
+            given["account"], given["currency"], exact(given["opening"]["balance"]),
+            tuple(map(StatementLine.read, given["entries"])), exact(given["closing"]["balance"]),
             given,
         )  # fmt: skip

@@ -1,14 +1,15 @@
 """Sends lists of operations until each has a definite outcome."""
 
+import contextlib
 import json
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
-from .answers import Event, Fields
+from .answers import UNREADABLE, Event, Fields
 from .errors import InDoubt, Refused, Rejected, SyncpayError, Unavailable
 from .nodes import Nodes
 from .operations import Operation
-from .transport import Call, Reply
+from .transport import Call, Reply, T
 
 # Most operations and bytes in one request. nginx takes 1 MiB by default.
 LIST_COUNT, LIST_BYTES = 1000, 1_000_000
@@ -37,14 +38,20 @@ def request_for(lines: Iterable[Line]) -> Fields:
     return {"method": "POST", "path": "/v1/operations", "content": body}
 
 
-def items_about(reply: Reply, ids: list[str]) -> list[Fields]:
-    """The answers about these operations; none if the reply has not exactly these."""
+def items_about(reply: Reply, ids: list[str], read: Callable[[Fields], T]) -> list[T | Refused]:
+    """The answers about these operations; none unless all can be read, and are about these."""
     if reply.status != 200:
         return []
     items = reply.body
-    if isinstance(items, list) and len(items) == len(ids) and all(map(is_about, items, ids)):
-        return items
-    reply.cause, reply.may_have_recorded = "the answer is about other operations", True
+    with contextlib.suppress(*UNREADABLE):
+        if isinstance(items, list) and len(items) == len(ids) and all(map(is_about, items, ids)):
+            return [
+                Refused(int(item["http_status"]), item["code"], item["error"], item)
+                if "http_status" in item
+                else read(item)
+                for item in items
+            ]
+    reply.cause, reply.may_have_recorded = "the answer does not fit the request", True
     return []
 
 
@@ -79,24 +86,22 @@ def _send(
 
     def take(reply: Reply) -> bool:
         ids = [id for id, _ in open_lines.values()]
-        items = items_about(reply, ids)
+        items = items_about(reply, ids, Event.read)
         if reply.may_have_recorded:
             in_doubt.update(ids)
         for place, id, item in zip(list(open_lines), ids, items, strict=False):
-            status = item.get("http_status")
-            if status is None:
-                event = Event.read(item)
-                outcomes[place] = event if event.is_applied else Rejected(event)
-            elif status >= 500:
-                reply.cause = f"{item['error']} ({item['code']})"
-                if status == 500 or item["code"] == "outcome_unknown":
+            if isinstance(item, Event):
+                outcomes[place] = item if item.is_applied else Rejected(item)
+            elif item.status >= 500:
+                reply.cause = str(item)
+                if item.status == 500 or item.code == "outcome_unknown":
                     in_doubt.add(id)
                 continue
-            elif id in in_doubt and status != 422:
+            elif id in in_doubt and item.status != 422:
                 # This says nothing of the earlier try.
-                outcomes[place] = InDoubt(id, item["error"])
+                outcomes[place] = InDoubt(id, str(item))
             else:
-                outcomes[place] = Refused(status, item["code"], item["error"], item)
+                outcomes[place] = item
             del open_lines[place]
         return not open_lines
 

@@ -42,9 +42,14 @@ class Reply:
     may_have_recorded: bool = False
     retry_after: float = 0
 
+    @property
+    def is_other_ledger(self) -> bool:
+        return self.status == 421 and self.body["code"] == "other_ledger"
+
     def raise_refusal(self) -> None:
         """Raises if no further try can succeed."""
-        if 400 <= self.status < 500 and self.status not in (408, 425, 429):
+        may_pass = self.status in (408, 425, 429) or self.is_other_ledger
+        if 400 <= self.status < 500 and not may_pass:
             raise Refused(self.status, self.body["code"], self.body.get("error", ""), self.body)
 
 

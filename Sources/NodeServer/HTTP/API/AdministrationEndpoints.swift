@@ -8,7 +8,10 @@ extension Endpoint {
       "GET", "/v1/members", for: AccessRole.allCases, "lists the members of the cluster",
       parameters: [ReadConsistency.parameter]
     ) { request, node async throws(HTTPProblem) in
-      try await status(request, node, fresh: true) { $0.members($1, $2) }
+      let ledger = await node.ledgerIdentity.text()
+      return try await status(request, node, fresh: true) {
+        $0.members($1, $2, ledger: ledger)
+      }
     },
     change(
       "POST", "/v1/members", "adds, promotes, demotes, replaces or removes a member", .members,

@@ -64,13 +64,15 @@ final class Endpoint: Sendable {
   var methods: [String] { method == "GET" ? ["GET", "HEAD"] : [method] }
 }
 
-/// The header fields that the feed reads.
+/// The header fields that endpoints read.
 struct RequestHeaders: Sendable {
   static let eventsType = "text/event-stream"
 
   /// Whether `Accept` names server-sent events.
   var acceptsEvents = false
   var lastEventID: String?
+  /// The ``LedgerIdentity`` that the client expects.
+  var ledger: String?
 }
 
 /// A request after routing.

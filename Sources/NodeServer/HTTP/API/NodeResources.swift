@@ -22,6 +22,7 @@ final class NodeResources: Sendable {
   let ledger: any LedgerResource
   let accounts: any AccountResource
   let feed: Feed
+  let ledgerIdentity: LedgerIdentity
   let status: any StatusResource
   let administration: any AdministrationResource
   let evidence: any EvidenceResource
@@ -48,6 +49,7 @@ final class NodeResources: Sendable {
     ledger = node
     accounts = node
     feed = Feed(node, readerCountMax: identity.feedReadersMax)
+    ledgerIdentity = LedgerIdentity(feed)
     status = node
     administration = node
     evidence = node
@@ -91,6 +93,7 @@ extension NodeResources {
     var request = given
     let endpoint = target.endpoint
     do throws(HTTPProblem) {
+      if let wanted = request.headers.ledger { try await ledgerIdentity.require(wanted) }
       // Reads without parameters ignore them; a request to change something must be understood.
       let isIgnored = endpoint.parameters.isEmpty && !endpoint.hasBody
       if !isIgnored, !target.query.isEmpty {

@@ -1,3 +1,4 @@
+import HybridTime
 import Synchronization
 
 /// Formats the Date field once a second.

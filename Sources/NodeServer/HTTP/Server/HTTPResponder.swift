@@ -89,6 +89,7 @@ final class HTTPResponder: Sendable {
       case .success(let content):
         answer = await node.answer(
           target, from: party, body: body, content: content, key: facts.idempotencyKey,
+          headers: facts.headers,
           admitAgain: again)
       }
     case .success(let target):

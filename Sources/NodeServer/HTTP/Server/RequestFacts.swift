@@ -66,6 +66,7 @@ struct RequestFacts: Sendable {
         }
       case .origin: origin = value
       case .lastEventID: headers.lastEventID = value
+      case .ledger: headers.ledger = value
       case .requestID: requestID = value
       case .upgrade: leavesHTTP = true
       case nil: break
@@ -78,6 +79,7 @@ struct RequestFacts: Sendable {
     case host, authorization, expect, upgrade, accept, origin
     case lastEventID = "last-event-id"
     case requestID = "x-request-id"
+    case ledger = "syncpay-ledger"
     case contentType = "content-type"
     case contentEncoding = "content-encoding"
     case contentLength = "content-length"

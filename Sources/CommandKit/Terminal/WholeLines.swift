@@ -1,0 +1,59 @@
+import Glibc
+import Synchronization
+
+/// Writes lines so that a signal ends the program only between two of them.
+enum WholeLines {
+  /// Bytes that a pipe takes at once or not at all (`PIPE_BUF`).
+  private static let atomicByteCount = 4096
+  private static let writing: Int32 = -1
+  /// 0, ``writing``, or the signal that has arrived.
+  private static let state = Atomic<Int32>(0)
+
+  /// Takes over the signals that have their default action.
+  private static let handlers: Void = {
+    _ = state.load(ordering: .relaxed)
+    for number in [SIGINT, SIGTERM, SIGHUP] {
+      var action = sigaction()
+      sigaction(number, nil, &action)
+      guard action.__sigaction_handler.sa_handler == nil else { continue }
+      signal(number) { number in
+        // A second signal does not wait.
+        if WholeLines.state.exchange(number, ordering: .sequentiallyConsistent)
+          != WholeLines.writing
+        {
+          WholeLines.end(by: number)
+        }
+      }
+    }
+  }()
+
+  private static func end(by number: Int32) {
+    signal(number, SIG_DFL)
+    kill(getpid(), number)
+  }
+
+  /// Hands `write` pieces that end with a line. Only a line of over 4 KiB can make a signal wait
+  /// for the reader of standard output.
+  static func write(_ lines: [UInt8], with write: ([UInt8]) -> Void) {
+    _ = handlers
+    let pieceByteCount = Terminal.isOutputAFile ? lines.count : atomicByteCount
+    var rest = lines[...]
+    while !rest.isEmpty {
+      let end =
+        rest.prefix(pieceByteCount).lastIndex(of: 0x0a) ?? rest.firstIndex(of: 0x0a) ?? rest
+        .endIndex - 1
+      var output = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
+      poll(&output, 1, -1)
+      // Otherwise the handler is ending the program.
+      guard
+        state.compareExchange(expected: 0, desired: writing, ordering: .sequentiallyConsistent)
+          .exchanged
+      else { continue }
+      write(Array(rest[...end]))
+      let (isCalm, number) = state.compareExchange(
+        expected: writing, desired: 0, ordering: .sequentiallyConsistent)
+      if !isCalm { self.end(by: number) }
+      rest = rest[(end + 1)...]
+    }
+  }
+}

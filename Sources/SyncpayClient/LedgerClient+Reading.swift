@@ -1,0 +1,184 @@
+import PlainText
+public import SyncpayKit
+
+/// Times are text: a date in UTC such as `2027-03-01`, or a time as in RFC 3339. In the reads of an
+/// account, no currency means USD, or else the account's only one.
+extension LedgerClient {
+  typealias Query = [(String, String?)]
+
+  // MARK: One account
+
+  /// An account as it is now; nil if it does not exist.
+  public func account(
+    _ name: String, currency: String? = nil
+  ) async throws(ClientError) -> LedgerAccount? {
+    try await find(
+      Self.path(of: name), [("currency", currency)], unless: "unknown_account", LedgerAccount.init)
+  }
+
+  /// The sums of an account after an event.
+  public func sums(
+    of name: String, after sequence: UInt64, currency: String? = nil
+  ) async throws(ClientError) -> AccountFigures {
+    try await get(
+      Self.path(of: name), [("currency", currency), ("at_sequence", String(sequence))],
+      AccountFigures.init)
+  }
+
+  /// The balance of an account at a time, as far as the error bounds of the stamps say.
+  public func balance(
+    of name: String, at time: String, currency: String? = nil
+  ) async throws(ClientError) -> ClosedRange<ExactAmount> {
+    try await get(Self.path(of: name), [("currency", currency), ("at", time)]) { json in
+      let ends = ["balance_least", "balance_greatest"].compactMap {
+        json[$0 + "_with_undatable"]?.amount
+      }
+      return ends.count == 2 && ends[0] <= ends[1] ? ends[0]...ends[1] : nil
+    }
+  }
+
+  /// The entries of an account.
+  public func entries(
+    of name: String, currency: String? = nil, from start: String? = nil, to end: String? = nil,
+    reference: String? = nil, isNewestFirst: Bool = false
+  ) -> LedgerList<LedgerEntry> {
+    let query: Query = [
+      ("currency", currency), ("from", start), ("to", end), ("reference", reference),
+      ("order", isNewestFirst ? "desc" : "asc"),
+    ]
+    return LedgerList(self, Self.path(of: name) + "/entries", query, LedgerEntry.init)
+  }
+
+  /// The statement of an account for the period from `start` to before `end`.
+  public func statement(
+    of name: String, from start: String, to end: String, currency: String? = nil
+  ) async throws(ClientError) -> LedgerStatement {
+    try await get(
+      Self.path(of: name) + "/statement", [("currency", currency), ("from", start), ("to", end)],
+      LedgerStatement.init)
+  }
+
+  // MARK: Many accounts
+
+  /// The accounts in the order of their names.
+  public func accounts(prefix: String? = nil, currency: String? = nil) -> LedgerList<LedgerAccount>
+  {
+    LedgerList(
+      self, "/v1/accounts", [("prefix", prefix), ("currency", currency)], LedgerAccount.init)
+  }
+
+  /// The sums of the accounts with a prefix, for each currency.
+  public func totals(prefix: String? = nil) async throws(ClientError) -> [LedgerTotal] {
+    try await get("/v1/totals", [("prefix", prefix)]) { $0["totals"]?.all(LedgerTotal.init) }
+  }
+
+  /// The names that continue a prefix up to the next `/`, with their totals.
+  public func branches(prefix: String? = nil) -> LedgerList<LedgerBranch> {
+    LedgerList(self, "/v1/branches", [("prefix", prefix)], LedgerBranch.init)
+  }
+
+  /// The currencies of ISO 4217, and the defined ones.
+  public func currencies() async throws(ClientError) -> [LedgerCurrency] {
+    try await get("/v1/currencies", []) { $0["currencies"]?.all(LedgerCurrency.init) }
+  }
+
+  // MARK: Operations
+
+  /// A hold as it is now, also after its end; nil if there is none.
+  public func hold(_ id: String, member: Int? = nil) async throws(ClientError) -> LedgerHold? {
+    try await find(
+      "/v1/holds/" + id.pathEncoded, [("member", member?.description)], unless: "hold_unknown"
+    ) {
+      LedgerHold($0).flatMap { $0.transactionID == id ? $0 : nil }
+    }
+  }
+
+  /// The open holds.
+  public func holds(account: String? = nil, currency: String? = nil) -> LedgerList<LedgerHold> {
+    LedgerList(self, "/v1/holds", [("account", account), ("currency", currency)], LedgerHold.init)
+  }
+
+  /// The outcome of the operation with an id, also if it was rejected; nil if there is none.
+  public func operation(_ id: String) async throws(ClientError) -> LedgerEvent? {
+    try await find("/v1/operations/" + id.pathEncoded, [], unless: "transaction_unknown") {
+      LedgerEvent($0).flatMap { $0.transactionID == id ? $0 : nil }
+    }
+  }
+
+  /// The public keys whose signatures count. Save them at a time when you trust the nodes.
+  public func trustPolicy() async throws(ClientError) -> String {
+    try await read(.get("/v1/trust-policy")) { $0.text }
+  }
+
+  /// The proof of an operation's outcome, as text to keep, after it has been verified under a
+  /// ``trustPolicy()``. Throws for a rejected operation, unless `anyOutcome` is set.
+  public func receipt(
+    _ id: String, policy: String, anyOutcome: Bool = false
+  ) async throws(ClientError) -> (text: String, verified: VerifiedReceipt) {
+    let name = id.pathEncoded
+    let request = NodeRequest.get(
+      anyOutcome ? "/v1/receipts/\(name)" : "/v1/payments/\(name)/receipt")
+    let text = try await read(request, wait: .seconds(2)) { $0.text }
+    var why = "it is of another operation"
+    do {
+      let verified = try VerifiedReceipt(receipt: text, policy: policy, anyOutcome: anyOutcome)
+      if verified.transactionID == id { return (text, verified) }
+    } catch { why = error.description }
+    throw .refused(
+      status: 200, code: "receipt_invalid", message: "The receipt proves nothing: \(why)")
+  }
+
+  /// The cluster's name.
+  package func clusterName() async throws(ClientError) -> String {
+    try await get("/v1/members", []) { $0["cluster"]?.text }
+  }
+
+  // MARK: Requests
+
+  private static func path(of account: String) -> String { "/v1/accounts/" + account.pathEncoded }
+
+  private func get<Value>(
+    _ path: String, _ query: Query, _ parse: (JSONDocument) -> Value?
+  ) async throws(ClientError) -> Value {
+    var query = query
+    return try await get(path, &query, parse)
+  }
+
+  /// If `query` has no currency and the account has only one, it gets that.
+  func get<Value>(
+    _ path: String, _ query: inout Query, _ parse: (JSONDocument) -> Value?
+  ) async throws(ClientError) -> Value {
+    var currencies: [String] = []
+    do {
+      return try await read(.get(path, query)) { body in
+        currencies = body["currencies"]?.all(\.text) ?? []
+        return nil
+      } _: {
+        $0.body.flatMap(parse)
+      }
+    } catch {
+      guard let place = query.firstIndex(where: { $0 == ("currency", nil) }),
+        !currencies.isEmpty, case .refused(let status, _, let message) = error
+      else { throw error }
+      guard currencies.count == 1 else {
+        throw .refused(status: status, code: "currency_ambiguous", message: message)
+      }
+      query[place].1 = currencies[0]
+    }
+    return try await get(path, &query, parse)
+  }
+
+  private func find<Value>(
+    _ path: String, _ query: Query, unless absence: String, _ parse: (JSONDocument) -> Value?
+  ) async throws(ClientError) -> Value? {
+    do { return try await get(path, query, parse) } catch {
+      guard case .refused(404, absence, _) = error else { throw error }
+      return nil
+    }
+  }
+}
+
+extension String {
+  /// As one part of a path. Dots are escaped too: a proxy would resolve `..`.
+  fileprivate var pathEncoded: String { queryEncoded.replacing(".", with: "%2E") }
+}

@@ -1,0 +1,157 @@
+extension LedgerClient {
+  private typealias Outcome = Result<LedgerEvent, ClientError>
+  /// An operation's id, and its JSON.
+  private typealias Line = (id: String, json: String)
+
+  /// Most operations and bytes in one request. nginx takes 1 MiB by default.
+  private static let listLimits = (count: 1000, byteCount: 1_000_000)
+
+  /// Applies an operation once, and returns its outcome with its entries.
+  @discardableResult
+  public func send(_ operation: LedgerOperation) async throws(ClientError) -> LedgerEvent {
+    try await send([operation])[0].get()
+  }
+
+  /// Applies independent operations, and returns the outcome of each. They are applied in order,
+  /// unless a failure makes it send some of them again: use a group for those that need each other.
+  /// The time limit holds for each request, of up to a thousand.
+  public func send(_ operations: [LedgerOperation]) async -> [Result<LedgerEvent, ClientError>] {
+    var results: [Outcome] = []
+    while results.count < operations.count {
+      var (list, byteCount) = ([Line](), 0)
+      for operation in operations[results.count...].prefix(Self.listLimits.count) {
+        let json = operation.body.description
+        byteCount += json.utf8.count + 1
+        guard list.isEmpty || byteCount <= Self.listLimits.byteCount else { break }
+        list.append((operation.id, json))
+      }
+      let (outcomes, failure) = await send(list, inDoubt: [])
+      results += outcomes
+      // Later ones would fail in the same way, each after its own time.
+      if let failure { results += operations[results.count...].map { _ in .failure(failure) } }
+    }
+    return results
+  }
+
+  /// What ``send(_:)->LedgerEvent`` would do now. Nothing is logged, and a rejection is no error.
+  public func dryRun(_ operation: LedgerOperation) async throws(ClientError) -> LedgerTrial {
+    try await dryRun([operation])[0].get()
+  }
+
+  /// The same for operations that are applied in order. They must fit into one request.
+  public func dryRun(
+    _ operations: [LedgerOperation]
+  ) async throws(ClientError) -> [Result<LedgerTrial, ClientError>] {
+    guard !operations.isEmpty else { return [] }
+    let list = operations.map { Line($0.id, $0.body.description) }
+    var trials: [Result<LedgerTrial, ClientError>] = []
+    try await retry {
+      Self.request(list, query: "?dry_run=true")
+    } judge: { outcome throws(ClientError) in
+      guard let items = Self.items(outcome, about: list, LedgerTrial.init) else {
+        return try Self.cause(outcome)
+      }
+      trials = items
+      for case .failure(.refused(500..., let code, let message)) in items {
+        return "\(message) (\(code))"
+      }
+      return nil
+    }
+    return trials
+  }
+
+  /// The outcomes, and the failure that later operations would meet too. `inDoubt`: the ids that a
+  /// try may have recorded.
+  private func send(
+    _ list: [Line], inDoubt earlier: Set<String>
+  ) async -> (outcomes: [Outcome], failure: ClientError?) {
+    var results = [Outcome?](repeating: nil, count: list.count)
+    var (open, inDoubt) = (Array(list.indices), earlier)
+    do throws(ClientError) {
+      try await retry {
+        Self.request(open.map { list[$0] })
+      } judge: { outcome throws(ClientError) in
+        guard let items = Self.items(outcome, about: open.map { list[$0] }, LedgerEvent.init) else {
+          if Self.mayHaveRecorded(outcome) { inDoubt.formUnion(open.map { list[$0].id }) }
+          return try Self.cause(outcome)
+        }
+        var cause: String?
+        for (place, item) in zip(open, items) {
+          results[place] = Self.outcome(item, of: list[place].id, &inDoubt)
+          if results[place] == nil, case .failure(let error) = item { cause = error.description }
+        }
+        open.removeAll { results[$0] != nil }
+        return cause
+      }
+      return (results.compactMap(\.self), nil)
+    } catch {
+      var failure: ClientError? = error
+      // One operation may spoil a list's JSON, and a node or a proxy may take shorter ones.
+      if case .refused(let status, _, _) = error, [400, 413].contains(status) { failure = nil }
+      let half = open.count / 2
+      for part in [open[..<half], open[half...]] where half > 0 && failure == nil {
+        let sent = await send(part.map { list[$0] }, inDoubt: inDoubt)
+        for (place, outcome) in zip(part, sent.outcomes) { results[place] = outcome }
+        failure = sent.failure
+      }
+      let last = failure ?? error
+      let cause = if case .unavailable(let cause) = last { cause } else { last.description }
+      let all = zip(list, results).map { line, result in
+        result
+          ?? .failure(
+            inDoubt.contains(line.id) ? .inDoubt(transactionID: line.id, cause: cause) : last)
+      }
+      return (all, failure)
+    }
+  }
+
+  /// What a node's answer about an operation means; nil if it must be sent again.
+  private static func outcome(_ item: Outcome, of id: String, _ inDoubt: inout Set<String>)
+    -> Outcome?
+  {
+    switch item {
+    case .success(let event): return event.isApplied ? item : .failure(.rejected(event))
+    case .failure(.refused(let status, let code, _)) where status >= 500:
+      if status == 500 || code == "outcome_unknown" { inDoubt.insert(id) }
+      return nil
+    case .failure(.refused(422, _, _)): return item
+    case .failure(let error):
+      // This says nothing of an earlier try.
+      return inDoubt.contains(id)
+        ? .failure(.inDoubt(transactionID: id, cause: error.description)) : item
+    }
+  }
+
+  private static func request(_ list: [Line], query: String = "") -> NodeRequest {
+    let body = "[" + list.map(\.json).joined(separator: ",") + "]"
+    return NodeRequest(method: "POST", path: "/v1/operations" + query, body: Array(body.utf8))
+  }
+
+  /// The answers about operations; nil unless all can be read, and are about exactly these.
+  private static func items<Value>(
+    _ outcome: Result<Answer, NoAnswer>, about list: [Line], _ read: (JSONDocument) -> Value?
+  ) -> [Result<Value, ClientError>]? {
+    guard case .success(let answer) = outcome, answer.isSuccess,
+      let elements = answer.body?.elements, elements.count == list.count
+    else { return nil }
+    let items = zip(elements, list).compactMap { item, line -> Result<Value, ClientError>? in
+      let named = item["transaction_id"]?.text
+      guard let status = item["http_status"]?.integer else {
+        return named == line.id ? read(item).map { .success($0) } : nil
+      }
+      // A refusal need not repeat an id that is not valid.
+      let isValid =
+        line.id.utf8.count <= 100 && line.id.utf8.allSatisfy { (0x21...0x7e).contains($0) }
+      return !isValid || named ?? line.id == line.id
+        ? .failure(ClientError(item, status: status)) : nil
+    }
+    return items.count == list.count ? items : nil
+  }
+
+  private static func mayHaveRecorded(_ outcome: Result<Answer, NoAnswer>) -> Bool {
+    switch outcome {
+    case .success(let answer): answer.isSuccess || answer.mayHaveRecorded && answer.status != 413
+    case .failure(let silence): !silence.isUnsent
+    }
+  }
+}

@@ -1,0 +1,38 @@
+/// The items of a list. They are fetched page after page, each with the client's time limit.
+public struct LedgerList<Element: Sendable>: AsyncSequence, Sendable {
+  private let client: LedgerClient
+  private let path: String
+  private var query: LedgerClient.Query
+  private let parse: @Sendable (JSONDocument) -> Element?
+
+  init(
+    _ client: LedgerClient, _ path: String, _ query: LedgerClient.Query,
+    _ parse: @escaping @Sendable (JSONDocument) -> Element?
+  ) {
+    (self.client, self.path, self.parse) = (client, path, parse)
+    self.query = [("cursor", nil), ("limit", "1000")] + query
+  }
+
+  /// Reads a list.
+  public struct AsyncIterator: AsyncIteratorProtocol {
+    fileprivate var list: LedgerList
+    fileprivate var items: ArraySlice<Element> = []
+    fileprivate var isAtEnd = false
+
+    /// The next item; nil at the end.
+    public mutating func next() async throws(ClientError) -> Element? {
+      while items.isEmpty, !isAtEnd {
+        // The list has the name of the path's last part.
+        let (name, parse) = (String(list.path.split(separator: "/").last ?? ""), list.parse)
+        let page = try await list.client.get(list.path, &list.query) { json in
+          json[name]?.all(parse).flatMap { items in json["next_cursor"].map { (items, $0.text) } }
+        }
+        (items, list.query[0].1, isAtEnd) = (page.0[...], page.1, page.1 == nil)
+      }
+      return items.popFirst()
+    }
+  }
+
+  /// Begins to read.
+  public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(list: self) }
+}

@@ -1,0 +1,90 @@
+import Bytes
+import CommandKit
+import PlainText
+
+/// Runs scripts in a PostgreSQL database, through `psql`.
+struct Psql {
+  /// An error that would come again.
+  struct Refusal: Error {
+    /// Its SQLSTATE; empty if no connection was made.
+    let state: String
+    let message: String
+
+    /// Whether the rows are its cause: their values, a constraint, a trigger or a limit.
+    var isAboutRows: Bool { ["09", "22", "23", "27", "44", "54", "P0"].contains(state.prefix(2)) }
+  }
+
+  /// The beginnings of the SQLSTATEs that may pass: connections, a standby, conflicts, resources,
+  /// locks, shutdowns and time limits, the system.
+  private static let passingStates = ["08", "25", "40", "53", "55006", "55P03", "57", "58"]
+  /// Why a connection is refused for good. `psql` shows no SQLSTATE for that.
+  private static let lastingCauses = [
+    "authentication failed", "no password supplied", "does not exist", "pg_hba.conf",
+    "permission denied", "not permitted to log in", "error: invalid ", "certificate verify failed",
+    "does not match host name", "does not support SSL", "no such database",
+  ]
+
+  private let url: String
+
+  /// Refuses a URL in which `psql` would take a part of the password for something else, and show
+  /// that in its messages.
+  init(url: String) throws(CommandFailure) {
+    let form = #/[a-z]+://([^@/]*@)?((\[[^\]@/]*\]|[^@/?:,\[]*)(:\d*)?,?)*(/[^@?]*)?(\?.*)?/#
+    guard url.utf8.count <= 4096, url.wholeMatch(of: form.repetitionBehavior(.possessive)) != nil,
+      !url.contains(/%(?![0-9a-fA-F]{2})|%00/)
+    else {
+      throw CommandFailure(
+        .usage,
+        "--to must be postgres://USER@HOST:PORT/DATABASE. Put the password into PGPASSWORD,"
+          + " or write %25, %40 and %2F for its %, @ and /.")
+    }
+    self.url = url
+  }
+
+  /// Any text as an expression.
+  static func literal(_ bytes: some Sequence<UInt8>) -> String {
+    "convert_from(decode('\(Array(bytes).base64)', 'base64'), 'UTF8')"
+  }
+
+  /// Runs a script in one transaction, and returns what it prints. No setting outlasts that,
+  /// because a pool gives the connection to others. Throws a ``Refusal`` or a ``RelayDelay``.
+  @discardableResult
+  func run(_ script: String) async throws -> String {
+    let whole = """
+      BEGIN;
+      SET LOCAL client_encoding = 'UTF8'; SET LOCAL client_min_messages = 'error';
+      SET LOCAL idle_in_transaction_session_timeout = '60s';
+      \(script)
+      COMMIT;
+
+      """
+    let result: ChildProcess.Result
+    do {
+      result = try await ChildProcess.run(
+        "psql", ["-XqAtw", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=verbose", "-d", url],
+        input: Array(whole.utf8), within: .seconds(120))
+    } catch {
+      throw CommandFailure(.refused, "psql cannot be run; on Debian it is in postgresql-client.")
+    }
+    guard result.exitCode != 0 else { return result.output }
+    // Classes 00 and 01 are notices and warnings.
+    if let error = result.output.firstMatch(of: /:  (?!0[01])([0-9A-Z]{5}): (.*)/) {
+      guard Self.passingStates.contains(where: error.1.hasPrefix) else {
+        throw Refusal(state: String(error.1), message: String(error.2))
+      }
+      throw RelayDelay(reason: "PostgreSQL: \(error.2)")
+    }
+    // Such a message quotes the URL or its parts.
+    guard !result.output.contains("URI") else {
+      throw CommandFailure(.usage, "psql does not understand the parameters in --to.")
+    }
+    let causes = result.output.split(separator: "\n").filter { !$0.hasPrefix("\t") }
+    let message = (causes.first.map(String.init) ?? "no answer in time").replacing(
+      url, with: "--to")
+    // There is a line for each host.
+    guard !causes.isEmpty,
+      causes.allSatisfy({ line in Self.lastingCauses.contains { line.contains($0) } })
+    else { throw RelayDelay(reason: "PostgreSQL: " + message) }
+    throw Refusal(state: "", message: message)
+  }
+}

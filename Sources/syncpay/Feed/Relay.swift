@@ -1,0 +1,167 @@
+import Bytes
+import CommandKit
+import Ledger
+import PlainText
+
+/// Reads pages of the feed, and hands them to a target until that or the cluster refuses for good.
+struct Relay<Target: RelayTarget> {
+  private let command: RelayCommand
+  private let client: LedgerClient
+  private let feed: EventFeed
+  private let target: Target
+  private let monitor: RelayMonitor
+
+  /// The cluster and the filters; nil until a node has answered.
+  private var name: String?
+  /// The end of the log at the start.
+  private var end = EventSequence.zero
+  /// Nil until the target has said it, and after a failure.
+  private var position: RelayPosition?
+  private var hadPosition = false
+  private var isDone = false
+
+  init(
+    _ command: RelayCommand, _ client: LedgerClient, _ feed: EventFeed, _ target: Target,
+    _ monitor: RelayMonitor
+  ) {
+    (self.command, self.client, self.feed) = (command, client, feed)
+    (self.target, self.monitor) = (target, monitor)
+  }
+
+  mutating func run() async throws {
+    var (failureCount, failedAt) = (0, EventPosition?.none)
+    while !isDone {
+      if HangUp.take() { await reload() }
+      let delay: RelayDelay
+      do {
+        try await step()
+        continue
+      } catch let error as RelayDelay {
+        delay = error
+      } catch ClientError.unavailable(let cause) {
+        delay = RelayDelay(reason: "no node answered: \(cause)")
+      } catch ClientError.refused(401...403, _, _) where HangUp.isPending {
+        continue
+      } catch ClientError.refused(_, let code, let message)
+        where hadPosition && ["after_beyond_log", "history_differs", "other_ledger"].contains(code)
+      {
+        throw CommandFailure(
+          .refused,
+          "\(message) (\(code)). The receiver may have events that this ledger does not have. If"
+            + " this is the right cluster, \(target.wayToBeginAnew).")
+      }
+      position = nil
+      monitor.noteFailure()
+      // A target that took some events starts with short pauses again.
+      if monitor.position != failedAt { (failedAt, failureCount) = (monitor.position, 0) }
+      try await pause(after: delay, failureCount: failureCount)
+      failureCount += 1
+    }
+  }
+
+  private func pause(after delay: RelayDelay, failureCount: Int) async throws {
+    let doubled = min(.milliseconds(100) * (1 << min(failureCount, 10)), Duration.seconds(30))
+    let (asked, start) = (delay.retryAfter ?? .zero, ContinuousClock.now)
+    let pause = max(doubled * Double.random(in: 0.5...1), asked)
+    Terminal.complain("\(delay.reason); next try in \(Int(pause / .milliseconds(1))) ms.")
+    // A new key or secret may be the cure.
+    while .now < start + (HangUp.isPending ? asked : pause) {
+      try await Task.sleep(until: min(start + pause, .now + .milliseconds(100)))
+    }
+  }
+
+  private func reload() async {
+    do {
+      await client.use(try command.options.nodes.makeClient(keyFile: command.apiKeyFile))
+      try await target.reload()
+      Terminal.note("the files were read again")
+    } catch {
+      Terminal.complain("\(error) What was read before stays in use.")
+    }
+  }
+
+  /// Delivers one page.
+  private mutating func step() async throws {
+    if name == nil {
+      end = try await feed.end().sequence
+      let options = command.options
+      let types = options.types.flatMap { $0.split(separator: ",") }.sorted().joined(separator: ",")
+      let fields: JSONDocument = [
+        "cluster": .string(try await client.clusterName()),
+        "prefix": .string(options.prefix ?? ""), "types": .string(types),
+      ]
+      name = fields.description
+    }
+    if position == nil { position = try await storedPosition(of: name ?? "") }
+    guard let stored = position else { return }
+    monitor.note(stored.after)
+    let page = try await feed.page(after: stored.after, waits: !command.once)
+    guard !HangUp.isPending else { return }
+    var start = stored
+    start.rights = try rights(of: page, stored: stored.rights)
+    // An earlier relay had at most this page in progress.
+    start.plainIDsThrough = stored.plainIDsThrough ?? page.position.sequence
+    let reached =
+      start.moved(to: page.position) == stored
+      ? stored : try await target.deliver(page, after: start)
+    position = reached
+    monitor.note(reached.after)
+    isDone = command.once && reached.after.sequence >= end
+    if isDone { Terminal.note("position \(reached.next), done") }
+  }
+
+  /// The target's position. Nil if it had none, and has now got its first.
+  private mutating func storedPosition(of name: String) async throws -> RelayPosition? {
+    if let stored = try await target.position(of: name) {
+      if !hadPosition, command.options.after != nil {
+        Terminal.note(
+          "--after counts only at the first start; the stored position is \(stored.next)")
+      }
+      hadPosition = true
+      return stored
+    }
+    guard !hadPosition else {
+      throw CommandFailure(.refused, "the stored position was removed; start again to begin anew.")
+    }
+    // Nothing is stored that a node refuses.
+    let start = try await command.options.start(of: feed)
+    let rights = try rights(of: try await feed.page(after: start, waits: false), stored: nil)
+    try await target.begin(name, at: RelayPosition(after: start, rights: rights))
+    hadPosition = true
+    return nil
+  }
+
+  /// The rights to store. Throws if events or entries would be passed that the user may miss.
+  private func rights(of page: EventPage, stored: FeedRights?) throws(CommandFailure) -> FeedRights?
+  {
+    guard let rights = page.rights, rights != stored else { return stored }
+    func text(_ prefixes: [String]) -> String {
+      prefixes.isEmpty
+        ? "no account" : prefixes == [""] ? "all accounts" : prefixes.joined(separator: ", ")
+    }
+    func text(_ rights: FeedRights) -> String {
+      "the events of \(text(rights.events)), and the entries of \(text(rights.entries))"
+    }
+    let prefix = command.options.prefix ?? ""
+    let lack: String? =
+      if let stored {
+        "Up to the stored position it could read \(text(stored))."
+          + " Restore its rules, or \(target.wayToBeginAnew)"
+      } else if !prefix.isEmpty, rights.events != [prefix] {
+        "Give it read:events=\(prefix)"
+      } else if target.needsEntries, rights.entries != rights.events {
+        "Give it read:balance for the same accounts, or the balances are wrong"
+      } else { nil }
+    if let lack, !command.acceptRights {
+      throw CommandFailure(
+        .refused,
+        "the key may read \(text(rights)). \(lack)."
+          + " To go on with these rights, add --accept-rights."
+      )
+    }
+    if rights.events != [prefix] || rights.entries != rights.events || stored != nil {
+      Terminal.note("the key may read \(text(rights))")
+    }
+    return rights
+  }
+}
