@@ -135,7 +135,8 @@ class Readers:
         self.relays = {target: self.relay(target) for target in targets}
         self.striker = threading.Thread(target=self.strike, daemon=True)
         self.striker.start()
-        threading.Thread(target=self.stream, daemon=True).start()
+        self.streamer = threading.Thread(target=self.stream, daemon=True)
+        self.streamer.start()
 
     def relay(self, target: str) -> subprocess.Popen[bytes]:
         nodes = [f"--node={host}:{port}" for host, port in self.addresses()]
@@ -230,6 +231,7 @@ class Readers:
         for relay in self.relays.values():
             with contextlib.suppress(subprocess.TimeoutExpired):
                 relay.wait(90)
+        self.streamer.join(90)
         query = f"SELECT 1 FROM syncpay.operations WHERE starts_with(transaction_id, '{prefix}')"
         webhook, database = self.relays.values()
         has_stopped = {

@@ -14,25 +14,24 @@ public struct EventFeed: AsyncSequence, Sendable {
   /// Further parameters of the requests.
   package var query: [(String, String?)]
 
-  /// The events after a position. `waits`: whether the node waits if there are none.
-  package func page(after: EventPosition, waits: Bool) async throws(ClientError) -> EventPage {
+  /// The events after a position. `waits`: whether the node waits if there are none. Throws if the
+  /// reader has lost some of these `rights`.
+  package func page(after: EventPosition, waits: Bool, rights: FeedRights? = nil)
+    async throws(ClientError) -> EventPage
+  {
     let wait = waits ? Self.waitSeconds : 0
     var request = NodeRequest.get(
       "/v1/events", [("after", after.description), ("wait", String(wait))] + query)
     request.reading = .bytes
-    var page: EventPage
-    do {
-      page = try await client.read(request, wait: .seconds(wait), refusesOthers: true) {
-        try? EventPage($0.bytes, after: after)
-      }
-    } catch {
-      // Nodes before 1.3.0 know only plain numbers.
-      guard case .refused(400, "parameter_invalid", let message) = error, after.mark != nil,
-        message.hasPrefix("after ")
-      else { throw error }
-      page = try await self.page(after: EventPosition(after.sequence), waits: waits)
+    var page = try await client.read(request, wait: .seconds(wait), refusesOthers: true) {
+      try? EventPage($0.bytes, after: after)
     }
-    if page.position == EventPosition(after.sequence) { page.position = after }
+    if let rights, page.rights?.covers(rights) == false {
+      throw .refused(
+        status: 403, code: "rights_changed",
+        message: "The reader may read less than before; it would pass events or entries")
+    }
+    page.rights = page.rights ?? rights
     return page
   }
 
@@ -43,8 +42,8 @@ public struct EventFeed: AsyncSequence, Sendable {
   ) async throws {
     var page = try await page(after: after, waits: end == nil)
     while end.map({ page.position.sequence < $0.sequence }) ?? true {
-      let passed = page.position
-      async let next = self.page(after: passed, waits: end == nil)
+      let (passed, rights) = (page.position, page.rights)
+      async let next = self.page(after: passed, waits: end == nil, rights: rights)
       try take(page)
       page = try await next
     }
@@ -68,6 +67,7 @@ public struct EventFeed: AsyncSequence, Sendable {
     /// Without following: the last event of the log when the reading began.
     fileprivate var end: UInt64?
     fileprivate var isAtEnd = false
+    fileprivate var rights: FeedRights?
 
     /// The next event; nil at the end, and when the task is cancelled.
     public mutating func next() async throws(ClientError) -> LedgerEvent? {
@@ -76,7 +76,8 @@ public struct EventFeed: AsyncSequence, Sendable {
         let page: EventPage
         do throws(ClientError) {
           if !feed.follows, end == nil { end = try await feed.end().sequence.rawValue }
-          page = try await feed.page(after: after, waits: feed.follows)
+          page = try await feed.page(after: after, waits: feed.follows, rights: rights)
+          rights = page.rights
         } catch {
           if Task.isCancelled { return nil }
           throw error

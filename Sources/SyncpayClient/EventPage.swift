@@ -9,9 +9,9 @@ package struct EventPage: Sendable {
   /// The position after each of them.
   package private(set) var positions: [EventPosition] = []
   /// The position after all that the page has passed.
-  package internal(set) var position: EventPosition
+  package let position: EventPosition
   /// What the reader may read; nil from a node before 1.3.0.
-  package let rights: FeedRights?
+  package internal(set) var rights: FeedRights?
   /// The last event whose `webhook-id` has no mark; nil for all.
   package let markedIDsAfter: EventSequence?
 
@@ -47,7 +47,7 @@ package struct EventPage: Sendable {
       try rest["positions"]?.elements?.map(read)
       ?? events.map { try read(JSONDocument(parsing: Array($0))["event"]?["sequence"]) }
     rights = rest["rights"].flatMap(FeedRights.init)
-    markedIDsAfter = rest["marked_ids_after"]?.text.flatMap(EventPosition.init)?.sequence
+    markedIDsAfter = rest["position_ids_after"]?.text.flatMap(EventPosition.init)?.sequence
     let sequences = ([after] + positions).map(\.sequence)
     guard positions.count == events.count, zip(sequences, sequences.dropFirst()).allSatisfy(<),
       sequences[sequences.count - 1] <= position.sequence
@@ -67,6 +67,13 @@ package struct FeedRights: Equatable, Sendable {
     guard let events = json["events"]?.all(\.text), let entries = json["entries"]?.all(\.text)
     else { return nil }
     (self.events, self.entries) = (events, entries)
+  }
+
+  /// Whether they include other rights.
+  func covers(_ other: FeedRights) -> Bool {
+    [(events, other.events), (entries, other.entries)].allSatisfy { own, theirs in
+      theirs.allSatisfy { prefix in own.contains { prefix.utf8.starts(with: $0.utf8) } }
+    }
   }
 
   /// The same form.

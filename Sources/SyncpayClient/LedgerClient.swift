@@ -113,6 +113,9 @@ public final class LedgerClient: Sendable {
     switch outcome {
     case .failure(let silence): return silence.reason
     case .success(let answer) where answer.isWorthRetrying: return answer.sentence
+    case .success(let answer) where answer.body?["error"] == "after must be a whole number":
+      return
+        "it is older than 1.3.0, and cannot check a position; upgrade it, or give a plain sequence"
     case .success(let answer) where answer.isSuccess:
       return "no syncpay node answers there, or its answer does not fit the request"
     case .success(let answer) where !answer.isOfNode:

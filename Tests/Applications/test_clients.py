@@ -97,6 +97,12 @@ def paid(count):
     return lambda world: world.cluster.pay(*(f"new{n}" for n in range(count)))
 
 
+def of_the_release(answer):
+    """As a node of the release 484cbf6a refuses a whole position."""
+    error = {"error": "after must be a whole number", "code": "parameter_invalid", "field": "after"}
+    return [json.dumps(error).encode() if b"history_differs" in answer else answer]
+
+
 def without_positions(answer):
     """As a node of the release 484cbf6a gives a page."""
     page = json.loads(answer)
@@ -184,6 +190,19 @@ SCENARIOS = {
         ("read $1", ""),
         ("next", "b .*"),
         ("next", "end"),
+    ],
+    "a node that cannot check a position": [
+        answers(of_the_release),
+        ("follow 1-0123456789abcdef", ""),
+        ("next", "unavailable"),
+    ],
+    "rights that become narrower": [
+        (f"send {A}", "applied"),
+        ("follow 0", ""),
+        ("next", "a .*"),
+        replaced('"events":[""]', '"events":["shop/"]'),
+        (f"send {B}", "applied"),
+        ("next", "refused:rights_changed"),
     ],
     "a long list": [
         {"settings": ["http.batch_events_max=100"]},

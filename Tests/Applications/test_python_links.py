@@ -73,3 +73,19 @@ def test_reading_ends_under_traffic_and_waiting_readers_leave_room(start, connec
         client.send(s.payment("a", "late", 1))
         for reader in readers:
             reader.join()
+
+
+def test_following_from_the_end_loses_nothing_when_a_request_is_sent_again(start, connect):
+    def forward(request):
+        if "wait=5" in request.path and not lost:
+            lost.append(cluster.pay("meanwhile"))
+            return 502
+        if "wait=5" in request.path:
+            cluster.pay("later")
+        answer = cluster.http().get(request.path)
+        request.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % len(answer.content))
+        request.wfile.write(answer.content)
+
+    with serving(forward) as url, connect(url) as client:
+        lost, cluster = [], start(1, f"http.advertise={url}")
+        assert next(client.events("end")).transaction_id == "meanwhile"

@@ -183,3 +183,17 @@ def test_missing_rights_stop_a_relay_before_it_passes_an_event(guarded, relay):
         assert "--accept-rights" in relay.once(*to_hook, status=1, **key)
         relay.once(*to_hook, "--accept-rights", **key)
         relay.once(*to_hook, **key)
+
+
+def test_a_stream_follows_wider_rights_at_once_and_ends_at_narrower_ones(guarded):
+    node = guarded()
+    node.client("bank", "pay")
+    http = node.client("reader", "read:events=a")
+    with http.stream("GET", "/v1/events", headers={"Accept": "text/event-stream"}) as answer:
+        lines = (line for line in answer.iter_lines() if '"code"' in line)
+        node.admin("access", "set", "reader", "read:events=a", "read:events=s")
+        node.cluster.pay("new", key=node.keys["bank"])
+        node.cluster.pay("old", receiver="ann", key=node.keys["bank"])
+        assert '"transaction_id":"new"' in next(lines) and '"transaction_id":"old"' in next(lines)
+        node.admin("access", "set", "reader", "read:events=a")
+        assert "rights_changed" in next(lines)

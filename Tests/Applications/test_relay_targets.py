@@ -164,6 +164,8 @@ def test_an_event_is_skipped_only_by_name_and_the_lag_is_a_metric(start, relay, 
         assert metric("failures_total") > 0 and hook.taken == ["a"]
         stuck.kill()
         stuck.wait()
+        down = relay(node, "--to", f"http://{free_address()}", "--state=down", f"--skip={first}")
+        assert "is skipped" not in eventually(lambda: "next try" in down.said() and down.said())
         assert "is skipped" in relay.once(node, "--to", hook.url, "--skip", event)
     assert hook.taken[:3] == ["a", "c", "later0"] and len(hook.taken) == 52
     record = json.loads((tmp_path / "syncpay-relay.position.skipped").read_text())
@@ -195,6 +197,8 @@ def test_what_no_retry_cures_ends_the_relay(start, relay):
             (database.url + "x", 'database "postgresx" does not exist'),
             (database.url.replace("relay@", "nobody@"), 'role "nobody" does not exist'),
             (database.url + "?sslmode=perhaps", "sslmode"),
+            (database.url + "?connect_timeout=5s", "connect_timeout"),
+            (database.url + "?options=-cwork_men%3D1", "work_men"),
         ]:
             assert cause in relay.once(node, "--to", url, status=1)
         cluster.pay("a")
@@ -207,6 +211,7 @@ def test_what_no_retry_cures_ends_the_relay(start, relay):
 
         database.execute(
             "TRUNCATE syncpay.operations, syncpay.entries;"
+            " ALTER TABLE syncpay.entries ADD loaded timestamptz NOT NULL DEFAULT now();"
             " ALTER TABLE syncpay.operations ADD CHECK (transaction_id <> 'p13')"
         )
         cluster.pay(*(f"p{n}" for n in range(20)))
@@ -219,6 +224,17 @@ def test_what_no_retry_cures_ends_the_relay(start, relay):
         database.execute("DROP TABLE syncpay.entries CASCADE")
         cluster.pay("c")
         assert "does not exist" in relay.once(node, "--to", database.url, status=1)
+
+
+@pytest.mark.slow
+def test_an_idle_relay_notices_that_the_database_has_lost_transactions(node, relay):
+    with postgres() as database:
+        relay(node, "--to", database.url)
+        eventually(lambda: database.rows("SELECT 1 FROM syncpay.operations"))
+        database.execute(
+            "TRUNCATE syncpay.operations, syncpay.entries; UPDATE syncpay.position SET next = 0"
+        )
+        eventually(lambda: len(database.rows("SELECT 1 FROM syncpay.operations")) == 2)
 
 
 def test_no_setting_stays_in_a_pool(node, relay):

@@ -134,13 +134,15 @@ def test_a_wrong_command_line_says_why(arguments, words, tmp_path):
     assert words in run(f"{BIN}/syncpay", "relay", *arguments, status=64, cwd=tmp_path)
 
 
-@pytest.mark.parametrize("length", [1, 900])
-@pytest.mark.parametrize("command", ["events --follow", "export --output ndjson"])
-def test_a_signal_leaves_no_half_line(command, length, start):
+@pytest.mark.parametrize(
+    "command, length, count",
+    [("events --follow", 1, 200), ("events --follow", 650, 40), ("export --output ndjson", 1, 900)],
+)
+def test_a_signal_leaves_no_half_line(command, length, count, start):
     cluster = start(1)
     with s.Client(cluster.urls) as client:
         notes = {"note": "\x01" * length}
-        client.send_all([s.payment("a", "b", 1, metadata=notes) for _ in range(900)])
+        client.send_all([s.payment("a", "b", 1, metadata=notes) for _ in range(count)])
     words = [f"{BIN}/syncpay", *command.split(), "--node", cluster.urls[0]]
     with subprocess.Popen(words, stdout=subprocess.PIPE, env=ENVIRONMENT) as process:
 
@@ -154,7 +156,7 @@ def test_a_signal_leaves_no_half_line(command, length, start):
             process.terminate()
         text = process.stdout.read()
     assert process.returncode in (-signal.SIGTERM, 143) and text.endswith(b"}\n")
-    assert 0 < len(list(map(json.loads, text.splitlines()))) < 900
+    assert 0 < len(list(map(json.loads, text.splitlines()))) < count
 
 
 def test_the_manuals_recipe_for_kafka_publishes_each_event_once(start, tmp_path):

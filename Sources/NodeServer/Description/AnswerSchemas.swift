@@ -84,7 +84,7 @@ extension APISchema {
         "rights?": object(
           "Prefixes of the accounts whose events and whose entries this page would have",
           ["events": array(string()), "entries": array(string())]),
-        "marked_ids_after?": integer("The webhook-id of later events has their position").orNull,
+        "position_ids_after?": integer("The webhook-id of later events has their position").orNull,
       ])
     return [
       ("Operation", operation), ("Member", asked.described("A member of a group, or a step")),

@@ -131,6 +131,8 @@ final class FeedReader: Sendable {
     guard isAtEnd else { return try await page(at: position) }
     let request = try await asked()
     let awaited = await node.feed.wait(from: position, for: request.filter, until: deadline)
+    // Other rights may let it see events that the wait has passed.
+    guard try await asked().rights == request.rights else { return try await page(at: position) }
     guard awaited.hasMore else { return FeedPage(request, at: awaited.position, isAtEnd: true) }
     return try await page(at: awaited.position)
   }
@@ -145,11 +147,14 @@ final class EventStream: Sendable, Hashable {
   private let reader: FeedReader
   private let consistency: ReadConsistency
   private let state: Mutex<(position: FeedPosition, isAtEnd: Bool, due: ContinuousClock.Instant)>
+  /// Those of the last piece.
+  private let rights: Mutex<[[[UInt8]]]>
 
   fileprivate init(
     _ reader: FeedReader, _ consistency: ReadConsistency, after page: FeedPage
   ) {
     (self.reader, self.consistency) = (reader, consistency)
+    rights = Mutex(page.request.rights)
     state = Mutex((page.position, page.isAtEnd, .now + Self.progressInterval))
   }
 
@@ -158,6 +163,16 @@ final class EventStream: Sendable, Hashable {
     let (position, isAtEnd, due) = state.withLock { $0 }
     let page = try await reader.next(after: position, isAtEnd: isAtEnd, by: due)
     guard !Task.isCancelled else { throw HTTPProblem(ReadProblem.stopping) }
+    let present = page.request.rights
+    let isCovered = zip(rights.withLock { exchange(&$0, with: present) }, present).allSatisfy {
+      earlier, present in
+      earlier.allSatisfy { prefix in present.contains(where: prefix.starts) }
+    }
+    guard isCovered else {
+      throw HTTPProblem(
+        403, "rights_changed",
+        "The reader may read less than before; it would pass events or entries")
+    }
     let isDue = due <= .now
     // A node that is cut off must not pass for an idle cluster.
     if isDue { try await reader.node.confirm(consistency) }

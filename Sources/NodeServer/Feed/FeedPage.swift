@@ -159,10 +159,6 @@ struct FeedPage: Sendable {
     json.beginArray()
     for part in parts { json.verbatim(part) }
     json.endArray()
-    json.key("next")
-    json.integer(position.next.rawValue)
-    json.key("watermark")
-    json.value(watermark)
     json.key("position")
     json.string(position.marked.description)
     json.key("positions")
@@ -172,8 +168,12 @@ struct FeedPage: Sendable {
     let rights = request.rights.map { $0.map { String(decoding: $0, as: UTF8.self) } }
     json.key("rights")
     json.value(["events": rights[0], "entries": rights[1]] as JSONMembers)
-    json.key("marked_ids_after")
+    json.key("position_ids_after")
     json.value(markedIDsAfter?.rawValue)
+    json.key("next")
+    json.integer(position.next.rawValue)
+    json.key("watermark")
+    json.value(watermark)
     json.endObject()
     return json.bytes
   }

@@ -16,7 +16,8 @@ package struct HTTPProxy: Sendable {
   }
 
   private let kind: Kind
-  private let server: NodeAddress
+  /// Where it is.
+  package let server: NodeAddress
   /// The field `Proxy-Authorization`.
   private let authorization: HTTPClient.Authorization?
 

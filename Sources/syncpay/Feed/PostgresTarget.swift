@@ -16,7 +16,10 @@ final class PostgresTarget: RelayTarget {
   {
     guard (1...63).contains(schema.utf8.count), !schema.hasPrefix("pg_"),
       schema.utf8.allSatisfy({ $0 == 95 || $0 &- 97 < 26 || $0 &- 48 < 10 })
-    else { throw CommandFailure(.usage, "--schema must be small letters, digits and underscores.") }
+    else {
+      throw CommandFailure(
+        .usage, "--schema must be up to 63 small letters, digits and underscores, and not pg_….")
+    }
     (psql, self.schema) = (try Psql(url: url), #""\#(schema)""#)
     (self.skipped, self.monitor) = (skipped, monitor)
   }
@@ -201,6 +204,12 @@ final class PostgresTarget: RelayTarget {
       """
   }
 
+  /// Users may add further ones.
+  private static let entryColumns = """
+    account, currency, number, sequence, transaction_id, type, member, other_account, amount, \
+    balance, available, received, sent, held_in, held_out, reference, time
+    """
+
   /// Before version 15, a number in the text of an interval has 32 bits.
   private func insert(_ events: String) -> String {
     """
@@ -218,8 +227,9 @@ final class PostgresTarget: RelayTarget {
         d->>'currency', d->>'reference', d - 'entries'
       FROM page
     )
-    INSERT INTO \(schema).entries
-      SELECT e.* FROM page, jsonb_populate_recordset(NULL::\(schema).entries, d->'entries') e;
+    INSERT INTO \(schema).entries (\(Self.entryColumns))
+      SELECT \(Self.entryColumns)
+      FROM page, jsonb_populate_recordset(NULL::\(schema).entries, d->'entries') e;
     """
   }
 

@@ -29,7 +29,7 @@ extension HTTPProxy {
     if server.isLoopback, proxy?.isLoopback != true { return nil }
     guard let proxy, scheme == "http" || isSOCKS && user == nil else {
       throw CommandFailure(
-        .usage, "\(name) must be http://[USER:PASSWORD@]HOST:PORT or socks5://HOST:PORT.")
+        .usage, "\(name) must be http://HOST:PORT, with or without a login, or socks5://HOST:PORT.")
     }
     return HTTPProxy(
       isSOCKS ? .socks : isSecure ? .tunnel : .forwarding, at: proxy,

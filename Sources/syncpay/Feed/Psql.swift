@@ -20,7 +20,8 @@ struct Psql {
   /// Why a connection is refused for good. `psql` shows no SQLSTATE for that.
   private static let lastingCauses = [
     "authentication failed", "no password supplied", "does not exist", "pg_hba.conf",
-    "permission denied", "not permitted to log in", "error: invalid ", "certificate verify failed",
+    "permission denied", "not permitted to log in", ": invalid ", ":  invalid ",
+    "unrecognized configuration", "certificate verify failed",
     "does not match host name", "does not support SSL", "no such database",
   ]
 
@@ -78,7 +79,9 @@ struct Psql {
     guard !result.output.contains("URI") else {
       throw CommandFailure(.usage, "psql does not understand the parameters in --to.")
     }
-    let causes = result.output.split(separator: "\n").filter { !$0.hasPrefix("\t") }
+    let causes = result.output.split(separator: "\n").filter { line in
+      !["\t", "DETAIL:", "HINT:"].contains(where: line.hasPrefix)
+    }
     let message = (causes.first.map(String.init) ?? "no answer in time").replacing(
       url, with: "--to")
     // There is a line for each host.

@@ -17,6 +17,8 @@ struct Relay<Target: RelayTarget> {
   private var end = EventSequence.zero
   /// Nil until the target has said it, and after a failure.
   private var position: RelayPosition?
+  /// When the target has said it.
+  private var positionTime = ContinuousClock.now
   private var hadPosition = false
   private var isDone = false
 
@@ -92,7 +94,10 @@ struct Relay<Target: RelayTarget> {
       ]
       name = fields.description
     }
-    if position == nil { position = try await storedPosition(of: name ?? "") }
+    // A database may lose its last transactions in a failover, also while nothing happens here.
+    if position == nil || positionTime + .seconds(15) < .now {
+      (position, positionTime) = (try await storedPosition(of: name ?? ""), .now)
+    }
     guard let stored = position else { return }
     monitor.note(stored.after)
     let page = try await feed.page(after: stored.after, waits: !command.once)

@@ -22,17 +22,21 @@ final class WebhookTarget: RelayTarget {
   /// The cluster and the filters.
   private var feed = ""
   private var cluster = ""
+  private var hasWarnedOfLevel = false
 
   /// What comes from files.
   private struct Link {
     let secrets: [SymmetricKey]
     let fields: [(name: String, value: String)]
     let http: NodeClient
+    /// The receiver and the way to it, for messages.
+    let name: String
 
     init(_ options: WebhookOptions, to server: NodeAddress) throws {
       (secrets, fields) = (try options.secrets(), try options.fields())
-      http = try NodeClient(
-        tls: ClientTLSFiles(authorities: options.authorities), proxy: .named(for: server))
+      let proxy = try HTTPProxy.named(for: server)
+      name = server.name + (proxy.map { " through the proxy \($0.server.authority)" } ?? "")
+      http = try NodeClient(tls: ClientTLSFiles(authorities: options.authorities), proxy: proxy)
     }
   }
 
@@ -59,7 +63,8 @@ final class WebhookTarget: RelayTarget {
   var needsEntries: Bool { false }
 
   var wayToBeginAnew: String {
-    "remove \(options.state) and begin anew; an event that arrives again has the same webhook-id"
+    "remove \(options.state) and begin anew. From feature level 6 on, only an event that"
+      + " arrives again has a webhook-id that was used"
   }
 
   func reload() async throws {
@@ -107,6 +112,11 @@ final class WebhookTarget: RelayTarget {
 
   func deliver(_ page: EventPage, after start: RelayPosition) async throws -> RelayPosition {
     var (reached, stored, isWhole) = (start, ContinuousClock.now, true)
+    if page.markedIDsAfter == nil, !exchange(&hasWarnedOfLevel, with: true) {
+      Terminal.complain(
+        "warning: until 'syncpay cluster finalize', a webhook-id has only the sequence."
+          + " A cluster that was restored uses such ids again.")
+    }
     let plainThrough = page.markedIDsAfter.map { max($0, start.plainIDsThrough ?? .zero) }
     do {
       for (event, position) in zip(page.events, page.positions) {
@@ -136,10 +146,10 @@ final class WebhookTarget: RelayTarget {
     let body = cloudEvent(try JSONDocument(parsing: Array(event)), position, data: event)
     let name = isMarked ? position : EventPosition(position.sequence)
     let id = "evt_\(cluster.queryEncoded.replacing(".", with: "%2E"))_\(name)"
-    guard let failure = try await post(body, id: id) else {
+    guard let (failure, mayBeItsFault) = try await post(body, id: id) else {
       return monitor.note(position, deliveredCount: 1)
     }
-    guard skipped.names(position) else {
+    guard mayBeItsFault, skipped.names(position) else {
       throw RelayDelay(
         reason: "event \(position): \(failure.reason)", retryAfter: failure.retryAfter)
     }
@@ -155,9 +165,11 @@ final class WebhookTarget: RelayTarget {
     monitor.noteSkipped(position, reason: failure.reason, place: path)
   }
 
-  /// Nil if the receiver has taken the event.
-  private func post(_ body: [UInt8], id: String) async throws(CommandFailure) -> RelayDelay? {
-    let (seconds, name) = (String(time(nil)), receiver.server.name)
+  /// Nil if the receiver has taken the event. Otherwise why not, and whether the event may be the
+  /// cause.
+  private func post(_ body: [UInt8], id: String) async throws(CommandFailure) -> (RelayDelay, Bool)?
+  {
+    let (seconds, name) = (String(time(nil)), link.name)
     let signatures = link.secrets.map { secret in
       let signed = Array("\(id).\(seconds).".utf8) + body
       return "v1," + Array(HMAC<SHA256>.authenticationCode(for: signed, using: secret)).base64
@@ -175,7 +187,8 @@ final class WebhookTarget: RelayTarget {
     do {
       answer = try await link.http.send(request, to: receiver.server, within: Self.answerLimit)
     } catch {
-      return RelayDelay(reason: "\(name): " + error.reason.replacing("--ca", with: "--to-ca"))
+      let reason = error.reason.replacing("--ca", with: "--to-ca").replacing("the node", with: "it")
+      return (RelayDelay(reason: "\(name): \(reason)"), !error.isUnsent)
     }
     guard answer.status != 410 else {
       throw CommandFailure(.refused, "\(name) answered 410: it wants no more events.")
@@ -185,8 +198,10 @@ final class WebhookTarget: RelayTarget {
       answer.status / 100 == 3
       ? ", and redirects are not followed"
       : [400, 413, 422].contains(answer.status) ? " (if it always will, see --skip)" : ""
-    return RelayDelay(
-      reason: "\(name) answered \(answer.status)\(hint)", retryAfter: answer.retryAfter)
+    return (
+      RelayDelay(reason: "\(name) answered \(answer.status)\(hint)", retryAfter: answer.retryAfter),
+      answer.status >= 400 && ![401, 407, 408, 425, 429, 502, 503, 504].contains(answer.status)
+    )
   }
 
   private func cloudEvent(

@@ -2,10 +2,9 @@
 
 import contextlib
 import math
-import re
 from collections.abc import Callable, Iterable, Sequence
 from datetime import date, datetime
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 from urllib.parse import quote
 
 from . import sending
@@ -48,12 +47,27 @@ def _about(id: str, read: Callable[[Fields], T]) -> Callable[[Fields], T]:
     return checked
 
 
-def _page(body: Fields) -> tuple[list[Event], int, str]:
-    """The events of a page, and where it ends: as a sequence, and as a position."""
-    # Nodes before 1.3.0 give only sequences.
-    positions = body.get("positions") or [str(one["event"]["sequence"]) for one in body["events"]]
-    events = [Event.read(*pair) for pair in zip(body["events"], positions, strict=True)]
-    return events, int(body["next"]), str(body.get("position", body["next"]))
+class _Page(NamedTuple):
+    """A page of the feed. Nodes before 1.3.0 give no rights, and only sequences as positions."""
+
+    events: list[Event]
+    next: int
+    position: str
+    rights: dict[str, list[str]]
+
+    @classmethod
+    def read(cls, body: Fields) -> "_Page":
+        items, end = body["events"], int(body["next"])
+        positions = body.get("positions") or [str(one["event"]["sequence"]) for one in items]
+        events = [Event.read(*pair) for pair in zip(items, positions, strict=True)]
+        return cls(events, end, str(body.get("position", end)), dict(body.get("rights", {})))
+
+    def covers(self, rights: dict[str, list[str]]) -> bool:
+        return all(
+            prefix.startswith(tuple(self.rights.get(kind, [""])))
+            for kind, prefixes in rights.items()
+            for prefix in prefixes
+        )
 
 
 class Calls:
@@ -244,32 +258,28 @@ class Calls:
         With `follow` it waits for new ones; without, it ends with those that exist when it begins.
         To go on after an error or a restart, pass the `position` of the last event. That is refused
         if the cluster has another history up to there: it is another one, or was restored from an
-        earlier backup.
+        earlier backup. "end" begins with what happens after the first event is asked for.
         """
         wanted = types if isinstance(types, str) else ",".join(types)
         query = {"prefix": prefix, "type": wanted or None, "wait": WAIT_SECONDS if follow else 0}
         end, position = math.inf, str(after)
-        if not follow:
-            end = (yield from self._read("/v1/events", {"after": "end", "prefix": prefix}, _page))[
-                1
-            ]
+        rights: dict[str, list[str]] = {}
+        # A request for the end that is sent again would pass what happens meanwhile.
+        if not follow or position == "end":
+            last = yield from self._read(
+                "/v1/events", {"after": "end", "prefix": prefix}, _Page.read
+            )
+            end = end if follow else last.next
+            position = last.position if position == "end" else position
         while True:
-            events, passed, reached = yield from self._events(position, query)
-            yield [one for one in events if one.sequence <= end]
-            if passed >= end:
+            page = yield from self._read("/v1/events", {"after": position, **query}, _Page.read)
+            if not page.covers(rights):
+                message = "The reader may read less than before; it would pass events or entries"
+                raise Refused(403, "rights_changed", message)
+            yield [one for one in page.events if one.sequence <= end]
+            if page.next >= end:
                 return
-            if not position.startswith(reached + "-"):
-                position = reached
-
-    def _events(self, position: str, query: Fields) -> Call[tuple[list[Event], int, str]]:
-        try:
-            return (yield from self._read("/v1/events", {"after": position, **query}, _page))
-        except Refused as refusal:
-            # Nodes before 1.3.0 know only plain numbers.
-            is_unknown = refusal.status == 400 and refusal.fields.get("field") == "after"
-            if not (is_unknown and re.fullmatch(r"[1-9][0-9]*-[0-9a-f]{16}", position)):
-                raise
-        return (yield from self._events(position.partition("-")[0], query))
+            position, rights = page.position, page.rights or rights
 
     def trust_policy(self) -> Call[str]:
         """The public keys whose signatures count. Save them when you trust the nodes."""

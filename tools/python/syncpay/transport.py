@@ -48,7 +48,9 @@ class Reply:
 
     def raise_refusal(self) -> None:
         """Raises if no further try can succeed."""
-        may_pass = self.status in (408, 425, 429) or self.is_other_ledger
+        # A node before 1.3.0 cannot check a position; another one may.
+        is_old = self.cause.startswith("after must be a whole number (")
+        may_pass = self.status in (408, 425, 429) or self.is_other_ledger or is_old
         if 400 <= self.status < 500 and not may_pass:
             raise Refused(self.status, self.body["code"], self.body.get("error", ""), self.body)
 
