@@ -110,7 +110,8 @@ let package = Package(
     library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
     library("SharedLibrary"),
     library(
-      "PaymentFiles", ["Bytes", "JSONText", "PlainText", "Ledger", "SegmentLog", "SharedLibrary"]),
+      "PaymentFiles",
+      ["Bytes", "HybridTime", "JSONText", "PlainText", "Ledger", "SegmentLog", "SharedLibrary"]),
     library("Books", ["Bytes", "HybridTime", "JSONText", "PlainText", "Ledger"]),
     library("LedgerModel", ["Bytes", "HybridTime", "Ledger"]),
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),

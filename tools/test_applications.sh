@@ -26,7 +26,8 @@ command -v openssl >/dev/null || install_packages openssl || fail "missing: open
 
 packages=(pytest==9.2.0 schemathesis==4.32.5 openapi-python-client==0.29.1 httpx==0.28.1
   openapi-spec-validator==0.9.0 standardwebhooks==1.4.2 cloudevents==2.2.0 cryptography==51.0.1
-  pyiso20022==1.6.2 xsdata==26.12 lxml==6.2.1 sepaxml==2.7.0)
+  pyiso20022==1.6.2 xsdata==26.12 lxml==6.2.1 sepaxml==2.7.0 ofxstatement-iso20022==0.8.1
+  pycamt==1.1.1)
 environment=$PWD/.build/applications
 python_environment "$environment" "${packages[@]}"
 # Only for its copy of the schema.

@@ -25,14 +25,7 @@ struct BankStatement {
 
   private func account(_ name: String) -> String {
     let bytes = Array(name.utf8)
-    let values = (bytes.dropFirst(4) + bytes.prefix(4)).compactMap { byte -> Int? in
-      (0x30...0x39).contains(byte)
-        ? Int(byte) - 0x30 : (0x41...0x5a).contains(byte) ? Int(byte) - 55 : nil
-    }
-    let isIBAN =
-      values.count == bytes.count && (15...34).contains(bytes.count)
-      && values.suffix(4).map { $0 > 9 } == [true, true, false, false]
-      && values.reduce(0) { ($0 * ($1 > 9 ? 100 : 10) + $1) % 97 } == 1
+    let isIBAN = IBAN(bytes).map { $0.isValid && $0.compact == bytes } ?? false
     return isIBAN ? element("Id/IBAN", name) : element("Id/Othr/Id", fitted(name, 34))
   }
 
@@ -51,11 +44,14 @@ struct BankStatement {
   {
     element(
       "Bal", element("Tp/CdOrPrtry/Cd", code), try amount(units),
-      element("Dt/DtTm", zone.text(time))
+      element("Dt/Dt", zone.day(time))
     ) + "\n"
   }
 
-  private func entry(_ entry: BookEntry, isUncertain: Bool) throws(StatementProblem) -> String {
+  /// `isFirst`: no earlier one is of its event.
+  private func entry(_ entry: BookEntry, isFirst: Bool, isUncertain: Bool) throws(StatementProblem)
+    -> String
+  {
     let scalars = Array(entry.reference.unicodeScalars)
     guard !(scalars + entry.other.unicodeScalars).contains(where: Self.isForbidden) else {
       throw StatementProblem(
@@ -65,19 +61,27 @@ struct BankStatement {
       let part = String(String.UnicodeScalarView(scalars[start...].prefix(140)))
       return element("Ustrd", Escaping.markup(part))
     }
+    // Importers drop an entry whose reference they know.
+    let reference = element(
+      "AcctSvcrRef", "\(entry.sequence)" + (isFirst ? "" : "-\(entry.number)"))
+    let given = entry.endToEndID.flatMap {
+      $0.isEmpty || $0.unicodeScalars.contains(where: Self.isForbidden) ? nil : $0
+    }
     let references = element(
-      "Refs", element("AcctSvcrRef", "\(entry.sequence)"),
-      element("EndToEndId", fitted(entry.id, 35))
-    )
+      "Refs", reference, element("EndToEndId", fitted(given ?? entry.id, 35)),
+      given == nil ? "" : element("TxId", fitted(entry.id, 35)))
+    let (party, day) = (entry.change < 0 ? "Cdtr" : "Dbtr", zone.day(entry.time.corrected))
     let details = element(
       "NtryDtls/TxDtls", references,
-      element(entry.change < 0 ? "RltdPties/CdtrAcct" : "RltdPties/DbtrAcct", account(entry.other)),
+      element(
+        "RltdPties", element(party + "/Pty/Nm", Escaping.markup(entry.other)),
+        element(party + "Acct", account(entry.other))),
       lines.isEmpty ? "" : element("RmtInf", lines.joined()),
+      element("RltdDts/AccptncDtTm", zone.text(entry.time.corrected, decimals: 6)),
       isUncertain ? element("AddtlTxInf", Self.uncertain) : "")
     return element(
       "Ntry", element("NtryRef", "\(entry.number)"), try amount(entry.change),
-      element("Sts/Cd", "BOOK"),
-      element("BookgDt/DtTm", zone.text(entry.time.corrected, decimals: 6)),
+      element("Sts/Cd", "BOOK"), element("BookgDt/Dt", day), element("ValDt/Dt", day), reference,
       element("BkTxCd/Prtry/Cd", entry.type), details,
       element("AddtlNtryInf", Escaping.markup(entry.id + " " + entry.other))) + "\n"
   }
@@ -90,11 +94,15 @@ struct BankStatement {
 
   func xml(created: Int64) throws(StatementProblem) -> String {
     let (key, period, closing) = (statement.account, statement.period, statement.closing)
-    let id = fitted("~\(key.text) \(key.currency.code) \(period)", 0)
+    // Importers drop a statement whose id they know.
+    let sums = [statement.opening.balance, closing.balance, closing.heldOut]
+    let state = statement.logEnd.map { _ in " \(statement.entries.count) \(sums)" } ?? ""
+    let id = fitted("~\(key.text) \(key.currency.code) \(period)\(state)", 0)
     let creation = element("CreDtTm", zone.text(created, decimals: 0))
     let (from, to) = (period.lowerBound, period.upperBound)
     // Both ends belong to its period.
-    let last = Int64(max(Int128(to) - 1000, Int128(from)))
+    let known = statement.logEnd.map { max($0, statement.entries.last?.time.corrected ?? $0) }
+    let last = Int64(max(min(Int128(to) - 1000, Int128(known ?? .max)), Int128(from)))
     var body =
       element("Id", id) + creation
       + element("FrToDt", element("FrDtTm", zone.text(from)), element("ToDtTm", zone.text(last)))
@@ -103,11 +111,16 @@ struct BankStatement {
     body += try balance("CLBD", closing.balance, last)
     body += try balance("CLAV", closing.balance - closing.heldOut, last)
     let uncertain = Set(statement.uncertain.map(\.number))
+    var sequence: UInt64?
     for one in statement.entries where one.change != 0 {
-      body += try entry(one, isUncertain: uncertain.contains(one.number))
+      let isFirst = exchange(&sequence, with: one.sequence) != one.sequence
+      body += try entry(one, isFirst: isFirst, isUncertain: uncertain.contains(one.number))
     }
     let message = element(
-      "BkToCstmrStmt", element("GrpHdr", element("MsgId", id), creation), "\n",
+      "BkToCstmrStmt",
+      element(
+        "GrpHdr", element("MsgId", id), creation,
+        known == nil ? "" : element("AddtlInf", Statement.interimNote)), "\n",
       element("Stmt", body, element("AddtlStmtInf", Escaping.markup(key.text))))
     return """
       <?xml version="1.0" encoding="UTF-8"?>

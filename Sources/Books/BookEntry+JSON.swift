@@ -3,9 +3,40 @@ package import JSONText
 package import Ledger
 
 extension BookEntry: JSONRepresentable {
-  /// An object with ``columns``. What is absent is null.
+  /// An object with ``columns``, as a statement has it. What is absent is null.
   package func write(to json: inout JSONWriter) {
     json.beginObject()
+    writeCells(to: &json)
+    if let endToEndID {
+      json.key("end_to_end_id")
+      json.string(endToEndID)
+    }
+    json.endObject()
+  }
+
+  /// The same with `metadata`, as an export has it.
+  package func export(to json: inout JSONWriter) {
+    json.beginObject()
+    writeCells(to: &json)
+    json.key("metadata")
+    if metadata.isEmpty { json.null() } else { json.verbatim(Array(metadataText.utf8)) }
+    json.endObject()
+  }
+
+  /// The metadata as a JSON object; empty if there is none.
+  package var metadataText: String {
+    guard !metadata.isEmpty else { return "" }
+    var json = JSONWriter()
+    json.beginObject()
+    for (key, value) in metadata {
+      json.key(utf8: Array(key.utf8))
+      json.string(value)
+    }
+    json.endObject()
+    return String(decoding: json.bytes, as: UTF8.self)
+  }
+
+  private func writeCells(to json: inout JSONWriter) {
     for (place, (key, cell)) in zip(Self.keys, cells).enumerated() {
       json.key(key)
       if cell.isEmpty {
@@ -16,10 +47,9 @@ extension BookEntry: JSONRepresentable {
         json.string(cell)
       }
     }
-    json.endObject()
   }
 
-  /// Reads such an object. `cell` returns a member's text. Nil if it is no entry.
+  /// Reads the object of a statement. `cell` returns a member's text. Nil if it is no entry.
   package init?(of account: AccountKey, _ cell: (String) -> String?) {
     func moment(_ key: String) -> Int64? { cell(key).flatMap { try? TimeText.nanoseconds($0) } }
     guard let number = cell("number").flatMap({ UInt64($0) }),
@@ -31,6 +61,7 @@ extension BookEntry: JSONRepresentable {
     (id, type) = (cell("transaction_id") ?? "", cell("type") ?? "")
     (other, reference) = (cell("other_account") ?? "", cell("reference") ?? "")
     time = (corrected, moment("earliest"), moment("latest"))
+    metadata = cell(Self.endToEndKey).map { [(Self.endToEndKey, $0)] } ?? []
   }
 }
 

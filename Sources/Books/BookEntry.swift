@@ -19,6 +19,9 @@ package struct BookEntry: Sendable {
   package var other = ""
   /// Empty if there is none.
   package var reference = ""
+  /// That of its step, and that of a group under other keys; ascending by key. A statement shows
+  /// only the ``endToEndID``, because its reader may have no right to operations.
+  package var metadata: [(key: String, value: String)] = []
   /// The signed change of the balance.
   package var change: Int128 = 0
   /// The sums after it.
@@ -55,7 +58,20 @@ package struct BookEntry: Sendable {
     id = operation.id.text
     reference = String(
       decoding: operation.reference(member: entry.step?.member) ?? [], as: UTF8.self)
+    metadata = operation.content.metadata?.texts ?? []
+    if let member = entry.step?.member, operation.content is GroupOperation,
+      let own = operation.members.dropFirst(member).first?.metadata?.texts
+    {
+      metadata = (own + metadata.filter { pair in !own.contains { $0.key == pair.key } }).sorted {
+        $0.key < $1.key
+      }
+    }
   }
+
+  static let endToEndKey = "end_to_end_id"
+
+  /// The payer's own id of the payment, as a pain.001 has given it.
+  var endToEndID: String? { metadata.first { $0.key == Self.endToEndKey }?.value }
 
   static let keys: [StaticString] = [
     "account", "currency", "number", "sequence", "transaction_id", "type", "other_account",
@@ -77,10 +93,10 @@ package struct BookEntry: Sendable {
       + amounts + [reference] + times
   }
 
-  /// ``cells`` as a line of CSV, without its end.
-  package func csv(guardsFormulas: Bool) -> [UInt8] {
+  /// ``cells`` and `more` as a line of CSV, without its end.
+  package func csv(guardsFormulas: Bool, more: [String] = []) -> [UInt8] {
     var bytes: [UInt8] = []
-    for (place, cell) in cells.enumerated() {
+    for (place, cell) in (cells + more).enumerated() {
       if place > 0 { bytes.append(UInt8(ascii: ",")) }
       let isGuarded = guardsFormulas && !Self.amountColumns.contains(place)
       Escaping.appendCSV(cell, guardsFormula: isGuarded, to: &bytes)

@@ -7,15 +7,24 @@ package struct PlainJournal {
   /// The first lines of a file.
   package static let header = "decimal-mark .\n"
 
-  /// The greatest time so far. hledger checks in the order of dates, so these must not go back.
+  /// Tags that mean something to hledger, or here.
+  private static let ownTags = ["", "date", "date2", "step", "type"]
+
+  private let zone: Zone
+  /// The greatest local time so far. hledger checks in the order of dates, so these must not go
+  /// back.
   private var time = Int64.min
   private var debit: BookEntry?
 
-  /// An empty journal.
-  package init() {}
+  /// An empty journal. `offset`: the seconds that the zone of its dates is ahead of UTC at a time.
+  package init(offset: @escaping (Int64) -> Int) { zone = Zone(offset: offset) }
 
   /// Takes an entry that an earlier journal has.
-  package mutating func pass(_ entry: BookEntry) { time = max(time, entry.time.corrected) }
+  package mutating func pass(_ entry: BookEntry) {
+    let corrected = entry.time.corrected
+    time = max(
+      time, Int64(clamping: Int128(corrected) + Int128(zone.offset(corrected)) * 1_000_000_000))
+  }
 
   /// Takes the next entry. After the second of a step that moved money, returns its transaction.
   package mutating func text(_ entry: BookEntry) -> String {
@@ -29,8 +38,13 @@ package struct PlainJournal {
         + " = \(key.money(side.sums.balance)) \(code)\n"
     }
     let note = entry.reference.isEmpty ? "" : " | " + Self.escaped(entry.reference, keeping: " /")
+    let tags = entry.metadata.map { key, value in
+      (Self.ownTags.contains(key) ? ", metadata-" : ", ")
+        + "\(Self.escaped(key, keeping: "")):\(Self.escaped(value, keeping: " /"))"
+    }
     return "\n\(TimeText.text(nanoseconds: time).prefix(10)) (\(entry.sequence)) "
-      + "\(Self.escaped(entry.id, keeping: "/"))\(note)  ; step:\(entry.type)\n" + postings.joined()
+      + "\(Self.escaped(entry.id, keeping: "/"))\(note)  ; step:\(entry.type)"
+      + tags.joined() + "\n" + postings.joined()
   }
 
   /// All but letters, digits, `_.-@` and `keeping` as `%` and the hexadecimal digits of each byte.

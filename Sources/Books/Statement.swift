@@ -24,6 +24,9 @@ package struct Statement: Sendable {
   package var uncertain: [BookEntry] = []
   /// The holds that reserve money at its end, the oldest first.
   package var openHolds: [OpenHold] = []
+  /// The time at which the log ends, if that is before the period does. The closing figures may
+  /// then still change.
+  package private(set) var logEnd: Int64?
   /// Whether an entry at or after the period's end was taken.
   package private(set) var isOver = false
 
@@ -43,6 +46,11 @@ package struct Statement: Sendable {
       boundary, isAfter in isAfter ? earliest ?? .min < boundary : latest >= boundary
     }
     if isAstride { uncertain.append(entry) }
+  }
+
+  /// After the last entry: notes up to which time the log is known.
+  package mutating func finish(at time: Int64) {
+    logEnd = isOver || time >= period.upperBound ? nil : time
   }
 
   /// What holds reserve at its end that are not in ``openHolds``, minor units.
@@ -79,7 +87,7 @@ package struct Statement: Sendable {
         "to": TimeText.exact(period.upperBound), "opening": opening.json(account),
         "entries": entries, "closing": closing.json(account), "uncertain": uncertain,
         "undatable_count": undatableCount, "open_holds": openHolds.map(\.json),
-        "held_unlisted": account.money(unlistedHeld),
+        "held_unlisted": account.money(unlistedHeld), "complete": logEnd == nil,
       ]
       return members.bytes + [0x0a]
     }
@@ -95,6 +103,9 @@ package struct StatementProblem: Error, Sendable {
 /// Writes local times.
 struct Zone {
   let offset: (Int64) -> Int
+
+  /// The date as 2026-01-02.
+  func day(_ time: Int64) -> String { String(text(time, decimals: 0).prefix(10)) }
 
   /// RFC 3339. `decimals`: of the seconds; nil for as many as it takes.
   func text(_ time: Int64, decimals: Int? = nil) -> String {

@@ -57,6 +57,9 @@ struct StatementPage {
 }
 
 extension Statement {
+  static let interimNote =
+    "The log ends before the period does: the closing figures are those so far."
+
   func page(_ zone: Zone) -> StatementPage {
     func money(_ units: Int128) -> String {
       ReportText.grouped(units, decimals: account.currency.exponent)
@@ -82,6 +85,7 @@ extension Statement {
             + [$0.reference, $0.change == 0 ? "" : money($0.change), money($0.sums.balance)]
         }),
     ]
+    if logEnd != nil { sections.insert(.init(heading: Self.interimNote), at: 1) }
     if !openHolds.isEmpty {
       sections.append(
         .init(

@@ -23,13 +23,16 @@ struct CellReader {
   func payment(_ written: FileRow) throws(FileFault) -> ReadPayment {
     var row = written
     do throws(FileFault) {
-      for field in [PaymentField.transactionID, .sender, .receiver, .reference] {
-        row[field] = try text(row[field], isExported: row.isExported)
-      }
-      row[.transactionID] = try id(row[.transactionID])
-      row[.sender] = try sender(row[.sender])
+      let isExported = row.isExported
+      row[.transactionID] = try id(try text(row[.transactionID], isExported: isExported))
+      row[.sender] = try sender(try name(row[.sender], isExported: isExported))
+      row[.receiver] = try name(row[.receiver], isExported: isExported)
+      row[.reference] = try text(row[.reference], isExported: isExported)
       row[.currency] = currency(row[.currency])
-      row[.amount] = try amount(row[.amount], in: row[.currency]?.bytes.text ?? Currency.usd.code)
+      var code: String { row[.currency]?.bytes.text ?? Currency.usd.code }
+      if let symbol = row.symbol { try AmountUnit.require(symbol, of: code) }
+      let number = try amount(row[.amount], in: code)
+      row[.amount] = number
     } catch {
       throw FileFault(line: row.line, error.message)
     }
@@ -52,6 +55,28 @@ struct CellReader {
     }
     cell.bytes.removeFirst()
     return cell
+  }
+
+  /// The name of an account. The ledger of an export has the names as they are.
+  private func name(_ written: Cell?, isExported: Bool) throws(FileFault) -> Cell? {
+    guard let cell = try text(written, isExported: isExported) else { return nil }
+    guard cell.isText, !isExported else { return cell }
+    let name = cell.trimmed
+    if !options.allowsSpreadsheetIDs, SpreadsheetIDs.isScientific(name) {
+      throw FileFault(
+        "the account \(name.shown) looks like a long number whose last digits a spreadsheet has"
+          + " dropped. Take it from the original file, or say --allow-spreadsheet-ids if it"
+          + " is meant."
+      )
+    }
+    guard options.compactsIBANs || !options.allowsSimilarNames,
+      name.contains(where: { $0 < 0x30 || $0 > 0x5a }), let iban = IBAN(name), iban.isValid,
+      iban.hasItsLength
+    else { return cell }
+    guard !options.compactsIBANs else { return Cell(bytes: iban.compact) }
+    throw FileFault(
+      "\(name.shown) would be another account than \(iban.compact.shown). Say --compact-ibans for"
+        + " that one, or --allow-similar-names for the name as it is written.")
   }
 
   private func id(_ cell: Cell?) throws(FileFault) -> Cell? {
@@ -80,13 +105,15 @@ struct CellReader {
     guard let cell, !cell.isBlank else {
       return options.currency.map { Cell(bytes: Array($0.utf8)) }
     }
-    guard cell.isText else { return cell }
+    guard cell.isText, !cell.bytes.allSatisfy({ $0 &- 0x41 < 26 }) else { return cell }
     return Cell(bytes: cell.trimmed.map { (0x61...0x7a).contains($0) ? $0 - 0x20 : $0 })
   }
 
-  private func amount(_ cell: Cell?, in code: String) throws(FileFault) -> Cell? {
+  private func amount(_ cell: Cell?, in code: @autoclosure () -> String) throws(FileFault) -> Cell?
+  {
     guard let cell, !cell.isBlank else { return nil }
     guard cell.isText else { return cell }
+    if AmountText.isPlain(cell.bytes, mark: mark) { return Cell(bytes: cell.bytes) }
     guard let amount = AmountText(cell.bytes) else {
       throw FileFault("the amount \(cell.bytes.shown) is not a number: write it like 1250.50.")
     }
@@ -95,6 +122,6 @@ struct CellReader {
         "the amount \(cell.bytes.shown) is written for a decimal \(own), and \(evidence.text.shown)"
           + " in line \(evidence.line) for a decimal \(evidence.mark). Write all in one way.")
     }
-    return Cell(bytes: try amount.number(in: code, mark: mark))
+    return Cell(bytes: try amount.number(in: code(), mark: mark))
   }
 }

@@ -20,6 +20,8 @@ package struct PaymentFile {
   private var rows: (any RowSource)?
   private var cells: CellReader
   private var surveyor: Surveyor
+  /// Those of a whole file, once it has been read.
+  private var remarks: Remarks?
   /// The number in the last id that the prefix gave, without the offset.
   private var lastIDNumber = 0
 
@@ -43,6 +45,7 @@ package struct PaymentFile {
     try rewind()
     while let row = try rows?.next() { try surveyor.take(try cells.payment(row), row) }
     try surveyor.finish()
+    remarks = rows?.remarks
     try rewind()
   }
 
@@ -62,12 +65,14 @@ package struct PaymentFile {
   /// What has been read: all of a file, and of a pipe the parts so far.
   package var survey: FileSurvey {
     var survey = surveyor.survey
-    if let unread = rows?.unreadColumns, !unread.isEmpty {
-      let names = unread.map { Array($0.utf8).shown }.joined(separator: ", ")
-      survey.warnings.insert("these columns are not read: \(names).", at: 0)
-    }
+    let remarks = remarks ?? rows?.remarks ?? Remarks()
+    (survey.warnings, survey.skipped) = (remarks.warnings + survey.warnings, remarks.skipped)
+    if survey.rowCount == 0 { survey.warnings.append("the file has no payment.") }
     return survey
   }
+
+  /// Whether the file is a pain.001.
+  package var isCreditTransfer: Bool { rows is CreditTransferRows }
 
   /// Whether the file has JSON, not CSV.
   package var isJSON: Bool { rows?.isJSON ?? false }
@@ -88,8 +93,12 @@ package struct PaymentFile {
     countMax: Int, byteCountMax: Int = .max
   ) throws(FileFault) -> [ReadPayment] {
     var part: [FileRow] = []
-    var byteCount = 0
-    while part.count < countMax, byteCount < byteCountMax, let row = try rows?.next() {
+    var (byteCount, isAtEnd) = (0, false)
+    while part.count < countMax, byteCount < byteCountMax {
+      guard let row = try rows?.next() else {
+        isAtEnd = true
+        break
+      }
       part.append(row)
       byteCount += row.byteCount
       if input.isPipe { cells.learnMark(from: row) }
@@ -109,6 +118,7 @@ package struct PaymentFile {
       payments.append(payment)
     }
     if input.isPipe { try surveyor.checkCurrencies() }
+    if input.isPipe, isAtEnd { try surveyor.checkEnd() }
     return payments
   }
 }

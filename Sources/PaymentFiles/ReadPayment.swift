@@ -14,8 +14,54 @@ package struct ReadPayment: Sendable {
   /// The text of a field; empty if it is absent.
   package subscript(field: PaymentField) -> String { row[field]?.bytes.text ?? "" }
 
+  /// Its id; empty if it has none.
+  package var id: [UInt8] { row[.transactionID]?.bytes ?? [] }
+
+  /// Whether it is a row of an export.
+  package var isExported: Bool { row.isExported }
+
+  /// In an export, the event of a row whose id has a `~`.
+  package var sequence: UInt64? { row.sequence }
+
+  /// What a pain.001 says of it besides its fields.
+  package var transfer: CreditTransfer? { row.transfer }
+
+  /// The same payment with another id.
+  package func with(id: [UInt8]) -> ReadPayment {
+    var other = self
+    other.row[.transactionID] = Cell(bytes: id)
+    return other
+  }
+
+  /// The payment as 1.2.0 read it from a pain.001.
+  package var earlier: ReadPayment {
+    var other = self
+    for (field, text) in transfer?.earlier ?? [] {
+      other.row[field] = text.isEmpty ? nil : Cell(bytes: text)
+    }
+    return other
+  }
+
   /// The request, a JSON object in one line.
-  package var body: [UInt8] {
+  package var body: [UInt8] { request { _ in } }
+
+  /// The same for `POST /v1/operations`. `hasMetadata`: with that of its ``transfer``.
+  package func operation(hasMetadata: Bool) -> [UInt8] {
+    request { json in
+      json.key("type")
+      json.string("payment")
+      guard hasMetadata, let transfer else { return }
+      json.key("metadata")
+      json.beginObject()
+      for (key, value) in transfer.metadata {
+        json.key(key)
+        json.string(utf8: value)
+      }
+      json.endObject()
+    }
+  }
+
+  private func request(_ more: (inout JSONWriter) -> Void) -> [UInt8] {
     var json = JSONWriter(capacity: 256)
     json.beginObject()
     for (field, key) in Self.keys {
@@ -23,6 +69,7 @@ package struct ReadPayment: Sendable {
       json.key(key)
       if cell.isText { json.string(utf8: cell.bytes) } else { json.verbatim(cell.bytes) }
     }
+    more(&json)
     json.endObject()
     return json.bytes
   }

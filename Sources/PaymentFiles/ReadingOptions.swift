@@ -18,11 +18,15 @@ package struct ReadingOptions: Sendable {
   package var idPrefix: String?
   /// Whether an apostrophe before a formula is a guard that is removed; nil: in an export it is.
   package var isTextGuarded: Bool?
-  /// The date as 2026-01-02: payments for a later one are refused. Nil: all are due.
+  /// The local date as 2026-01-02: payments for a later one are refused. Nil: all are due.
   package var today: String?
+  /// The present time, and by how much local time is ahead of it; nanoseconds.
+  package var now: (time: Int64, offset: Int64)?
+  /// Whether IBANs in groups or in small letters stand for their usual form.
+  package var compactsIBANs = false
   /// Whether names that look alike are meant to be different accounts.
   package var allowsSimilarNames = false
-  /// Whether ids that look as if a spreadsheet had changed them are meant.
+  /// Whether ids and names that look as if a spreadsheet had changed them are meant.
   package var allowsSpreadsheetIDs = false
 
   /// No options: the file decides.

@@ -1,5 +1,6 @@
 import Books
 import Bytes
+import CommandKit
 import Glibc
 import HostFiles
 import JSONText
@@ -24,12 +25,12 @@ final class TextBook: BookFile {
   private let guardsFormulas: Bool
   private let descriptor: Int32
   private var bytes: [UInt8] = []
-  private var journal = PlainJournal()
+  private var journal = PlainJournal(offset: ZoneOption.offset)
   private var json = JSONWriter(capacity: 512)
 
   init(_ format: ExportCommand.Format, to descriptor: Int32, guardsFormulas: Bool) {
     (self.format, self.descriptor, self.guardsFormulas) = (format, descriptor, guardsFormulas)
-    if format == .csv { bytes += (BookEntry.columns.joined(separator: ",") + "\r\n").utf8 }
+    if format == .csv { bytes += (BookEntry.columns.joined(separator: ",") + ",metadata\r\n").utf8 }
     if format == .hledger { bytes += PlainJournal.header.utf8 }
   }
 
@@ -37,10 +38,11 @@ final class TextBook: BookFile {
     guard isNew else { return journal.pass(entry) }
     switch format {
     case .hledger: bytes += journal.text(entry).utf8
-    case .csv: bytes += entry.csv(guardsFormulas: guardsFormulas) + [0x0d, 0x0a]
+    case .csv:
+      bytes += entry.csv(guardsFormulas: guardsFormulas, more: [entry.metadataText]) + [0x0d, 0x0a]
     case .ndjson, .sqlite:
       json.removeAll()
-      entry.write(to: &json)
+      entry.export(to: &json)
       bytes += json.bytes + [0x0a]
     }
     if bytes.count >= 256 << 10 { try finish() }
@@ -81,9 +83,9 @@ final class SQLiteBook: BookFile {
     (self.prepare, self.bind, self.message) = (prepare, bind, message)
     (self.step, self.reset, self.finalize, self.close) = (step, reset, finalize, close)
     try require(open(path, &database) == 0)
-    let names = BookEntry.columns + ["amount_minor"]
+    let names = BookEntry.columns + ["amount_minor", "metadata"]
     let columns = names.enumerated().map { place, name in
-      let isInteger = BookEntry.integerColumns.contains(place) || name == names.last
+      let isInteger = BookEntry.integerColumns.contains(place) || name == "amount_minor"
       return name + (isInteger ? " INTEGER" : " TEXT")
     }
     // The file gets its name only when it is complete, so it needs no journal.
@@ -110,7 +112,7 @@ final class SQLiteBook: BookFile {
 
   func take(_ entry: BookEntry, isNew: Bool) throws(BookProblem) {
     guard isNew else { return }
-    for (place, cell) in (entry.cells + ["\(entry.change)"]).enumerated() {
+    for (place, cell) in (entry.cells + ["\(entry.change)", entry.metadataText]).enumerated() {
       // The last -1 is SQLITE_TRANSIENT: it copies the text.
       let status = cell.withCString {
         bind(insertion, Int32(place + 1), cell.isEmpty ? nil : $0, Int32(cell.utf8.count), -1)

@@ -6,6 +6,7 @@ import CommandKit
 import Evidence
 import Glibc
 import HostFiles
+import HybridTime
 import JSONText
 import SegmentLog
 
@@ -44,9 +45,13 @@ struct ExportCommand: ParsableCommand {
   @Option(help: ArgumentHelp("Whose signatures count; default: the log's own.", valueName: "file"))
   var policy: String?
 
+  @OptionGroup var zone: ZoneOption
   @OptionGroup var text: TextOptions
 
   func validate() throws {
+    guard zone.name == "UTC" || to == .hledger else {
+      throw ValidationError("--zone is for --to hledger; the other formats have times in UTC.")
+    }
     for path in [output, output + ".manifest"] where Files.mayExist(path) {
       throw ValidationError("\(path) exists; name another --output.")
     }
@@ -60,8 +65,14 @@ struct ExportCommand: ParsableCommand {
   /// The batch up to which the earlier export goes; zero without one.
   private func earlierEnd(in log: AgreedLog<PosixFileSystem>) throws -> LogIndex {
     guard let since else { return .zero }
-    guard let text = Files.small(since),
-      let note = (try? JSONDocument(parsing: Array(text.utf8)))?["checkpoint"]?.text,
+    let manifest = Files.small(since).flatMap { try? JSONDocument(parsing: $0) }
+    if to == .hledger, manifest?["format"] == "hledger",
+      manifest?["zone"]?.text ?? "UTC" != zone.name
+    {
+      Terminal.complain(
+        "warning: the earlier export has the dates of another --zone, so a date may go back.")
+    }
+    guard let note = manifest?["checkpoint"]?.text,
       let end = try? LogCheckpoint(SignedNote(parsing: note))
     else { throw failure(.unreadable, "\(since) cannot be read, or is no manifest.") }
     guard log.hash(at: end.index) == end.hash else {
@@ -94,8 +105,10 @@ struct ExportCommand: ParsableCommand {
     let interruption = Interruption.onEnd { unlink(partial) }
     defer { Interruption.perform(interruption) }
     do {
-      let count = try write(log, after: first, through: newest, to: partial)
-      try publish(partial, count, after: first, newest)
+      let written = try write(log, after: first, through: newest, to: partial)
+      let last = newest.checkpoint.lastSequence.rawValue
+      try publish(
+        partial, written, after: first, newest, leftOut: max(log.committedSequence, last) - last)
     } catch let problem as BookProblem {
       throw failure(.unreadable, "\(output) cannot be written: \(problem.sentence).")
     }
@@ -103,11 +116,13 @@ struct ExportCommand: ParsableCommand {
 
   private var systemProblem: BookProblem { BookProblem(sentence: String(cString: strerror(errno))) }
 
-  /// Returns the number of entries.
+  /// The number of entries, and the time of the last batch.
+  private typealias Written = (count: Int, time: String)
+
   private func write(
     _ log: AgreedLog<PosixFileSystem>, after first: LogIndex, through end: FoundCheckpoint,
     to path: String
-  ) throws -> Int {
+  ) throws -> Written {
     let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o666)
     guard descriptor >= 0 else { throw systemProblem }
     defer { close(descriptor) }
@@ -116,7 +131,7 @@ struct ExportCommand: ParsableCommand {
       ? try SQLiteBook(Files.absolute(path))
       : TextBook(to, to: descriptor, guardsFormulas: !text.rawText)
     var (count, problem) = (0, BookProblem?.none)
-    let digest = try syncpay_audit.run { () throws(AuditError) in
+    let reached = try syncpay_audit.run { () throws(AuditError) in
       try log.forEachEntry(through: end.checkpoint.index) { entry, index in
         if index > first { count += 1 }
         do throws(BookProblem) { try file.take(entry, isNew: index > first) } catch {
@@ -126,24 +141,33 @@ struct ExportCommand: ParsableCommand {
       }
     }
     if let problem { throw problem }
-    guard digest == end.checkpoint.ledgerDigest else {
+    guard reached.digest == end.checkpoint.ledgerDigest else {
       throw failure(.fault, "the replayed ledger contradicts \(end.path).")
     }
     try file.finish()
-    guard fsync(descriptor) == 0 else { throw systemProblem }
-    return count
+    let time = TimeText.text(nanoseconds: reached.time)
+    let remark =
+      "\n; This has the log up to event \(end.checkpoint.lastSequence.rawValue), of \(time).\n"
+    guard to != .hledger || HostOutput.write(remark.utf8, to: descriptor) == 0,
+      fsync(descriptor) == 0
+    else { throw systemProblem }
+    return (count, time)
   }
 
-  /// Gives the file its name, and writes its manifest.
-  private func publish(_ path: String, _ count: Int, after first: LogIndex, _ end: FoundCheckpoint)
-    throws
-  {
+  /// Gives the file its name, and writes its manifest. `leftOut`: the committed events after its
+  /// end.
+  private func publish(
+    _ path: String, _ written: Written, after first: LogIndex, _ end: FoundCheckpoint,
+    leftOut: UInt64
+  ) throws {
+    let count = written.count
     guard let digest = try? hostFiles.digest(path) else { throw systemProblem }
     let manifest: JSONMembers = [
       "format": to.rawValue, "file": String(output.split(separator: "/").last ?? ""),
       "sha256": digest.hexadecimal, "entries": count, "after_index": first.rawValue,
       "last_index": end.checkpoint.index.rawValue,
       "last_sequence": end.checkpoint.lastSequence.rawValue, "checkpoint": end.note.description,
+      "last_time": written.time, "events_left_out": leftOut, "zone": zone.name,
     ]
     try Interruption.deferred {
       guard rename(path, output) == 0 else { throw systemProblem }
@@ -155,6 +179,10 @@ struct ExportCommand: ParsableCommand {
     Terminal.endProgress()
     Terminal.line(
       "\(output): \(count) entries, up to event \(end.checkpoint.lastSequence.rawValue), which "
-        + "\(end.signers.joined(separator: ", ")) signed.")
+        + "\(end.signers.joined(separator: ", ")) signed." + " That was at \(written.time).")
+    if leftOut > 0 {
+      Terminal.complain(
+        "note: \(leftOut) later events are committed, but not signed yet, and are left out.")
+    }
   }
 }

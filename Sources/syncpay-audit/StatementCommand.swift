@@ -2,6 +2,7 @@ import ArgumentParser
 import Audit
 import Books
 import CommandKit
+import HybridTime
 import Ledger
 import SegmentLog
 
@@ -12,7 +13,7 @@ struct StatementCommand: ParsableCommand {
     abstract: "Write the statement of an account for a period, from the segments alone.",
     discussion: StatementOptions.discussion + """
        The log is replayed as far as it is certainly committed. The exit status is 1 if the \
-      account has no entry at all, or does not fit the format.
+      account does not exist, or does not fit the format.
 
       Example: syncpay-audit statement data/node1 --account alice --from 2026-11-01 --to 2026-12-01
       """)
@@ -27,27 +28,36 @@ struct StatementCommand: ParsableCommand {
     let (period, log) = (try options.period(), try log.open())
     defer { printNotes(log) }
     var statement: Statement?
-    var others: Set<String> = []
     var holds = OpenHolds()
-    try syncpay_audit.run { () throws(AuditError) in
-      _ = try log.forEachEntry(through: log.committed, of: Array(options.name.utf8)) { entry, _ in
-        let code = entry.account.currency.code
-        others.insert(code)
-        guard code == options.currency else { return .proceed }
+    let name = Array(options.name.utf8)
+    let end = try syncpay_audit.run { () throws(AuditError) in
+      let end = try log.forEachEntry(through: log.committed, of: name) { entry, _ in
+        guard entry.account.currency.code == options.currency else { return .proceed }
         if statement == nil { statement = Statement(of: entry.account, period: period) }
         statement?.take(entry)
         if statement?.isOver == false { holds.take(entry) }
         return .proceed
       }
       try log.requireEnd()
+      return end
     }
+    if statement == nil, let currency = end.currencies.first(where: { $0.code == options.currency })
+    {
+      statement = Statement(of: AccountKey(name: name, currency: currency), period: period)
+    }
+    statement?.finish(at: end.time)
     statement?.openHolds = holds.all
     Terminal.endProgress()
     if log.tailCount > 0 {
       Terminal.complain("note: \(log.tailCount) batches are left out, as not certainly committed.")
     }
+    if statement?.logEnd != nil {
+      Terminal.complain(
+        "note: the log ends at \(TimeText.text(nanoseconds: end.time)), before the period does.")
+    }
     do throws(CommandFailure) {
       guard let statement else {
+        let others = end.currencies.map(\.code)
         let hint =
           others.isEmpty ? "" : "; it has some in " + others.sorted().joined(separator: ", ")
         throw CommandFailure(

@@ -8,13 +8,16 @@ import itertools
 import json
 import re
 import sqlite3
+import zoneinfo
 from decimal import Decimal
 from pathlib import Path
 from urllib.parse import quote, unquote
 
 import httpx
 import pytest
-from conftest import BIN, ENVIRONMENT, eventually, run
+from conftest import BIN, ENVIRONMENT, eventually, group, operate, payment, run
+from ofxstatement_iso20022.plugin import Iso20022Parser
+from pycamt.parser import Camt053Parser
 from pyiso20022.camt.camt_053_001_08 import Document
 from sepaxml import SepaTransfer
 from xsdata.formats.dataclass.parsers import XmlParser
@@ -108,7 +111,9 @@ def test_statements_of_node_and_audit_are_equal_and_follow_each_other(shop):
         asked = [*account, f"--from={start}", f"--to={end}", "--zone=Europe/Berlin"]
         for form in ["table", "csv", "html", "json"]:
             text = shop.audit("statement", *asked, "--format", form)
+            text, _, note = text.partition("syncpay-audit: note: the log ends at ")
             assert shop.cli("statement", *asked, "--as", form) == text
+            assert bool(note) == (end > "2099")
         found = json.loads(text)
         assert found["opening"] == closing
         closing = found["closing"]
@@ -143,13 +148,19 @@ def test_camt053_is_valid_and_another_reader_gets_the_same_sums(shop, tmp_path):
 
     for (name, currency), balance in shop.balances().items():
         asked = [f"--account={name}", f"--currency={currency}", *ALWAYS]
-        path.write_text(shop.audit("statement", *asked, "--format=camt053", "--zone=Asia/Kolkata"))
+        text = shop.audit("statement", *asked, "--format=camt053", "--zone=Asia/Kolkata")
+        path.write_text(text.partition("syncpay-audit: note")[0])
         run("xmllint", "--noout", "--nonet", "--schema", schema, path)
         (read,) = XmlParser().from_path(path, Document).bk_to_cstmr_stmt.stmt
         sums = {one.tp.cd_or_prtry.cd: signed(one) for one in read.bal}
         assert sums["OPBD"] + sum(map(signed, read.ntry)) == sums["CLBD"] == balance
+        other = Iso20022Parser(str(path), iban=name).parse()
+        assert sum(line.amount for line in other.lines) == balance
+        assert len({line.refnum for line in other.lines}) == len(read.ntry)
+        rows = Camt053Parser(path.read_bytes()).get_transactions()
+        assert [row["ValueDate"] for row in rows] == [f"{line.date:%F}" for line in other.lines]
         assert read.addtl_stmt_inf == name and (read.acct.id.iban == name) == (name == IBAN)
-        entries = json.loads(shop.audit("statement", *asked, "--format=json"))["entries"]
+        entries = json.loads(shop.cli("statement", *asked, "--as=json"))["entries"]
         texts = [one.ntry_dtls[0].tx_dtls[0].rmt_inf for one in read.ntry]
         assert [
             (one.addtl_ntry_inf, "".join(text.ustrd) if text else None)
@@ -215,7 +226,9 @@ def test_exports_have_every_entry_and_a_true_manifest(shop, start, tmp_path):
     texts = [{key: "" if value is None else str(value) for key, value in r.items()} for r in rows]
     assert list(csv.DictReader((tmp_path / "csv").open(newline=""))) == texts
     stored = sqlite3.connect(tmp_path / "sqlite").execute("SELECT * FROM entries").fetchall()
-    assert stored == [(*row.values(), int(row["amount"].replace(".", ""))) for row in rows]
+    assert stored == [
+        (*list(r.values())[:-1], int(r["amount"].replace(".", "")), None) for r in rows
+    ]
 
     other = start(1).urls[0]
     run(f"{BIN}/syncpay", "pay", "--from=a", "--to=b", "--amount=1", "--node", other)
@@ -252,3 +265,49 @@ def test_a_file_of_sepaxml_pays_once(start, tmp_path, schema):
     assert [(e["sender"], e["amount"], e["currency"], e["reference"]) for e in events] == [
         (IBAN, amount, "EUR", "Wages") for amount in ["10.01", "10.01", "0.50"]
     ]
+
+
+def test_a_statement_and_an_export_say_where_their_log_ends(start, tmp_path):
+    cluster = start(1)
+    http, node = cluster.http(), f"--node={cluster.urls[0]}"
+    note = {"order": "17, b:c", "date": "x"}
+    sale = group(payment("a", "b", metadata={"line": "1"}), metadata=note)
+    operate(http, [sale, {"type": "open_account", "account": "unused"}])
+    cluster.back_up()
+    backup, audit = cluster.directory / "backup", f"{BIN}/syncpay-audit"
+
+    def camt(*period):
+        text = run(f"{BIN}/syncpay", "statement", node, "--account=b", *period, "--as=camt053")
+        return re.search("<Stmt><Id>(.*?)<", text)[1]
+
+    past = "--from=2020-01-01", "--to=2020-02-01"
+    ids = camt(*ALWAYS), camt(*ALWAYS), camt(*past)
+    cluster.pay("later", receiver="b")
+    assert ids[0] == ids[1] != camt(*ALWAYS) and ids[2] == camt(*past)
+    assert (
+        ids[2]
+        == "~"
+        + hashlib.sha256(b"~b USD 1577836800000000000..<1580515200000000000").hexdigest()[:32]
+    )
+    period = (
+        "--account=b",
+        "--from=2020-01-01",
+        f"--to={datetime.datetime.now(datetime.UTC).isoformat()}",
+    )
+    assert "those so far" not in run(f"{BIN}/syncpay", "statement", node, *period)
+    said = run(audit, "statement", backup, *period)
+    assert "those so far" in said and "the log ends at 20" in said
+    unused = "statement", "--account=unused", *past
+    assert run(audit, *unused, backup) == run(f"{BIN}/syncpay", *unused, node)
+
+    time = http.get("/v1/accounts/b/entries").json()["entries"][0]["time"]
+    for zone in "Pacific/Kiritimati", "Pacific/Pago_Pago":
+        path = tmp_path / zone.replace("/", "-")
+        run(audit, "export", backup, "--to=hledger", "--output", path, "--zone", zone)
+        day = datetime.datetime.fromisoformat(time).astimezone(zoneinfo.ZoneInfo(zone)).date()
+        found = run("hledger", "-f", path, "print", "tag:order=17", "tag:line=1", env=UTF8)
+        assert found.startswith(str(day)) and "up to event" in path.read_text()
+    assert json.loads(Path(f"{path}.manifest").read_text())["last_time"] >= time[:19]
+    run(audit, "export", backup, "--to=csv", "--output", tmp_path / "csv")
+    rows = list(csv.DictReader((tmp_path / "csv").open(newline="")))
+    assert json.loads(rows[0]["metadata"]) == note | {"line": "1"}

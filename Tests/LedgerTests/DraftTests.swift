@@ -87,6 +87,16 @@ import Testing
     #expect(throws: NameProblem.forbiddenScalar(value)) { try name("a\(Character(scalar))b") }
   }
 
+  @Test func `a reference may have the invisible parts of emoji and of words`() throws {
+    for text in ["👩🏽‍💻", "❤️‍🔥", "1️⃣", "🏴󠁧󠁢󠁳󠁣󠁴󠁿", "می\u{200c}خواهم"] {
+      #expect(try NameText.reference(Array(text.utf8)) == Array(text.utf8))
+      #expect(throws: NameProblem.self) { try name(text) }
+    }
+    for text in ["a\u{200d}b", "\u{fe0f}", "é\u{200d}\u{200d}", "é\u{e0041}", "é\u{202e}"] {
+      #expect(throws: NameProblem.self) { try NameText.reference(Array(text.utf8)) }
+    }
+  }
+
   @Test func `a combining mark must follow another character`() throws {
     #expect(try name("e\u{301}") == "e\u{301}")
     for text in ["\u{301}e", "a \u{301}b", "\u{20dd}"] {

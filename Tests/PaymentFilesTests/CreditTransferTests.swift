@@ -1,3 +1,4 @@
+import Ledger
 import PaymentFiles
 import Testing
 
@@ -39,6 +40,66 @@ import Testing
       #expect(try read(bytes, pieces: 7) == payments)
       #expect(try read(bytes, isPipe: true) == payments)
     }
+  }
+
+  @Test func `the bytes decide the encoding, and an envelope does not matter`() throws {
+    let payments = try read(Self.file)
+    func declared(_ name: String) -> String { Self.file.replacing("UTF-8", with: name) }
+    let windows = declared("windows-1252").unicodeScalars.map { UInt8($0.value) }
+    let body = Self.file.drop { $0 != "\n" }
+    let enveloped = "<Envelope><AppHdr><Fr>x</Fr></AppHdr>\(body)</Envelope>"
+    let others = [
+      declared("ISO-8859-1"), "\u{feff}" + declared("ISO-8859-1"), declared("UTF-16"), enveloped,
+    ]
+    for bytes in [windows] + others.map({ Array($0.utf8) }) {
+      for pieces in [1, 7, 999] { #expect(try read(bytes, pieces: pieces) == payments) }
+    }
+    #expect(try read("<a>\(body)\(body.replacing(">m<", with: ">n<"))</a>").count == 4)
+    #expect(
+      refusal("<a>\(body)\(body.replacing("pain.001", with: "pain.008"))</a>").contains(
+        "no pain.001"))
+    #expect(refusal("<a><b/></a>").contains("no pain.001"))
+  }
+
+  @Test(arguments: [
+    (
+      "<Othr><Id>Jörg</Id></Othr>", "<IBAN>de89 3704 0044 0532 0130 00</IBAN>",
+      ">DE89370400440532013000 "
+    ),
+    ("<Othr><Id>Jörg</Id></Othr>", "<PrtryAcct><Id>77</Id></PrtryAcct>", ">77 "),
+    ("<Othr><Id>Jörg</Id></Othr>", "<BBAN>78</BBAN>", ">78 "),
+    ("<Ustrd>a", "<Strd><RfrdDocInf><Nb>INV-1</Nb></RfrdDocInf></Strd><Ustrd>a", "EUR INV-1 a & b"),
+    ("a &amp;", String(repeating: "é", count: 300), "EUR " + String(repeating: "é", count: 200)),
+    ("a &amp;", "👨‍👩‍👧 ❤️", "EUR 👨‍👩‍👧 ❤️ b"),
+  ])
+  func `accounts and texts are read in their other forms`(old: String, new: String, part: String)
+    throws
+  {
+    #expect(try read(Self.file.replacing(old, with: new))[0].contains(part))
+  }
+
+  @Test func `options have their effect, or are refused`() throws {
+    #expect(
+      try read(Self.file) { $0.ignoredColumns = ["Reference"] }.allSatisfy { $0.hasSuffix("EUR ") })
+    #expect(refusal(Self.file) { $0.ignoredColumns = ["Ustrd"] }.contains("no columns"))
+    #expect(refusal(Self.file) { $0.columns = [.reference: "x"] }.contains("no columns"))
+    let timed = Self.file.replacing("<Dt>2026-01-02</Dt>", with: "<DtTm>1970-01-01T02:00:00</DtTm>")
+    let hour: Int64 = 3_600_000_000_000
+    #expect(refusal(timed) { $0.now = (hour, 0) }.contains("has not come"))
+    #expect(try read(timed) { $0.now = (hour, hour) }.count == 2)
+  }
+
+  @Test func `one number at two banks is refused`() throws {
+    func file(_ other: String) -> String {
+      func bank(_ code: String) -> String {
+        "<CdtrAgt><FinInstnId><BIC>\(code)</BIC></FinInstnId></CdtrAgt>"
+      }
+      return Self.file.replacing("<RmtInf>", with: bank("COBADEFF") + "<RmtInf>")
+        .replacing("</CdtTrfTxInf></PmtInf>", with: bank(other) + "</CdtTrfTxInf></PmtInf>")
+    }
+    #expect(refusal(file("DEUTDEFF")).contains("one account for both"))
+    #expect(
+      try read(file("COBADEFFXXX")) == read(file("DEUTDEFF")) { $0.allowsSimilarNames = true })
   }
 
   @Test func `ids stay when a payment is added, and change with the message`() throws {

@@ -32,6 +32,11 @@ package struct ArchiveReport: Sendable {
     self.target = target
     provenance = try Provenance(reading: [path], in: files)
     try Self.requireNoLog(target, in: files)
+    for name in (try? files.list(target)) ?? [] where SegmentID(fileName: name) != nil {
+      if let version = OtherVersion(segment: "\(target)/\(name)", of: target, files) {
+        throw .otherVersion(version)
+      }
+    }
     do throws(ArchiveProblem) {
       try archive(level: level, in: files, meter)
     } catch {

@@ -1,18 +1,30 @@
 package import Books
 package import Bytes
 import HybridTime
-import Ledger
+package import Ledger
 import SegmentLog
 
+/// Where a replay for the books has ended.
+package struct BooksEnd {
+  /// The ledger's digest.
+  package let digest: Digest256
+  /// The corrected time of the last batch, nanoseconds since 1970.
+  package let time: Int64
+  /// The currencies of the accounts with the name that was asked for.
+  package let currencies: [Currency]
+}
+
 extension AgreedLog {
-  /// Replays the log up to `limit`, and returns the ledger's digest there. `visit` gets the entries
-  /// in order, each with its batch: all, or those of the accounts with one name.
+  /// Replays the log up to `limit`. `visit` gets the entries in order, each with its batch: all, or
+  /// those of the accounts with one name.
   package func forEachEntry(
     through limit: LogIndex, of name: [UInt8]? = nil,
     _ visit: (BookEntry, LogIndex) -> VisitAction
-  ) throws(AuditError) -> Digest256 {
+  ) throws(AuditError) -> BooksEnd {
+    var time: Int64 = 0
     let ledger = try replay(through: limit, listsEntries: true) {
       header, records, _, ledger throws(AuditError) in
+      time = header.stamp.correctedNanoseconds
       var (cursor, next) = (RecordCursor(records), header.firstSequence.rawValue)
       var event: (operation: ClientOperation?, stamp: Stamp, expired: StepID?)?
       // A step makes two entries: the sender's, then the receiver's.
@@ -41,7 +53,14 @@ extension AgreedLog {
       }
       return .proceed
     }
-    return ledger.state.digest
+    var currencies: [Currency] = []
+    if let name { currencies = ledger.state.currencies(of: name) }
+    return BooksEnd(digest: ledger.state.digest, time: time, currencies: currencies)
+  }
+
+  /// The last event that is certainly committed.
+  package var committedSequence: UInt64 {
+    base.place(committed.next).map { $0.firstSequence.rawValue - 1 } ?? lastSequence.rawValue
   }
 
   /// The hash of a batch, which covers all before it; nil if the log does not have it.

@@ -91,27 +91,31 @@ struct UpgradeStaging<Files: LogFileSystem> {
     let folders = UpgradeLayout.folders.filter(names.contains)
     try upgrading { () throws(FileError) in
       try files.createDirectory(log)
-      for path in [kept, convertedLog] + folders.map({ "\(kept)/\($0)" }) {
-        try files.createDirectory(path)
-      }
-      for name in UpgradeLayout.shared where try files.openIfPresent("\(directory)/\(name)") != nil
-      {
-        try files.copy("\(directory)/\(name)", to: "\(kept)/\(name)")
-        try files.syncDirectory(LogSource.parent(of: "\(kept)/\(name)"))
-      }
+      for path in [kept, converted] { try files.createDirectory(path) }
     }
-    // The exchange must not stop halfway: try each of its moves with an empty file.
+    // The exchange must not stop halfway, so each of its moves is tried. A directory that is made
+    // inside the one that it stands for also inherits a group that this user could not give it.
     for folder in folders {
       let probe = "\(directory)/\(folder)/\(Self.probeName)"
-      let moved = "\(kept)/\(folder)/\(Self.probeName)"
       do throws(FileError) {
-        try files.replace(probe, [])
-        try files.rename(probe, to: moved)
-        try files.remove(moved)
+        for root in [kept, converted] {
+          try? files.remove(probe)
+          try files.createDirectory(probe)
+          try files.rename(probe, to: "\(root)/\(folder)")
+        }
+        for path in ["\(directory)/\(folder)", kept, converted] { try files.syncDirectory(path) }
       } catch {
         try? files.remove(probe)
         // 18 is EXDEV.
         throw error.errno == 18 ? .otherFileSystem("\(directory)/\(folder)") : .audit(.file(error))
+      }
+    }
+    try upgrading { () throws(FileError) in
+      try files.createDirectory(convertedLog)
+      for name in UpgradeLayout.shared where try files.openIfPresent("\(directory)/\(name)") != nil
+      {
+        try files.copy("\(directory)/\(name)", to: "\(kept)/\(name)")
+        try files.syncDirectory(LogSource.parent(of: "\(kept)/\(name)"))
       }
     }
   }

@@ -3,7 +3,6 @@ package import Books
 import Glibc
 import HybridTime
 import Ledger
-import PlainText
 
 /// What both commands for statements are asked.
 package struct StatementOptions: ParsableArguments {
@@ -28,8 +27,7 @@ package struct StatementOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Its end, which is no part of it.", valueName: "time"))
   private var to: String
 
-  @Option(help: "The time zone of dates and of times without one, such as Europe/Berlin.")
-  private var zone = "UTC"
+  @OptionGroup private var zone: ZoneOption
 
   @Flag(help: "In CSV, put no apostrophe before texts that begin with = + - or @.")
   private var rawText = false
@@ -40,24 +38,10 @@ package struct StatementOptions: ParsableArguments {
   /// The account's name as the ledger has it.
   package var name: String { NameText.trimmed(account) }
 
-  /// Makes the zone that of the process.
+  /// Checks the account and the period.
   package func validate() throws {
     guard !name.isEmpty else { throw ValidationError("name an account.") }
-    if zone != "UTC" {
-      guard !zone.contains(".."), Files.begins("/usr/share/zoneinfo/" + zone, with: "TZif") else {
-        throw ValidationError("--zone '\(zone.printable)' is not in /usr/share/zoneinfo.")
-      }
-    }
-    setenv("TZ", zone, 1)
-    tzset()
     _ = try period()
-  }
-
-  /// Seconds by which the zone is ahead of UTC.
-  private static func offset(_ nanoseconds: Int64) -> Int {
-    var (seconds, local) = (Int(nanoseconds / 1_000_000_000), tm())
-    localtime_r(&seconds, &local)
-    return local.tm_gmtoff
   }
 
   /// Nanoseconds since 1970.
@@ -73,9 +57,10 @@ package struct StatementOptions: ParsableArguments {
       }
       // Of the offsets before and after a change of the clocks, the first that gives this time.
       let times = [-1, 1].map { days in
-        written - Int64(Self.offset(written + days * 86_400_000_000_000)) * 1_000_000_000
+        written - Int64(ZoneOption.offset(written + days * 86_400_000_000_000)) * 1_000_000_000
       }
-      return times.first { $0 + Int64(Self.offset($0)) * 1_000_000_000 == written } ?? times[0]
+      return times.first { $0 + Int64(ZoneOption.offset($0)) * 1_000_000_000 == written }
+        ?? times[0]
     }
     guard ends[0] < ends[1] else { throw ValidationError("--from must be before --to.") }
     return ends[0]..<ends[1]
@@ -87,18 +72,10 @@ package struct StatementOptions: ParsableArguments {
     do {
       Terminal.data(
         lines: try statement.text(
-          format, created: now, guardsFormulas: !rawText, offset: Self.offset)
+          format, created: now, guardsFormulas: !rawText, offset: ZoneOption.offset)
       )
     } catch { throw CommandFailure(.refused, error.sentence + ".") }
   }
 }
 
 extension Statement.Format: ExpressibleByArgument {}
-
-extension Files {
-  fileprivate static func begins(_ path: String, with mark: String) -> Bool {
-    guard let file = fopen(path, "re") else { return false }
-    defer { fclose(file) }
-    return mark.utf8.allSatisfy { fgetc(file) == $0 }
-  }
-}

@@ -66,6 +66,13 @@ function ask(action) {
     if (mine !== round) return;
     if (answer instanceof Problem) return void fill(result, banner("bad", given(answer.message)));
     if (answer.status !== "applied") return void fill(result, cause(answer), note("This was a dry run: nothing is logged."));
+    // The answer has the decimals of the currency.
+    const vague = /** @type {const} */ (["amount", "floor", "ceiling"])
+      .find((name) => /^-?[1-9]\d{0,2}\.\d{3}$/.test(typed[name]?.trim() ?? "") && !/\.\d{3}/.test(answer[name] ?? ""));
+    if (vague) {
+      const text = typed[vague].trim();
+      return void fill(result, banner("bad", `${text} is ambiguous. Write ${text.replace(".", "")}, or ${Number(text)}.`));
+    }
     const moved = answer.amount ? `, with ${grouped(answer.amount)} ${answer.currency}` : "";
     fill(result, banner("good", `It would be applied${moved}. Nothing is logged yet.`),
       !!answer.entries?.length && entryTable(answer.entries), h("pre", {}, commandLine(action, body)));

@@ -57,6 +57,13 @@ package struct Metadata: Hashable, Sendable {
     }
   }
 
+  /// The keys and their values, ascending by key.
+  package var texts: [(key: String, value: String)] {
+    pairs.map {
+      (String(decoding: $0.key, as: UTF8.self), String(decoding: $0.value, as: UTF8.self))
+    }
+  }
+
   /// Writes the member `metadata`.
   package func write(to json: inout JSONWriter) {
     json.key("metadata")

@@ -102,12 +102,14 @@ public enum NameText {
   ) throws(NameProblem) {
     var offset = range.lowerBound
     var scalarCount = 0
-    var isAfterSpace = true
+    var (isAfterSpace, previous) = (true, UInt32(0))
     while offset < range.upperBound {
       guard let (scalar, length) = scalar(at: offset, end: range.upperBound, in: bytes) else {
         throw .notUTF8
       }
-      guard !isForbidden(scalar), !isAfterSpace || !isMark(scalar) else {
+      let isShaping = scalarCountMax == referenceScalarCountMax && shapes(scalar, after: previous)
+      previous = scalar
+      guard !isForbidden(scalar) || isShaping, !isAfterSpace || !isMark(scalar) else {
         throw .forbiddenScalar(scalar)
       }
       isAfterSpace = isWhiteSpace(scalar)
@@ -199,6 +201,18 @@ public enum NameText {
       0xffa0, 0xfff0...0xfffb, 0x1bca0...0x1bca3, 0x1d173...0x1d17a, 0xe0000...0xe0fff:
       true
     default: scalar & 0xfffe == 0xfffe
+    }
+  }
+
+  /// Whether an invisible scalar is a part of an emoji or of a word: a joiner, a variation selector
+  /// or a tag of a flag (UTS #51 §1.4). A reference may have these, because it names nothing.
+  private static func shapes(_ scalar: UInt32, after previous: UInt32) -> Bool {
+    let isVisible = previous >= 0xa9 && !isForbidden(previous) && !isWhiteSpace(previous)
+    return switch scalar {
+    case 0x200c, 0x200d: isVisible || previous == 0xfe0f
+    case 0xfe0e, 0xfe0f: isVisible || [0x23, 0x2a].contains(previous) || previous &- 0x30 < 10
+    case 0xe0020...0xe007f: previous == 0x1f3f4 || (0xe0020...0xe007e).contains(previous)
+    default: false
     }
   }
 

@@ -148,7 +148,7 @@ extension APISchema {
         "account": string(), "currency": string(), "number": integer(), "sequence": integer(),
         "transaction_id": string().orNull, "type": stepType, "other_account": string(),
         "amount": money, "reference": string().orNull, "time": moment, "earliest": moment.orNull,
-        "latest": moment.orNull,
+        "latest": moment.orNull, "end_to_end_id?": string("From a pain.001"),
       ])
     return object(
       "The entries of an account in a period",
@@ -161,6 +161,7 @@ extension APISchema {
           object("", ["entry": entry, "remaining": money]),
           "The holds that reserve money at the end; negative if it is the account's"),
         "held_unlisted": money,
+        "complete?": boolean("False if the log ends before the period does"),
       ])
   }
 

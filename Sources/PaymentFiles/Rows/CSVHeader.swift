@@ -15,7 +15,11 @@ struct CSVHeader {
   let isPadded: Bool
 
   init(_ text: [UInt8], line: Int?, separator: UInt8, _ options: ReadingOptions) {
-    let cells = CSVRecord(text, separator: separator).cells
+    var cells = CSVRecord(text, separator: separator).cells
+    // The first row may lack optional cells.
+    let last =
+      line == nil ? options.columns.values.compactMap { Int($0) }.filter { $0 <= 1000 }.max() : nil
+    while cells.count < last ?? 0 { cells.append(Cell(bytes: [])) }
     (self.separator, self.line) = (separator, line)
     columns = cells.enumerated().map {
       ColumnName(line == nil ? "" : $1.trimmed.text, number: $0 + 1, options)
@@ -47,32 +51,42 @@ struct CSVHeader {
     return CSVHeader(text, line: line, separator: separators[best], options)
   }
 
+  /// A record as it is written, and the line on which it begins.
+  typealias Text = (line: Int, text: [UInt8])
+
   /// Reads up to the header. Without a header, `first` is the first row. Nil if the file is empty.
   static func find(
-    in source: inout TextSource, _ options: ReadingOptions
-  ) throws(FileFault) -> (header: CSVHeader, first: (line: Int, text: [UInt8])?)? {
+    in source: inout TextSource, _ options: ReadingOptions, _ remarks: inout Remarks
+  ) throws(FileFault) -> (header: CSVHeader, first: Text?)? {
     var separators = separators
-    var titles: [(line: Int, text: [UInt8])] = []
+    var titles: [Text] = []
     while titles.count < lineCountMax {
       let line = source.line
-      guard let text = try source.nextLine() else { break }
+      guard var text = try source.nextLine() else { break }
       let word = text.drop { $0 == UInt8(ascii: "\"") }
       if titles.isEmpty, word.count > 4, Array(word.prefix(4)).text.lowercased() == "sep=" {
         separators = Array(word.dropFirst(4).prefix(1))
         continue
       }
+      // A spreadsheet quotes a title that it has wrapped.
+      while source.line - line < lineCountMax, text.count <= TextSource.rowByteCountMax,
+        separators.contains(where: { CSVRecord(text, separator: $0).isOpen }),
+        text.count(where: { $0 == 0x22 }) % 2 == 1, let more = try source.nextLine()
+      {
+        text += [0x0a] + more
+      }
       guard text.contains(where: { !$0.isBlank && $0 != 0x22 && !separators.contains($0) }) else {
         continue
       }
-      if let header = named(by: text, line: line, separators: separators, options) {
-        try header.requireNoPayment(in: titles)
-        return (header, nil)
+      let byName = named(by: text, line: line, separators: separators, options)
+      guard let header = byName ?? numbered(by: text, line: line, separators, options) else {
+        titles.append((line, text))
+        continue
       }
-      if let header = numbered(by: text, line: line, separators, options) {
-        try header.requireNoPayment(in: titles)
-        return (header, header.line == nil ? (line, text) : nil)
-      }
-      titles.append((line, text))
+      try header.requireNoPayment(in: titles)
+      for title in titles { remarks.skip(title.text, line: title.line, as: "a title") }
+      if byName == nil, header.line != nil { remarks.skip(text, line: line, as: "the header") }
+      return (header, header.line == nil ? (line, text) : nil)
     }
     guard let first = titles.first else { return nil }
     throw FileFault(
@@ -82,31 +96,51 @@ struct CSVHeader {
         + " receiver=Payee, or without a header numbers like --column receiver=1.")
   }
 
+  /// The number of cells that a row without a header must have.
+  static func requiredCount(_ options: ReadingOptions) -> Int {
+    let numbers = [.sender, .receiver, .amount].compactMap {
+      options.columns[$0].flatMap { Int($0) }
+    }
+    return max(numbers.max() ?? 0, 2)
+  }
+
   /// The columns that options give by number, if the line has enough cells. It is a header if its
   /// amount is a word.
   private static func numbered(
     by text: [UInt8], line: Int, _ separators: [UInt8], _ options: ReadingOptions
   ) -> CSVHeader? {
     guard let amount = options.columns[.amount].flatMap({ Int($0) }), amount > 0 else { return nil }
-    let needed = options.columns.values.compactMap { Int($0) }.max() ?? amount
-    for separator in separators {
-      let cells = CSVRecord(text, separator: separator).cells
-      guard cells.count >= max(needed, 2) else { continue }
-      let isWord = !cells[amount - 1].isBlank && !cells[amount - 1].bytes.contains(where: \.isDigit)
-      return CSVHeader(text, line: isWord ? line : nil, separator: separator, options)
+    let all = separators.map { (separator: $0, cells: CSVRecord(text, separator: $0).cells) }
+    if let row = all.first(where: {
+      $0.cells.count >= requiredCount(options) && isAmount($0.cells[amount - 1])
+    }) {
+      return CSVHeader(text, line: nil, separator: row.separator, options)
     }
-    return nil
+    let needed = max(options.columns.values.compactMap { Int($0) }.max() ?? amount, 2)
+    guard let (separator, cells) = all.first(where: { $0.cells.count >= needed }) else {
+      return nil
+    }
+    let isWord = !cells[amount - 1].isBlank && !cells[amount - 1].bytes.contains(where: \.isDigit)
+    return CSVHeader(text, line: isWord ? line : nil, separator: separator, options)
   }
 
   /// Lines above the header are skipped, so none may be a payment.
-  private func requireNoPayment(in titles: [(line: Int, text: [UInt8])]) throws(FileFault) {
+  private func requireNoPayment(in titles: [Text]) throws(FileFault) {
     for title in titles {
-      let cells = CSVRecord(title.text, separator: separator).cells.filter { !$0.isBlank }
-      guard cells.count >= 3, cells.contains(where: Self.isAmount) else { continue }
+      let all = CSVRecord(title.text, separator: separator).cells
+      let cells = all.filter { !$0.isBlank }
+      let fits = [.amount, .receiver].allSatisfy { field in
+        position(of: field).flatMap { all.dropFirst($0).first }.map {
+          field == .amount ? Self.isAmount($0) : !$0.isBlank
+        } ?? false
+      }
+      guard fits || cells.count >= 3 && cells.contains(where: Self.isAmount) else { continue }
       throw FileFault(
         line: title.line,
-        "\(title.text.shown) looks like a payment, but stands above the line that names the"
-          + " columns. Move it below that, or remove it.")
+        "\(title.text.shown) looks like a payment, but "
+          + (line == nil
+            ? "lacks cells. Complete it, or remove it."
+            : "stands above the line that names the columns. Move it below that, or remove it."))
     }
   }
 
@@ -140,6 +174,7 @@ struct CSVHeader {
         throw column.fault(near: field, line: line)
       }
       guard self.position(of: .currency) == nil, options.currency == nil,
+        columns.allSatisfy({ $0.unit?.code == nil }),
         !column.name.isEmpty || self.line == nil
       else { continue }
       let name = column.name.isEmpty ? "\(position + 1)" : column.name

@@ -5,18 +5,24 @@ struct CSVRows: RowSource {
   private(set) var text: TextSource
   private let options: ReadingOptions
   private let header: CSVHeader
-  private var pending: (line: Int, text: [UInt8])?
+  private(set) var remarks = Remarks()
+  private var pending: CSVHeader.Text?
   private let amountPosition: Int
   /// Number of columns up to the last one that has a name.
   private let width: Int
   private let isExported: Bool
+  /// Without a header: the fewest cells of a row, and the widest row whose amount a comma may have
+  /// split.
+  private var narrowest = Int.max
+  private var split: (count: Int, line: Int, text: [UInt8])?
+  private var hasWarnedOfCells = false
 
   var isJSON: Bool { false }
 
   /// Reads the header. Nil if the file has nothing but empty rows.
   init?(_ source: TextSource, _ options: ReadingOptions) throws(FileFault) {
     var source = source
-    guard let found = try CSVHeader.find(in: &source, options) else { return nil }
+    guard let found = try CSVHeader.find(in: &source, options, &remarks) else { return nil }
     try found.header.check(options)
     let columns = found.header.columns
     (text, self.options, header, pending) = (source, options, found.header, found.first)
@@ -24,6 +30,21 @@ struct CSVRows: RowSource {
     let last = columns.lastIndex { !$0.name.isEmpty || !$0.isUnknown } ?? 0
     width = found.header.line == nil ? columns.count : last + 1
     isExported = columns.count(where: \.isAdded) >= PaymentFile.addedColumns.count
+    let unread = columns.filter { $0.isUnknown && !$0.name.isEmpty }.map {
+      Array($0.name.utf8).shown
+    }
+    if !unread.isEmpty {
+      remarks.warn("these columns are not read: \(unread.joined(separator: ", ")).")
+    }
+    for name in options.ignoredColumns {
+      guard Int(name) == nil,
+        !columns.contains(where: {
+          PaymentField.simpleName($0.name) == PaymentField.simpleName(name)
+        }),
+        PaymentField(loosely: name).flatMap({ options.columns[$0] }) == nil
+      else { continue }
+      remarks.warn("none of the columns is '\(name)', which --ignore-column names.")
+    }
   }
 
   var dialect: String {
@@ -32,39 +53,43 @@ struct CSVRows: RowSource {
       + (header.line.map { "header in line \($0)" } ?? "no header")
   }
 
-  var unreadColumns: [String] {
-    header.columns.filter { $0.isUnknown && !$0.name.isEmpty }.map(\.name)
-  }
-
   mutating func next() throws(FileFault) -> FileRow? {
     while true {
       let line = pending?.line ?? text.line
-      guard let first = pending == nil ? try text.nextLine() : pending?.text else { return nil }
+      guard var whole = pending == nil ? try text.nextLine() : pending?.text else { return nil }
       pending = nil
-      let record = try record(first, line: line)
+      let record = try record(&whole, line: line)
       let cells = record.cells
       guard !cells.allSatisfy(\.isBlank) else { continue }
       let hasAmount =
         cells.count > amountPosition && cells[amountPosition].bytes.contains(where: \.isDigit)
-      if !hasAmount, try isHeader(first, line: line) { continue }
+      if !hasAmount, try isHeader(whole, line: line) {
+        remarks.skip(whole, line: line, as: "the header again")
+        continue
+      }
       guard !record.isMalformed else {
         throw FileFault(
           line: line,
-          "text follows the closing quotation mark in \(first.shown). Inside quotes, double it.")
+          "text follows the closing quotation mark in \(whole.shown). Inside quotes, double it.")
       }
-      try checkCount(cells, first, line: line)
+      if header.line == nil {
+        try checkFreeCount(cells, whole, line: line)
+      } else {
+        try checkCount(cells, whole, line: line)
+      }
       return try row(cells, line: line)
     }
   }
 
-  private mutating func record(_ first: [UInt8], line: Int) throws(FileFault) -> CSVRecord {
-    var record = CSVRecord(first, separator: header.separator)
-    var byteCount = first.count
+  /// The record that begins with a line. Adds its further lines to that.
+  private mutating func record(_ whole: inout [UInt8], line: Int) throws(FileFault) -> CSVRecord {
+    var record = CSVRecord(whole, separator: header.separator)
     while record.isOpen {
-      guard byteCount <= TextSource.rowByteCountMax, let more = try text.nextLine() else {
-        throw FileFault(line: line, "a quotation mark is missing in \(first.shown).")
+      guard whole.count <= TextSource.rowByteCountMax, let more = try text.nextLine() else {
+        throw FileFault(
+          line: line, "a quotation mark is missing in \(Array(whole.prefix { $0 != 0x0a }).shown).")
       }
-      byteCount += more.count + 1
+      whole += [0x0a] + more
       record.add(more)
     }
     return record
@@ -89,12 +114,45 @@ struct CSVRows: RowSource {
       // `80,50` without quotes, and an empty cell that it has pushed out.
       fits = cells[amountPosition + 1].bytes.first?.isDigit != true
     }
-    guard !fits else { return }
+    guard fits else { throw countFault(cells, text, line: line) }
+  }
+
+  /// Without a header, the optional cells at the end differ from row to row.
+  private mutating func checkFreeCount(_ cells: [Cell], _ whole: [UInt8], line: Int)
+    throws(FileFault)
+  {
+    let isCutOff = cells.count < min(narrowest, width) && narrowest != .max && !text.wasLineEnded
+    guard cells.count >= CSVHeader.requiredCount(options), !isCutOff else {
+      throw countFault(cells, whole, line: line)
+    }
+    narrowest = min(narrowest, cells.count)
+    if header.separator == DecimalMark.comma.byte,
+      cells.count > max(split?.count ?? 0, amountPosition + 1),
+      cells[amountPosition].kind == .plain, cells[amountPosition + 1].bytes.first?.isDigit == true,
+      cells[amountPosition].bytes.dropLast().suffix(2).allSatisfy({ $0 != DecimalMark.point.byte })
+    {
+      split = (cells.count, line, whole)
+    }
+    if let split, split.count > narrowest {
+      throw FileFault(
+        line: split.line,
+        "\(split.text.shown) has \(split.count) fields, and another row \(narrowest). An"
+          + " amount with a"
+          + " comma needs quotation marks; otherwise give all rows as many fields.")
+    }
+    guard !hasWarnedOfCells, header.columns.last?.fields.isEmpty == false,
+      !cells.dropFirst(width).allSatisfy(\.isBlank)
+    else { return }
+    hasWarnedOfCells = true
+    remarks.warn("line \(line) has more than \(width) cells; the further ones are not read.")
+  }
+
+  private func countFault(_ cells: [Cell], _ text: [UInt8], line: Int) -> FileFault {
     let cure =
       cells.count < width
       ? "Is it cut off, or no payment?"
       : "A cell with a \(header.separator == 0x2c ? "comma" : "separator") needs quotation marks."
-    throw FileFault(
+    return FileFault(
       line: line,
       "\(text.shown) has \(cells.count) fields, and there are \(width) columns. \(cure)")
   }
@@ -103,15 +161,21 @@ struct CSVRows: RowSource {
     var row = FileRow(line: line)
     row.isExported = isExported
     for position in 0..<width {
-      try header.columns[position].requireNoEffect(of: cells[position], line: line)
-      for field in header.columns[position].fields {
-        var cell = cells[position]
-        guard cell.bytes.allSatisfy({ $0 < 0x80 }) || cell.isUTF8 else {
-          throw text.invalid(line: line)
-        }
-        if header.isPadded, cell.kind == .plain { cell.bytes = cell.trimmed }
-        row[field] = cell
+      var cell = position < cells.count ? cells[position] : Cell(bytes: [])
+      if !cell.isBlank { row.filledCount += 1 }
+      guard !header.columns[position].fields.isEmpty else {
+        try header.columns[position].requireNoEffect(of: cell, line: line)
+        continue
       }
+      guard cell.bytes.allSatisfy({ $0 < 0x80 }) || cell.isUTF8 else {
+        throw text.invalid(line: line)
+      }
+      if header.isPadded, cell.kind == .plain { cell.bytes = cell.trimmed }
+      for field in header.columns[position].fields { row[field] = cell }
+    }
+    try row.take(header.columns[amountPosition].unit)
+    if isExported, let position = header.columns.firstIndex(where: \.isSequence) {
+      row.take(sequence: cells[position])
     }
     return row
   }

@@ -1,3 +1,4 @@
+import HybridTime
 import Ledger
 import PlainText
 
@@ -10,7 +11,19 @@ struct ColumnName {
   let isIgnored: Bool
   /// Whether an export adds it.
   let isAdded: Bool
+  /// What it says of the amounts in it.
+  let unit: AmountUnit?
+  /// Whether it is the `sequence` of an export.
+  let isSequence: Bool
   private let mayChangeEffect: Bool
+  /// The local date, if it has the date on which to pay.
+  private let today: String?
+
+  private static let dateNames = [
+    "date", "executiondate", "paydate", "paymentdate", "payon", "reqdexctndt",
+    "requestedexecutiondate",
+    "scheduled", "scheduleddate", "scheduledfor", "ausführungsdatum",
+  ]
 
   private static let otherWords: [PaymentField: [String]] = [
     .transactionID: ["id", "txid", "txnid", "paymentid", "transaction", "idempotencykey"],
@@ -34,8 +47,12 @@ struct ColumnName {
     }
     isIgnored = fields.isEmpty && (isNamed || own != nil)
     isAdded = fields.isEmpty && PaymentFile.addedColumns.contains(where: isMeant)
+    let isUnread = fields.isEmpty && !isNamed
     mayChangeEffect =
-      fields.isEmpty && !isNamed && PaymentField.changesEffect(name, HoldOperation.name)
+      isUnread && (simple == "status" || PaymentField.changesEffect(name, HoldOperation.name))
+    today = isUnread && Self.dateNames.contains(simple) ? options.today : nil
+    unit = fields.contains(.amount) ? AmountUnit(name) : nil
+    isSequence = isAdded && simple == "sequence"
   }
 
   var isUnknown: Bool { fields.isEmpty && !isIgnored && !isAdded }
@@ -51,13 +68,44 @@ struct ColumnName {
     }
   }
 
-  /// Throws if the column is not read, although its cell asks for more than a plain payment.
+  /// Throws if the column is not read, although its cell asks for something else than a plain
+  /// payment today.
   func requireNoEffect(of cell: Cell, line: Int) throws(FileFault) {
-    guard mayChangeEffect, PaymentField.changesEffect(name, cell.bytes.text) else { return }
+    if let today, Self.day(cell.trimmed).map({ $0 > today }) == true {
+      throw FileFault(
+        line: line,
+        "'\(name)' is \(cell.bytes.shown), which has not come. To pay now, say"
+          + " --ignore-column '\(name)'."
+      )
+    }
+    guard mayChangeEffect else { return }
+    let value = cell.bytes.text
+    // As in the lines of `syncpay events`.
+    let movesNothing = ["rejected", StepType.expiry.name].contains(value.lowercased())
+    guard movesNothing || PaymentField.changesEffect(name, value) else { return }
     throw FileFault(
       line: line,
-      "'\(name)' is \(cell.bytes.shown), but a file pays each whole amount at once. Send such"
-        + " operations to POST /v1/operations, or say --ignore-column '\(name)'.")
+      "'\(name)' is \(cell.bytes.shown), but a file pays each whole amount at once. "
+        + (movesNothing ? "Remove such lines" : "Send such operations to POST /v1/operations")
+        + ", or say --ignore-column '\(name)'.")
+  }
+
+  /// The earliest date that a text may mean, as 2026-01-02. Nil unless it has a year of four
+  /// digits.
+  private static func day(_ text: [UInt8]) -> String? {
+    let parts = text.prefix(10).prefix { !$0.isBlank }.split { "-./".utf8.contains($0) }
+    let numbers = parts.compactMap { UInt16(Array($0).text).map(Int.init) }
+    guard parts.count == 3, numbers.count == 3, [parts[0].count, parts[2].count].contains(4) else {
+      return nil
+    }
+    let orders =
+      parts[0].count == 4
+      ? [[0, 1, 2]] : text.contains(0x2e) ? [[2, 1, 0]] : [[2, 1, 0], [2, 0, 1]]
+    let days = orders.compactMap {
+      CivilDate(year: numbers[$0[0]], month: numbers[$0[1]], day: numbers[$0[2]])?.daysSince1970
+    }
+    guard let first = days.min(), (0..<100_000).contains(first) else { return nil }
+    return String(TimeText.text(nanoseconds: Int64(first) * 86_400_000_000_000).prefix(10))
   }
 
   /// The fault of a name that is near a field which is absent.

@@ -1,4 +1,4 @@
-import Bytes
+import HybridTime
 import Ledger
 import PlainText
 
@@ -28,7 +28,12 @@ struct CreditTransferRows: RowSource {
   private var isLeaf = false
   /// The message, the block and the payment that are open, with their texts by path.
   private var open: [Totals] = [Totals()]
-  private var repeats: [Digest256: Int] = [:]
+  private var fields: CreditTransferFields
+  private(set) var remarks = Remarks()
+  /// The number of open elements around the message, and the first of all.
+  private var envelopeDepth = 0
+  private var root: (space: String, name: String)?
+  private var hasMessage = false
   private var rows: ArraySlice<FileRow> = []
   private var isAtEnd = false
   /// Empty lines before the XML, which its parser does not allow.
@@ -36,14 +41,14 @@ struct CreditTransferRows: RowSource {
 
   init(_ source: TextSource, _ options: ReadingOptions, isPipe: Bool) throws(FileFault) {
     (text, self.options, self.isPipe) = (source, options, isPipe)
-    reader = try XMLReader(isUTF8: source.encoding != SavedText.Encoding.utf8.rawValue)
+    reader = try XMLReader()
+    fields = try CreditTransferFields(options)
     while try text.peek()?.isBlank == true { _ = try text.next() }
     skippedLineCount = text.line - 1
   }
 
   var isJSON: Bool { false }
   var dialect: String { "ISO 20022 pain.001" }
-  var unreadColumns: [String] { [] }
 
   /// A pipe is read to its end first, because only there the control sum is known to hold.
   mutating func next() throws(FileFault) -> FileRow? {
@@ -51,7 +56,7 @@ struct CreditTransferRows: RowSource {
       let piece = try text.nextPiece()
       isAtEnd = piece.isEmpty
       for (line, event) in try reader.read(piece) { try take(event, line + skippedLineCount) }
-      if isAtEnd { try check(open[0], "GrpHdr/", "the file") }
+      if isAtEnd, !hasMessage { throw Self.notRead(root ?? ("", "")) }
     }
     return rows.popFirst()
   }
@@ -60,6 +65,7 @@ struct CreditTransferRows: RowSource {
   private var depth: Int { open.count + 1 }
 
   private mutating func take(_ event: XMLReader.Event, _ line: Int) throws(FileFault) {
+    if path.isEmpty, try !beginsMessage(event, line) { return }
     if case .text(let bytes) = event {
       pending += bytes
       guard pending.count > TextSource.rowByteCountMax else { return }
@@ -71,12 +77,12 @@ struct CreditTransferRows: RowSource {
     } else if !value.isEmpty {
       throw FileFault(line: line, "\(value.shown) stands between elements: remove it.")
     }
-    guard case .start(let space, let name, let attributes) = event else {
+    guard case .start(_, let name, let attributes) = event else {
       isLeaf = false
       if path.count == depth, open.count > 1 { try close(open.removeLast()) }
+      if path.count == 1 { try check(exchange(&open[0], with: Totals()), "GrpHdr/", "the file") }
       return path.removeLast(1)
     }
-    if path.isEmpty { try Self.checkRoot(space, name) }
     isLeaf = true
     path.append(name)
     guard path.count <= Self.depthMax else {
@@ -95,24 +101,45 @@ struct CreditTransferRows: RowSource {
     }
   }
 
-  private static func checkRoot(_ space: String, _ root: String) throws(FileFault) {
-    guard root == "Document", space.contains("pain.001.") else {
-      throw FileFault(
-        "the file is XML or HTML, but no pain.001: its root is \(Array(root.utf8).shown) in"
-          + " \(Array(space.utf8).shown). Save the payments as CSV, JSON or pain.001.")
+  /// Passes over an envelope and a business application header. A message of another kind is a
+  /// fault.
+  private mutating func beginsMessage(_ event: XMLReader.Event, _ line: Int) throws(FileFault)
+    -> Bool
+  {
+    if case .end = event { envelopeDepth -= 1 }
+    guard case .start(let space, let name, _) = event else { return false }
+    root = root ?? (space, name)
+    if name == "Document", space.contains("pain.001.") {
+      hasMessage = true
+      return true
     }
+    guard !["document", "html", "cdttrftxinf"].contains(name.lowercased()) else {
+      throw Self.notRead((space, name))
+    }
+    envelopeDepth += 1
+    guard envelopeDepth <= Self.depthMax else {
+      throw FileFault(line: line, "it is nested too deeply.")
+    }
+    return false
   }
 
-  private static let once: Set<String> = [
-    "GrpHdr/MsgId", "GrpHdr/NbOfTxs", "GrpHdr/CtrlSum", "NbOfTxs", "CtrlSum", "PmtMtd",
-    "ReqdExctnDt", "ReqdExctnDt/Dt", "ReqdExctnDt/DtTm", "DbtrAcct/Id/IBAN", "DbtrAcct/Id/Othr/Id",
-    "PmtId/EndToEndId", "Amt/InstdAmt", "Amt/InstdAmt@Ccy", "Amt/EqvtAmt/Amt",
-    "Amt/EqvtAmt/Amt@Ccy", "Amt/EqvtAmt/CcyOfTrf", "CdtrAcct/Id/IBAN", "CdtrAcct/Id/Othr/Id",
-  ]
-  private static let remittance = ["RmtInf/Strd/CdtrRefInf/Ref", "RmtInf/Ustrd"]
+  private static func notRead(_ element: (space: String, name: String)) -> FileFault {
+    FileFault(
+      "the file is XML or HTML, but no pain.001: it has \(Array(element.name.utf8).shown) in"
+        + " \(Array(element.space.utf8).shown). Save the payments as CSV, JSON or pain.001.")
+  }
+
+  private static let once = Set(
+    CreditTransferFields.paths + [
+      "GrpHdr/NbOfTxs", "GrpHdr/CtrlSum", "NbOfTxs", "CtrlSum", "PmtMtd", "ReqdExctnDt",
+      "ReqdExctnDt/Dt",
+      "ReqdExctnDt/DtTm", "Amt/InstdAmt", "Amt/InstdAmt@Ccy", "Amt/EqvtAmt/Amt",
+      "Amt/EqvtAmt/Amt@Ccy",
+      "Amt/EqvtAmt/CcyOfTrf",
+    ])
 
   private mutating func keep(_ value: [UInt8], at key: String, _ line: Int) throws(FileFault) {
-    guard Self.once.contains(key) || Self.remittance.contains(key) else { return }
+    guard Self.once.contains(key) || CreditTransferFields.remittance.contains(key) else { return }
     let earlier = open[open.count - 1].values[key]
     guard earlier == nil || !Self.once.contains(key) else {
       throw FileFault(line: line, "\(key) is given twice.")
@@ -163,7 +190,7 @@ struct CreditTransferRows: RowSource {
       }
       return value
     }
-    try checkTerms(open[1])
+    let due = try checkTerms(open[1])
     let key = own["Amt/InstdAmt"] == nil ? "Amt/EqvtAmt/Amt" : "Amt/InstdAmt"
     let (units, amount) = try Self.decimal(try required(own[key], "amount"), line)
     let currency = try required(own[key + "@Ccy"], "currency")
@@ -177,37 +204,30 @@ struct CreditTransferRows: RowSource {
       }
       (open[place].sum, open[place].count) = (sum, open[place].count + 1)
     }
-    let sender = try required(block["DbtrAcct/Id/IBAN"] ?? block["DbtrAcct/Id/Othr/Id"], "DbtrAcct")
-    let receiver = try required(own["CdtrAcct/Id/IBAN"] ?? own["CdtrAcct/Id/Othr/Id"], "CdtrAcct")
-    let endToEnd = own["PmtId/EndToEndId"] ?? []
-    let message = try required(open[0].values["GrpHdr/MsgId"], "MsgId before it")
-    let named = sender + [0] + message + [0] + endToEnd
-    let digest = Digest256Hasher.digest(named.span.bytes)
-    repeats[digest, default: 0] += 1
-    var row = FileRow(line: line)
-    let id = "pain-\(digest.hexadecimal.prefix(32))-\(repeats[digest, default: 0])"
-    row[.transactionID] = Cell(bytes: Array(id.utf8))
-    row[.sender] = options.ignoredColumns.contains("sender") ? nil : Cell(bytes: sender)
-    row[.receiver] = Cell(bytes: receiver)
+    var row = try fields.row(
+      own, block: block, message: open[0].values, due: due, line: line, &remarks)
     (row[.amount], row[.currency]) = (Cell(bytes: amount, kind: .number), Cell(bytes: currency))
-    let texts = Self.remittance.compactMap { own[$0] }.filter { !$0.isEmpty }
-    let reference = texts.isEmpty ? endToEnd : Array(texts.joined(separator: [0x20]))
-    // Lines and indentation inside an element are no part of the text.
-    row[.reference] = Cell(bytes: Array(reference.split { $0.isBlank }.joined(separator: [0x20])))
     rows.append(row)
   }
 
-  /// Throws unless the payments of a block are transfers that are due.
-  private func checkTerms(_ block: Totals) throws(FileFault) {
+  /// The day of a block; empty if it has none. Throws unless its payments are transfers that are
+  /// due.
+  private func checkTerms(_ block: Totals) throws(FileFault) -> [UInt8] {
     if let method = block.values["PmtMtd"], !["TRF", "TRA"].contains(method.text) {
       throw FileFault(line: block.line, "PmtMtd is \(method.shown), and no transfer.")
     }
-    guard !options.ignoredColumns.contains("ReqdExctnDt"),
-      let date = ["", "/Dt", "/DtTm"].compactMap({ block.values["ReqdExctnDt" + $0] }).first
-    else { return }
+    guard let date = ["", "/Dt", "/DtTm"].compactMap({ block.values["ReqdExctnDt" + $0] }).first
+    else { return [] }
     let day = Array(date.prefix(10))
     let isDate = day.map { $0.isDigit ? 0x30 : $0 }.elementsEqual("0000-00-00".utf8)
-    guard !isDate || options.today.map({ $0 < day.text }) == true else { return }
+    var isEarly = options.today.map { $0 < day.text } ?? false
+    if let now = options.now, date.dropFirst(10).first == UInt8(ascii: "T"),
+      let time = try? TimeText.nanoseconds(date)
+    {
+      let hasZone = date.dropFirst(10).contains { "Z+-".utf8.contains($0) }
+      isEarly = time > now.time + (hasZone ? 0 : now.offset)
+    }
+    guard !fields.ignores("reqdexctndt"), !isDate || isEarly else { return isDate ? day : [] }
     throw FileFault(
       line: block.line,
       "ReqdExctnDt \(date.shown) " + (isDate ? "has not come" : "is no date")

@@ -35,29 +35,84 @@ struct FileRow: Sendable {
   var isExported = false
   /// The members of a JSON object that are no fields, as they were written.
   var others: [[UInt8]] = []
-  private var cells = [Cell?](repeating: nil, count: 6)
+  /// The currency's symbol in the name of the amount's column.
+  var symbol: String?
+  /// The number of its cells in CSV that are not blank.
+  var filledCount = 0
+  /// In an export, the event of a row whose id the export has made.
+  var sequence: UInt64?
+  var transfer: CreditTransfer?
+  private var id, sender, receiver, amount, currency, reference: Cell?
 
   init(line: Int) { self.line = line }
 
   /// Nil if the file has no such column, or the object no such key.
   subscript(field: PaymentField) -> Cell? {
-    get { cells[Self.position(field)] }
-    set { cells[Self.position(field)] = newValue }
-  }
-
-  private static func position(_ field: PaymentField) -> Int {
-    switch field {
-    case .transactionID: 0
-    case .sender: 1
-    case .receiver: 2
-    case .amount: 3
-    case .currency: 4
-    case .reference: 5
+    get {
+      switch field {
+      case .transactionID: id
+      case .sender: sender
+      case .receiver: receiver
+      case .amount: amount
+      case .currency: currency
+      case .reference: reference
+      }
+    }
+    set {
+      switch field {
+      case .transactionID: id = newValue
+      case .sender: sender = newValue
+      case .receiver: receiver = newValue
+      case .amount: amount = newValue
+      case .currency: currency = newValue
+      case .reference: reference = newValue
+      }
     }
   }
 
   /// About the length of its request.
-  var byteCount: Int { cells.reduce(96) { $0 + ($1?.bytes.count ?? 0) } }
+  var byteCount: Int {
+    func count(_ cell: Cell?) -> Int { cell?.bytes.count ?? 0 }
+    return (transfer == nil ? 96 : 512) + count(id) + count(sender) + count(receiver)
+      + count(amount) + count(currency) + count(reference)
+  }
+
+  /// Takes what the name of the amount's column says of the currency.
+  mutating func take(_ unit: AmountUnit?) throws(FileFault) {
+    guard let unit else { return }
+    symbol = unit.symbol
+    guard let code = unit.code else { return }
+    guard let given = currency, !given.isBlank, given.trimmed.text.uppercased() != code else {
+      return currency = Cell(bytes: Array(code.utf8))
+    }
+    throw FileFault(
+      line: line,
+      "the currency is \(given.bytes.shown), and the amount is in \(code). Correct one of"
+        + " them, or say"
+        + " --ignore-column currency.")
+  }
+
+  /// Takes the column `sequence` of an export.
+  mutating func take(sequence cell: Cell) {
+    if id?.bytes.contains(UInt8(ascii: "~")) == true { sequence = UInt64(cell.trimmed.text) }
+  }
+}
+
+/// What a person should learn of a file besides its payments.
+struct Remarks {
+  /// Most that are listed of each.
+  private static let countMax = 1000
+
+  private(set) var warnings: [String] = []
+  private(set) var skipped: [(line: Int, reason: String)] = []
+
+  mutating func warn(_ text: String) {
+    if warnings.count < Self.countMax { warnings.append(text) }
+  }
+
+  mutating func skip(_ text: [UInt8], line: Int, as kind: String) {
+    if skipped.count < Self.countMax { skipped.append((line, "\(text.shown) is read as \(kind)")) }
+  }
 }
 
 /// The rows of a file, in one of its forms.
@@ -66,8 +121,8 @@ protocol RowSource {
   /// The form, for people.
   var dialect: String { get }
   var isJSON: Bool { get }
-  /// The names of columns with values that nobody reads, and that no option has named.
-  var unreadColumns: [String] { get }
+  /// Of the rows so far.
+  var remarks: Remarks { get }
   /// The next row that is not empty; nil at the end.
   mutating func next() throws(FileFault) -> FileRow?
 }

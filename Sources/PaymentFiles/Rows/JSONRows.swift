@@ -24,7 +24,7 @@ struct JSONRows: RowSource {
 
   var isJSON: Bool { true }
   var dialect: String { "JSON" }
-  var unreadColumns: [String] { [] }
+  var remarks: Remarks { Remarks() }
 
   mutating func next() throws(FileFault) -> FileRow? {
     while let byte = try text.peek() {
@@ -136,6 +136,10 @@ struct JSONRows: RowSource {
       }
     }
     row.isExported = keys.count(where: \.column.isAdded) >= PaymentFile.addedColumns.count
+    for (member, key) in zip(members, keys) {
+      try row.take(key.column.unit)
+      if key.column.isSequence { row.take(sequence: member.cell) }
+    }
     for key in keys {
       guard let field = key.nearFields.first(where: { row[$0] == nil }) else { continue }
       throw key.column.fault(near: field, line: line)

@@ -24,6 +24,8 @@ package struct FileSurvey: Sendable {
   package var greatestIDNumber = 0
   /// Whether a spreadsheet would take a text for a formula.
   package var hasFormulas = false
+  /// The lines with text that are no rows, each with the reason.
+  package var skipped: [(line: Int, reason: String)] = []
   /// What a person should know before or after paying.
   package var warnings: [String] = []
 }

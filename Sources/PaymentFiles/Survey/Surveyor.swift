@@ -5,7 +5,8 @@ import SegmentLog
 /// Compares the rows of a file with each other, and sums them.
 struct Surveyor {
   private enum Warning: Hashable {
-    case fragileID, repeatedRow, similarName, apostrophe, defaultCurrency
+    case fragileID, repeatedRow, similarName, apostrophe, defaultCurrency, checkDigits,
+      shortenedNumber
   }
 
   private let options: ReadingOptions
@@ -18,6 +19,7 @@ struct Surveyor {
   private var currencies: (empty: Int?, absent: Int?, other: (line: Int, code: String)?)
   private var previous: PaymentDraft?
   private var isExported = false
+  private var totalRows = TotalRows()
 
   init(_ options: ReadingOptions, heldCountMax: Int, scratch: (() -> (any LogFile)?)?) {
     self.options = options
@@ -45,12 +47,21 @@ struct Surveyor {
     let draft: PaymentDraft
     do { draft = try payment.draft() } catch {
       survey.refusedCount += 1
+      totalRows.takeRefused(amount: payment[.amount])
       if survey.firstRefused.count < 20 { survey.firstRefused.append((line, error.sentence)) }
       return
     }
-    try requireNoTotal(draft, line: line)
-    survey.totals[draft.currency, default: .init()].count += 1
-    survey.totals[draft.currency, default: .init()].minorUnits += Int128(draft.amountMinorUnits)
+    let above = survey.totals[draft.currency] ?? .init()
+    let lacksOwn = options.sender != nil || payment.row[.transactionID] == nil
+    try totalRows.take(
+      draft, written, above: above, mayBeTotal: lacksOwn && written.transfer == nil)
+    survey.totals[draft.currency] = .init(
+      count: above.count + 1, minorUnits: above.minorUnits + Int128(draft.amountMinorUnits))
+    if let reference = draft.reference, SpreadsheetIDs.isScientific(reference) {
+      warn(
+        .shortenedNumber,
+        "line \(line): a spreadsheet may have made \(reference.shown) of a long number.")
+    }
     if draft.sender != previous?.sender { try noteName(draft.sender, line: line) }
     if draft.receiver != previous?.receiver { try noteName(draft.receiver, line: line) }
     previous = draft
@@ -69,7 +80,13 @@ struct Surveyor {
 
   private static func hash(_ draft: PaymentDraft) -> Int {
     var hasher = Hasher()
-    for text in [draft.sender, draft.receiver, draft.reference ?? []] { hasher.combine(hash(text)) }
+    func add(_ text: [UInt8]) {
+      text.withUnsafeBytes { hasher.combine(bytes: $0) }
+      hasher.combine(UInt8(0))
+    }
+    add(draft.sender)
+    add(draft.receiver)
+    add(draft.reference ?? [])
     hasher.combine(draft.amountMinorUnits)
     hasher.combine(draft.currency)
     return hasher.finalize()
@@ -120,28 +137,27 @@ struct Surveyor {
         + " and their payments would then be made again. Do not save this file with one.")
   }
 
-  /// With `--from`, the row with the sum of a table would be a payment to an account "Total".
-  private func requireNoTotal(_ draft: PaymentDraft, line: Int) throws(FileFault) {
-    guard options.sender != nil,
-      survey.totals[draft.currency]?.minorUnits == Int128(draft.amountMinorUnits)
-    else { return }
-    let name = draft.receiver.text.lowercased()
-    guard ["total", "sum", "gesamt"].contains(where: name.contains) else { return }
-    throw FileFault(
-      line: line,
-      "\(draft.receiver.shown) gets the sum of the rows above. Remove the row if it is a total; if"
-        + " it is a payment, move it to the top.")
-  }
+  private static let asciiTwins: [Unicode.Scalar: Unicode.Scalar] = [
+    "\u{37e}": ";", "\u{1fef}": "`", "\u{212a}": "K",
+  ]
 
   private mutating func noteName(_ name: [UInt8], line: Int) throws(FileFault) {
-    guard !options.allowsSimilarNames else { return }
-    // Strings are equal if they are canonically equivalent.
-    var seen = name.text
-    if name.contains(where: { $0 >= 0x80 }) {
-      seen = String(
-        String.UnicodeScalarView(seen.unicodeScalars.map { $0.properties.isWhitespace ? " " : $0 }))
+    if !isExported, let iban = IBAN(name), !iban.isValid, iban.hasItsLength {
+      warn(
+        .checkDigits, countMax: 20, "line \(line): the IBAN \(name.shown) has wrong check digits.")
     }
-    let mention = Repeats.Mention(key: seen.hashValue, content: Self.hash(name), line: line)
+    guard !options.allowsSimilarNames else { return }
+    let content = Self.hash(name)
+    var key = content
+    if name.contains(where: { $0 >= 0x80 }) {
+      // Strings are equal if they are canonically equivalent, and some are to one of ASCII.
+      let spaced = name.text.unicodeScalars.map {
+        $0.properties.isWhitespace ? " " : Self.asciiTwins[$0] ?? $0
+      }
+      let seen = String(String.UnicodeScalarView(spaced))
+      key = spaced.allSatisfy(\.isASCII) ? Self.hash(Array(seen.utf8)) : seen.hashValue
+    }
+    let mention = Repeats.Mention(key: key, content: content, line: line)
     if let found = try names.note(mention, text: name) { try take(name: found) }
   }
 
@@ -169,7 +185,7 @@ struct Surveyor {
     survey.totals[later.currency]?.count -= 1
     survey.totals[later.currency]?.minorUnits -= Int128(later.minorUnits)
     warn(
-      .repeatedRow, countMax: 10,
+      .repeatedRow, countMax: 1000,
       "line \(found.firstLine) and line \(later.line) are equal and have the id \(id): they are one"
         + " payment. If two are meant, give each its own id.")
   }
@@ -195,9 +211,17 @@ struct Surveyor {
       .defaultCurrency, "line \(absent) has no currency, so it is USD; line \(line) has \(code).")
   }
 
+  /// After the last row, also of a pipe.
+  mutating func checkEnd() throws(FileFault) {
+    if let warning = try exchange(&totalRows, with: TotalRows()).finish(survey.totals) {
+      survey.warnings.append(warning)
+    }
+  }
+
   /// Ends the survey of a whole file.
   mutating func finish() throws(FileFault) {
     try checkCurrencies()
+    try checkEnd()
     var (ids, names) = (self.ids, self.names)
     self.ids = Repeats(heldCountMax: 0, scratch: nil)
     self.names = self.ids

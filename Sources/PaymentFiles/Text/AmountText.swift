@@ -94,6 +94,15 @@ package struct AmountText {
     }
   }
 
+  /// Whether a text is a JSON number as it stands, and not ambiguous: `12`, or `12.50`.
+  static func isPlain(_ text: [UInt8], mark: DecimalMark?) -> Bool {
+    let whole = text.firstIndex { !$0.isDigit } ?? text.count
+    guard whole > 0, whole == 1 || text[0] != 0x30 else { return false }
+    return whole == text.count
+      || mark == .point && text[whole] == DecimalMark.point.byte
+        && (2...3).contains(text.count - whole) && text[(whole + 1)...].allSatisfy(\.isDigit)
+  }
+
   /// The only mark under which the amount can be read; nil if it can be under both.
   var mark: DecimalMark? { readings.point == nil ? .comma : readings.comma == nil ? .point : nil }
 
@@ -101,8 +110,12 @@ package struct AmountText {
   ///
   /// - Parameters:
   ///   - code: the currency of the payment, in capitals.
+  ///   - decimals: those of that currency, if it is none of ISO 4217.
   ///   - mark: the decimal mark, if it is known.
-  package func number(in code: String, mark: DecimalMark?) throws(FileFault) -> [UInt8] {
+  package func number(in code: String, decimals: Int? = nil, mark: DecimalMark?) throws(FileFault)
+    -> [UInt8]
+  {
+    var hasThree: Bool { decimals ?? Self.decimals(of: code) >= 3 }
     guard symbol.isEmpty || CurrencySymbols.isSymbol(symbol, of: code) else {
       throw FileFault(
         "the amount \(written.shown) has '\(symbol)', which is no symbol of its currency, \(code)."
@@ -112,28 +125,30 @@ package struct AmountText {
       if let mark, mark != self.mark {
         throw FileFault("the amount \(written.shown) has no decimal \(mark): correct it.")
       }
-      return Self.unambiguous(readings.point ?? readings.comma ?? [], in: code)
+      return Self.unambiguous(readings.point ?? readings.comma ?? [], hasThree)
     }
     guard point != comma else { return point }
-    let isUsual = point.contains(DecimalMark.point.byte) && Self.decimals(of: code) >= 3
+    let isUsual = point.contains(DecimalMark.point.byte) && hasThree
     guard let mark = mark ?? (isUsual ? .point : nil) else {
       throw FileFault(
         "the amount \(written.shown) is ambiguous: its mark may begin decimals, or a group of"
           + " thousands. --decimal-mark point reads \(point.text) \(code), and --decimal-mark comma"
           + " reads \(comma.text) \(code).")
     }
-    return Self.unambiguous(mark == .point ? point : comma, in: code)
+    return Self.unambiguous(mark == .point ? point : comma, hasThree)
   }
 
-  private static func decimals(of code: String) -> Int {
+  static func decimals(of code: String) -> Int {
     let bytes = Array(code.utf8)
     return (try? Currency(iso4217: bytes.span.bytes))?.exponent ?? 2
   }
 
   /// Gives `1.250` a fourth decimal, so that no later reader takes it for thousands.
-  private static func unambiguous(_ number: [UInt8], in code: String) -> [UInt8] {
+  private static func unambiguous(_ number: [UInt8], _ hasThreeDecimals: @autoclosure () -> Bool)
+    -> [UInt8]
+  {
     let digits = number.drop { $0 == UInt8(ascii: "-") }
-    guard digits.contains(DecimalMark.point.byte), isGrouped(digits), decimals(of: code) < 3 else {
+    guard digits.contains(DecimalMark.point.byte), isGrouped(digits), !hasThreeDecimals() else {
       return number
     }
     return number + [0x30]

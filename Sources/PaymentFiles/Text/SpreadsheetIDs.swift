@@ -11,11 +11,13 @@ package enum SpreadsheetIDs {
     januari februari maart mrt mei augustus
     """.split(separator: " ").map { Array($0.utf8) }
 
+  private static let monthWords = Set(
+    months.flatMap { [$0, Array($0.prefix(3)), Array($0.prefix(4))] })
+
   /// A month's name, or its first three or four letters.
   private static func isMonth(_ word: ArraySlice<UInt8>) -> Bool {
     guard (3...10).contains(word.count) else { return false }
-    let lower = word.map { $0 | 0x20 }
-    return months.contains { $0.starts(with: lower) && (lower.count <= 4 || $0 == lower) }
+    return monthWords.contains(word.map { $0 | 0x20 })
   }
 
   private static func isNumber(_ word: ArraySlice<UInt8>, _ counts: ClosedRange<Int>) -> Bool {
@@ -26,20 +28,23 @@ package enum SpreadsheetIDs {
     id.split(omittingEmptySubsequences: false) { $0 == 0x2d || $0 == 0x2e || $0 == 0x2f }
   }
 
+  /// Whether a text is a long number that a spreadsheet has shortened: `1.23457E+17`.
+  static func isScientific(_ text: [UInt8]) -> Bool {
+    guard text.first?.isDigit == true,
+      let mark = text.firstIndex(where: { $0 | 0x20 == UInt8(ascii: "e") })
+    else { return false }
+    let (mantissa, power) = (text[..<mark].dropFirst(), text[(mark + 1)...])
+    let hasDecimals =
+      [0x2c, 0x2e].contains(mantissa.first) && isNumber(mantissa.dropFirst(), 1...30)
+    let isSigned = power.first == UInt8(ascii: "+")
+    return isNumber(power.dropFirst(isSigned ? 1 : 0), 1...3)
+      && (hasDecimals || (mantissa.isEmpty && isSigned))
+  }
+
   /// What a spreadsheet has made of an id, if it has such a form; nil otherwise.
   static func damage(of id: [UInt8]) -> String? {
     guard id.first?.isDigit == true else { return nil }
-    if let mark = id.firstIndex(where: { $0 | 0x20 == UInt8(ascii: "e") }) {
-      let (mantissa, power) = (id[..<mark].dropFirst(), id[(mark + 1)...])
-      let hasDecimals =
-        [0x2c, 0x2e].contains(mantissa.first) && isNumber(mantissa.dropFirst(), 1...30)
-      let isSigned = power.first == UInt8(ascii: "+")
-      if isNumber(power.dropFirst(isSigned ? 1 : 0), 1...3),
-        hasDecimals || (mantissa.isEmpty && isSigned)
-      {
-        return "a number in scientific notation"
-      }
-    }
+    if isScientific(id) { return "a number in scientific notation" }
     let parts = parts(id)
     guard (2...3).contains(parts.count), isNumber(parts[0], 1...2) else { return nil }
     let hasYear = parts.count == 3 && isNumber(parts[2], 2...4) && parts[2].count != 3
@@ -54,7 +59,7 @@ package enum SpreadsheetIDs {
   static func isFragile(_ id: [UInt8]) -> Bool {
     guard id.count > 1, id.last?.isDigit == true else { return false }
     if id.allSatisfy(\.isDigit) { return id.first == 0x30 || id.count > 15 }
-    guard id.count <= 16 else { return false }
+    guard id.count <= 16, id[0].isDigit || isMonth(id.prefix { $0 >= 0x41 }) else { return false }
     let parts = parts(id)
     if parts.count == 2, parts[0].last.map({ $0 | 0x20 }) == UInt8(ascii: "e"),
       isNumber(parts[0].dropLast(), 1...15), isNumber(parts[1], 1...3)

@@ -12,6 +12,10 @@ struct TextSource {
   private var isAtEnd = false
   /// Whether an option named the encoding, and all bytes so far were ASCII.
   private var isUnconfirmed = false
+  /// Whether the file itself named the encoding. An editor leaves that when it saves UTF-8.
+  private var isDeclared = false
+  /// Whether the last line that was returned had its end.
+  private(set) var wasLineEnded = true
   /// Number of bytes that were read from the input.
   private(set) var byteCount = 0
   /// The name of the encoding.
@@ -41,6 +45,8 @@ struct TextSource {
       start.removeFirst(found.markByteCount)
     } else if let named, !["UTF-8", "UTF8"].contains(named.uppercased()) {
       (encoding, isUnconfirmed) = (named, true)
+    } else if named == nil, let declared = try declaredEncoding(&start) {
+      (encoding, isUnconfirmed, isDeclared) = (declared, true, true)
     }
     if encoding != SavedText.Encoding.utf8.rawValue {
       converter = Converter(from: encoding)
@@ -52,6 +58,20 @@ struct TextSource {
     if isAtEnd { try append([]) }
   }
 
+  /// The encoding in a declaration of XML, unless it is one of Unicode. Reads as much as that
+  /// takes.
+  private mutating func declaredEncoding(_ start: inout [UInt8]) throws(FileFault) -> String? {
+    func isOpen(_ text: ArraySlice<UInt8>) -> Bool {
+      text.first ?? 0x3c == 0x3c && !text.contains(0x3e)
+    }
+    while !isAtEnd, start.count < 1024, isOpen(start.drop(while: \.isBlank)) { start += try read() }
+    let form = #/\s*<\?xml[^>]*\sencoding\s*=\s*["']([A-Za-z][\w.-]*)["']/#
+    guard start.first(where: { !$0.isBlank }) == 0x3c,
+      let name = Array(start.prefix(1024)).text.prefixMatch(of: form)?.1
+    else { return nil }
+    return name.uppercased().hasPrefix("UTF") ? nil : String(name)
+  }
+
   private mutating func read() throws(FileFault) -> [UInt8] {
     let piece = try input.read(byteCount)
     byteCount += piece.count
@@ -59,15 +79,22 @@ struct TextSource {
     return piece
   }
 
-  private mutating func append(_ piece: [UInt8]) throws(FileFault) {
+  private mutating func append(_ given: [UInt8]) throws(FileFault) {
+    var piece = given
     if isUnconfirmed, let first = piece.firstIndex(where: { $0 >= 0x80 }) {
       isUnconfirmed = false
       // The piece may end inside a character.
+      while isDeclared, !isAtEnd, piece.count < Self.rowByteCountMax, piece.last ?? 0 >= 0x80 {
+        piece += try read()
+      }
       let end = (piece.lastIndex { $0 < 0x80 } ?? 0) + 1
       if first < end, String(validating: piece[first..<end], as: UTF8.self) != nil {
-        throw FileFault(
-          "the file is UTF-8. Read as \(encoding), its names would be those of other accounts:"
-            + " leave out --encoding.")
+        guard isDeclared else {
+          throw FileFault(
+            "the file is UTF-8. Read as \(encoding), its names would be those of other accounts:"
+              + " leave out --encoding.")
+        }
+        (encoding, converter) = (SavedText.Encoding.utf8.rawValue, nil)
       }
     }
     buffer.removeFirst(position)
@@ -118,7 +145,7 @@ struct TextSource {
       }
       if end < buffer.count { break }
     }
-    _ = try next()
+    wasLineEnded = try next() != nil
     // Files that were joined have a byte order mark each.
     return text.starts(with: [0xef, 0xbb, 0xbf]) ? Array(text.dropFirst(3)) : text
   }

@@ -30,8 +30,8 @@ final class XMLReader {
   /// Bytes since the last event: Expat keeps them, and older versions read them again each time.
   private var silentByteCount = 0
 
-  /// `isUTF8`: the text was converted, so its declaration does not count.
-  init(isUTF8: Bool) throws(FileFault) {
+  /// The text must be UTF-8, whatever it declares.
+  init() throws(FileFault) {
     guard let expat = SharedLibrary("libexpat.so.1"),
       let create: @convention(c) (Text?, CChar) -> Parser? = expat["XML_ParserCreateNS"],
       let setData: @convention(c) (Parser, UnsafeRawPointer) -> Void = expat["XML_SetUserData"],
@@ -47,7 +47,7 @@ final class XMLReader {
       let errorCode: @convention(c) (Parser) -> Int32 = expat["XML_GetErrorCode"],
       let errorText: @convention(c) (Int32) -> Text? = expat["XML_ErrorString"],
       let free: @convention(c) (Parser) -> Void = expat["XML_ParserFree"],
-      let parser = isUTF8 ? create("UTF-8", 0x0a) : create(nil, 0x0a)
+      let parser = create("UTF-8", 0x0a)
     else { throw FileFault("the file is XML, which needs the library Expat: install libexpat1.") }
     (self.parser, self.parse, self.stop, self.free) = (parser, parse, stop, free)
     (self.currentLine, self.errorCode, self.errorText) = (currentLine, errorCode, errorText)

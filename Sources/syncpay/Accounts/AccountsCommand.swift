@@ -51,6 +51,8 @@ struct AccountLimits: ParsableArguments {
         + " erased from the log.", valueName: "key=value"))
   var metadata: [String] = []
 
+  @OptionGroup var amounts: AmountOptions
+
   func validate() throws { _ = try fields() }
 
   func fields() throws -> [(String, JSONDocument?)] {
@@ -70,13 +72,13 @@ struct AccountChange: ParsableArguments {
   @Option(help: "Change it only if it has this version.")
   var expectedVersion: UInt64?
 
-  func make(_ fields: [(String, JSONDocument?)]) async throws {
+  func make(_ fields: [(String, JSONDocument?)], amounts: AmountOptions? = nil) async throws {
     try await operation.make(
       "PATCH", name.path,
       fields + [
         ("currency", name.currency.map { .string($0) }),
         ("expected_version", expectedVersion.map { .number(String($0)) }),
-      ])
+      ], amounts: amounts)
   }
 }
 
@@ -93,7 +95,7 @@ struct AccountsOpen: OperatorCommand {
     try await operation.make(
       "POST", "/v1/accounts",
       [("account", .string(name.account)), ("currency", name.currency.map { .string($0) })]
-        + limits.fields())
+        + limits.fields(), amounts: limits.amounts)
   }
 }
 
@@ -112,7 +114,7 @@ struct AccountsSet: OperatorCommand {
     }
   }
 
-  func perform() async throws { try await change.make(limits.fields()) }
+  func perform() async throws { try await change.make(limits.fields(), amounts: limits.amounts) }
 }
 
 /// `syncpay accounts freeze`.

@@ -39,6 +39,7 @@ struct GroupCommand: OperatorCommand {
       "A pair of texts. Repeatable. It can never be erased.", valueName: "key=value"))
   var metadata: [String] = []
 
+  @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
   func validate() throws {
@@ -61,10 +62,9 @@ struct GroupCommand: OperatorCommand {
     guard stated == nil || operation.id ?? stated == stated else {
       throw ValidationError("--id differs from the file's transaction_id; give only one.")
     }
-    try await operation.nodes.operate(
-      "POST", "/v1/groups", (body.members ?? []).map { ($0.name, $0.value) },
-      id: operation.id ?? stated,
-      isDry: operation.dryRun)
+    try await operation.make(
+      "POST", "/v1/groups", (body.members ?? []).map { ($0.name, $0.value) }, id: stated,
+      amounts: amounts)
   }
 
   private func payment(_ text: String) throws -> JSONDocument {

@@ -34,6 +34,7 @@ struct HoldCommand: OperatorCommand {
       "A pair of texts. Repeatable. It can never be erased.", valueName: "key=value"))
   var metadata: [String] = []
 
+  @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
@@ -46,7 +47,7 @@ struct HoldCommand: OperatorCommand {
       texts.map { ($0, $1.map(JSONDocument.string)) } + [
         ("timeout_seconds", timeoutSeconds.map { .number(String($0)) }),
         ("metadata", try JSONDocument(metadata: metadata)),
-      ])
+      ], amounts: amounts)
   }
 }
 
@@ -79,12 +80,14 @@ struct CaptureCommand: OperatorCommand {
   @Flag(help: "Keep the rest reserved for further captures, instead of releasing it.")
   var notFinal = false
 
+  @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
     try await operation.make(
       "POST", "/v1/holds/\(hold.original.queryEncoded)/capture",
-      [hold.field, ("amount", amount.map { .string($0) }), ("final", .bool(!notFinal))])
+      [hold.field, ("amount", amount.map { .string($0) }), ("final", .bool(!notFinal))],
+      amounts: amounts, original: hold.original)
   }
 }
 
@@ -116,6 +119,7 @@ struct RefundCommand: OperatorCommand {
   @Option(help: "Free text.")
   var reference: String?
 
+  @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
@@ -124,7 +128,7 @@ struct RefundCommand: OperatorCommand {
       [
         payment.field, ("amount", amount.map { .string($0) }),
         ("reference", reference.map { .string($0) }),
-      ])
+      ], amounts: amounts, original: payment.original)
   }
 }
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandKit
 import Ledger
+import PaymentFiles
 import PlainText
 
 /// The options of every command that makes an operation.
@@ -21,22 +22,32 @@ struct OperationOptions: ParsableArguments {
   @Flag(help: "Show what would happen now, and change nothing.")
   var dryRun = false
 
-  /// Makes the operation with the fields that are not nil, and shows the answer.
-  func make(_ method: String, _ path: String, _ fields: [(String, JSONDocument?)]) async throws {
-    try await nodes.operate(method, path, fields, id: id, isDry: dryRun)
+  /// Makes the operation with the fields that are not nil, and shows the answer. `original`: the
+  /// hold or the payment that the path names.
+  func make(
+    _ method: String, _ path: String, _ fields: [(String, JSONDocument?)], id stated: String? = nil,
+    amounts: AmountOptions? = nil, original: String? = nil
+  ) async throws {
+    let typed = TypedFields(nodes: nodes, mark: amounts?.decimalMark)
+    let body = try await typed.checked(JSONDocument(present: fields), original: original)
+    try await nodes.operate(method, path, body, id: id ?? stated, isDry: dryRun)
   }
 }
 
+/// The option of every command that takes an amount.
+struct AmountOptions: ParsableArguments {
+  @Option(help: "The decimal mark of amounts, if one like 1.250 is ambiguous.")
+  var decimalMark: DecimalMark?
+}
+
 extension NodeOptions {
-  /// Makes an operation with the fields that are not nil, and shows the answer.
+  /// Makes an operation, and shows the answer.
   func operate(
-    _ method: String, _ path: String, _ fields: [(String, JSONDocument?)], id given: String?,
+    _ method: String, _ path: String, _ fields: JSONDocument, id given: String?,
     isDry: Bool
   ) async throws {
     let id = given ?? TransactionID.random().text
-    let body = JSONDocument.object(
-      fields.compactMap { name, value in value.map { .init(name: name, value: $0) } }
-    ).setting(["transaction_id"], to: .string(id))
+    let body = fields.setting(["transaction_id"], to: .string(id))
     let request = NodeRequest(
       method: method, path: path + (isDry ? "?dry_run=true" : ""),
       body: Array(body.description.utf8))
@@ -102,6 +113,11 @@ extension NodeOptions {
 extension JSONDocument {
   /// The value in a table.
   var cell: String { self == .null ? "-" : text ?? description }
+
+  /// An object of the fields that are not nil.
+  init(present fields: [(String, JSONDocument?)]) {
+    self = .object(fields.compactMap { name, value in value.map { Member(name: name, value: $0) } })
+  }
 
   /// An object of pairs that were typed as `key=value`; nil if there are none.
   init?(metadata pairs: [String]) throws {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Books
 import CommandKit
+import Glibc
 import HybridTime
 import Ledger
 import PlainText
@@ -50,6 +51,9 @@ struct StatementCommand: OperatorCommand {
       else { throw unreadable }
       return hold
     }
+    let now = Int64(time(nil)) * 1_000_000_000
+    let isComplete = found["complete"]?.bool ?? (period.upperBound <= now)
+    statement.finish(at: isComplete ? .max : min(now, period.upperBound - 1))
     try options.show(statement, as: form ?? (reading.nodes.format == .json ? .json : .table))
   }
 }

@@ -7,6 +7,10 @@ struct FilePayment: Sendable {
   let line: Int
   /// The request, a JSON object in one line.
   let body: [UInt8]
+  /// Its id, as the request has it.
+  var id: [UInt8] = []
+  /// Its outcome, if it need not be sent.
+  var outcome: FileOutcome?
 }
 
 /// What became of a payment of a file.
@@ -27,6 +31,8 @@ struct BatchPayer: Sendable {
   let nodes: [NodeAddress]
   /// `total` is the time for each batch.
   let policy: RetryPolicy
+  /// Whether the payments are operations.
+  var sendsOperations = false
   private let silent = SilentNodes()
 
   init(client: NodeClient, nodes: [NodeAddress], policy: RetryPolicy) {
@@ -62,16 +68,21 @@ struct BatchPayer: Sendable {
   func pay(
     _ payments: [FilePayment], startingAt first: Int
   ) async -> ([FileOutcome], refusal: CommandFailure?) {
-    var all = payments.map { Open(payment: $0) }
+    var all = payments.map { Open(payment: $0, outcome: $0.outcome) }
     // A node may accept fewer payments in a request than others.
     var countMax = max(payments.count, 1)
     var rounds = NodeRounds(nodes, startingAt: first, policy, silent: silent)
     while !all.allSatisfy(\.isDone), let attempt = await rounds.next() {
       let places = Array(all.indices.filter { !all[$0].isDone }.prefix(countMax))
-      let request = NodeRequest(
-        method: "POST", path: "/v1/payments",
-        body: places.flatMap { all[$0].payment.body + [UInt8(ascii: "\n")] },
+      var body: [UInt8] = []
+      for place in places {
+        body += all[place].payment.body
+        body.append(UInt8(ascii: "\n"))
+      }
+      var request = NodeRequest(
+        method: "POST", path: sendsOperations ? "/v1/operations" : "/v1/payments", body: body,
         contentType: "application/x-ndjson")
+      request.reading = .bytes
       /// Marks the payments of the request as undecided.
       func fail(_ reason: String, mayBeMade: Bool) {
         for place in places {
@@ -86,7 +97,7 @@ struct BatchPayer: Sendable {
       }
       let lines = answer.bytes.split(separator: UInt8(ascii: "\n"))
       if answer.isSuccess, lines.count == places.count {
-        for (place, line) in zip(places, lines) { Self.take(Array(line), &all[place]) }
+        for (place, line) in zip(places, lines) { Self.take(line, &all[place]) }
         // The next part goes to the same node, unless this one must be sent again.
         if places.allSatisfy({ all[$0].isDone }) { rounds.stay(at: attempt) }
       } else if answer.status == 413, let place = places.first {
@@ -107,21 +118,36 @@ struct BatchPayer: Sendable {
     return (all.map(\.known), nil)
   }
 
+  private static let successStart = Array(#"{"status":"success","transaction_id":""#.utf8)
+  private static let successEnd = Array(#","duplicate":false}}"#.utf8)
+
   /// Reads the outcome of one payment.
-  private static func take(_ line: [UInt8], _ open: inout Open) {
-    guard let answer = try? JSONDocument(parsing: line) else {
-      open.reason = "the node's answer is not JSON"
+  private static func take(_ line: ArraySlice<UInt8>, _ open: inout Open) {
+    // The usual answer needs no parser.
+    let (id, rest) = (open.payment.id, line.dropFirst(successStart.count))
+    if line.starts(with: successStart), rest.starts(with: id),
+      rest.dropFirst(id.count).first == 0x22,
+      line.suffix(successEnd.count).elementsEqual(successEnd)
+    {
+      return open.outcome = .made(isRepeated: false)
+    }
+    let answer = try? JSONDocument(parsing: Array(line))
+    let isMade = ["success", "applied"].contains(answer?["status"]?.text)
+    guard let answer,
+      !isMade || id.isEmpty || answer["transaction_id"]?.text?.utf8.elementsEqual(id) == true
+    else {
+      open.reason = "the node's answer is not JSON, or is about another payment"
       open.mayBeMade = true
       return
     }
-    if answer["status"]?.text == "success" {
-      let isRepeated = answer["event"]?["duplicate"]?.bool == true
+    if isMade {
+      let isRepeated = (answer["duplicate"] ?? answer["event"]?["duplicate"])?.bool == true
       open.outcome = .made(isRepeated: isRepeated && open.mayBeMade ? nil : isRepeated)
       return
     }
     let code = answer["code"]?.text ?? ""
     let reason = (answer["error"]?.text ?? "the node gives no reason") + " (\(code))"
-    let status = answer["http_status"]?.integer ?? 500
+    let status = answer["http_status"]?.integer ?? (answer["status"] == "rejected" ? 409 : 500)
     if status == 429 || status >= 500 {
       open.reason = reason
       open.mayBeMade = open.mayBeMade || code == "outcome_unknown" || status == 500

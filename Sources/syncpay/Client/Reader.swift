@@ -18,6 +18,11 @@ struct Reader: Sendable {
   func answer(
     _ path: String, _ query: [(String, String?)], or statuses: [Int] = []
   ) async throws -> Answer {
+    try await answer(.get(path, query), or: statuses)
+  }
+
+  /// The same for any request that changes nothing.
+  func answer(_ request: NodeRequest, or statuses: [Int]) async throws -> Answer {
     let policy = RetryPolicy(total: timeout, attempt: timeout / max(nodes.count, 1))
     var rounds = NodeRounds(nodes, policy, silent: silent)
     var reasons: [String] = []
@@ -25,13 +30,13 @@ struct Reader: Sendable {
       let node = attempt.node
       let answer: Answer
       do throws(NoAnswer) {
-        answer = try await rounds.send(.get(path, query), attempt, with: client)
+        answer = try await rounds.send(request, attempt, with: client)
       } catch {
         reasons.append("\(node.name): \(error.reason)")
         continue
       }
       if answer.isSuccess, answer.body != nil { return answer }
-      if answer.isOfNode, statuses.contains(answer.status) { return answer }
+      if answer.isOfNode || answer.status == 413, statuses.contains(answer.status) { return answer }
       guard answer.isWorthRetrying || answer.isSuccess || !answer.isOfNode else {
         throw CommandFailure(.refused, "\(node.name): \(answer.sentence)")
       }

@@ -61,11 +61,12 @@ struct ExportCommand: OperatorCommand {
 
   /// `reached` is called with the cursor after each page.
   private func export(_ reached: (String?) -> Void) async throws {
-    var count = 0
+    var (count, ids) = (0, ExportIDs())
     func write(_ rows: [ExportRow]) {
       var lines: [UInt8] = []
       // Balancing may have moved nothing, and no file can pay that.
-      for row in rows where row.movesMoney {
+      for var row in rows where row.movesMoney {
+        row.distinguish(from: &ids)
         row.append(as: output, guardsFormulas: !rawText, to: &lines)
         count += 1
       }

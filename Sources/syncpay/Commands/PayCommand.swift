@@ -119,6 +119,7 @@ struct PayCommand: OperatorCommand {
         .run()
     }
     guard let sender, let receiver, let amount = try amount.map(number) else { return }
+    for name in [sender, receiver] { TypedFields.warn(ofName: name) }
     let order = PaymentOrder(
       id: id ?? TransactionID.random().text, sender: sender, receiver: receiver, amount: amount,
       currency: currency, reference: reference)
@@ -127,10 +128,11 @@ struct PayCommand: OperatorCommand {
       if amount == Self.all { body = body.setting(["amount"], to: .string(amount)) }
       return try await nodes.operate(
         "POST", "/v1/payments",
-        (body.members ?? []).map { ($0.name, $0.value) } + [
-          ("balancing", balancing.map { .string($0.name) }),
-          ("metadata", try JSONDocument(metadata: metadata)),
-        ], id: id, isDry: fileOptions.dryRun)
+        JSONDocument(
+          present: (body.members ?? []).map { ($0.name, $0.value) } + [
+            ("balancing", balancing.map { .string($0.name) }),
+            ("metadata", try JSONDocument(metadata: metadata)),
+          ]), id: id, isDry: fileOptions.dryRun)
     }
     let (answer, tries) = try await nodes.decide(
       .post("/payment", order.body), id: order.id, isNew: id == nil, noun: "payment")

@@ -34,8 +34,8 @@ struct PayFile: Sendable {
   private struct Batch: Sendable {
     let number: Int
     let payments: [FilePayment]
-    var outcomes: [FileOutcome] = []
-    var refusal: CommandFailure?
+    let outcomes: [FileOutcome]
+    let refusal: CommandFailure?
   }
 
   func run() async throws {
@@ -46,10 +46,13 @@ struct PayFile: Sendable {
 
   private func readAndPay() async throws {
     var host = try HostInput(path)
-    let copy = options.idPrefix.map { IDCopy(path: path, prefix: $0) }
+    var copy = options.idPrefix.map { IDCopy(path: path, prefix: $0) }
     try copy?.requirePossible(host.input)
-    let input = options.needsWholeFile ? try host.whole() : host.input
+    let input = try options.needsWholeFile || host.isPipeOfXML() ? try host.whole() : host.input
     var file = try PaymentFile(onHost: input, reading)
+    if file.isCreditTransfer, copy.take() != nil {
+      Terminal.note("A pain.001 has its own ids, so no copy is written.")
+    }
     if !input.isPipe { warn(file.survey) }
     if options.dryRun { try file.showDryRun(nodes.format) }
     try file.survey.require(options, mark: reading.decimalMark)
@@ -60,28 +63,34 @@ struct PayFile: Sendable {
         .refused, "payments not allowed: \(file.survey.refusedCount). Nothing was paid.")
     }
     if !input.isPipe, nodes.format == .table { Terminal.note(file.survey.sentence) }
+    let skipped = file.survey.skipped
     var (tally, fault) = try await nodes.withClient { client in
       let view = try await nodes.reachOne(client)
       guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
+      let reader = Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
       if let copy {
-        let reader = Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
         try await copy.write(&file, reading, asking: reader)
         host = try HostInput(copy.target)
         file = try PaymentFile(onHost: host.input, reading.ofCopy)
       }
-      let policy = RetryPolicy(total: nodes.timeoutDuration)
-      return try await pay(
-        &file, of: host.byteCount, BatchPayer(client: client, nodes: view.nodes, policy: policy))
+      var sender = FileSender(reader)
+      if file.isCreditTransfer { try await sender.check(transfers: &file) }
+      return try await pay(&file, of: input.isPipe ? nil : host.byteCount ?? 0, sender)
     }
     if input.isPipe {
       warn(file.survey)
       if nodes.format == .table, fault == nil { Terminal.note(file.survey.sentence) }
     }
-    report(&tally, file.survey)
+    var survey = file.survey
+    if copy != nil { survey.skipped = skipped }
+    report(&tally, survey)
     try conclude(tally, fault)
   }
 
   private func warn(_ survey: FileSurvey) {
+    for (line, reason) in survey.skipped {
+      Terminal.complain("line \(line) is not paid: \(reason).")
+    }
     for warning in survey.warnings { Terminal.complain("warning: \(warning)") }
   }
 
@@ -110,7 +119,7 @@ struct PayFile: Sendable {
   /// Sends the file. Stops reading it if payments have no definite answer, if the nodes refuse a
   /// whole request, or at a part of a pipe that cannot be read: the last two are faults.
   private func pay(
-    _ file: inout PaymentFile, of byteCount: Int?, _ payer: BatchPayer
+    _ file: inout PaymentFile, of byteCount: Int?, _ sender: FileSender
   ) async throws -> (Tally, fault: CommandFailure?) {
     let requestsMax = options.parallel
     var fault: CommandFailure?
@@ -119,22 +128,27 @@ struct PayFile: Sendable {
     return try await withThrowingTaskGroup(of: Batch.self) { tasks in
       /// Answered batches that come after one that is not.
       var early: [Int: Batch] = [:]
-      var (sentCount, shownCount) = (0, 0)
+      var (sentCount, shownCount, readCount) = (0, 0, 0)
+      /// The next part. That of a file is read while the nodes work; a pipe could hold up their
+      /// answers.
+      var ahead: [ReadPayment]?
       while true {
         // The outcomes are shown in the order of the file, so a slow batch holds up later ones.
         while sentCount - shownCount < requestsMax, tally.undecided == 0, fault == nil {
-          let payments = Self.next(&file, &fault)
-          guard !payments.isEmpty else { break }
-          let number = sentCount
-          sentCount += 1
+          let part = ahead.take() ?? Self.next(&file, &fault)
+          guard !part.isEmpty else { break }
+          let (number, before) = (sentCount, readCount)
+          (sentCount, readCount) = (sentCount + 1, readCount + part.count)
           tasks.addTask {
-            var batch = Batch(number: number, payments: payments)
             // Requests that are on their way together go to different nodes.
-            (batch.outcomes, batch.refusal) = await payer.pay(
-              payments, startingAt: requestsMax > 1 ? number : 0)
-            return batch
+            let sent = await sender.pay(
+              part, after: before, startingAt: requestsMax > 1 ? number : 0)
+            return Batch(
+              number: number, payments: sent.payments, outcomes: sent.outcomes,
+              refusal: sent.refusal)
           }
         }
+        if byteCount != nil, ahead == nil, fault == nil { ahead = Self.next(&file, &fault) }
         guard let answered = try await tasks.next() else { return (tally, fault) }
         early[answered.number] = answered
         while let batch = early.removeValue(forKey: shownCount) {
@@ -149,12 +163,8 @@ struct PayFile: Sendable {
 
   private static func next(
     _ file: inout PaymentFile, _ fault: inout CommandFailure?
-  ) -> [FilePayment] {
-    do {
-      return try file.next(countMax: paymentsMax, byteCountMax: byteCountMax).map {
-        FilePayment(line: $0.line, body: $0.body)
-      }
-    } catch {
+  ) -> [ReadPayment] {
+    do { return try file.next(countMax: paymentsMax, byteCountMax: byteCountMax) } catch {
       fault = CommandFailure(.usage, error.message)
       return []
     }
@@ -237,7 +247,7 @@ struct PayFile: Sendable {
         "made_now_or_before": .number("\(tally.madeOnce)"), "refused": .number("\(tally.refused)"),
         "undecided": .number("\(tally.undecided)"), "totals": survey.totalsJSON,
       ]
-      return tally.write(line.description)
+      return tally.write(survey.addingSkipped(to: line).description)
     }
     var parts = ["\(tally.made) made"]
     if tally.repeated > 0 { parts.append("\(tally.repeated) made before") }

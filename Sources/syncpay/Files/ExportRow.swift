@@ -1,4 +1,3 @@
-import Bytes
 import CommandKit
 import JSONText
 import Ledger
@@ -47,14 +46,22 @@ struct ExportRow {
     if let step = row["step"]?.integer { distinguish(step: step) }
   }
 
-  /// Gives it an id of its own. One operation may have several rows: `ID/1` is its second step.
+  /// Gives it an id of its own.
   private mutating func distinguish(step: Int) {
-    guard step > 0 || isMember else { return }
-    if id.utf8.count + 1 + String(step).utf8.count > TransactionID.textByteCountMax {
-      let bytes = Array(id.utf8)
-      id = id.prefix(60) + "~" + Digest256Hasher.digest(bytes.span.bytes).hexadecimal.prefix(32)
+    if step > 0 || isMember { id = ExportIDs.id(ofStep: step, of: id) }
+  }
+
+  /// Gives it an id that no earlier row has.
+  mutating func distinguish(from ids: inout ExportIDs) { id = ids.distinct(id, sequence: sequence) }
+
+  /// Whether a payment of a file is this row.
+  func isMade(as payment: ReadPayment) -> Bool {
+    let amounts = [amount, payment[.amount]].map {
+      Amount.units(of: $0, decimals: Currency.exponentMax)
     }
-    id += "/\(step)"
+    return [id, ExportIDs.second(id, sequence: sequence)].contains(payment[.transactionID])
+      && [sender, receiver] == [payment[.sender], payment[.receiver]] && amounts[0] == amounts[1]
+      && [currency, ""].contains(payment[.currency]) && movesMoney
   }
 
   /// Appends it as one line.

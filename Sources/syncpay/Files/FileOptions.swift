@@ -1,4 +1,5 @@
 import ArgumentParser
+import CommandKit
 import Glibc
 import HybridTime
 import Ledger
@@ -46,8 +47,12 @@ struct FileOptions: ParsableArguments {
 
   @Flag(
     name: .customLong("allow-spreadsheet-ids"),
-    help: "Ids that look like dates or like 2.02E+18 are meant.")
+    help: "Ids that look like dates, and ids and names like 2.02E+18, are meant.")
   var allowSpreadsheetIDs = false
+
+  @Flag(
+    name: .customLong("compact-ibans"), help: "Read IBANs without their spaces, and in capitals.")
+  var compactIBANs = false
 
   @Option(
     help: ArgumentHelp(
@@ -64,7 +69,7 @@ struct FileOptions: ParsableArguments {
       ("--column", !column.isEmpty), ("--ignore-column", !ignoreColumn.isEmpty),
       ("--raw-text", rawText), ("--guarded-text", guardedText),
       ("--allow-similar-names", allowSimilarNames),
-      ("--allow-spreadsheet-ids", allowSpreadsheetIDs),
+      ("--allow-spreadsheet-ids", allowSpreadsheetIDs), ("--compact-ibans", compactIBANs),
     ]
     return options.first { $0.1 }?.0
   }
@@ -100,9 +105,11 @@ struct FileOptions: ParsableArguments {
     (options.encoding, options.idPrefix, options.ignoredColumns) = (
       encoding, idPrefix, ignoreColumn
     )
-    // In the zone that is furthest ahead.
-    let now = (Int64(time(nil)) + 14 * 3600) * 1_000_000_000
-    options.today = String(TimeText.text(nanoseconds: now).prefix(10))
+    tzset()
+    let now = Int64(time(nil)) * 1_000_000_000
+    let offset = Int64(ZoneOption.offset(now)) * 1_000_000_000
+    options.today = String(TimeText.text(nanoseconds: now + offset).prefix(10))
+    (options.now, options.compactsIBANs) = ((now, offset), compactIBANs)
     options.isTextGuarded = rawText ? false : guardedText ? true : nil
     options.allowsSimilarNames = allowSimilarNames
     options.allowsSpreadsheetIDs = allowSpreadsheetIDs

@@ -13,6 +13,8 @@ final class HostInput {
   private let opened: FileVersion
   /// The offset at which a file begins; nil for a pipe or a terminal.
   private let start: Int?
+  /// What was read of a pipe to see its kind.
+  private var first: [UInt8]?
 
   /// Opens a file; `-` is standard input.
   init(_ path: String) throws(FileFault) {
@@ -38,6 +40,7 @@ final class HostInput {
   var input: FileInput { FileInput(isPipe: start == nil, read: piece) }
 
   private func piece(at offset: Int) throws(FileFault) -> [UInt8] {
+    if offset == 0, let first { return first }
     var count = -1
     let piece = [UInt8](unsafeUninitializedCapacity: Self.pieceByteCount) { buffer, filled in
       repeat {
@@ -53,6 +56,20 @@ final class HostInput {
       throw FileFault("\(name) was changed while it was read.")
     }
     return piece
+  }
+
+  /// Whether it is a pipe with XML, in any encoding.
+  func isPipeOfXML() throws(FileFault) -> Bool {
+    guard start == nil else { return false }
+    var bytes: [UInt8] = []
+    func isSign(_ byte: UInt8) -> Bool { byte > 0x20 && byte < 0x80 }
+    while bytes.count < Self.pieceByteCount, !bytes.contains(where: isSign),
+      case let more = try piece(at: bytes.count), !more.isEmpty
+    {
+      bytes += more
+    }
+    first = bytes
+    return bytes.first(where: isSign) == UInt8(ascii: "<")
   }
 
   /// The same bytes, so that they can be read several times: a pipe is copied to a temporary file.

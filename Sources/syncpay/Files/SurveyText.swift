@@ -32,6 +32,14 @@ extension FileSurvey {
       })
   }
 
+  /// An object with the member `skipped`, if lines are.
+  func addingSkipped(to json: JSONDocument) -> JSONDocument {
+    let lines: [JSONDocument] = skipped.map {
+      ["line": .number("\($0.line)"), "reason": .string($0.reason)]
+    }
+    return lines.isEmpty ? json : json.setting(["skipped"], to: .array(lines))
+  }
+
   /// Throws if the file is not what `--expect-count` and `--expect-total` say.
   func require(_ options: FileOptions, mark: DecimalMark?) throws(FileFault) {
     func differs(_ option: String) -> FileFault {
@@ -92,7 +100,7 @@ extension PaymentFile {
         "repeated": .number("\(survey.repeatedCount)"),
         "not_allowed": .number("\(survey.refusedCount)"), "first_not_allowed": .array(refused),
       ]
-      return Terminal.data(document.description)
+      return Terminal.data(survey.addingSkipped(to: document).description)
     }
     Terminal.line("Read as \(dialect).".printable)
     var table = TextTable(

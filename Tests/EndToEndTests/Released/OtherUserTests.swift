@@ -39,6 +39,26 @@ extension EndToEnd {
       }
     }
 
+    @Test func `converted files have the group that their directories hand down`() async throws {
+      try await StoredData.use(Self.tails) { data in
+        let node = data.directories[0]
+        let result = try bash(
+          data, prepare: "chgrp -R 4242 \(node)/{log,journal}; chmod g+s \(node)/{log,journal}",
+          "syncpay upgrade \(node) >&2 && find \(node){,/format-1}/{log,journal} ! -group 4242")
+        #expect(result.status == 0 && result.output.isEmpty, "\(result)")
+      }
+    }
+
+    @Test func `an archive of format 1 is named as such`() async throws {
+      try await StoredData.use(Self.tails) { data in
+        let node = data.directories[0]
+        let result = try bash(
+          data, prepare: "cp -a \(node)/log old",
+          "syncpay upgrade \(node) && syncpay-audit archive \(node) old")
+        #expect(result.errors.contains("old has format 1"), "\(result)")
+      }
+    }
+
     @Test func `the cure for a backup that is read-only works`() async throws {
       try await StoredData.use(Self.tails) { data in
         let result = try bash(

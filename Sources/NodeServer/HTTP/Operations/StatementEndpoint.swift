@@ -22,9 +22,12 @@ extension Endpoint {
     else {
       throw HTTPProblem(400, "parameter_invalid", "Give from, and a later to", field: "from")
     }
+    let asked = node.wallNanoseconds()
     let key = try await node.account(named: request).key
     var answer = try await node.page { () async throws(HTTPProblem) in
-      let statement = try await statement(of: key, from..<to, node)
+      var found = try await statement(of: key, from..<to, node)
+      found.finish(at: asked)
+      let statement = found
       let created = node.wallNanoseconds()
       let text = try await node.readFiles(isLong: true) { _ in
         Result { () throws(StatementProblem) in try statement.text(form.format, created: created) }

@@ -1,0 +1,171 @@
+import Bytes
+import Ledger
+import PlainText
+
+/// What a pain.001 says of a payment besides its fields.
+package final class CreditTransfer: Sendable {
+  /// Its id is the stem, and how often the file has had that.
+  package let stem: String, place: Int
+  /// Whether its `EndToEndId` says nothing, so that other payments probably have the same stem.
+  package let isUnnamed: Bool
+  /// The day on which it is due or its file was made, whichever is later; empty if neither is
+  /// given.
+  package let day: String
+  /// What is stored with it. The same id with other values is another payment.
+  let metadata: [(key: StaticString, value: [UInt8])]
+  /// The fields that 1.2.0 read otherwise.
+  let earlier: [(PaymentField, [UInt8])]
+
+  init(
+    stem: String, place: Int, isUnnamed: Bool, day: String,
+    metadata: [(key: StaticString, value: [UInt8])],
+    earlier: [(PaymentField, [UInt8])]
+  ) {
+    (self.stem, self.place, self.isUnnamed, self.day) = (stem, place, isUnnamed, day)
+    (self.metadata, self.earlier) = (metadata, earlier)
+  }
+}
+
+/// Makes a row of the texts of one payment, each under its path.
+struct CreditTransferFields {
+  typealias Texts = [String: [UInt8]]
+
+  /// The forms of an account's number in all versions, the first that is there.
+  private static let numbers = [
+    "Id/IBAN", "Id/Othr/Id", "Id/BBAN", "Id/UPIC", "Id/PrtryAcct/Id", "Prxy/Id",
+  ]
+  /// The forms of a bank's code; the first two are BICs.
+  private static let banks = [
+    "BICFI", "BIC", "ClrSysMmbId/MmbId", "ClrSysMmbId/Id", "ClrSysMmbId/Prtry",
+  ].map { "FinInstnId/" + $0 }
+  /// The parts of a reference, in its order.
+  static let remittance = [
+    "Strd/CdtrRefInf/Ref", "Strd/CdtrRefInf/CdtrRef", "Strd/RfrdDocInf/Nb",
+    "Strd/RfrdDocInf/RfrdDocNb", "Ustrd", "Strd/AddtlRmtInf",
+  ].map { "RmtInf/" + $0 }
+  /// The paths that it reads, except those of ``remittance``.
+  static let paths =
+    ["Dbtr", "Cdtr"].flatMap { party in
+      numbers.map { "\(party)Acct/\($0)" } + banks.map { "\(party)Agt/\($0)" }
+    }
+    + ["GrpHdr/MsgId", "GrpHdr/CreDtTm", "PmtInfId", "PmtId/EndToEndId"]
+
+  private let ignored: [String]
+  private let allowsSimilarNames: Bool
+  private var repeats: [Digest256: Int] = [:]
+  /// For a kind of bank code and a number that is no IBAN: the first bank, and its line.
+  private var firstBanks: [[UInt8]: (code: [UInt8], line: Int)] = [:]
+
+  init(_ options: ReadingOptions) throws(FileFault) {
+    (ignored, allowsSimilarNames) = (
+      options.ignoredColumns.map(PaymentField.simpleName), options.allowsSimilarNames
+    )
+    guard options.columns.isEmpty,
+      ignored.allSatisfy(["sender", "reference", "reqdexctndt"].contains)
+    else {
+      throw FileFault(
+        "a pain.001 has no columns: leave out --column. --ignore-column may name sender,"
+          + " reference and"
+          + " ReqdExctnDt.")
+    }
+  }
+
+  func ignores(_ name: String) -> Bool { ignored.contains(name) }
+
+  /// The row without its amount. `due`: the block's day.
+  mutating func row(
+    _ own: Texts, block: Texts, message: Texts, due: [UInt8], line: Int, _ remarks: inout Remarks
+  ) throws(FileFault) -> FileRow {
+    let sender = try account("Dbtr", in: block, line: line, &remarks)
+    let receiver = try account("Cdtr", in: own, line: line, &remarks)
+    guard let name = message["GrpHdr/MsgId"], !name.isEmpty else {
+      throw FileFault(line: line, "this payment has no MsgId before it.")
+    }
+    let endToEnd = own["PmtId/EndToEndId"] ?? []
+    let isUnnamed =
+      ["", "NOTPROVIDED", "NA", "NONREF"].contains(endToEnd.text.uppercased().filter(\.isLetter))
+      && !endToEnd.contains(where: \.isDigit)
+    // HAZARD: these are the ids of 1.2.0. With others, its files would be paid again.
+    let named = sender.written + [0] + name + [0] + endToEnd
+    let digest = Digest256Hasher.digest(named.span.bytes)
+    repeats[digest, default: 0] += 1
+    let (stem, place) = ("pain-\(digest.hexadecimal.prefix(32))-", repeats[digest, default: 0])
+    let day = max(due.text, Array(message["GrpHdr/CreDtTm", default: []].prefix(10)).text)
+    var metadata: [(key: StaticString, value: [UInt8])] = [
+      ("end_to_end_id", isUnnamed ? [] : Self.cut(endToEnd, byteCount: 140)),
+      ("payment_information_id", Self.cut(block["PmtInfId"] ?? [], byteCount: 140)),
+      ("requested_date", Array(day.utf8)),
+    ]
+    var row = FileRow(line: line)
+    row[.transactionID] = Cell(bytes: Array((stem + String(place)).utf8))
+    row[.sender] = ignores("sender") ? nil : Cell(bytes: sender.name)
+    row[.receiver] = Cell(bytes: receiver.name)
+    if !ignores("reference") {
+      let text = Self.text(Self.remittance, in: own, or: isUnnamed ? [] : endToEnd)
+      let kept = Array(
+        String(text.text.unicodeScalars.prefix(NameText.referenceScalarCountMax)).utf8)
+      let rest = Self.cut(Array(text.dropFirst(kept.count)), byteCount: 600)
+      row[.reference] = Cell(bytes: kept)
+      metadata.append(("reference_rest", rest))
+      if kept.count < text.count {
+        remarks.warn(
+          "line \(line): the reference has its first \(NameText.referenceScalarCountMax)"
+            + " characters, and the metadata "
+            + (kept.count + rest.count < text.count ? "some more." : "the rest."))
+      }
+    }
+    let earlier = Self.text(["RmtInf/Strd/CdtrRefInf/Ref", "RmtInf/Ustrd"], in: own, or: endToEnd)
+    row.transfer = CreditTransfer(
+      stem: stem, place: place, isUnnamed: isUnnamed, day: day,
+      metadata: metadata.filter { !$0.value.isEmpty },
+      earlier: [(.reference, earlier), (.receiver, receiver.written)]
+        + (ignores("sender") ? [] : [(.sender, sender.written)]))
+    return row
+  }
+
+  /// Lines and indentation inside an element are no part of the text.
+  private static func text(_ paths: [String], in texts: Texts, or other: [UInt8]) -> [UInt8] {
+    let found = paths.compactMap { texts[$0] }.filter { !$0.isEmpty }
+    return Array(
+      (found.isEmpty ? [other] : found).flatMap { $0.split { $0.isBlank } }.joined(separator: [0x20]
+      ))
+  }
+
+  /// The beginning of UTF-8, in whole characters.
+  private static func cut(_ text: [UInt8], byteCount: Int) -> [UInt8] {
+    guard text.count > byteCount else { return text }
+    return Array(text[..<(text[...byteCount].lastIndex { $0 & 0xc0 != 0x80 } ?? 0)])
+  }
+
+  private mutating func account(
+    _ party: String, in texts: Texts, line: Int, _ remarks: inout Remarks
+  ) throws(FileFault) -> (name: [UInt8], written: [UInt8]) {
+    guard let form = Self.numbers.first(where: { texts["\(party)Acct/\($0)"]?.isEmpty == false }),
+      let written = texts["\(party)Acct/\(form)"]
+    else { throw FileFault(line: line, "this payment has no \(party)Acct.") }
+    if let iban = IBAN(written), form == Self.numbers[0] || iban.isValid {
+      return (iban.compact, written)
+    }
+    for (kind, path) in Self.banks.enumerated() {
+      guard let given = texts["\(party)Agt/\(path)"], !given.isEmpty else { continue }
+      // The rest of a BIC names a branch.
+      let code = kind < 2 ? Array(given.prefix(8)) : given.filter { !$0.isBlank && $0 != 0x2d }
+      let key = [kind < 2 ? 0 : 1] + written
+      guard let first = firstBanks[key] else {
+        firstBanks[key] = (code, line)
+        continue
+      }
+      guard first.code != code else { continue }
+      let text =
+        "line \(line): the account \(written.shown) is at the bank \(code.shown), and in line"
+        + " \(first.line)"
+        + " at \(first.code.shown). The ledger has one account for both."
+      guard allowsSimilarNames else {
+        throw FileFault(
+          text + " Write IBANs or the bank's code into the numbers, or say --allow-similar-names.")
+      }
+      remarks.warn(text)
+    }
+    return (written, written)
+  }
+}

@@ -1,0 +1,110 @@
+import Ledger
+
+/// Finds the row with the sum of a table. With `--from`, it would pay an account "Total".
+struct TotalRows {
+  private static let words = Set(
+    """
+    total totals totale totali totaal totalt totalen totaux totales subtotal grandtotal sum sums \
+    summe summa suma somme somma soma zwischensumme endsumme gesamt gesamtsumme gesamtbetrag \
+    insgesamt razem łącznie ogółem celkem součet spolu skupaj ukupno összesen yhteensä kokku kopā \
+    viso alt ialt toplam jumlah tổng σύνολο итого всего сумма разом всього общо укупно \
+    合計 合计 总计 總計 小計 小计 計 합계 총계 รวม المجموع الإجمالي الاجمالي جمع סהכ कुल
+    """.split(separator: " "))
+  /// What stands beside such a word.
+  private static let fillers = Set(
+    """
+    grand sub sous net gross amount general général geral genel complessivo i iš cộng all ttc ht due
+    """.split(separator: " "))
+
+  private struct Row {
+    let line: Int
+    let draft: PaymentDraft
+    let filledCount: Int
+    /// The rows above it in its currency.
+    let above: FileSurvey.Total
+    /// The sum of the rows above it that are not allowed.
+    let refused: Double
+
+    /// Whether its amount is that sum, but for rounding, with or without the rows not allowed.
+    func isNear(_ total: FileSurvey.Total) -> Bool {
+      let scale = (0..<draft.currency.exponent).reduce(1.0) { value, _ in value * 10 }
+      let difference = Double(Int128(draft.amountMinorUnits) - total.minorUnits)
+      let tolerance = Double(min(total.count, 100)) + 0.5
+      return total.count > 0 && min(abs(difference), abs(difference - refused * scale)) <= tolerance
+    }
+  }
+
+  private var first: Row?
+  /// The last row, if it may be a total.
+  private var last: Row?
+  /// The fewest cells that a row before the last one has filled.
+  private var filledCountMin = Int.max
+  private var refused = 0.0
+
+  /// Takes a row that is not allowed.
+  mutating func takeRefused(amount: String) {
+    if let value = Double(amount), value.isFinite { refused += value }
+  }
+
+  /// Takes a payment. `above`: those before it in its currency. `mayBeTotal`: it lacks something
+  /// that only a payment has.
+  mutating func take(
+    _ draft: PaymentDraft, _ written: FileRow, above: FileSurvey.Total, mayBeTotal: Bool
+  ) throws(FileFault) {
+    if let last { filledCountMin = min(filledCountMin, last.filledCount) }
+    guard mayBeTotal else {
+      filledCountMin = min(filledCountMin, written.filledCount)
+      return last = nil
+    }
+    let row = Row(
+      line: written.line, draft: draft, filledCount: written.filledCount, above: above,
+      refused: refused)
+    (first, last) = (first ?? row, row)
+    guard row.isNear(above), Self.tokens(draft).contains(where: Self.words.contains) else { return }
+    throw Self.fault(row, "gets the sum of the rows above")
+  }
+
+  /// After the last row. Returns a warning, if there is reason for one.
+  func finish(_ totals: [Currency: FileSurvey.Total]) throws(FileFault) -> String? {
+    guard let first, let last, totals.values.reduce(0, { $0 + $1.count }) > 1 else { return nil }
+    var below = totals[first.draft.currency] ?? .init()
+    (below.count, below.minorUnits) = (
+      below.count - 1, below.minorUnits - Int128(first.draft.amountMinorUnits)
+    )
+    if Self.isWord(first.draft), below.count > 1, first.isNear(below) {
+      throw FileFault(
+        line: first.line,
+        "\(first.draft.receiver.shown) gets the sum of the rows below. Remove the row if it"
+          + " is a total."
+      )
+    }
+    if Self.isWord(last.draft) { throw Self.fault(last, "looks like the sum of the table") }
+    guard last.above.count > 1, last.isNear(last.above) else { return nil }
+    guard last.filledCount >= filledCountMin else {
+      throw Self.fault(last, "gets the sum of the rows above")
+    }
+    return
+      "line \(last.line): \(last.draft.receiver.shown) gets as much as all rows above together."
+      + " If that row is a total, it must not be paid."
+  }
+
+  private static func tokens(_ draft: PaymentDraft) -> [Substring] {
+    draft.receiver.text.lowercased().filter { !"\"״".contains($0) }.split { !$0.isLetter }
+  }
+
+  /// Whether the receiver is nothing but a word for a sum.
+  private static func isWord(_ draft: PaymentDraft) -> Bool {
+    let rest = tokens(draft).filter {
+      !fillers.contains($0) && $0 != draft.currency.code.lowercased()
+    }
+    return rest.count == 1 && words.contains(rest[0])
+      && !draft.receiver.contains { "/_@".utf8.contains($0) }
+  }
+
+  private static func fault(_ row: Row, _ finding: String) -> FileFault {
+    FileFault(
+      line: row.line,
+      "\(row.draft.receiver.shown) \(finding). Remove the row if it is a total; if it is a payment,"
+        + " move it up.")
+  }
+}

@@ -1,0 +1,98 @@
+import CommandKit
+import Ledger
+import PaymentFiles
+import PlainText
+
+/// Reads the amounts of an operation as `syncpay pay` reads its own.
+struct TypedFields {
+  let nodes: NodeOptions
+  let mark: DecimalMark?
+
+  /// Warns of a name that is an IBAN in another form than files and statements have.
+  static func warn(ofName name: String) {
+    let written = Array(NameText.trimmed(name).utf8)
+    guard let iban = IBAN(written), iban.hasItsLength else { return }
+    if !iban.isValid {
+      Terminal.complain("warning: the IBAN '\(name)' has wrong check digits.")
+    } else if iban.compact != written {
+      Terminal.complain(
+        "warning: '\(name)' is another account than"
+          + " '\(String(decoding: iban.compact, as: UTF8.self))'."
+      )
+    }
+  }
+
+  /// The operation with amounts that are not ambiguous. `original`: the hold or the payment that
+  /// its path names.
+  func checked(_ operation: JSONDocument, original: String? = nil) async throws -> JSONDocument {
+    var checked = operation
+    for case .string(let name)? in ["sender", "receiver", "account"].map({ operation[$0] }) {
+      Self.warn(ofName: name)
+    }
+    for name in ["amount", "floor", "ceiling"] {
+      // The node says what is wrong with any other text.
+      guard case .string(let typed)? = operation[name], let amount = AmountText(Array(typed.utf8))
+      else { continue }
+      // Mostly the currency does not matter.
+      var number = try? amount.number(in: "", mark: mark)
+      if number == nil {
+        let (code, decimals) = try await currency(of: operation, original: original)
+        do { number = try amount.number(in: code, decimals: decimals, mark: mark) } catch {
+          throw CommandFailure(.usage, error.message + " Nothing was sent.")
+        }
+      }
+      checked = checked.setting([name], to: .string(String(decoding: number ?? [], as: UTF8.self)))
+    }
+    guard let members = operation["operations"]?.elements else { return checked }
+    var all: [JSONDocument] = []
+    for member in members {
+      all.append(member["operations"] == nil ? try await self.checked(member) : member)
+    }
+    return checked.setting(["operations"], to: .array(all))
+  }
+
+  /// The currency of an operation's amounts, and its decimals if ISO 4217 does not have it.
+  private func currency(of operation: JSONDocument, original given: String?) async throws -> (
+    String, Int?
+  ) {
+    var code = operation["currency"]?.text ?? Currency.usd.code
+    if let original = given ?? operation["hold"]?.text ?? operation["payment"]?.text {
+      code =
+        try await nodes.read {
+          try await Self.currency(of: original, member: operation["member"], $0)
+        } ?? "in its currency"
+    }
+    let letters = Array(code.utf8)
+    guard letters.count == Currency.codeByteCount,
+      (try? Currency(iso4217: letters.span.bytes)) == nil
+    else { return (code, nil) }
+    let known = try await nodes.read {
+      try await $0.answer("/v1/currencies", [], or: [403, 404]).body
+    }
+    return (
+      code,
+      known?["currencies"]?.elements?.first { $0["currency"]?.text == code }?["decimals"]?.integer
+    )
+  }
+
+  /// Nil if the client can learn it neither by reading nor by a dry run.
+  private static func currency(of original: String, member: JSONDocument?, _ reader: Reader)
+    async throws -> String?
+  {
+    let found = try await reader.answer(
+      "/v1/operations/" + original.queryEncoded, [], or: [400, 403, 404]
+    ).body
+    let step =
+      member?.integer.map { found?["operations"]?.elements?.dropFirst(max($0, 0)).first } ?? found
+    if let code = step?["currency"]?.text { return code }
+    let trials: [JSONDocument] = [
+      ["type": "capture", "hold": .string(original)],
+      ["type": "refund", "payment": .string(original)],
+    ]
+    let list = JSONDocument.array(
+      trials.map { trial in member.map { trial.setting(["member"], to: $0) } ?? trial })
+    let answer = try await reader.answer(
+      .post("/v1/operations?dry_run=true", list), or: [400, 403, 404])
+    return answer.body?.elements?.compactMap { $0["currency"]?.text }.first
+  }
+}

@@ -1,0 +1,64 @@
+import CommandKit
+import Ledger
+import PaymentFiles
+
+/// Sends the parts of a file, without the payments that the cluster has made under other ids or in
+/// another form.
+struct FileSender: Sendable {
+  private let reader: Reader
+  private var payer: BatchPayer
+  /// By their places in the file.
+  private var decided: [Int: FileOutcome] = [:]
+
+  init(_ reader: Reader) {
+    self.reader = reader
+    payer = BatchPayer(
+      client: reader.client, nodes: reader.nodes, policy: RetryPolicy(total: reader.timeout))
+  }
+
+  /// Prepares for a pain.001. Throws if that must not be paid.
+  mutating func check(transfers file: inout PaymentFile) async throws {
+    // A payment with metadata would raise the level, and so end the way back to an earlier version.
+    let level = try await reader.get("/v1/members")["feature_level"]?.integer ?? 0
+    guard level >= FeatureLevel.accounts else {
+      return Terminal.complain(
+        "warning: until 'syncpay cluster finalize', the EndToEndIds are not stored, and it is not"
+          + " checked whether this MsgId was paid with other payments.")
+    }
+    decided = try await TransferCheck(&file, asking: reader).decided
+    payer.sendsOperations = true
+  }
+
+  /// `count`: the number of payments before this part. `first`: the position of the first node.
+  func pay(
+    _ part: [ReadPayment], after count: Int, startingAt first: Int
+  ) async -> (payments: [FilePayment], outcomes: [FileOutcome], refusal: CommandFailure?) {
+    var payments = part.enumerated().map { place, payment in
+      FilePayment(
+        line: payment.line,
+        body: payer.sendsOperations ? payment.operation(hasMetadata: true) : payment.body,
+        id: payment.id, outcome: decided.isEmpty ? nil : decided[count + place])
+    }
+    do {
+      for (place, outcome) in try await ExportCheck(reader: reader).decided(part) {
+        payments[place].outcome = outcome
+      }
+    } catch {
+      let failure = error as? CommandFailure ?? CommandFailure(.unreachable, "\(error)")
+      return (
+        payments, part.map { _ in .undecided(reason: failure.message, mayBeMade: false) }, failure
+      )
+    }
+    var (outcomes, refusal) = await payer.pay(payments, startingAt: first)
+    let reused = part.indices.filter {
+      guard part[$0].isExported, case .refused(let reason) = outcomes[$0] else { return false }
+      return reason.hasSuffix("(transaction_id_reused)")
+    }
+    do {
+      for place in try await ExportCheck(reader: reader).made(among: reused, in: part) {
+        outcomes[place] = .made(isRepeated: true)
+      }
+    } catch { refusal = refusal ?? error as? CommandFailure }
+    return (payments, outcomes, refusal)
+  }
+}
