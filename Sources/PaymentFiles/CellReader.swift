@@ -19,48 +19,63 @@ struct CellReader {
     evidence = (mark, row.line, cell.bytes)
   }
 
-  /// The payment of a row; without an id if the row has none.
-  func payment(_ written: FileRow) throws(FileFault) -> ReadPayment {
-    var row = written
+  /// The payment of a row; without an id if the row has none. Most cells stay as they are, so they
+  /// are changed in place.
+  func payment(_ written: consuming FileRow) throws(FileFault) -> ReadPayment {
+    var row = consume written
+    let (line, isExported) = (row.line, row.isExported)
+    var kept: [UInt8]?
     do throws(FileFault) {
-      let isExported = row.isExported
-      row[.transactionID] = try id(try text(row[.transactionID], isExported: isExported))
-      row[.sender] = try sender(try name(row[.sender], isExported: isExported))
-      row[.receiver] = try name(row[.receiver], isExported: isExported)
-      row[.reference] = try text(row[.reference], isExported: isExported)
-      row[.currency] = currency(row[.currency])
-      var code: String { row[.currency]?.bytes.text ?? Currency.usd.code }
-      if let symbol = row.symbol { try AmountUnit.require(symbol, of: code) }
-      let number = try amount(row[.amount], in: code)
-      row[.amount] = number
+      try text(&row.id, isExported, &kept)
+      try text(&row.sender, isExported, &kept)
+      try text(&row.receiver, isExported, &kept)
+      try text(&row.reference, isExported, &kept)
+      try id(&row.id)
+      // The ledger of an export has the names as they are.
+      if !isExported {
+        try name(&row.sender)
+        try name(&row.receiver)
+      }
+      if options.sender != nil { row.sender = try sender(row.sender) }
+      (row.keptGuard, row.isCurrencyBlank) = (kept, row.currency?.isBlank)
+      if row.currency?.bytes.allSatisfy({ $0 &- 0x41 < 26 }) != true || row.isCurrencyBlank == true
+      {
+        row.currency = currency(row.currency)
+      }
+      if let symbol = row.symbol { try AmountUnit.require(symbol, of: row.code) }
+      if row.amount.map({ AmountText.isPlain($0.bytes, mark: mark) }) != true {
+        row.amount = try amount(row.amount, in: row.code)
+      }
     } catch {
-      throw FileFault(line: row.line, error.message)
+      throw FileFault(line: line, error.message)
     }
     return ReadPayment(row: row)
   }
 
   /// Whether a cell of CSV begins as a formula with a guard does.
-  static func looksGuarded(_ cell: Cell) -> Bool {
+  private static func looksGuarded(_ cell: Cell) -> Bool {
     cell.bytes.first == UInt8(ascii: "'") && cell.kind != .string && Escaping.isFormula(cell.bytes)
   }
 
-  private func text(_ cell: Cell?, isExported: Bool) throws(FileFault) -> Cell? {
-    guard var cell, !cell.bytes.isEmpty else { return nil }
-    guard Self.looksGuarded(cell), options.isTextGuarded ?? isExported else { return cell }
+  private func text(_ given: inout Cell?, _ isExported: Bool, _ kept: inout [UInt8]?)
+    throws(FileFault)
+  {
+    guard let first = given?.bytes.first else { return given = nil }
+    guard first == UInt8(ascii: "'"), let cell = given, Self.looksGuarded(cell) else { return }
+    guard options.isTextGuarded ?? isExported else { return kept = kept ?? cell.bytes }
     // An export quotes every guard. This one is older, or a spreadsheet has saved it.
     guard options.isTextGuarded != nil || cell.kind == .quoted else {
       throw FileFault(
         "\(cell.bytes.shown) is ambiguous: its first apostrophe may be a part of the text"
           + " (--raw-text), or the guard that an export puts before a formula (--guarded-text).")
     }
-    cell.bytes.removeFirst()
-    return cell
+    given?.bytes.removeFirst()
   }
 
-  /// The name of an account. The ledger of an export has the names as they are.
-  private func name(_ written: Cell?, isExported: Bool) throws(FileFault) -> Cell? {
-    guard let cell = try text(written, isExported: isExported) else { return nil }
-    guard cell.isText, !isExported else { return cell }
+  private func name(_ given: inout Cell?) throws(FileFault) {
+    // Neither a number nor an IBAN.
+    if given.map({ $0.bytes.count < 15 && ($0.bytes[0] | 0x20) &- 0x61 < 26 }) ?? true { return }
+    guard let cell = given, cell.isText else { return }
     let name = cell.trimmed
     if !options.allowsSpreadsheetIDs, SpreadsheetIDs.isScientific(name) {
       throw FileFault(
@@ -72,15 +87,15 @@ struct CellReader {
     guard options.compactsIBANs || !options.allowsSimilarNames,
       name.contains(where: { $0 < 0x30 || $0 > 0x5a }), let iban = IBAN(name), iban.isValid,
       iban.hasItsLength
-    else { return cell }
-    guard !options.compactsIBANs else { return Cell(bytes: iban.compact) }
+    else { return }
+    guard !options.compactsIBANs else { return given = Cell(bytes: iban.compact) }
     throw FileFault(
       "\(name.shown) would be another account than \(iban.compact.shown). Say --compact-ibans for"
         + " that one, or --allow-similar-names for the name as it is written.")
   }
 
-  private func id(_ cell: Cell?) throws(FileFault) -> Cell? {
-    guard let cell, cell.kind != .other else { return cell }
+  private func id(_ given: inout Cell?) throws(FileFault) {
+    guard let cell = given, cell.kind != .other else { return }
     let id = cell.trimmed
     if !options.allowsSpreadsheetIDs, let damage = SpreadsheetIDs.damage(of: id) {
       throw FileFault(
@@ -88,8 +103,8 @@ struct CellReader {
           + " it, the payment would be made again. Take the ids from the original file, or say"
           + " --allow-spreadsheet-ids if this one is meant.")
     }
-    guard cell.isText || id.allSatisfy(\.isDigit) else { return cell }
-    return id.isEmpty ? nil : Cell(bytes: id)
+    guard cell.isText ? id.count < cell.bytes.count : id.allSatisfy(\.isDigit) else { return }
+    given = id.isEmpty ? nil : Cell(bytes: id)
   }
 
   private func sender(_ cell: Cell?) throws(FileFault) -> Cell? {
@@ -105,15 +120,13 @@ struct CellReader {
     guard let cell, !cell.isBlank else {
       return options.currency.map { Cell(bytes: Array($0.utf8)) }
     }
-    guard cell.isText, !cell.bytes.allSatisfy({ $0 &- 0x41 < 26 }) else { return cell }
+    guard cell.isText else { return cell }
     return Cell(bytes: cell.trimmed.map { (0x61...0x7a).contains($0) ? $0 - 0x20 : $0 })
   }
 
-  private func amount(_ cell: Cell?, in code: @autoclosure () -> String) throws(FileFault) -> Cell?
-  {
+  private func amount(_ cell: Cell?, in code: String) throws(FileFault) -> Cell? {
     guard let cell, !cell.isBlank else { return nil }
     guard cell.isText else { return cell }
-    if AmountText.isPlain(cell.bytes, mark: mark) { return Cell(bytes: cell.bytes) }
     guard let amount = AmountText(cell.bytes) else {
       throw FileFault("the amount \(cell.bytes.shown) is not a number: write it like 1250.50.")
     }
@@ -122,6 +135,10 @@ struct CellReader {
         "the amount \(cell.bytes.shown) is written for a decimal \(own), and \(evidence.text.shown)"
           + " in line \(evidence.line) for a decimal \(evidence.mark). Write all in one way.")
     }
-    return Cell(bytes: try amount.number(in: code(), mark: mark))
+    return Cell(bytes: try amount.number(in: code, mark: mark))
   }
+}
+
+extension FileRow {
+  fileprivate var code: String { currency?.bytes.text ?? Currency.usd.code }
 }

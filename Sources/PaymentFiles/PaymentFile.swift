@@ -43,7 +43,7 @@ package struct PaymentFile {
     guard !input.isPipe else { return }
     while cells.mark == nil, let row = try rows?.next() { cells.learnMark(from: row) }
     try rewind()
-    while let row = try rows?.next() { try surveyor.take(try cells.payment(row), row) }
+    while let row = try rows?.next() { try surveyor.take(try cells.payment(row)) }
     try surveyor.finish()
     remarks = rows?.remarks
     try rewind()
@@ -92,33 +92,37 @@ package struct PaymentFile {
   package mutating func next(
     countMax: Int, byteCountMax: Int = .max
   ) throws(FileFault) -> [ReadPayment] {
-    var part: [FileRow] = []
+    // The decimal mark of a pipe's part is known only at the end of that.
+    var (part, payments) = ([FileRow](), [ReadPayment]())
     var (byteCount, isAtEnd) = (0, false)
-    while part.count < countMax, byteCount < byteCountMax {
+    while part.count + payments.count < countMax, byteCount < byteCountMax {
       guard let row = try rows?.next() else {
         isAtEnd = true
         break
       }
-      part.append(row)
       byteCount += row.byteCount
-      if input.isPipe { cells.learnMark(from: row) }
-    }
-    var payments: [ReadPayment] = []
-    payments.reserveCapacity(part.count)
-    for row in part {
-      var payment = try cells.payment(row)
-      if input.isPipe { try surveyor.take(payment, row) }
-      if let prefix = cells.options.idPrefix, payment.row[.transactionID] == nil {
-        // The number of its line, unless that has several payments.
-        lastIDNumber = max(lastIDNumber + 1, row.line)
-        let number = lastIDNumber + surveyor.survey.greatestIDNumber
-        payment.idNumber = number
-        payment.row[.transactionID] = Cell(bytes: Array("\(prefix)-\(number)".utf8))
+      if input.isPipe {
+        cells.learnMark(from: row)
+        part.append(row)
+      } else {
+        payments.append(try payment(row))
       }
-      payments.append(payment)
     }
+    for row in part { payments.append(try payment(row)) }
     if input.isPipe { try surveyor.checkCurrencies() }
     if input.isPipe, isAtEnd { try surveyor.checkEnd() }
     return payments
+  }
+
+  private mutating func payment(_ row: consuming FileRow) throws(FileFault) -> ReadPayment {
+    var payment = try cells.payment(row)
+    if input.isPipe { try surveyor.take(payment) }
+    guard let prefix = cells.options.idPrefix, payment.row.id == nil else { return payment }
+    // The number of its line, unless that has several payments.
+    lastIDNumber = max(lastIDNumber + 1, payment.line)
+    let number = lastIDNumber + surveyor.survey.greatestIDNumber
+    payment.idNumber = number
+    payment.row.id = Cell(bytes: Array("\(prefix)-\(number)".utf8))
+    return payment
   }
 }

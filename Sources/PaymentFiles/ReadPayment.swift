@@ -15,7 +15,7 @@ package struct ReadPayment: Sendable {
   package subscript(field: PaymentField) -> String { row[field]?.bytes.text ?? "" }
 
   /// Its id; empty if it has none.
-  package var id: [UInt8] { row[.transactionID]?.bytes ?? [] }
+  package var id: [UInt8] { row.id?.bytes ?? [] }
 
   /// Whether it is a row of an export.
   package var isExported: Bool { row.isExported }
@@ -29,7 +29,7 @@ package struct ReadPayment: Sendable {
   /// The same payment with another id.
   package func with(id: [UInt8]) -> ReadPayment {
     var other = self
-    other.row[.transactionID] = Cell(bytes: id)
+    other.row.id = Cell(bytes: id)
     return other
   }
 
@@ -64,20 +64,21 @@ package struct ReadPayment: Sendable {
   private func request(_ more: (inout JSONWriter) -> Void) -> [UInt8] {
     var json = JSONWriter(capacity: 256)
     json.beginObject()
-    for (field, key) in Self.keys {
-      guard let cell = row[field] else { continue }
+    func add(_ key: StaticString, _ cell: Cell?) {
+      guard let cell else { return }
       json.key(key)
       if cell.isText { json.string(utf8: cell.bytes) } else { json.verbatim(cell.bytes) }
     }
+    add("transaction_id", row.id)
+    add("sender", row.sender)
+    add("receiver", row.receiver)
+    add("amount", row.amount)
+    add("currency", row.currency)
+    add("reference", row.reference)
     more(&json)
     json.endObject()
     return json.bytes
   }
-
-  private static let keys: [(PaymentField, StaticString)] = [
-    (.transactionID, "transaction_id"), (.sender, "sender"), (.receiver, "receiver"),
-    (.amount, "amount"), (.currency, "currency"), (.reference, "reference"),
-  ]
 
   /// The ``body`` with the other members that its object had.
   package var json: String {
@@ -96,15 +97,16 @@ package struct ReadPayment: Sendable {
 
   /// The payment as a node would record it. Throws if every node refuses it, whatever its settings.
   package func draft() throws(PaymentProblem) -> PaymentDraft {
-    for field in PaymentFile.fields {
-      guard let cell = row[field], !cell.isText else { continue }
-      guard field == .amount else { throw .notText(field) }
-      guard cell.kind == .number else { throw .amountNotANumber }
-    }
+    if row.id?.isText == false { throw .notText(.transactionID) }
+    if row.sender?.isText == false { throw .notText(.sender) }
+    if row.receiver?.isText == false { throw .notText(.receiver) }
+    if row.amount?.kind == .other { throw .amountNotANumber }
+    if row.currency?.isText == false { throw .notText(.currency) }
+    if row.reference?.isText == false { throw .notText(.reference) }
     let request = PaymentRequest(
-      amount: row[.amount]?.bytes, sender: row[.sender]?.bytes, receiver: row[.receiver]?.bytes,
-      currency: row[.currency]?.bytes, transactionID: row[.transactionID]?.bytes,
-      reference: row[.reference]?.bytes)
+      amount: row.amount?.bytes, sender: row.sender?.bytes, receiver: row.receiver?.bytes,
+      currency: row.currency?.bytes, transactionID: row.id?.bytes,
+      reference: row.reference?.bytes)
     return try PaymentDraft(validating: request, rules: Self.widestRules ?? PaymentRules()) {
       TransactionID(high: 0, low: 0)
     }

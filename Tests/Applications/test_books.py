@@ -16,7 +16,7 @@ from urllib.parse import quote, unquote
 import httpx
 import pytest
 from conftest import BIN, ENVIRONMENT, eventually, group, operate, payment, run
-from ofxstatement_iso20022.plugin import Iso20022Parser
+from ofxstatement.plugins.iso20022 import Iso20022Parser
 from pycamt.parser import Camt053Parser
 from pyiso20022.camt.camt_053_001_08 import Document
 from sepaxml import SepaTransfer

@@ -11,6 +11,9 @@ struct CSVRows: RowSource {
   /// Number of columns up to the last one that has a name.
   private let width: Int
   private let isExported: Bool
+  /// The first field of each column, and the further fields that are read from the same one.
+  private let firstFields: [PaymentField?]
+  private let twins: [(field: PaymentField, first: PaymentField)]
   /// Without a header: the fewest cells of a row, and the widest row whose amount a comma may have
   /// split.
   private var narrowest = Int.max
@@ -26,6 +29,8 @@ struct CSVRows: RowSource {
     try found.header.check(options)
     let columns = found.header.columns
     (text, self.options, header, pending) = (source, options, found.header, found.first)
+    firstFields = columns.map(\.fields.first)
+    twins = columns.flatMap { column in column.fields.dropFirst().map { ($0, column.fields[0]) } }
     amountPosition = found.header.position(of: .amount) ?? 0
     let last = columns.lastIndex { !$0.name.isEmpty || !$0.isUnknown } ?? 0
     width = found.header.line == nil ? columns.count : last + 1
@@ -163,16 +168,15 @@ struct CSVRows: RowSource {
     for position in 0..<width {
       var cell = position < cells.count ? cells[position] : Cell(bytes: [])
       if !cell.isBlank { row.filledCount += 1 }
-      guard !header.columns[position].fields.isEmpty else {
+      guard let field = firstFields[position] else {
         try header.columns[position].requireNoEffect(of: cell, line: line)
         continue
       }
-      guard cell.bytes.allSatisfy({ $0 < 0x80 }) || cell.isUTF8 else {
-        throw text.invalid(line: line)
-      }
+      guard cell.bytes.reduce(0, |) < 0x80 || cell.isUTF8 else { throw text.invalid(line: line) }
       if header.isPadded, cell.kind == .plain { cell.bytes = cell.trimmed }
-      for field in header.columns[position].fields { row[field] = cell }
+      row[field] = cell
     }
+    for (field, first) in twins { row[field] = row[first] }
     try row.take(header.columns[amountPosition].unit)
     if isExported, let position = header.columns.firstIndex(where: \.isSequence) {
       row.take(sequence: cells[position])

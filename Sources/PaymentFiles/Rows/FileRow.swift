@@ -42,7 +42,11 @@ struct FileRow: Sendable {
   /// In an export, the event of a row whose id the export has made.
   var sequence: UInt64?
   var transfer: CreditTransfer?
-  private var id, sender, receiver, amount, currency, reference: Cell?
+  /// Whether its currency's cell is blank, before an option has filled it; nil if it has none.
+  var isCurrencyBlank: Bool?
+  /// A text that was read with an apostrophe which may be a guard.
+  var keptGuard: [UInt8]?
+  var id, sender, receiver, amount, currency, reference: Cell?
 
   init(line: Int) { self.line = line }
 

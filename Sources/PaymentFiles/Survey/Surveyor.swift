@@ -36,13 +36,12 @@ struct Surveyor {
     if warningCounts[kind, default: 0] <= countMax { survey.warnings.append(text()) }
   }
 
-  /// Takes a payment, and the row from which it was read.
-  mutating func take(_ payment: ReadPayment, _ written: FileRow) throws(FileFault) {
+  mutating func take(_ payment: ReadPayment) throws(FileFault) {
     let line = payment.line
     survey.rowCount += 1
-    isExported = written.isExported
-    noteCurrency(payment, written)
-    noteTexts(payment, written)
+    isExported = payment.isExported
+    noteCurrency(payment)
+    noteTexts(payment.row)
     try noteID(payment)
     let draft: PaymentDraft
     do { draft = try payment.draft() } catch {
@@ -52,9 +51,9 @@ struct Surveyor {
       return
     }
     let above = survey.totals[draft.currency] ?? .init()
-    let lacksOwn = options.sender != nil || payment.row[.transactionID] == nil
+    let lacksOwn = options.sender != nil || payment.row.id == nil
     try totalRows.take(
-      draft, written, above: above, mayBeTotal: lacksOwn && written.transfer == nil)
+      draft, payment.row, above: above, mayBeTotal: lacksOwn && payment.transfer == nil)
     survey.totals[draft.currency] = .init(
       count: above.count + 1, minorUnits: above.minorUnits + Int128(draft.amountMinorUnits))
     if let reference = draft.reference, SpreadsheetIDs.isScientific(reference) {
@@ -65,7 +64,7 @@ struct Surveyor {
     if draft.sender != previous?.sender { try noteName(draft.sender, line: line) }
     if draft.receiver != previous?.receiver { try noteName(draft.receiver, line: line) }
     previous = draft
-    guard let id = payment.row[.transactionID]?.bytes else { return }
+    guard let id = payment.row.id?.bytes else { return }
     let mention = Repeats.Mention(
       key: Self.hash(id), content: Self.hash(draft), line: line, draft.amountMinorUnits,
       draft.currency)
@@ -92,34 +91,33 @@ struct Surveyor {
     return hasher.finalize()
   }
 
-  private mutating func noteCurrency(_ payment: ReadPayment, _ written: FileRow) {
-    guard let cell = written[.currency] else {
+  private mutating func noteCurrency(_ payment: ReadPayment) {
+    guard let isBlank = payment.row.isCurrencyBlank else {
       currencies.absent = currencies.absent ?? payment.line
       return
     }
-    if cell.isBlank {
+    if isBlank {
       currencies.empty = currencies.empty ?? payment.line
     } else if currencies.other == nil, payment[.currency] != options.currency ?? "USD" {
       currencies.other = (payment.line, payment[.currency])
     }
   }
 
-  private mutating func noteTexts(_ payment: ReadPayment, _ written: FileRow) {
-    for field in PaymentFile.fields where field != .amount {
-      guard let cell = payment.row[field], Escaping.isFormula(cell.bytes) else { continue }
-      survey.hasFormulas = true
-      guard options.isTextGuarded == nil, !written.isExported,
-        written[field].map(CellReader.looksGuarded) == true
-      else { continue }
-      warn(
-        .apostrophe,
-        "line \(payment.line): \(cell.bytes.shown) is read with its apostrophe. If an export put"
-          + " that before a formula, say --guarded-text.")
-    }
+  private mutating func noteTexts(_ row: FileRow) {
+    func isFormula(_ cell: Cell?) -> Bool { cell.map { Escaping.isFormula($0.bytes) } ?? false }
+    survey.hasFormulas =
+      survey.hasFormulas || isFormula(row.id) || isFormula(row.sender) || isFormula(row.receiver)
+      || isFormula(row.currency) || isFormula(row.reference)
+    guard let text = row.keptGuard, options.isTextGuarded == nil else { return }
+    let line = row.line
+    warn(
+      .apostrophe,
+      "line \(line): \(text.shown) is read with its apostrophe. If an export put that before a"
+        + " formula, say --guarded-text.")
   }
 
   private mutating func noteID(_ payment: ReadPayment) throws(FileFault) {
-    guard let id = payment.row[.transactionID]?.bytes else {
+    guard let id = payment.row.id?.bytes else {
       guard options.idPrefix == nil else { return }
       throw FileFault(
         "line \(payment.line) has no transaction_id, so the file could not be sent again safely."

@@ -113,6 +113,7 @@ struct PayCommand: OperatorCommand {
 
   func perform() async throws {
     if let file {
+      if let sender { TypedFields.warn(ofName: sender) }
       var reading = try fileOptions.reading()
       (reading.sender, reading.currency, reading.decimalMark) = (sender, currency, decimalMark)
       return try await PayFile(path: file, options: fileOptions, reading: reading, nodes: nodes)

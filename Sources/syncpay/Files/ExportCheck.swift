@@ -20,11 +20,17 @@ struct ExportCheck: Sendable {
     return ExportIDs.operation(ofStep: payment.id).map { .id(Array($0)) }
   }
 
+  /// Whether payments may come from an export. A spreadsheet may have dropped its columns.
+  static func concerns(_ payments: [ReadPayment]) -> Bool {
+    payments.indices.contains { place in
+      let id = payments[place].id
+      return payments[place].isExported
+        || id.last == UInt8(ascii: "0") && id.dropLast().last == UInt8(ascii: "/")
+    }
+  }
+
   /// The outcomes of the payments that must not be sent, by their places.
   func decided(_ payments: [ReadPayment]) async throws -> [Int: FileOutcome] {
-    // A spreadsheet may have dropped the columns of an export.
-    guard payments.contains(where: { $0.isExported || $0.id.suffix(2).elementsEqual("/0".utf8) })
-    else { return [:] }
     var places: [Origin: [Int]] = [:]
     for (place, payment) in payments.enumerated() {
       if let origin = Self.origin(payment) { places[origin, default: []].append(place) }

@@ -33,11 +33,15 @@ struct FileSender: Sendable {
   func pay(
     _ part: [ReadPayment], after count: Int, startingAt first: Int
   ) async -> (payments: [FilePayment], outcomes: [FileOutcome], refusal: CommandFailure?) {
-    var payments = part.enumerated().map { place, payment in
+    var payments = part.indices.map { place in
       FilePayment(
-        line: payment.line,
-        body: payer.sendsOperations ? payment.operation(hasMetadata: true) : payment.body,
-        id: payment.id, outcome: decided.isEmpty ? nil : decided[count + place])
+        line: part[place].line,
+        body: payer.sendsOperations ? part[place].operation(hasMetadata: true) : part[place].body,
+        id: part[place].id, outcome: decided.isEmpty ? nil : decided[count + place])
+    }
+    guard ExportCheck.concerns(part) else {
+      let (outcomes, refusal) = await payer.pay(payments, startingAt: first)
+      return (payments, outcomes, refusal)
     }
     do {
       for (place, outcome) in try await ExportCheck(reader: reader).decided(part) {
@@ -51,7 +55,7 @@ struct FileSender: Sendable {
     }
     var (outcomes, refusal) = await payer.pay(payments, startingAt: first)
     let reused = part.indices.filter {
-      guard part[$0].isExported, case .refused(let reason) = outcomes[$0] else { return false }
+      guard case .refused(let reason) = outcomes[$0] else { return false }
       return reason.hasSuffix("(transaction_id_reused)")
     }
     do {
