@@ -65,7 +65,8 @@ struct BankStatement {
     let reference = element(
       "AcctSvcrRef", "\(entry.sequence)" + (isFirst ? "" : "-\(entry.number)"))
     let given = entry.endToEndID.flatMap {
-      $0.isEmpty || $0.unicodeScalars.contains(where: Self.isForbidden) ? nil : $0
+      $0.allSatisfy(\.isWhitespace) || $0.unicodeScalars.contains(where: Self.isForbidden)
+        ? nil : $0
     }
     let references = element(
       "Refs", reference, element("EndToEndId", fitted(given ?? entry.id, 35)),

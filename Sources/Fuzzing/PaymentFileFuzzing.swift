@@ -6,7 +6,7 @@ enum PaymentFileFuzzing {
   /// Reads the bytes as a file and as a pipe, with and without options.
   static func run(_ bytes: [UInt8]) {
     var plain = ReadingOptions()
-    plain.idPrefix = "run"
+    (plain.idPrefix, plain.today) = ("run", "2026-01-02")
     var numbered = plain
     numbered.columns = [.receiver: "1", .amount: "2"]
     (numbered.sender, numbered.currency, numbered.encoding) = ("shop", "EUR", "windows-1252")
@@ -66,6 +66,7 @@ enum PaymentFileSeeds {
     "sender, receiver, amount,\ra, \"b\", $5,\r\r\nsender, receiver, amount,\ra, c, (1),\r",
     "\(header),timestamp,sequence,processed_by\n000417,a,\"'=1+2\",1.5E3,JPY,\"x\ny\",1,2,n\n",
     "\(header)\n2.02E+18,a,Jo\u{308}rg,\"1,25,000\",INR,\n12/02/26,a,J\u{f6}rg,.5,,\n",
+    "sender,receiver,amount,currency,date\na,DE89370400440532013000,5,EUR,02 Jan 26\n",
     "oda@example.org,\"100,45\",note\nivo,1.250,note\nTotal,\"1.350,45\",\n",
     #"{"transactionId":417,"sender":"a","receiver":"b","amount":1.250,"reference":null,"x":[{}]}"#,
     "[\n {\"sender\": \"a\",\n  \"receiver\": \"b\\\"}\", \"amount\": \"1 250,00\"},\n"

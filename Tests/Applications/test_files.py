@@ -144,6 +144,16 @@ def test_next_months_file_is_not_taken_for_this_ones(start):
     assert re.findall("<EndToEndId>(.*?)<", text) == ["e1", "e2"]
 
 
+def test_another_spelling_of_the_debtor_does_not_pay_again(start):
+    cluster, iban = start(1), "DE89 3704 0044 0532 0130 00"
+    assert [pay(cluster, pain(ROWS, name))[0] for name in (iban, iban, iban.replace(" ", ""))] == [
+        0,
+        0,
+        64,
+    ]
+    assert len(paid(cluster, "DE89")) == 2
+
+
 def test_a_file_that_the_release_has_paid_is_recognized(start):
     cluster = start(1)
     stem = "pain-" + hashlib.sha256(b"shop\0m\0NOTPROVIDED").hexdigest()[:32]

@@ -47,7 +47,8 @@ import Testing
   @Test(arguments: [
     "Total,30.01,", "TOTAL:,999,", "Итого,30,\nc,1,z", "Sum of both,29.99,z", "合計,31,",
     "Gesamtbetrag EUR,7,",
-    "c,-2,z\nAll sums,28,z\nd,1,z", "Kopsumma,30,",
+    "c,-2,z\nAll sums,28,z\nd,1,z", "Kopā kopumā,30,", "Všechno,30,", "a Ergebnis,30,z\nd,1,z",
+    "Monatssumme,30,z",
   ])
   func `a total is no payment`(rows: String) throws {
     let bytes = Array("receiver,amount,reference\na,10,x\nb,20,y\n\(rows)\n".utf8)
@@ -69,7 +70,8 @@ import Testing
       ("sum_in_chf", "CHF", "5.00 CHF"),
       ("Amount (EUR)", "USD", "--currency says USD"), ("Betrag €", nil, "not its currency"),
       ("Betrag €", "EUR", "5.00 EUR"), ("amount_cents", "EUR", "'cents'"),
-      ("Amount of all", nil, "5.00 USD"),
+      ("Amount of all", nil, "5.00 USD"), ("TOP UP AMOUNT", nil, "5.00 USD"),
+      ("AMOUNT (TRY)", nil, "5.00 TRY"),
     ] as [(String, String?, String)])
   func `the name of the amount may have its currency`(name: String, given: String?, part: String) {
     let texts = [
@@ -98,7 +100,10 @@ import Testing
     ("Execution date", "2026-01-04", false), ("date", "04.01.2026", false),
     ("date", "2026-01-03", true),
     ("date", "02/01/2026", true), ("due date", "2026-02-01", true), ("status", "rejected", false),
-    ("type", "expiry", false), ("\"Notes\n(optional)\"", "x", true),
+    ("type", "expiry", false), ("date", "03.02.28", false), ("date", "20260104", false),
+    ("date", "03-Feb-2026", false), ("date", "\"Jan 04, 2026\"", false),
+    ("date", "2026-01-03T23:00", true), ("date", "2 Jan 26", true),
+    ("\"Notes\n(optional)\"", "x", true),
   ])
   func `another column may say that a row is not to be paid now`(
     name: String, cell: String, isPaid: Bool

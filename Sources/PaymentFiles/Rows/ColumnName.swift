@@ -1,4 +1,3 @@
-import HybridTime
 import Ledger
 import PlainText
 
@@ -71,7 +70,7 @@ struct ColumnName {
   /// Throws if the column is not read, although its cell asks for something else than a plain
   /// payment today.
   func requireNoEffect(of cell: Cell, line: Int) throws(FileFault) {
-    if let today, Self.day(cell.trimmed).map({ $0 > today }) == true {
+    if let today, WrittenDate.earliest(cell.trimmed).map({ $0 > today }) == true {
       throw FileFault(
         line: line,
         "'\(name)' is \(cell.bytes.shown), which has not come. To pay now, say"
@@ -88,24 +87,6 @@ struct ColumnName {
       "'\(name)' is \(cell.bytes.shown), but a file pays each whole amount at once. "
         + (movesNothing ? "Remove such lines" : "Send such operations to POST /v1/operations")
         + ", or say --ignore-column '\(name)'.")
-  }
-
-  /// The earliest date that a text may mean, as 2026-01-02. Nil unless it has a year of four
-  /// digits.
-  private static func day(_ text: [UInt8]) -> String? {
-    let parts = text.prefix(10).prefix { !$0.isBlank }.split { "-./".utf8.contains($0) }
-    let numbers = parts.compactMap { UInt16(Array($0).text).map(Int.init) }
-    guard parts.count == 3, numbers.count == 3, [parts[0].count, parts[2].count].contains(4) else {
-      return nil
-    }
-    let orders =
-      parts[0].count == 4
-      ? [[0, 1, 2]] : text.contains(0x2e) ? [[2, 1, 0]] : [[2, 1, 0], [2, 0, 1]]
-    let days = orders.compactMap {
-      CivilDate(year: numbers[$0[0]], month: numbers[$0[1]], day: numbers[$0[2]])?.daysSince1970
-    }
-    guard let first = days.min(), (0..<100_000).contains(first) else { return nil }
-    return String(TimeText.text(nanoseconds: Int64(first) * 86_400_000_000_000).prefix(10))
   }
 
   /// The fault of a name that is near a field which is absent.

@@ -11,18 +11,20 @@ package final class CreditTransfer: Sendable {
   /// The day on which it is due or its file was made, whichever is later; empty if neither is
   /// given.
   package let day: String
+  /// The ids that it has if its debtor's IBAN is spelled otherwise; only for the first payments.
+  package let otherIDs: [[UInt8]]
   /// What is stored with it. The same id with other values is another payment.
   let metadata: [(key: StaticString, value: [UInt8])]
   /// The fields that 1.2.0 read otherwise.
   let earlier: [(PaymentField, [UInt8])]
 
   init(
-    stem: String, place: Int, isUnnamed: Bool, day: String,
+    stem: String, place: Int, isUnnamed: Bool, day: String, otherIDs: [[UInt8]],
     metadata: [(key: StaticString, value: [UInt8])],
     earlier: [(PaymentField, [UInt8])]
   ) {
     (self.stem, self.place, self.isUnnamed, self.day) = (stem, place, isUnnamed, day)
-    (self.metadata, self.earlier) = (metadata, earlier)
+    (self.otherIDs, self.metadata, self.earlier) = (otherIDs, metadata, earlier)
   }
 }
 
@@ -86,10 +88,16 @@ struct CreditTransferFields {
       ["", "NOTPROVIDED", "NA", "NONREF"].contains(endToEnd.text.uppercased().filter(\.isLetter))
       && !endToEnd.contains(where: \.isDigit)
     // HAZARD: these are the ids of 1.2.0. With others, its files would be paid again.
-    let named = sender.written + [0] + name + [0] + endToEnd
-    let digest = Digest256Hasher.digest(named.span.bytes)
-    repeats[digest, default: 0] += 1
-    let (stem, place) = ("pain-\(digest.hexadecimal.prefix(32))-", repeats[digest, default: 0])
+    func digest(_ debtor: [UInt8]) -> Digest256 {
+      let named = debtor + [0] + name + [0] + endToEnd
+      return Digest256Hasher.digest(named.span.bytes)
+    }
+    func stem(_ digest: Digest256) -> String { "pain-\(digest.hexadecimal.prefix(32))-" }
+    let named = digest(sender.written)
+    repeats[named, default: 0] += 1
+    let place = repeats[named, default: 0]
+    let others =
+      repeats.count > 256 ? [] : Self.spellings(of: sender.name).filter { $0 != sender.written }
     let day = max(due.text, Array(message["GrpHdr/CreDtTm", default: []].prefix(10)).text)
     var metadata: [(key: StaticString, value: [UInt8])] = [
       ("end_to_end_id", isUnnamed ? [] : Self.cut(endToEnd, byteCount: 140)),
@@ -97,7 +105,7 @@ struct CreditTransferFields {
       ("requested_date", Array(day.utf8)),
     ]
     var row = FileRow(line: line)
-    row[.transactionID] = Cell(bytes: Array((stem + String(place)).utf8))
+    row[.transactionID] = Cell(bytes: Array((stem(named) + String(place)).utf8))
     row[.sender] = ignores("sender") ? nil : Cell(bytes: sender.name)
     row[.receiver] = Cell(bytes: receiver.name)
     if !ignores("reference") {
@@ -116,11 +124,21 @@ struct CreditTransferFields {
     }
     let earlier = Self.text(["RmtInf/Strd/CdtrRefInf/Ref", "RmtInf/Ustrd"], in: own, or: endToEnd)
     row.transfer = CreditTransfer(
-      stem: stem, place: place, isUnnamed: isUnnamed, day: day,
+      stem: stem(named), place: place, isUnnamed: isUnnamed, day: day,
+      otherIDs: others.map { Array((stem(digest($0)) + String(place)).utf8) },
       metadata: metadata.filter { !$0.value.isEmpty },
       earlier: [(.reference, earlier), (.receiver, receiver.written)]
         + (ignores("sender") ? [] : [(.sender, sender.written)]))
     return row
+  }
+
+  /// The usual ways to write an IBAN; none for another name.
+  private static func spellings(of name: [UInt8]) -> [[UInt8]] {
+    guard IBAN(name) != nil else { return [] }
+    let groups = stride(from: 0, to: name.count, by: 4).map { name[$0...].prefix(4) }
+    return [name, Array(groups.joined(separator: [0x20]))].flatMap {
+      [$0, Array($0.text.lowercased().utf8)]
+    }
   }
 
   /// Lines and indentation inside an element are no part of the text.

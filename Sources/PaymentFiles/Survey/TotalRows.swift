@@ -8,12 +8,14 @@ struct TotalRows {
     summe summa suma somme somma soma zwischensumme endsumme gesamt gesamtsumme gesamtbetrag \
     insgesamt razem łącznie ogółem celkem součet spolu skupaj ukupno összesen yhteensä kokku kopā \
     viso alt ialt toplam jumlah tổng σύνολο итого всего сумма разом всього общо укупно \
+    ergebnis gesamtergebnis eindtotaal subtotaal totaalbedrag итог загалом samtals \
     合計 合计 总计 總計 小計 小计 計 합계 총계 รวม المجموع الإجمالي الاجمالي جمع סהכ कुल
     """.split(separator: " "))
   /// What stands beside such a word.
   private static let fillers = Set(
     """
-    grand sub sous net gross amount general général geral genel complessivo i iš cộng all ttc ht due
+    grand sub sous net gross amount general général geral genel complessivo i iš cộng all ttc ht \
+    due общий payable
     """.split(separator: " "))
 
   private struct Row {
@@ -60,7 +62,7 @@ struct TotalRows {
       line: written.line, draft: draft, filledCount: written.filledCount, above: above,
       refused: refused)
     (first, last) = (first ?? row, row)
-    guard row.isNear(above), Self.tokens(draft).contains(where: Self.words.contains) else { return }
+    guard row.isNear(above), Self.hasWord(draft) else { return }
     throw Self.fault(row, "gets the sum of the rows above")
   }
 
@@ -79,7 +81,12 @@ struct TotalRows {
       )
     }
     if Self.isWord(last.draft) { throw Self.fault(last, "looks like the sum of the table") }
-    guard last.above.count > 1, last.isNear(last.above) else { return nil }
+    guard last.above.count > 1, last.isNear(last.above) else {
+      guard Self.tokens(last.draft).contains(where: Self.words.contains) else { return nil }
+      return
+        "line \(last.line): \(last.draft.receiver.shown) is the last row. If that is a total,"
+        + " it must not be paid."
+    }
     guard last.filledCount >= filledCountMin else {
       throw Self.fault(last, "gets the sum of the rows above")
     }
@@ -90,6 +97,14 @@ struct TotalRows {
 
   private static func tokens(_ draft: PaymentDraft) -> [Substring] {
     draft.receiver.text.lowercased().filter { !"\"״".contains($0) }.split { !$0.isLetter }
+  }
+
+  /// Whether the receiver has a word for a sum, also as a part of a longer one.
+  private static func hasWord(_ draft: PaymentDraft) -> Bool {
+    let roots = ["total", "totaal", "sum", "gesamt", "ergebnis", "итог", "payable"]
+    return tokens(draft).contains { token in
+      words.contains(token) || roots.contains { token.contains($0) }
+    }
   }
 
   /// Whether the receiver is nothing but a word for a sum.

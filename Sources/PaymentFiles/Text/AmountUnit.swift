@@ -2,7 +2,7 @@ import Ledger
 
 /// What a name such as `Amount (EUR)` says of the amounts under it.
 struct AmountUnit {
-  /// Codes that are also words. They count only in capitals.
+  /// Codes that are also words. They count only in capitals, and last or before `amount`.
   private static let words = [
     "all", "bob", "cup", "gel", "mad", "mop", "pen", "rub", "sos", "top", "try",
   ]
@@ -23,10 +23,13 @@ struct AmountUnit {
       if !isPart || isNew { tokens.append("") }
       if isPart { tokens[tokens.count - 1].append(character) }
     }
+    tokens.removeAll(where: \.isEmpty)
     code = tokens.first { token in
       let letters = Array(token.uppercased().utf8)
+      let standsAlone =
+        token == tokens.last || tokens.dropFirst().map { $0.lowercased() } == ["amount"]
       return (try? Currency(iso4217: letters.span.bytes)) != nil
-        && (token == token.uppercased() || !Self.words.contains(token.lowercased()))
+        && (token == token.uppercased() && standsAlone || !Self.words.contains(token.lowercased()))
     }?.uppercased()
     symbol =
       tokens.first { Self.scales.contains($0.lowercased()) }
@@ -39,9 +42,10 @@ struct AmountUnit {
     guard !CurrencySymbols.isSymbol(symbol, of: code),
       symbol.lowercased() != "minor" || AmountText.decimals(of: code) > 0
     else { return }
+    let cure =
+      scales.contains(symbol.lowercased())
+      ? "Write the amounts in \(code), under another name." : "Name the currency with --currency."
     throw FileFault(
-      "the name of the amount has '\(symbol)', which is not its currency, \(code). Name the"
-        + " currency"
-        + " (--currency), or correct the amounts and that name.")
+      "the name of the amount has '\(symbol)', which is not its currency, \(code). \(cure)")
   }
 }

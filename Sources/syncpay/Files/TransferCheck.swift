@@ -19,6 +19,9 @@ struct TransferCheck {
   /// For each stem under which an earlier file may have had more payments, one that is not made.
   private var open: [String: ReadPayment] = [:]
   private var isEarlierChecked = false
+  /// Whether the cluster knows one of its ids, and the first line with one that it does not know.
+  private var isKnown = false
+  private var firstNewLine: Int?
 
   /// Throws if the file must not be paid. Afterwards it is at its beginning.
   init(_ file: inout PaymentFile, asking reader: Reader) async throws {
@@ -35,6 +38,12 @@ struct TransferCheck {
     if let found = try await known(beyond).min(by: { $0.line < $1.line }) {
       throw Self.fault(found, "had more payments with this EndToEndId, and this may be one of them")
     }
+    if isKnown, let firstNewLine {
+      Terminal.complain(
+        "warning: a part of this file was paid before. Payments with other EndToEndIds count"
+          + " as new,"
+          + " the first in line \(firstNewLine).")
+    }
     try file.rewind()
   }
 
@@ -44,14 +53,18 @@ struct TransferCheck {
   }
 
   private mutating func check(_ part: [ReadPayment], after count: Int) async throws {
-    var (others, seconds) = ([Int](), [String: ReadPayment]())
+    var (others, seconds, respelled) = ([Int](), [String: ReadPayment](), [[UInt8]: ReadPayment]())
     for (place, finding) in try await rehearsal.findings(
       part.map { $0.operation(hasMetadata: true) }
     ).enumerated() {
       guard let transfer = part[place].transfer else { continue }
       if transfer.place > 1 { sizes[transfer.stem] = transfer.place }
       if case .other = finding { others.append(place) }
-      guard !finding.isKnown, open[transfer.stem] == nil else { continue }
+      isKnown = isKnown || finding.isKnown
+      guard !finding.isKnown else { continue }
+      firstNewLine = firstNewLine ?? part[place].line
+      for id in transfer.otherIDs { respelled[id] = part[place].with(id: id) }
+      guard open[transfer.stem] == nil else { continue }
       if transfer.place > 1 || transfer.isUnnamed {
         open[transfer.stem] = part[place]
       } else {
@@ -60,6 +73,9 @@ struct TransferCheck {
     }
     for payment in try await known(Array(seconds.values)) {
       open[payment.transfer?.stem ?? ""] = payment
+    }
+    if let found = try await known(Array(respelled.values)).min(by: { $0.line < $1.line }) {
+      throw Self.fault(found, "had this payment, with the debtor's IBAN written in another way")
     }
     // As 1.2.0 has paid it, and as it is paid below feature level 4.
     for isEarlier in [true, false] where !others.isEmpty {
