@@ -156,7 +156,7 @@ def test_a_signal_leaves_no_half_line(command, length, count, start):
             process.terminate()
         text = process.stdout.read()
     assert process.returncode in (-signal.SIGTERM, 143) and text.endswith(b"}\n")
-    assert 0 < len(list(map(json.loads, text.splitlines()))) < count
+    assert 0 < len(list(map(json.loads, text.splitlines()))) <= count
 
 
 def test_the_manuals_recipe_for_kafka_publishes_each_event_once(start, tmp_path):

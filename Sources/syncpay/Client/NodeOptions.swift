@@ -115,6 +115,8 @@ struct NodeOptions: ParsableArguments {
     var addresses: [NodeAddress] = []
     for url in urls {
       guard let address = NodeAddress(typed: url) else {
+        // A password with a space or a comma is split among several.
+        let url = urls.contains { $0.contains("@") } && !url.contains("@") ? "…" : url
         throw CommandFailure(
           .usage, "\(source): '\(url)' is not a node's URL; write http://HOST:PORT.")
       }
