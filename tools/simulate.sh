@@ -26,7 +26,7 @@ simulate_clocks --seeds "$fresh..$((fresh + 299))" --world drawn
 for canary in vote-not-persisted commit-of-earlier-term fsync-skipped deduplication-off \
   old-ids-forgotten wrong-file-searched ceiling-unchecked group-applied-in-part expired-early refunded-again \
   damage-taken-for-absence lost-disk-admitted presence-counts-alone bound-too-small answered-before-commit \
-  down-member-counted level-not-awaited; do
+  down-member-counted level-not-awaited second-ledger; do
   say "Checking that the deliberate bug '$canary' is found."
   status=0
   log=$(simulate --seeds 1..200 --failures 1 --canary "$canary" 2>&1) || status=$?

@@ -67,14 +67,18 @@ package struct NodeArguments: ParsableArguments {
       return isJSON ? Terminal.data(NodeMetrics.json) : Terminal.line(NodeMetrics.text)
     }
     let environment = ProcessInfo.processInfo.environment
+    let complaints = Complaints(isJSON: check ? false : await isLogJSON(environment))
+    func failure(_ sentence: String) -> ExitCode {
+      complaints.write(sentence)
+      return .failure
+    }
     for warning in SettingsEnvironment(environment).warnings {
-      Terminal.complain("warning: \(warning)")
+      complaints.write(warning, isWarning: true)
     }
     var loaded: NodeSettings
     do {
-      loaded = try await SettingsLoader(
-        file: config, environment: environment, flags: overrides
-      ).load()
+      loaded = try await SettingsLoader(file: config, environment: environment, flags: overrides)
+        .load()
     } catch {
       throw failure("\(error)")
     }
@@ -95,6 +99,8 @@ package struct NodeArguments: ParsableArguments {
     NodeLog.level.withLock { [loaded] in $0 = loaded.logLevel }
     LoggingSystem.bootstrap { [loaded] in NodeLog(label: $0, isJSON: loaded.isLogJSON) }
     let logger = Logger(label: loaded.name)
+    if loaded.isLogJSON { LastWords.prepare { NodeLog.lastLine($0, node: loaded.name) } }
+    if let shortage = loaded.memoryShortage { logger.warning("\(shortage)") }
     let hangups = await UnixSignalsSequence(trapping: .sighup)
     let reloading = Task { [self] in
       for await _ in hangups { await reloadLevel(environment, logger) }
@@ -108,11 +114,13 @@ package struct NodeArguments: ParsableArguments {
     do {
       try await group.run()
     } catch let problem as StartProblem {
-      Terminal.complain("\(problem)")
+      complaints.write("\(problem)", node: loaded.name)
       throw ExitCode(problem.status)
     } catch is CancellationError {
       // The process received a signal before the node had started.
       logger.notice("stopped before the node had started")
+    } catch {
+      throw failure("\(error)")
     }
   }
 
@@ -128,8 +136,25 @@ package struct NodeArguments: ParsableArguments {
     }
   }
 
-  private func failure(_ sentence: String) -> ExitCode {
-    Terminal.complain(sentence)
-    return .failure
+  /// Whether `log.format` is `json`, by those settings that can be read.
+  private func isLogJSON(_ environment: [String: String]) async -> Bool {
+    let flags = overrides.filter { $0.hasPrefix("log.format=") }
+    for file in [config, nil] {
+      guard
+        let loader = try? await SettingsLoader(file: file, environment: environment, flags: flags)
+      else { continue }
+      return (try? await loader.isLogJSON()) == true
+    }
+    return false
+  }
+}
+
+/// Says why a node does not start, in the format of its log and whatever `log.level` is.
+private struct Complaints {
+  let isJSON: Bool
+
+  func write(_ sentence: String, node: String = "", isWarning: Bool = false) {
+    guard isJSON else { return Terminal.complain((isWarning ? "warning: " : "") + sentence) }
+    NodeLog.write(sentence, level: isWarning ? .warning : .critical, node: node)
   }
 }

@@ -35,16 +35,36 @@ struct NodeLog: LogHandler {
     let all = metadata.merging(event.metadata ?? [:]) { $1 }
     event.metadata = all
     if let text { return text.log(event: event) }
-    var now = timespec()
-    clock_gettime(CLOCK_REALTIME, &now)
-    let nanoseconds = Int64(clamping: Int128(now.tv_sec) * 1_000_000_000 + Int128(now.tv_nsec))
     let fields = all.sorted { $0.key < $1.key }.map {
       ($0.key.replacing(" ", with: "_"), "\($0.value)")
     }
+    Self.write("\(event.message)", level: event.level, node: label, JSONMembers(fields))
+  }
+
+  /// Writes one line of JSON.
+  static func write(
+    _ message: String, level: Logger.Level, node: String, _ fields: JSONMembers = [:]
+  ) {
+    var now = timespec()
+    clock_gettime(CLOCK_REALTIME, &now)
+    let nanoseconds = Int64(clamping: Int128(now.tv_sec) * 1_000_000_000 + Int128(now.tv_nsec))
+    let line = line(TimeText.text(nanoseconds: nanoseconds), level, node, message, fields)
+    _ = HostOutput.write(line + [0x0a], to: STDERR_FILENO)
+  }
+
+  /// A line of JSON as a format of strftime(3).
+  static func lastLine(_ message: String, node: String) -> String {
+    String(
+      decoding: line("%FT%TZ", .critical, node.replacing("%", with: "%%"), message, [:]),
+      as: UTF8.self)
+  }
+
+  private static func line(
+    _ time: String, _ level: Logger.Level, _ node: String, _ message: String, _ fields: JSONMembers
+  ) -> [UInt8] {
     let line: JSONMembers = [
-      "time": TimeText.text(nanoseconds: nanoseconds), "level": event.level.rawValue, "node": label,
-      "message": "\(event.message)", "fields": JSONMembers(fields),
+      "time": time, "level": level.rawValue, "node": node, "message": message, "fields": fields,
     ]
-    _ = HostOutput.write(line.bytes + [0x0a], to: STDERR_FILENO)
+    return line.bytes
   }
 }

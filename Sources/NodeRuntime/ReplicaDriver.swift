@@ -208,6 +208,14 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
     environment.sendSuccession(to: peer)
   }
 
+  /// Whether the node may have to begin a new ledger, and so needs ``tried(_:_:)``.
+  package var isEmptyFounder: Bool { replica.isEmptyFounder }
+
+  /// Reports the result of an attempt to connect to a member.
+  package mutating func tried(_ peer: NodeID, _ result: MemberTry) {
+    if isEmptyFounder { step(.tried(peer, result)) }
+  }
+
   /// Reports that the connection to the peer broke.
   package mutating func peerLost(_ peer: NodeID) {
     peers.setConnected(peer, false)

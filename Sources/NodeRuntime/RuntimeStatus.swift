@@ -60,6 +60,8 @@ package struct RuntimeStatus: Sendable {
   package var stampRefusals: [NodeID: ClockAheadCount]
   /// Whether the node abstains from votes, because its disk lost entries that it had acknowledged.
   package var isAbstaining: Bool
+  /// Whether its log is empty, and it may not begin a ledger.
+  package var isBarredFromFounding: Bool
   /// Where a peer's log contradicts an entry committed on this node; `nil` if there is no
   /// contradiction.
   package var contradiction: LogContradiction?
@@ -104,7 +106,8 @@ extension ReplicaDriver {
       },
       faults: replica.raft.faults,
       stampRefusals: replica.stampRefusals,
-      isAbstaining: replica.raft.isAbstaining, contradiction: replica.contradiction,
+      isAbstaining: replica.raft.isAbstaining, isBarredFromFounding: replica.isBarredFromFounding,
+      contradiction: replica.contradiction,
       obstacle: replica.obstacle(clock.reading(now)), ledgerTime: replica.state.time,
       oldTransactions: replica.state.oldTransactions,
       membersSequence: replica.membersSequence, publicKeys: replica.publicKeys,

@@ -80,7 +80,8 @@ package struct StorageWorker<FileSystem: LogFileSystem>: ~Copyable {
         }
         var next = hardState.state
         (next.term, next.vote) = (state.term, state.vote)
-        (next.knownDurable, next.isTailSuspect) = (commit, isTailSuspect)
+        // After a start, fewer batches may be applied than were before it.
+        (next.knownDurable, next.isTailSuspect) = (max(commit, next.knownDurable), isTailSuspect)
         try hardState.write(next)
       case .command(.startNumber(let start)):
         var next = hardState.state

@@ -31,9 +31,11 @@ struct NodeAssembly: Sendable {
   private let tokens: TokenVerifier?
   private let lock: DataDirectoryLock
 
-  static func start(_ settings: NodeSettings, logger: Logger) async throws -> NodeAssembly {
-    let lock = try DataDirectoryLock(settings.dataDirectory)
-    let counters = NodeCounters()
+  static func start(_ settings: NodeSettings, _ progress: StartProgress, logger: Logger)
+    async throws -> NodeAssembly
+  {
+    let lock = try DataDirectoryLock(settings.dataDirectory, logger: logger)
+    let counters = NodeCounters(directory: settings.dataDirectory)
     let pools = NodePools()
     let group = loopGroup(counters)
     let loop = group.next()
@@ -43,14 +45,17 @@ struct NodeAssembly: Sendable {
     let httpTLS = try HTTPTLS(settings, clock: corrected, counters: counters)
     let tokens = try await TokenVerifier.reading(settings.tokens)
     var startupEvidence = try StartupEvidence(settings, logger: logger)
+    let server = StartServer(settings, tls: httpTLS, progress, loop: loop, logger: logger)
     var recovered = try await recover(
-      settings, &startupEvidence, loop: loop, tls: tls, clock: clock, logger: logger)
+      settings, &startupEvidence, loop: loop, tls: tls, clock: clock,
+      StartWatch(progress: progress, counters: counters, logger: logger))
     if recovered.wasVouchedFor, recovered.isBehindSigned { try startupEvidence.disownNewest() }
     corrected.setLogTime(nanoseconds: recovered.ledgerTime.wallNanoseconds)
     try await awaitPossibleClock(clock, isAlone: recovered.members.count < 2, loop, logger)
     let environment = makeEnvironment(
       settings, &recovered, startupEvidence, loop: loop, pools: pools, clock: corrected, tls: tls,
       counters: counters, logger: logger)
+    environment.results.start(with: recovered.lostResults)
     let snapshots = SnapshotQueue(
       settings, loop: loop, pool: pools.background, last: recovered.snapshotSequence, logger: logger
     )
@@ -72,6 +77,7 @@ struct NodeAssembly: Sendable {
       httpTLS: httpTLS, tokens: tokens, lock: lock)
     try await running.connect(newerStart: startupEvidence.newerStart)
     try await running.serveTime()
+    await server.close()
     return running
   }
 
@@ -96,13 +102,15 @@ struct NodeAssembly: Sendable {
       counters: counters)
     let scrub = ScrubService(
       settings, loop: loop, pool: pools.background, storage: storage, transport: transport,
-      clock: clock, last: recovered.positions.last?.index ?? .zero, logger: logger)
+      clock: clock, last: recovered.positions.last?.index ?? .zero, counters: counters,
+      logger: logger)
     let catchUp = CatchUpReader(
       loop: loop, pool: pools.catchUp, reader: reader, transport: transport, logger: logger,
       met: { scrub.met($0) })
     let results = ResultsRepair(
-      recovered.results, reader: reader, heldCount: settings.replica.heldTransactionsMax,
-      transport: transport, pools: (pools.results, pools.catchUp), logger: logger,
+      recovered.results, reader: reader, settings,
+      transport: transport, pools: (pools.results, pools.catchUp), counters: counters,
+      logger: logger,
       met: { scrub.met($0) })
     let disk = DiskWatch(settings, loop: loop, pool: pools.readers, logger: logger)
     let evidence = ReceiptService(
@@ -116,7 +124,7 @@ struct NodeAssembly: Sendable {
       stages: pools.stages(loop), reader: reader, readers: pools.readers, scans: pools.scans,
       catchUp: catchUp, scrub: scrub, results: results, disk: disk, evidence: evidence,
       timeServers: timeServers, journal: journal, logger: logger, names: names, counters: counters,
-      haltProcess: { Halt.now($0, logger: logger) })
+      directory: settings.dataDirectory)
   }
 
   private static func loopGroup(_ counters: NodeCounters) -> MultiThreadedEventLoopGroup {
@@ -183,116 +191,6 @@ extension NodeAssembly {
     }
   }
 
-  /// Waits for a possible system clock, but only on a node without other members.
-  /// Other members can correct the clock of this node. A node that is alone would stamp its
-  /// payments with times that no later payment could follow.
-  private static func awaitPossibleClock(
-    _ clock: HostClock, isAlone: Bool, _ loop: any EventLoop, _ logger: Logger
-  ) async throws {
-    var count = 0
-    while !clock.isPossible {
-      if count.isMultiple(of: impossibleClockSteps) {
-        logger.error(
-          isAlone
-            ? "the system clock is before 1970 or after 2106: set it; the node waits for that"
-            : "the system clock is before 1970 or after 2106; the node uses the nearer one: set it"
-        )
-      }
-      guard isAlone else { return }
-      if Task.isCancelled || Task.isShuttingDownGracefully { throw CancellationError() }
-      try await loop.scheduleTask(in: .milliseconds(100)) {}.futureResult.get()
-      count += 1
-    }
-  }
-
-  /// Number of 100 ms steps between two log lines about the impossible clock.
-  private static var impossibleClockSteps: Int { 150 }
-
-  /// Recovers the node from its data directory. If the log is damaged, repairs it first.
-  private static func recover(
-    _ settings: NodeSettings, _ startupEvidence: inout StartupEvidence, loop: any EventLoop,
-    tls: PeerTLS?, clock: HostClock, logger: Logger
-  ) async throws -> NodeRecovery<PosixFileSystem> {
-    // A replay starts many short threads. The C library gives them its heaps in turn, and each heap
-    // keeps what is freed between blocks that are still in use.
-    let interval = TimeAmount.milliseconds(250)
-    let trimming = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
-      HostMemory.giveBack()
-    }
-    defer { trimming.cancel() }
-    if settings.isForced { try await force(settings, &startupEvidence, loop, clock, logger) }
-    do {
-      let recovery = try NodeRecovery(settings, startupEvidence, logger: logger)
-      guard recovery.wasVouchedFor || !settings.isLogVouchedFor else {
-        throw StartProblem.nothingToVouchFor
-      }
-      return recovery
-    } catch let error as StartProblem {
-      guard case .log(let damage) = error, damage.isRepairable else { throw error }
-      logger.error("the log is damaged", metadata: ["error": "\(damage.sentence)"])
-    }
-    // The failed recovery has counted this start. With a greater number, an old copy would pass for
-    // the newest state of the directory.
-    let own = HardState.read(PosixFileSystem(), directory: settings.dataDirectory).state
-    let credentials = startupEvidence.credentials(
-      directoryID: own?.directoryID ?? 0, start: own?.start ?? 0)
-    startupEvidence.newerStart = try await RepairService.run(
-      settings, credentials: credentials, signedThrough: startupEvidence.signedThrough, loop: loop,
-      tls: tls, clock: clock, logger: logger)
-    return try NodeRecovery(settings, startupEvidence, logger: logger)
-  }
-
-  /// Makes the node the only voter of its cluster, before the node starts (`--force-new-cluster`).
-  private static func force(
-    _ settings: NodeSettings, _ startupEvidence: inout StartupEvidence, _ loop: any EventLoop,
-    _ clock: HostClock, _ logger: Logger
-  ) async throws {
-    var vouched = settings
-    vouched.isLogVouchedFor = true
-    var recovery = try NodeRecovery(vouched, startupEvidence, logger: logger)
-    let before = recovery.members.map(\.displayName)
-    let others = settings.addresses(of: recovery.members).filter { $0.id != settings.id }
-    let answering = await reachable(others, loop).compactMap { id in
-      recovery.members.first { $0.id == id }?.displayName
-    }
-    guard answering.isEmpty else { throw StartProblem.othersAnswer(answering) }
-    let now = clock.now()
-    let reading = ClockReading(
-      rawNanoseconds: now.rawNanoseconds, correctionNanoseconds: 0,
-      boundNanoseconds: settings.clock.hostClockBoundNanoseconds,
-      epoch: firstEpoch(now), status: .unsynchronized, reference: .local)
-    let isForced: Bool
-    do throws(LogError) { isForced = try recovery.forceNewCluster(reading: reading) } catch {
-      throw StartProblem.log(error)
-    }
-    guard isForced else { throw StartProblem.nothingToForce }
-    if recovery.isBehindSigned { try startupEvidence.disownNewest() }
-    logger.critical(
-      """
-      this node is the only voter now, as its operator requested: payments that the other nodes \
-      had acknowledged and this node did not have are lost, and the log records this. Never start \
-      any of the other nodes again on its old data directory
-      """, metadata: ["members before": "\(before)"])
-  }
-
-  /// The members whose peer addresses accept connections.
-  private static func reachable(
-    _ members: [(id: NodeID, address: HostPort)], _ loop: any EventLoop
-  ) async -> [NodeID] {
-    var found: [NodeID] = []
-    for member in members
-    where await PeerChannels(loop: loop).isListening(at: member.address) { found.append(member.id) }
-    return found
-  }
-
-  /// First clock epoch of this run: seconds since 2026.
-  /// It is greater than the epochs of earlier runs, unless the system clock was set back by the
-  /// time since then.
-  private static func firstEpoch(_ now: HostTime) -> UInt32 {
-    let start2026: Int64 = 1_767_225_600
-    return UInt32(clamping: now.rawNanoseconds / 1_000_000_000 - start2026)
-  }
-
   /// The node's role and whether it takes payments, from its event loop; nil while it stops.
   func state() async -> String? {
     guard let snapshot = try? await core.freshSnapshot() else { return nil }
@@ -307,7 +205,8 @@ extension NodeAssembly {
     let identity = settings.identity(environment.names)
     let gateway = NodeGateway(
       identity: identity, core: core, environment: environment,
-      backups: LastBackup(in: settings.dataDirectory), electionMilliseconds: settings[.electionMax],
+      backups: StoredTime("last-backup", in: settings.dataDirectory),
+      electionMilliseconds: settings[.electionMax],
       answerMilliseconds: settings[.answerMilliseconds])
     let clock = environment.clock
     if settings.adminSocket == nil, !HostPort(host: settings.httpHost, port: 0).isLoopback {

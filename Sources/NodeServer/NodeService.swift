@@ -1,5 +1,9 @@
+import Glibc
 package import Logging
+import NIOCore
+import NIOPosix
 import ServiceLifecycle
+import Synchronization
 
 /// A complete node as a service.
 ///
@@ -21,14 +25,42 @@ package struct NodeService: Service {
 
   /// Starts the node, and returns after its shutdown.
   package func run() async throws {
-    let running = try await manager.patiently("STATUS=reading the log") {
-      try await NodeAssembly.start(settings, logger: logger)
-    }
+    let running = try await start()
     let watchdog = manager.watch { await running.state() }
     var failure: (any Error)?
     do { try await running.serve { manager.notify("READY=1") } } catch { failure = error }
     watchdog?.cancel()
-    await manager.patiently("STOPPING=1\nSTATUS=stopping") { await running.stop() }
+    await manager.patiently(status: { "STOPPING=1\nSTATUS=stopping" }) { await running.stop() }
     if let failure { throw failure }
+  }
+
+  /// Reads the log on a thread of its own, so that signals are handled also with one processor.
+  private func start() async throws -> NodeAssembly {
+    let progress = StartProgress(writesSnapshots: settings[.snapshotEvents] > 0, logger: logger)
+    let thread = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    let leaving = Mutex<Task<Void, Never>?>(nil)
+    defer {
+      leaving.withLock { $0?.cancel() }
+      thread.shutdownGracefully { _ in }
+    }
+    return try await withGracefulShutdownHandler {
+      try await manager.patiently(status: { "STATUS=" + progress.report.text }) {
+        try await withTaskExecutorPreference(LoopExecutor(thread.next())) {
+          try await NodeAssembly.start(settings, progress, logger: logger)
+        }
+      }
+    } onGracefulShutdown: {
+      leaving.withLock { $0 = Task.detached { await leave(progress) } }
+    }
+  }
+
+  /// Ends the process unless the start ends soon. A start may be killed at any point.
+  private func leave(_ progress: StartProgress) async {
+    async let saved: Void = progress.saveBeforeExit()
+    try? await Task.sleep(for: .seconds(1))
+    await saved
+    guard !Task.isCancelled else { return }
+    logger.notice("stopped before the node had started")
+    _exit(0)
   }
 }

@@ -38,15 +38,16 @@ package struct ServiceManager: Sendable {
 
   /// Runs work whose time grows with the log, such as a replay. Meanwhile it asks for more time, as
   /// long as the process uses the processor.
-  func patiently<Value>(_ status: String, _ work: () async throws -> Value) async rethrows -> Value
+  func patiently<Value>(status: @escaping @Sendable () -> String, _ work: () async throws -> Value)
+    async rethrows -> Value
   {
     let more = "EXTEND_TIMEOUT_USEC=60000000"
-    notify("\(status)\n\(more)")
+    notify("\(status())\n\(more)")
     let used = Mutex(clock())
     let asking = repeating {
       // A thousandth of the time is what waiting costs.
       let (now, idle) = (clock(), Int(interval / .milliseconds(1)))
-      return now - used.withLock { exchange(&$0, with: now) } > idle ? more : nil
+      return now - used.withLock { exchange(&$0, with: now) } > idle ? "\(status())\n\(more)" : nil
     }
     defer { asking?.cancel() }
     return try await work()

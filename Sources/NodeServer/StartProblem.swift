@@ -10,6 +10,8 @@ package import SegmentLog
 package enum StartProblem: Error, CustomStringConvertible {
   /// Another process holds the lock of the data directory.
   case directoryTaken(String)
+  /// The node has halted for this reason, as the file at `mark` says.
+  case halted(reason: String, mark: String)
   /// The log cannot be opened in its present state.
   case log(LogError)
   /// Another version of syncpay wrote the data directory.
@@ -58,7 +60,8 @@ package enum StartProblem: Error, CustomStringConvertible {
 
   /// The exit status of the process.
   package var status: Int32 {
-    if case .otherVersion(.newer) = self { OtherVersion.newerStatus } else { 1 }
+    if case .halted = self { return Halt.status }
+    return if case .otherVersion(.newer) = self { OtherVersion.newerStatus } else { 1 }
   }
 
   /// The error message for the operator.
@@ -66,6 +69,9 @@ package enum StartProblem: Error, CustomStringConvertible {
     switch self {
     case .directoryTaken(let directory):
       "another syncpayd runs on the data directory \(directory)"
+    case .halted(let reason, let mark):
+      "this node has halted (\(reason.isEmpty ? "the reason is in its log" : reason)). Find the"
+        + " cause, then remove \(mark) and start it again"
     case .log(let error): "the log cannot be opened: \(error.sentence)"
     case .otherVersion(let version): version.sentence
     case .archiveMissing(let link, let target):

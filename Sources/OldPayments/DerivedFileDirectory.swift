@@ -11,6 +11,14 @@ package enum DerivedFileKind: String, Sendable, CaseIterable {
   case results
 }
 
+/// An event of a folder of derived files, for the operator.
+package enum DerivedFileNote: Sendable {
+  /// A file could not be written.
+  case failed(DerivedFileProblem)
+  /// See ``Ledger/DerivedFileStorage/rebuilding(_:done:)``.
+  case rebuilding(ClosedRange<EventSequence>, done: EventSequence)
+}
+
 /// The files that a node's ledger derives from the log, in a folder of its data directory. Each is
 /// named by its first and last event. While a file is being written, its name ends in `.partial`.
 package final class DerivedFileDirectory<FileSystem: LogFileSystem>: DerivedFileStorage {
@@ -18,19 +26,19 @@ package final class DerivedFileDirectory<FileSystem: LogFileSystem>: DerivedFile
   private let path: String
   private let suffix: String
   private let reserveByteCount: UInt64
-  private let report: @Sendable (DerivedFileProblem) -> Void
+  private let report: @Sendable (DerivedFileNote) -> Void
   private let saved = Mutex(EventSequence.zero)
   private let tasks = BackgroundTasks()
   private let presentRestorer = Mutex<(any ResultsRestorer)?>(nil)
 
   private static var partialSuffix: String { ".partial" }
 
-  /// The files in the data directory `dataDirectory`. `report` is called if one cannot be written.
+  /// The files in the data directory `dataDirectory`.
   /// `reserveByteCount`: free space that merges must leave to the log.
   package init(
     _ files: FileSystem, _ kind: DerivedFileKind, dataDirectory: String,
     reserveByteCount: UInt64 = 0,
-    report: @escaping @Sendable (DerivedFileProblem) -> Void = { _ in }
+    report: @escaping @Sendable (DerivedFileNote) -> Void = { _ in }
   ) {
     self.files = files
     path = dataDirectory + "/" + kind.rawValue
@@ -68,6 +76,11 @@ package final class DerivedFileDirectory<FileSystem: LogFileSystem>: DerivedFile
       try? files.remove(path + "/" + name)
     }
     return names.compactMap { range($0) }
+  }
+
+  /// The ranges of the complete files now. Changes nothing.
+  package func present() -> Set<ClosedRange<EventSequence>> {
+    Set(((try? files.list(path)) ?? []).compactMap { range($0) })
   }
 
   /// Opens the complete file for a range.
@@ -121,7 +134,12 @@ package final class DerivedFileDirectory<FileSystem: LogFileSystem>: DerivedFile
   }
 
   /// Reports that a file could not be written.
-  package func failed(_ problem: DerivedFileProblem) { report(problem) }
+  package func failed(_ problem: DerivedFileProblem) { report(.failed(problem)) }
+
+  /// Reports the progress of a file that is made again.
+  package func rebuilding(_ events: ClosedRange<EventSequence>, done: EventSequence) {
+    report(.rebuilding(events, done: done))
+  }
 
   /// Who gets a file of results again that cannot be read.
   package var restorer: (any ResultsRestorer)? {

@@ -83,3 +83,19 @@ package struct LoggedBatch: Sendable {
     }
   }
 }
+
+extension LogReader {
+  /// Reads this log for a ledger that makes a file of old ids again.
+  package var recordReader: RecordReader {
+    { [self] sequence throws(TransactionHistoryError) in
+      do throws(LogError) {
+        guard let first = try batch(containing: sequence) else { throw LogError.failed }
+        // A later segment may be damaged, or out of reach.
+        let more = (try? batches(from: first.index.next, byteLimit: 256 << 10)) ?? []
+        return (first.header.firstSequence, ([first] + more).flatMap(\.records))
+      } catch {
+        throw .segment(error.damagedSegment?.firstIndex ?? segment(containing: sequence))
+      }
+    }
+  }
+}

@@ -23,7 +23,9 @@ extension RaftNode {
       becomeFollower(term: answered, leader: nil, into: &effects)
       return
     }
-    guard case .preCandidate(var ballot) = state, !isGranted || answered == term.next else {
+    guard case .preCandidate(var ballot) = state, !isGranted || answered == term.next,
+      mayElect(last)
+    else {
       return
     }
     ballot.record(position: position, isGranted: isGranted)
@@ -59,7 +61,7 @@ extension RaftNode {
     term answered: Term, isGranted: Bool, from position: Int, into effects: inout [RaftEffect]
   ) {
     guard isCurrentResponse(term: answered, into: &effects) else { return }
-    guard case .candidate(var ballot) = state else { return }
+    guard case .candidate(var ballot) = state, mayElect(last) else { return }
     ballot.record(position: position, isGranted: isGranted)
     switch ballot.outcome(in: voterSet) {
     case .open: state = .candidate(ballot)
@@ -71,9 +73,12 @@ extension RaftNode {
   /// Whether this node helps to elect a node whose log ends with `peerLast`: it holds everything
   /// that was committed with the help of this node.
   private func mayLead(_ peerLast: EntryID) -> Bool {
-    voteRestriction == nil && peerLast.isAtLeastAsUpToDate(as: last)
+    voteRestriction == nil && mayElect(peerLast) && peerLast.isAtLeastAsUpToDate(as: last)
       && peerLast.isAtLeastAsUpToDate(as: voteFloor)
   }
+
+  /// Whether ``mayFound`` allows a leader whose log ends there.
+  func mayElect(_ end: EntryID) -> Bool { mayFound || end.index > .zero }
 
   /// Whether this node has not voted in this term and knows no leader of it, or has voted for
   /// `candidate`.

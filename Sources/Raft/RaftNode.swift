@@ -55,6 +55,9 @@ package struct RaftNode: Sendable {
   /// lost entries that it may have acknowledged: it votes as if its log ended at least here
   /// (``init``). ``EntryID/zero`` if there is no such limit.
   package internal(set) var voteFloor: EntryID
+  /// Whether this node may help to elect a leader with an empty log, itself included. Such a leader
+  /// begins a new history.
+  package var mayFound = true
   /// Ticks for which this node still helps nobody to be elected, because a leader may rely on that
   /// for its lease (thesis §6.4.1).
   var boundTicks = 0

@@ -99,6 +99,7 @@ extension Replica {
     case nil: return true
     case .mustReadFiles?: break
     case .pastUnreadable(let segment)?:
+      handOverIfUnreadable()
       // Applying is tried again with each tick.
       unreadableTick = tick
       // If that lasts, the node refuses payments, also as the leader.
@@ -110,6 +111,20 @@ extension Replica {
       effects.append(.halt(reason: "batch \(index.rawValue) cannot be applied: \(error)"))
     }
     return false
+  }
+
+  /// Ticks for which a leader waits for a file before it hands over: a repair may take long.
+  static var unreadableTicksMax: Int { 200 }
+
+  private mutating func handOverIfUnreadable() {
+    let patience = Self.unreadableTicksMax
+    if tick - unreadableTick > patience { unreadableHandOverTick = tick + patience }
+    guard raft.role == .leader, !raft.isTransferring, raft.membership.voters.count > 1,
+      tick >= unreadableHandOverTick
+    else { return }
+    // All nodes may lack the same file.
+    unreadableHandOverTick = tick + 30 * patience
+    raft.step(.transferLeadership(to: nil), into: &raftEffects)
   }
 
   /// What the operator reads when a file of old ids cannot be used.

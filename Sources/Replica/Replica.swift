@@ -48,6 +48,8 @@ package struct Replica {
   var isAskingLater = false
   /// The tick at which a batch could not be applied, because an older segment is unreadable.
   var unreadableTick = -1
+  /// The tick from which on a leader that still cannot read it hands over.
+  var unreadableHandOverTick = Self.unreadableTicksMax
   /// Pending linearizable reads of this node's clients.
   var reads: LinearizableReads
   /// Whether this node has applied everything that was committed before its start. The replica
@@ -67,6 +69,7 @@ package struct Replica {
   var introduced: [NodeID: [UInt8]] = [:]
   /// Whether a peer has proved since the start that this node's data directory is an old copy.
   var isOldCopy = false
+  var founding = FoundingGate()
   /// The last signed change of members that is kept on this node; nil if there is none.
   var succession: MembershipChange?
   /// The tick since which the end of a change of members waits for signatures of the old voters;
@@ -175,6 +178,7 @@ package struct Replica {
       if let level = batch.raisedLevel { levels.append(raise: level, at: index) }
       index = index.next
     }
+    reviewFounding()
   }
 
   /// This node's number.
@@ -217,6 +221,7 @@ package struct Replica {
     case .tick:
       tick += 1
       closedTime.tick(tick, hybrid.last)
+      reviewFounding()
       if !isAbstainingFromContradiction { raft.step(.tick, into: &raftEffects) }
       // A tick can make a single voter the leader. Its new term must be written to disk before any
       // batch of that term.
@@ -251,8 +256,11 @@ package struct Replica {
     case .searchFailed(let error): report(error, into: &effects)
     case .peerConnected(let peer, let identity):
       learn(identity, of: peer, into: &effects)
+      noteFounding(peer, isUp: true, into: &effects)
       if peer == raft.leader { pendingRecords.resendAll() }
+    case .tried(let peer, let result): take(result, of: peer, into: &effects)
     case .peerLost(let peer):
+      noteFounding(peer, isUp: false, into: &effects)
       // The peer may have announced other values to other nodes since.
       identities[peer]?.name = ""
       identities[peer]?.clientAddress = ""
@@ -325,7 +333,7 @@ package struct Replica {
   ) {
     switch message {
     case .raft(let raftMessage):
-      guard !isAbstainingFromContradiction || !raftMessage.isVoteRequest else { return }
+      if raftMessage.isVoteRequest, isAbstainingFromContradiction || isBarredFromFounding { return }
       guard mayDecide(peer) || (raftMessage.isLearners && raftMessage.term <= raft.term) else {
         return outgrow(raftMessage, from: peer)
       }
@@ -364,6 +372,7 @@ package struct Replica {
     case .operatorResponse(let context, let result):
       receive(result, from: peer, context: context, into: &effects)
     case .digest(let index, let digest):
+      take(.hasLedger, of: peer, into: &effects)
       digests.record(digest, at: index, from: peer)
       compareDigests(into: &effects)
     case .refused(let refusal): effects.append(.note(.refused(refusal, by: peer)))

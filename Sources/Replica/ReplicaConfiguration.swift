@@ -26,6 +26,10 @@ package struct ReplicaConfiguration: Sendable {
   package var isLogVouchedFor = false
   /// Whether the data directory was restored from a backup. The keys in its log may be lost then.
   package var isRestored = false
+  /// When this node helps to begin a new ledger.
+  package var founding = Founding.atOnce
+  /// Whether the running node gets missing files of results again, so that a start needs none.
+  package var restoresResults = false
   /// The public keys with which members signed before the log named keys. A member without a key in
   /// the log or in ``members`` must prove this one, and a leader writes it into the log.
   package var earlierKeys: [NodeID: [UInt8]] = [:]

@@ -25,6 +25,8 @@ package enum ReplicaNote: Hashable, Sendable {
   /// This node's data directory is an old copy: a node has run on a newer state of it. This node
   /// abstains from votes.
   case oldCopy
+  /// This node's log is empty, and a member that has a ledger refuses it.
+  case ledgerElsewhere(NodeID)
   /// A peer that claims to be the leader has another batch at an index that is committed here. This
   /// node abstains from votes.
   case contradicted(by: NodeID, at: LogIndex)

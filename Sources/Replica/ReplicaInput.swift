@@ -34,6 +34,8 @@ package enum ReplicaInput: Sendable {
   /// acknowledged on that state may be missing here. `newerStart`: its start number; 0 if it is not
   /// known.
   case oldCopy(newerStart: UInt64)
+  /// An attempt to connect to a member had this result.
+  case tried(NodeID, MemberTry)
   /// The connection to the peer broke. Messages sent to it may be lost.
   case peerLost(NodeID)
   /// Whether the disk is short of free space. While it is, no payments are accepted.

@@ -16,7 +16,8 @@ struct Syncpayd: AsyncParsableCommand {
 
       Exit status: 0 stopped as requested; 1 cannot start; 9 a newer version wrote the data \
       directory; 70 halted after a failure (the disk failed, or two nodes hold different \
-      histories): find the cause before you restart the node.
+      histories): find the cause, and remove the file 'halted' from the data directory; 71 too \
+      little memory.
       """,
     version: CommandLineTool.version(of: "syncpayd"))
 

@@ -2,9 +2,11 @@
 
 import asyncio
 import base64
+import contextlib
 import importlib
 import inspect
 import os
+import re
 import shlex
 import shutil
 import socket
@@ -43,6 +45,15 @@ def run(*command, status=0, **options):
     )
     assert done.returncode == status, done.stdout[-200_000:] + done.stderr[-5000:]
     return done.stdout + done.stderr
+
+
+def flip(path):
+    """Changes the byte in the middle of a file."""
+    with open(path, "r+b") as file:
+        file.seek(os.path.getsize(path) // 2)
+        byte = file.read(1)[0]
+        file.seek(-1, os.SEEK_CUR)
+        file.write(bytes([byte ^ 255]))
 
 
 def free_address():
@@ -102,7 +113,9 @@ class Cluster:
         ]  # fmt: skip
         with open(f"{self.directory}/node{n}.log", "a") as log:
             command = [f"{BIN}/{program}", *flags, *(f"--set={setting}" for setting in settings)]
-            self.processes[n] = subprocess.Popen(command, stdout=log, stderr=log, env={})
+            # SIGXFSZ stays ignored, so that a limit of file sizes makes writes fail.
+            options = {"env": {}, "restore_signals": False}
+            self.processes[n] = subprocess.Popen(command, stdout=log, stderr=log, **options)
 
     def http(self, n=0, key=None):
         headers = {"Authorization": f"Bearer {key}"} if key else {}
@@ -111,6 +124,41 @@ class Cluster:
     def kill(self, n):
         self.processes[n].kill()
         self.processes[n].wait()
+
+    def restart(self, n=0):
+        self.kill(n)
+        self.start(n)
+        eventually(lambda: self.is_ready(self.urls[n]))
+
+    def said(self, n=0):
+        return (self.directory / f"node{n}.log").read_text()
+
+    def files(self, folder, n=0):
+        found = (self.directory / f"node{n}" / folder).glob("*")
+        return sorted(path for path in found if path.suffix != ".partial")
+
+    def ask(self, path, n=0):
+        """The answer; None while the node does not listen."""
+        with contextlib.suppress(httpx.TransportError), self.http(n) as http:
+            return http.get(path)
+
+    def metric(self, name, n=0):
+        found = re.search(rf"^syncpay_{name} (\S+)", self.ask("/metrics", n).text, re.MULTILINE)
+        return found and float(found[1])
+
+    def doctor(self, *nodes):
+        """Its exit status, and its findings as one text."""
+        words = [f"--node={url}" for url in nodes or self.urls]
+        command = [f"{BIN}/syncpay", "doctor", "--format=json", *words]
+        done = subprocess.run(command, check=False, capture_output=True, text=True, env=ENVIRONMENT)
+        return done.returncode, done.stdout
+
+    def fill(self, count):
+        """Makes about so many segments of 64 KiB."""
+        with self.http() as http:
+            for _ in range(count):
+                notes = (os.urandom(60).hex() for _ in range(400))
+                operate(http, [payment("bank", "shop", reference=note) for note in notes])
 
     def back_up(self):
         (self.directory / "policy").write_text(self.http().get("/v1/trust-policy").text)

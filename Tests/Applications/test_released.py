@@ -155,6 +155,9 @@ def test_stored_operations_keep_their_answers_and_digests(removed, start, tmp_pa
     audit("verify", data)
     settings = "segment.bytes_max=65536", "ledger.payments_in_memory=1000"
     http = start(1, "cluster.name=operations", *settings, directory=tmp_path).http()
+    # The release's derived files are used as they are.
+    said = (tmp_path / "node0.log").read_text()
+    assert removed or not any(word in said for word in ("snapshot=none", "skipped", "missing"))
     assert len(expected["answers"]) > 2400
     for path, old in expected["answers"].items():
         assert keeps(old, read(http, path)), path

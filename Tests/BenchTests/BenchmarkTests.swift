@@ -254,7 +254,7 @@ import Testing
     let section = try await RestartBenchmark(settings).run()
     #expect(section.failures.isEmpty)
     let json = try await printed(section)
-    #expect(json.results.compactMap { $0["starts"] as? Int } == [2, 2, 1])
+    #expect(json.results.compactMap { $0["starts"] as? Int } == [2, 2, 2, 2])
     for row in json.results { #expect(try row.number("min_ms") > 0) }
   }
 

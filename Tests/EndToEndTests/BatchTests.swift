@@ -142,36 +142,6 @@ extension EndToEnd {
       }
     }
 
-    @Test func `a damaged file of ids stops the node with advice, and a start repairs it`()
-      async throws
-    {
-      try await withCluster(nodes: 1, ["ledger.payments_in_memory": 1000]) { cluster in
-        let node = try cluster.waitForLeader()
-        let lists = (0..<40).map { list in
-          (0..<1000).map { PackedPayment(id: 1, time: UInt64(1000 * list + $0) << 16) }
-        }
-        let first = try lists.map { try outcomes(try node.pay($0)) }
-        // Ids move to files while payments are made, and files are merged.
-        try eventually("the node meets the damage") {
-          let directory = node.data + "/ids/"
-          let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-          for name in names where name.hasSuffix(".ids") {
-            guard let file = FileHandle(forUpdatingAtPath: directory + name) else { continue }
-            let count = Int(try file.seekToEnd())
-            try file.seek(toOffset: 0)
-            try file.write(contentsOf: [UInt8](repeating: 1, count: count))
-          }
-          _ = try? node.pay(lists[0])
-          return !node.isRunning
-        }
-        #expect(try node.wait() == 70)
-        #expect(node.logText.contains("check the disk, and start the node again"))
-        try cluster.restart(node)
-        let again = try outcomes(try node.pay(lists[0]))
-        #expect(again.allSatisfy { $0.code == 2 } && again.map(\.event) == first[0].map(\.event))
-      }
-    }
-
     /// One submission of these payments would not fit into a batch of the log.
     @Test func `many payments with long names are made, whatever node gets them`() async throws {
       try await withCluster { cluster in

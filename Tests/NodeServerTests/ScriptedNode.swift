@@ -72,7 +72,7 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
       draft, stamp: stamp, sequence: EventSequence(42), index: LogIndex(9), term: Term(2))
   }
 
-  func metrics() async -> [MetricFamily] {
+  func metrics(ledger: String?) async -> [MetricFamily] {
     let requests = Metric(
       .counter, "requests_total", "Requests",
       labels: [Metric.Label("code", "status codes", atMost: 9)])

@@ -37,6 +37,26 @@ import Testing
     #expect(waits == Set(10...20))
   }
 
+  @Test func `a node that may not found helps only candidates that have a log`() {
+    var node = RaftNode.test(term: 0, log: [])
+    node.mayFound = false
+    node.takeTicks(100)
+    #expect(node.role == .follower)
+    for (last, isGranted) in [(EntryID.zero, false), (EntryID(1, 1), true)] {
+      node.take(.voteRequest(term: Term(2), last: last, transfer: false), from: nodeB)
+      #expect((node.votingState.vote == nodeB) == isGranted)
+    }
+  }
+
+  @Test func `a campaign with an empty log ends when the node learns of a ledger`() {
+    var node = RaftNode.test(term: 0, log: [])
+    node.becomePreCandidate()
+    node.take(.preVoteResponse(term: Term(1), granted: true), from: nodeB)
+    node.mayFound = false
+    node.take(.voteResponse(term: Term(1), granted: true), from: nodeB)
+    #expect(node.role == .candidate)
+  }
+
   @Test func `the same seed gives the same node`() {
     var left = RaftNode.test(seed: 3)
     var right = RaftNode.test(seed: 3)

@@ -30,6 +30,7 @@ package enum CommandLineTool {
 
   /// Runs a program with its command line. Ends the process if the command line is invalid.
   package static func main(_ root: (some AsyncParsableCommand).Type) async {
+    LastWords.prepare { "\(root.configuration.commandName ?? "syncpay"): \($0)" }
     refuseInvalidText()
     let arguments = Array(CommandLine.arguments.dropFirst())
     if let sentence = misspelling(arguments[...], of: root) {

@@ -35,11 +35,18 @@ package protocol DerivedFileStorage: AnyObject, Sendable {
   /// Reports that a snapshot up to this event is durable.
   func saved(through sequence: EventSequence)
 
+  /// Reports that the file of old ids for `events` is being made again, and has reached `done`:
+  /// first the event before them, and their last one when it is complete.
+  func rebuilding(_ events: ClosedRange<EventSequence>, done: EventSequence)
+
   /// Who gets a file of results again that cannot be read; nil if only the next start does.
   var restorer: (any ResultsRestorer)? { get }
 }
 
 extension DerivedFileStorage {
+  /// Does nothing.
+  package func rebuilding(_ events: ClosedRange<EventSequence>, done: EventSequence) {}
+
   /// Nobody.
   package var restorer: (any ResultsRestorer)? { nil }
 }

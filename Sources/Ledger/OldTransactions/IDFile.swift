@@ -8,6 +8,7 @@ final class IDFile: Sendable {
   let pageCount: UInt64
   private let content: any DerivedFile
   private let failureCount = Atomic(0)
+  private let replacement = Mutex<IDFile?>(nil)
 
   /// "SPIDFILE" as a little-endian word.
   private static let magic: UInt64 = 0x454c_4946_4449_5053
@@ -67,6 +68,19 @@ final class IDFile: Sendable {
     pageCount * UInt64(IDFileShape.pageByteCount) + UInt64(Self.trailerByteCount)
   }
 
+  /// The file that was made again for the same events, or else this one.
+  var current: IDFile { replacement.withLock { $0 }?.current ?? self }
+
+  func replace(with file: IDFile) { replacement.withLock { $0 = file } }
+
+  /// Reads and checks every page.
+  func checkAll() throws(DerivedFileProblem) {
+    var scanner = IDScanner(self)
+    var isSound = true
+    while !scanner.isAtEnd { try scanner.read { isSound = isSound && $0.code != nil } }
+    guard isSound else { throw .damaged }
+  }
+
   /// Counts a failed read, and returns how many there were.
   func countFailure() -> Int { failureCount.add(1, ordering: .relaxed).newValue }
 
@@ -95,5 +109,15 @@ final class IDFile: Sendable {
       number += 1
     }
     return found
+  }
+}
+
+extension IDFileShape {
+  /// The layout for the ids of successive files. Precondition: there is one.
+  init(merging files: [IDFile]) {
+    let (first, last) = (files[0].shape, files[files.count - 1].shape)
+    self.init(
+      seed: first.seed, events: first.events.lowerBound...last.events.upperBound,
+      count: files.reduce(0) { $0 + $1.shape.count })
   }
 }

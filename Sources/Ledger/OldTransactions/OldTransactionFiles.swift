@@ -15,6 +15,7 @@ package struct OldTransactionFiles: Sendable {
   let seed: UInt64
   let history: any TransactionHistory
   let storage: (any DerivedFileStorage)?
+  let repair: IDRepair?
 
   /// Reads of one file that may fail before it counts as damaged.
   private static let failureCountMax = 8
@@ -72,11 +73,12 @@ package struct OldTransactionFiles: Sendable {
   private func events(
     in file: IDFile, at position: UInt64
   ) throws(TransactionHistoryError) -> [(sequence: EventSequence, code: OutcomeCode)] {
-    do throws(DerivedFileProblem) { return try file.events(at: position) } catch {
+    do throws(DerivedFileProblem) { return try file.current.events(at: position) } catch {
       // A single failed read is tried again.
       guard error == .damaged || file.countFailure() > Self.failureCountMax else {
         throw .segment(.zero)
       }
+      if let repair { throw repair.suspect([file]) }
       // Without the file, the next start replays the log and writes it again.
       storage?.remove(file.shape.events)
       throw .idFile(error)

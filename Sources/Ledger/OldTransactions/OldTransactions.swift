@@ -39,8 +39,13 @@ struct OldTransactions: ~Copyable, Sendable {
   private var merging: (task: IDFileTask<IDFile>, files: Range<Int>)?
   /// After a failure, files are merged only when there are more than this.
   private var fileCountToRest = 0
-  /// Whether a merge or a new filter has met damage in a file. No later one could succeed, and
-  /// memory would grow, so the ledger must be rebuilt. The files are removed.
+  /// Nil if files cannot be made again without a replay.
+  private(set) var repair: IDRepair?
+  /// Whether files are missing or damaged since ``open``: ``complete()`` must come before any use.
+  private(set) var isIncomplete = false
+  /// Whether a merge or a new filter has met damage in a file, and there is no ``repair``. No later
+  /// one could succeed, and memory would grow, so the ledger must be rebuilt. The files are
+  /// removed.
   private(set) var isDamaged = false
 
   /// Most files before some are merged. A search reads a page of each at most.
@@ -51,11 +56,13 @@ struct OldTransactions: ~Copyable, Sendable {
   private static let spareByteCount: UInt64 = 1 << 30
 
   /// Opens the files that cover the events from the first one on, and removes all others. Returns
-  /// false if they do not reach to ``evictedThrough``: then the ledger cannot be used.
+  /// false if some up to ``evictedThrough`` are missing and there is no `repair`: then the ledger
+  /// cannot be used.
   mutating func open(
     _ storage: any DerivedFileStorage, seed: UInt64, last: EventSequence, filterByteCountMax: Int,
-    expectedCount: UInt64
+    expectedCount: UInt64, repair: IDRepair?
   ) -> Bool {
+    self.repair = repair
     self.storage = storage
     self.filterByteCountMax = filterByteCountMax
     self.expectedCount = expectedCount
@@ -67,8 +74,10 @@ struct OldTransactions: ~Copyable, Sendable {
         ? $0.upperBound > $1.upperBound : $0.lowerBound < $1.lowerBound
     }
     for range in ranges {
+      let followsGap =
+        repair != nil && range.lowerBound > next && range.lowerBound <= evictedThrough
       // Files with later events only are written again while the log is replayed.
-      guard range.lowerBound == next, range.lowerBound <= last,
+      guard range.lowerBound == next || followsGap, range.lowerBound <= last,
         let file = try? Self.again({ () throws(DerivedFileProblem) in
           try IDFile(storage.open(range), range, seed: seed)
         })
@@ -79,20 +88,44 @@ struct OldTransactions: ~Copyable, Sendable {
       files.append(file)
       next = range.upperBound.next
     }
-    guard coveredThrough >= evictedThrough else { return false }
-    do throws(DerivedFileProblem) {
-      let files = files
-      set(
-        try Self.again { () throws(DerivedFileProblem) in
-          try IDFilter.over(files, for: expectedCount, byteCountMax: filterByteCountMax)
-        })
-    } catch {
-      // A damaged file is of no use later either.
-      for file in files { storage.remove(file.shape.events) }
-      files = []
-      return evictedThrough == .zero
+    if gaps.isEmpty, (try? makeFilter()) != nil { return true }
+    isIncomplete = repair != nil && evictedThrough > .zero
+    if isIncomplete { return true }
+    guard gaps.isEmpty else { return false }
+    // A damaged file is of no use later either.
+    for file in files { storage.remove(file.shape.events) }
+    files = []
+    return evictedThrough == .zero
+  }
+
+  /// The events up to ``evictedThrough`` that no file covers.
+  private var gaps: [ClosedRange<EventSequence>] {
+    let starts = [EventSequence(1)] + files.map(\.shape.events.upperBound.next)
+    let ends = files.map(\.shape.events.lowerBound) + [evictedThrough.next]
+    return zip(starts, ends).filter(<).map { $0...EventSequence($1.rawValue - 1) }
+  }
+
+  private mutating func makeFilter() throws(DerivedFileProblem) {
+    let (files, count, byteCount) = (files, expectedCount, filterByteCountMax)
+    set(
+      try Self.again { () throws(DerivedFileProblem) in
+        try IDFilter.over(files, for: count, byteCountMax: byteCount)
+      })
+  }
+
+  /// Makes the files again that ``open`` has found missing or damaged.
+  mutating func complete() throws(TransactionHistoryError) {
+    guard isIncomplete, let repair else { return }
+    for gap in gaps {
+      let place = files.count { $0.shape.events.upperBound < gap.lowerBound }
+      files.insert(try repair.rebuild(gap), at: place)
     }
-    return true
+    if (try? makeFilter()) == nil {
+      try repair.replaceDamaged(files)
+      files = files.map(\.current)
+      do { try makeFilter() } catch { throw .idFile(error) }
+    }
+    isIncomplete = false
   }
 
   /// Reads again if a file operation fails.
@@ -168,7 +201,7 @@ struct OldTransactions: ~Copyable, Sendable {
     OldTransactionFiles(
       through: evictedThrough, ids: evictedIDs,
       files: onlyOldest ? Array(files.prefix(1)) : largestFirst,
-      filter: filter, seed: seed, history: history, storage: storage)
+      filter: filter, seed: seed, history: history, storage: storage, repair: repair)
   }
 
   // MARK: - Writing
@@ -200,6 +233,7 @@ struct OldTransactions: ~Copyable, Sendable {
   mutating func continueWriting() -> Bool {
     guard let storage else { return true }
     var isSound = true
+    if files.contains(where: { $0.current !== $0 }) { files = files.map(\.current) }
     if let result = writing?.takeResult() {
       writing = nil
       switch result {
@@ -222,7 +256,9 @@ struct OldTransactions: ~Copyable, Sendable {
         fileCountToRest = files.count + Self.fileCountMax / 2
       }
     }
-    if merging == nil, !isDamaged, files.count > max(Self.fileCountMax, fileCountToRest) {
+    if merging == nil, !isDamaged, files.count > max(Self.fileCountMax, fileCountToRest),
+      repair?.isBusy != true
+    {
       if let range = dueForMerging(in: storage) {
         merge(range, in: storage)
       } else {
@@ -234,17 +270,17 @@ struct OldTransactions: ~Copyable, Sendable {
 
   private mutating func fail(_ problem: DerivedFileProblem, in storage: any DerivedFileStorage) {
     guard problem == .damaged else { return storage.failed(problem) }
+    if let repair {
+      repair.suspect(files)
+      return
+    }
     isDamaged = true
     for file in files { storage.remove(file.shape.events) }
   }
 
   private mutating func merge(_ range: Range<Int>, in storage: any DerivedFileStorage) {
     let merged = Array(files[range])
-    guard let first = merged.first, let last = merged.last else { return }
-    let shape = IDFileShape(
-      seed: first.shape.seed,
-      events: first.shape.events.lowerBound...last.shape.events.upperBound,
-      count: merged.reduce(0) { $0 + $1.shape.count })
+    let shape = IDFileShape(merging: merged)
     let task = IDFileTask(shape.events, in: storage) { () throws(DerivedFileProblem) in
       let file = try IDFileWriter(shape, storage.create(shape.events)).write(merging: merged)
       try storage.complete(shape.events)

@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 import Evidence
 import HybridTime
 
@@ -146,21 +146,34 @@ extension LedgerState {
   /// From now on, keeps the results of every segment in `storage`. `isReadable`: whether that
   /// returns what was written; otherwise ended steps stay in memory.
   ///
-  /// Returns false if this ledger has events without results, or if files are missing. Then it must
-  /// not be used: a replay makes them.
-  package mutating func keepResults(in storage: any DerivedFileStorage, isReadable: Bool = true)
-    -> Bool
-  {
+  /// Returns false if this ledger has events without results, or if files are missing and nobody
+  /// restores them (`isRestored`). Then it must not be used: a replay makes them.
+  package mutating func keepResults(
+    in storage: any DerivedFileStorage, isReadable: Bool = true, isRestored: Bool = false
+  ) -> Bool {
     let (present, last) = (Set(storage.ranges()), results.stretches.last?.events.upperBound)
     guard last ?? results.sealed.last?.events.upperBound ?? .zero == lastSequence,
-      results.sealed.allSatisfy({ present.contains($0.events) })
+      isRestored || results.sealed.allSatisfy({ present.contains($0.events) })
     else { return false }
     (results.storage, evictsSteps) = (storage, isReadable)
     return true
   }
 
   /// Ends the results of the open segment, which the next batch would do by itself.
-  package mutating func endSegment() { results.endSegment(digest: digest, steps: steps) }
+  package mutating func endSegment() {
+    results.endSegment(digest: digest, steps: steps)
+    old.repair?.know(results.sealed)
+  }
+
+  /// The results of the ended segments whose files are not among these.
+  package func results(missingFrom present: Set<ClosedRange<EventSequence>>) -> [LostResults] {
+    results.sealed.filter { $0.isWritten && !present.contains($0.events) }.map {
+      LostResults(facts: $0.facts)
+    }
+  }
+
+  /// The last event of the ended segments.
+  package var endedThrough: EventSequence { results.sealed.last?.events.upperBound ?? .zero }
 
   /// The runs of stamps in the batch that was applied last; nil if this ledger keeps no results.
   package var lastStampRuns: [StampRun]? { results.isKept ? results.lastRuns : nil }

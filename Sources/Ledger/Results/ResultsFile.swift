@@ -121,31 +121,63 @@ struct ResultsFile {
   func steps(
     of sequence: EventSequence, accountCount: Int
   ) throws(DerivedFileProblem) -> [StepFacts] {
-    func steps(page: UInt64, countMax: Int = .max) throws(DerivedFileProblem) -> [StepFacts] {
-      let bytes = try checked(part: page, count: Self.checkOffset)
-      var (reader, steps) = (ByteReader(0..<Self.checkOffset), [StepFacts]())
-      do throws(DecodeError) {
-        while steps.count < countMax, try reader.isPresent(in: bytes.span.bytes) {
-          steps.append(
-            try StepFacts(from: &reader, in: bytes.span.bytes, accountCount: UInt64(accountCount)))
-        }
-      } catch { throw .damaged }
-      return steps
-    }
     // The first page that begins with this event or a later one.
     var pages = stepPages
     while !pages.isEmpty {
       let middle = pages.lowerBound + UInt64(pages.count / 2)
-      let isBefore = try steps(page: middle, countMax: 1).contains { $0.id.sequence < sequence }
+      let isBefore = try steps(page: middle, accountCount, countMax: 1).contains {
+        $0.id.sequence < sequence
+      }
       pages = isBefore ? middle + 1..<pages.upperBound : pages.lowerBound..<middle
     }
     var found: [StepFacts] = []
     for page in max(pages.lowerBound, stepPages.lowerBound + 1) - 1..<stepPages.upperBound {
-      let all = try steps(page: page)
+      let all = try steps(page: page, accountCount)
       found += all.filter { $0.id.sequence == sequence }
       if all.last?.id.sequence ?? .zero > sequence { break }
     }
     return found
+  }
+
+  private func steps(
+    page: UInt64, _ accountCount: Int, countMax: Int = .max
+  ) throws(DerivedFileProblem) -> [StepFacts] {
+    let bytes = try checked(part: page, count: Self.checkOffset)
+    var (reader, steps) = (ByteReader(0..<Self.checkOffset), [StepFacts]())
+    do throws(DecodeError) {
+      while steps.count < countMax, try reader.isPresent(in: bytes.span.bytes) {
+        steps.append(
+          try StepFacts(from: &reader, in: bytes.span.bytes, accountCount: UInt64(accountCount)))
+      }
+    } catch { throw .damaged }
+    return steps
+  }
+
+  /// The steps of other segments' events that changed in this segment.
+  func revisedSteps() throws(DerivedFileProblem) -> [StepFacts] {
+    var found: [StepFacts] = []
+    for page in stepPages {
+      found += try steps(page: page, Int(UInt32.max)).filter { $0.revision > 0 }
+    }
+    return found
+  }
+
+  /// The outcome of each event of the segment; nil for one without results, as a repeated id is.
+  func outcomeCodes() throws(DerivedFileProblem) -> [OutcomeCode?] {
+    let events = segment.times.events
+    let first = events.lowerBound.rawValue
+    var codes = [OutcomeCode?](repeating: nil, count: Int(events.upperBound.rawValue - first) + 1)
+    for page in 0..<stepPages.lowerBound {
+      try visitRows(page: page) { key, _, _, entries in
+        for entry in entries() where events.contains(entry.sequence) {
+          let isCode = key == LedgerResults.rejectionsKey && entry.step == nil
+          codes[Int(entry.sequence.rawValue - first)] =
+            isCode ? Rejection(word: entry.minorUnits)?.code : .applied
+        }
+        return true
+      }
+    }
+    return codes
   }
 
   /// Calls `visit` with the key, the links, the head and the entries of each row of a page, until

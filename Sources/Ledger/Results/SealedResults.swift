@@ -166,7 +166,8 @@ final class SealedResults: Sendable {
   /// Whether so many reads in a row have failed that the file counts as damaged.
   var isLost: Bool { failureCount.load(ordering: .relaxed) > 8 }
 
-  private func read<Value>(
+  /// Precondition: ``isWritten``.
+  func read<Value>(
     _ storage: any DerivedFileStorage, _ body: (ResultsFile) throws(DerivedFileProblem) -> Value
   ) throws(DerivedFileProblem) -> Value {
     do throws(DerivedFileProblem) {
@@ -175,7 +176,7 @@ final class SealedResults: Sendable {
       return value
     } catch {
       failureCount.add(1, ordering: .relaxed)
-      // Without the file, the next start replays the segment and writes it again.
+      // Without the file, the next start knows that it must be restored.
       if error == .damaged { storage.remove(events) }
       storage.restorer?.restore(LostResults(facts: facts))
       throw error

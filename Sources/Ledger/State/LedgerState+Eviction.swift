@@ -21,18 +21,32 @@ extension LedgerState {
   /// in the files of `storage`, their details in `past`. The filters of the files take at most
   /// `filterByteCountMax` bytes. `expectedCount`: how many ids the files will have, if known.
   ///
-  /// Returns false if this ledger is from a snapshot and needs files that are missing or damaged.
-  /// Then it must not be used. Precondition: `past` is the log that this ledger is built from.
+  /// With `log`, a ledger that already keeps results makes missing and damaged files again: see
+  /// ``completeIDs()``. Otherwise this returns false if the ledger is from a snapshot and needs
+  /// such files. Then it must not be used. Precondition: `past` is the log that this ledger is
+  /// built from.
   package mutating func keep(
     newest recentCount: Int, past: any TransactionHistory, ids storage: any DerivedFileStorage,
-    filterByteCountMax: Int = LedgerState.filterByteCountDefault, expectedCount: UInt64 = 0
+    filterByteCountMax: Int = LedgerState.filterByteCountDefault, expectedCount: UInt64 = 0,
+    log: RecordReader? = nil
   ) -> Bool {
     precondition(recentCount > 0)
     self.recentCount = recentCount
     self.past = past
+    var repair: IDRepair?
+    if let log, let kept = results.storage, evictsSteps {
+      repair = IDRepair(log: log, ids: storage, results: kept, seed: transactions.seed)
+      repair?.know(results.sealed)
+    }
     return old.open(
       storage, seed: transactions.seed, last: lastSequence, filterByteCountMax: filterByteCountMax,
-      expectedCount: expectedCount)
+      expectedCount: expectedCount, repair: repair)
+  }
+
+  /// Makes the files of old ids again that were missing or damaged when they were opened. Call it
+  /// before any look-up, once the log can be read. The first batch does it too.
+  package mutating func completeIDs() throws(LedgerError) {
+    do { try old.complete() } catch { throw LedgerError(error) }
   }
 
   /// From now on, keeps the newest `recentCount` transactions and forgets older ones. This is

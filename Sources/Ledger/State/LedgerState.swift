@@ -177,6 +177,7 @@ package struct LedgerState: ~Copyable, Sendable {
   ) throws(LedgerError) {
     guard phase.isIdle else { throw .broken }
     guard !old.isDamaged else { throw .idFileUnreadable }
+    if old.isIncomplete { try completeIDs() }
     guard batch.firstSequence == lastSequence.next else {
       throw .sequenceGap(expected: lastSequence.next, found: batch.firstSequence)
     }

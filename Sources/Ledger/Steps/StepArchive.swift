@@ -74,7 +74,7 @@ package struct StepArchive: Sendable {
 extension TransactionKey {
   /// The key under which the files of ids have the event that began a revision of a step. No
   /// transaction id has a zero byte.
-  fileprivate init(_ id: StepID, revision: UInt32) {
+  init(_ id: StepID, revision: UInt32) {
     let words = [0, id.rawValue.littleEndian, UInt64(revision).littleEndian]
     self.init(text: words.span.bytes)
   }

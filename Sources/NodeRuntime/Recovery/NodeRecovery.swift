@@ -16,6 +16,8 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
   package let logDirectory: String
   /// The files with the results of its segments.
   package let results: DerivedFileDirectory<FileSystem>
+  /// The results whose files are missing. The running node must restore them.
+  package let lostResults: [LostResults]
   /// The members with their addresses, according to the log, or to the configuration if the log
   /// does not name them.
   package let members: [ClusterMember]
@@ -62,7 +64,7 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
   /// - `signedThrough`: the batch of a checkpoint that this node has signed. A log that ends before
   ///   it has lost durable entries.
   /// - `reserveByteCount`: free disk space below which the node refuses payments.
-  /// - `idFileFailed`: called if a file of old transaction ids or of results cannot be written.
+  /// - `report`: called with the events of the files of old transaction ids and of results.
   ///
   /// Errors: file errors; damage; a log that the ledger cannot apply (`stopped`); a log that ends
   /// before a snapshot (`lost`), because every applied entry was durable.
@@ -70,7 +72,8 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
     _ files: FileSystem, directory: String, configuration: ReplicaConfiguration,
     ledgerSeed: UInt64, seed: UInt64, isVouchedFor: Bool = false,
     signedThrough: LogIndex = .zero, reserveByteCount: UInt64 = 0,
-    idFileFailed: @escaping @Sendable (DerivedFileProblem) -> Void = { _ in }
+    monitor: (any ReplayMonitor)? = nil,
+    report note: @escaping @Sendable (DerivedFileNote) -> Void = { _ in }
   ) throws(LogError) {
     let logDirectory = directory + "/log"
     let isEmpty = try Self.isEmpty(files, logDirectory)
@@ -87,15 +90,15 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
       knownDurable: hardStateFile.state.knownDurable, ledgerSeed: ledgerSeed,
       ids: DerivedFileDirectory(
         files, .ids, dataDirectory: directory, reserveByteCount: reserveByteCount,
-        report: idFileFailed),
-      results: DerivedFileDirectory(files, .results, dataDirectory: directory, report: idFileFailed)
-    )
-    let snapshots = SnapshotDirectory(
-      files, dataDirectory: directory, clusterID: configuration.cluster)
+        report: note),
+      results: DerivedFileDirectory(files, .results, dataDirectory: directory, report: note),
+      snapshots: SnapshotDirectory(
+        files, dataDirectory: directory, clusterID: configuration.cluster),
+      monitor: monitor)
     // Leftover files use disk space, and a node without free space makes no snapshot that would
     // remove them.
-    try? snapshots.removeLeftovers()
-    let opened = try opening.open(snapshots)
+    try? opening.snapshots.removeLeftovers()
+    let opened = try opening.open()
     let last = EntryID(
       index: opened.store.positions.last?.index ?? .zero, term: opened.store.lastTerm)
     let isBehind = last.index < signedThrough
@@ -113,6 +116,7 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
     directoryID = configuration.directoryID
     self.start = hardStateFile.state.start
     (self.logDirectory, results) = (logDirectory, opening.results)
+    lostResults = opened.lostResults
     positions = opened.store.positions
     report = opened.store.recoveryReport
     votingState = VotingState(term: remembered.term, vote: remembered.vote)

@@ -2,11 +2,13 @@ package import Bytes
 import Ledger
 package import OldPayments
 import Raft
+package import Replica
 package import SegmentLog
 
-/// Replays the log from its beginning beside a running ledger, and writes those files of results
-/// again that are missing or damaged. It takes as much memory as that ledger.
-package struct ResultsReplay<FileSystem: LogFileSystem>: ~Copyable, Sendable {
+/// Replays the log beside a running ledger, and writes those files of results again that are
+/// missing or damaged. It takes as much memory as that ledger. Its snapshots and its files of ids
+/// are in a directory of its own, so that a later one goes on from there.
+package struct ResultsReplay<FileSystem: LogFileSystem>: ~Copyable, @unchecked Sendable {
   /// Why it cannot go on.
   package enum Failure: Error {
     /// The log cannot be read.
@@ -19,50 +21,77 @@ package struct ResultsReplay<FileSystem: LogFileSystem>: ~Copyable, Sendable {
   private static var stepByteCount: Int { 256 << 10 }
 
   private let reader: LogReader<FileSystem>
-  private var ledger: LedgerState
-  private var next = LogIndex(1)
-  /// The last event whose results it has checked or written.
-  package private(set) var writtenThrough = EventSequence.zero
+  private let snapshots: SnapshotDirectory<FileSystem>
+  /// `@unchecked Sendable`: only this value refers to it.
+  private var recovery: ReplicaRecovery
 
-  /// `heldCount`: the ids that it keeps in memory. The others are in temporary files.
+  /// The last event whose results it has checked or written.
+  package var writtenThrough: EventSequence { recovery.endedThrough }
+
+  /// Goes on from the newest snapshot in `directory` that has not passed the results of `event`.
   package init(
-    _ files: FileSystem, reader: LogReader<FileSystem>, results: DerivedFileDirectory<FileSystem>,
-    heldCount: Int
+    _ files: FileSystem, directory: String, toward event: EventSequence,
+    reader: LogReader<FileSystem>,
+    results: DerivedFileDirectory<FileSystem>, configuration given: ReplicaConfiguration
   ) {
-    self.reader = reader
-    ledger = LedgerState(seed: files.hashSeed)
-    ledger.waitsForFiles = true
-    let isKept =
-      ledger.keepResults(in: SharedResults(results))
-      && ledger.keep(
-        newest: heldCount, past: SealedTransactions(reader), ids: TemporaryIDFiles(files))
+    var configuration = given
+    (configuration.collectsKeys, configuration.restoresResults, configuration.cacheByteCountMax) = (
+      false, false, 0
+    )
+    func keep(_ ledger: inout LedgerState) -> Bool {
+      ledger.keepResults(in: SharedResults(results), isRestored: true)
+        && ledger.keep(
+          newest: given.heldTransactionsMax, past: SealedTransactions(reader),
+          ids: DerivedFileDirectory(files, .ids, dataDirectory: directory),
+          filterByteCountMax: given.idFilterByteCountMax, log: reader.recordReader)
+    }
+    let snapshots = SnapshotDirectory(files, dataDirectory: directory, clusterID: given.cluster)
+    (self.reader, self.snapshots) = (reader, snapshots)
+    if var saved = snapshots.newest({ _ in }), saved.ledger.endedThrough < event,
+      keep(&saved.ledger)
+    {
+      recovery = saved.recovery(configuration, knownCommitted: LogIndex(.max))
+      return
+    }
+    snapshots.remove(after: .zero)
+    var ledger = LedgerState(seed: files.hashSeed)
+    let isKept = keep(&ledger)
     precondition(isKept, "an empty ledger needs no files")
+    recovery = ReplicaRecovery(
+      configuration: configuration, knownCommitted: LogIndex(.max), ledger: ledger)
   }
 
-  /// Applies some batches. It stops at the end of a segment, and writes its results.
+  /// Applies some batches. It stops after the one that ends a segment, and writes those results.
   ///
   /// Precondition: the running ledger has ended the segment with the event after
-  /// ``writtenThrough``. So all batches that are read are committed.
+  /// ``writtenThrough``. So all batches that are applied are committed.
   package mutating func advance() throws(Failure) {
+    let (next, before) = (recovery.applied.index.next, writtenThrough)
     let batches: [Batch]
     do { batches = try reader.batches(from: next, byteLimit: Self.stepByteCount) } catch {
       throw .log(error)
     }
     guard !batches.isEmpty else { throw .log(.failed) }
-    var outcomes: [Outcome] = []
-    for batch in batches {
-      if batch.header.startsSegment, ledger.lastSequence > writtenThrough {
-        ledger.endSegment()
-        writtenThrough = ledger.lastSequence
-        return
+    for batch in batches where writtenThrough == before {
+      do throws(RestoreError) { try recovery.restore(batch) } catch {
+        // The log may have been cut since the snapshot.
+        if case .otherHistory = error { snapshots.remove(after: .zero) }
+        throw .ledger("\(error)")
       }
-      let records = batch.records
-      outcomes.removeAll(keepingCapacity: true)
-      do throws(LedgerError) {
-        try ledger.apply(batch.header.context, records: records.span.bytes, outcomes: &outcomes)
-      } catch { throw .ledger("\(error)") }
-      next = batch.index.next
     }
+  }
+
+  /// Writes a snapshot. A failure only costs time after the next start.
+  package func save() {
+    if let image = recovery.image() { _ = try? snapshots.write(image) }
+  }
+
+  /// Removes the files of a replay that is not needed any more.
+  package static func discard(_ directory: String, in files: FileSystem) {
+    for folder in ["/snapshots", "/ids", ""].map({ directory + $0 }) {
+      for name in (try? files.list(folder)) ?? [] { try? files.remove(folder + "/" + name) }
+    }
+    try? files.remove(directory)
   }
 }
 
@@ -93,4 +122,5 @@ private final class SharedResults: DerivedFileStorage {
   func failed(_ problem: DerivedFileProblem) { files.failed(problem) }
   var savedThrough: EventSequence { .zero }
   func saved(through sequence: EventSequence) {}
+  var restorer: (any ResultsRestorer)? { files.restorer }
 }

@@ -33,6 +33,8 @@ package struct ScrubPlan: Sendable {
   package enum Note: Sendable {
     /// Bytes of a sealed segment differ from those that were written.
     case damaged(DamagedStretch)
+    /// A segment is in an archive that is not mounted.
+    case outOfReach(SegmentID)
     /// A segment is fully repaired.
     case repaired(SegmentID)
     /// No connected node has an undamaged copy of this batch. It will be requested again at
@@ -168,13 +170,17 @@ package struct ScrubPlan: Sendable {
       due = now + pauseNanoseconds
       return
     }
-    checkedCount += 1
+    if finding.isOutOfReach {
+      notes.append(.outOfReach(finding.segment))
+    } else {
+      checkedCount += 1
+    }
     if case .after = target {
       position = finding.last
       let seconds = Double(finding.byteCount) / Double(max(bytesPerSecond, 1))
       due = now + Int64(seconds * 1e9)
     }
-    if !finding.stretches.isEmpty, noteDamaged(finding.segment) {
+    if !finding.isOutOfReach, !finding.stretches.isEmpty, noteDamaged(finding.segment) {
       notes += finding.stretches.map(Note.damaged)
     }
     refused.removeAll()
@@ -236,7 +242,7 @@ package struct ScrubPlan: Sendable {
       state = .asking(finding)
       return
     }
-    if let place = damaged.firstIndex(of: finding.segment) {
+    if !finding.isOutOfReach, let place = damaged.firstIndex(of: finding.segment) {
       damaged.remove(at: place)
       repairedCount += 1
       notes.append(.repaired(finding.segment))

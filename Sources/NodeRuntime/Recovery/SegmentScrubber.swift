@@ -16,6 +16,8 @@ package struct ScrubFinding: Sendable {
   package let missing: BatchesRequest?
   /// Whether the last received batches fit the batches in the segment.
   package let fits: Bool
+  /// Whether the segment is in an archive that is not mounted. That is no damage.
+  package var isOutOfReach = false
 }
 
 /// Checks sealed segments of an open log, one at a time, against the values that their writer
@@ -26,6 +28,9 @@ package struct SegmentScrubber<FileSystem: LogFileSystem>: ~Copyable, Sendable {
   /// own writes have priority: the node stops if they find no space.
   private static var roomFactor: UInt64 { 4 }
 
+  /// Segments of an absent archive take at most this fraction of the free space.
+  private static var fetchedDivisor: UInt64 { 10 }
+
   private let files: FileSystem
   private let logDirectory: String
   private var segment: SealedSegment?
@@ -33,6 +38,8 @@ package struct SegmentScrubber<FileSystem: LogFileSystem>: ~Copyable, Sendable {
   private var excluding: Set<LogIndex> = []
   /// Segments that were damaged at their last check.
   private var damaged: Set<SegmentID> = []
+  /// Bytes of each segment that is fetched because the archive is out of reach.
+  private var fetched: [SegmentID: UInt64] = [:]
 
   /// Creates a scrubber for the log in `logDirectory`.
   package init(_ files: FileSystem, logDirectory: String) {
@@ -40,13 +47,28 @@ package struct SegmentScrubber<FileSystem: LogFileSystem>: ~Copyable, Sendable {
     self.logDirectory = logDirectory
   }
 
-  /// Reads a whole segment from the disk and makes the repairs that need no other node. Errors:
-  /// file errors, and too little free space.
-  package mutating func check(_ segment: SealedSegment) throws(LogError) -> ScrubFinding {
+  /// Reads a whole segment from the disk and makes the repairs that need no other node. `isNeeded`:
+  /// a reader waits for it. Errors: file errors, and too little free space.
+  package mutating func check(_ segment: SealedSegment, isNeeded: Bool = false) throws(LogError)
+    -> ScrubFinding
+  {
     self.segment = segment
     excluding.removeAll()
     if repair.take() != nil { try? files.removeUnfinished(logDirectory) }
-    return try inspect(segment, fits: true)
+    guard files.isOutOfReach(logDirectory + "/" + segment.id.fileName) else {
+      return try inspect(segment, fits: true)
+    }
+    fetched[segment.id] = nil
+    let room = (files.freeByteCount(logDirectory) ?? .max) / Self.fetchedDivisor
+    var finding = ScrubFinding(
+      segment: segment.id, last: segment.lastIndex, byteCount: 0, stretches: [], missing: nil,
+      fits: true)
+    if isNeeded, fetched.values.reduce(segment.byteCount, +) <= room {
+      fetched[segment.id] = segment.byteCount
+      finding = try inspect(segment, fits: true)
+    }
+    finding.isOutOfReach = true
+    return finding
   }
 
   /// Writes batches into the segment that was checked last, starting at ``ScrubFinding/missing``.

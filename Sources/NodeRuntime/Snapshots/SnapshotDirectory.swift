@@ -121,6 +121,11 @@ package struct SnapshotDirectory<FileSystem: LogFileSystem>: Sendable {
     }
   }
 
+  /// Removes the snapshots after a batch, as far as possible.
+  func remove(after index: LogIndex) {
+    for id in ids() where id.applied > index { try? files.remove(path + "/" + id.fileName) }
+  }
+
   private func removeOld() throws(SnapshotProblem) {
     let old = ids().dropFirst(Self.keptCount)
     guard !old.isEmpty else { return }

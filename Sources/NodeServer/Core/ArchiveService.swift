@@ -20,6 +20,10 @@ final class ArchiveService: @unchecked Sendable {
   /// Segments that are moved before snapshots and repairs get the thread.
   private static let stepCount = 4
 
+  static let absence: Logger.Message =
+    "the archive is out of reach: mount it. Until then, segments are neither moved nor checked"
+
+  private let log: String
   private let loop: any EventLoop
   private let pool: NIOThreadPool
   private let mover: SegmentMover<PosixFileSystem>?
@@ -35,6 +39,7 @@ final class ArchiveService: @unchecked Sendable {
     loop: any EventLoop, pool: NIOThreadPool, log: String, archive: String,
     environment: ServerEnvironment, logger: Logger
   ) {
+    self.log = log
     self.loop = loop
     self.pool = pool
     mover = archive.isEmpty ? nil : SegmentMover(PosixFileSystem(), log: log, archive: archive)
@@ -46,7 +51,25 @@ final class ArchiveService: @unchecked Sendable {
   func start() {
     task = loop.scheduleRepeatedTask(
       initialDelay: .milliseconds(Self.firstMilliseconds), delay: .seconds(Self.intervalSeconds)
-    ) { _ in self.look() }
+    ) { _ in
+      self.checkReach()
+      self.look()
+    }
+  }
+
+  private func checkReach() {
+    pool.submit { [log, logger, counters = environment.counters] state in
+      guard case .active = state else { return }
+      let isAbsent = PosixFileSystem().isArchiveAbsent(of: log)
+      guard counters.isArchiveAbsent.exchange(isAbsent, ordering: .relaxed) != isAbsent else {
+        return
+      }
+      if isAbsent {
+        logger.error(Self.absence)
+      } else {
+        logger.notice("the archive is within reach again")
+      }
+    }
   }
 
   /// Stops the checks. On the loop.

@@ -40,9 +40,8 @@ final class DiskWatch: @unchecked Sendable {
   /// The result of the last check, from any thread.
   var current: DiskRoom { published.withLock { $0 } }
 
-  /// Starts the checks, unless the reserve is 0. On the loop.
+  /// Starts the checks. On the loop.
   func start() {
-    guard room.reserveByteCount > 0 else { return }
     task = loop.scheduleRepeatedTask(
       initialDelay: .zero, delay: .milliseconds(Self.intervalMilliseconds)
     ) { _ in self.look() }

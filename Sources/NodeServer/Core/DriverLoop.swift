@@ -294,6 +294,10 @@ extension DriverLoop: PeerTransportDelegate {
     environment.evidence.succession.filter { $0.members.sequence > sequence }
   }
 
+  var isEmptyFounder: Bool { driver.isEmptyFounder }
+
+  func tried(_ peer: NodeID, _ result: MemberTry) { driver.tried(peer, result) }
+
   func peerConnected(_ peer: NodeID, _ identity: PeerIdentity) {
     environment.scrub.setConnected(peer, true)
     environment.results.setConnected(peer, true)

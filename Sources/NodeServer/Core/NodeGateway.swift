@@ -15,13 +15,13 @@ final class NodeGateway: PaymentResource, LedgerResource {
   let identity: NodeIdentity
   let core: DriverLoop
   let environment: ServerEnvironment
-  let backups: LastBackup
+  let backups: StoredTime
   private let startMonotonicNanoseconds: Int64
   private let electionMilliseconds: Int
   private let answerMilliseconds: Int
 
   init(
-    identity: NodeIdentity, core: DriverLoop, environment: ServerEnvironment, backups: LastBackup,
+    identity: NodeIdentity, core: DriverLoop, environment: ServerEnvironment, backups: StoredTime,
     electionMilliseconds: Int, answerMilliseconds: Int
   ) {
     self.backups = backups
@@ -88,7 +88,9 @@ final class NodeGateway: PaymentResource, LedgerResource {
       let code = refusal == .notAMember ? "not_a_member" : "refused_by_peers"
       return Unavailability(code, silence(of: peer, refusal))
     }
-    guard environment.currentSnapshot().isAbstaining else { return nil }
+    let node = environment.currentSnapshot()
+    if node.isBarredFromFounding { return Unavailability("no_majority", OperatorLog.emptyReason) }
+    guard node.isAbstaining else { return nil }
     return Unavailability(
       "abstaining",
       "no leader is known, and this node may not vote for every node: its disk lost acknowledged"
@@ -196,7 +198,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
 }
 
 extension NodeGateway: MetricsResource {
-  func metrics() async -> [MetricFamily] {
+  func metrics(ledger: String?) async -> [MetricFamily] {
     let scrape = Scrape(
       node: environment.currentSnapshot(), clock: environment.readClock(),
       counters: environment.counters, disk: environment.disk.current,
@@ -205,7 +207,8 @@ extension NodeGateway: MetricsResource {
         ($0.totals(), $0.operationsByOutcome, $0.openResultsByteCount, $0.holdCounts)
       },
       witnesses: environment.evidence.witnesses.standings, identity: identity,
-      backupSeconds: backups.seconds,
+      backupSeconds: backups.seconds, ledgerIdentity: ledger,
+      lostResultsCount: environment.results.lostCount,
       monotonicNanoseconds: environment.hostTime().monotonicNanoseconds)
     return NodeMetrics.families(scrape)
   }

@@ -3,6 +3,7 @@ import HostFiles
 import Ledger
 import Logging
 import NodeRuntime
+import OldPayments
 import Raft
 import Replica
 import SegmentLog
@@ -10,28 +11,33 @@ import SegmentLog
 extension NodeRecovery<PosixFileSystem> {
   /// Recovers the node from its data directory, and logs the result.
   init(
-    _ settings: NodeSettings, _ startupEvidence: StartupEvidence, logger: Logger
+    _ settings: NodeSettings, _ startupEvidence: StartupEvidence, _ watch: StartWatch
   ) throws(StartProblem) {
-    let start = ContinuousClock.now
+    let (start, logger) = (ContinuousClock.now, watch.logger)
     var configuration = settings.replica
     configuration.publicKey = startupEvidence.signer.keys.publicKey
     configuration.earlierKeys = startupEvidence.earlierKeys
+    if DirectoryMark.ledgerElsewhere.text(in: settings.dataDirectory) != nil {
+      configuration.founding = .never
+    }
     do {
       try self.init(
         PosixFileSystem(), directory: settings.dataDirectory, configuration: configuration,
         ledgerSeed: UInt64.random(in: 0 ... .max),
         seed: UInt64.random(in: 0 ... .max), isVouchedFor: settings.isLogVouchedFor,
         signedThrough: startupEvidence.signedThrough,
-        reserveByteCount: UInt64(settings[.storageReserve])
-      ) { problem in
-        logger.warning(
-          "a file of old transaction ids or of segment results could not be written",
-          metadata: ["reason": "\(problem)"])
-      }
+        reserveByteCount: UInt64(settings[.storageReserve]), monitor: watch.progress,
+        report: watch.report)
     } catch {
       throw StartProblem(opening: error, in: settings.dataDirectory + "/log")
     }
-    for note in snapshotNotes { logger.snapshotPassedOver(note) }
+    for note in snapshotNotes {
+      logger.snapshotPassedOver(note)
+      if case .digestMismatch = note.problem { watch.counters.foundDamage(in: .snapshot) }
+    }
+    if report.batchCount == 0, configuration.founding == .never, !settings.isJoining {
+      logger.warning("\(OperatorLog.emptyReason)")
+    }
     for cut in report.cuts {
       logger.warning(
         cut.kind == .footer
@@ -77,14 +83,46 @@ extension NodeRecovery<PosixFileSystem> {
   }
 }
 
+extension StartWatch {
+  /// Logs an event of the derived files, also after the start.
+  @Sendable fileprivate func report(_ note: DerivedFileNote) {
+    switch note {
+    case .failed(let problem):
+      logger.warning(
+        "a file of old transaction ids or of segment results could not be written",
+        metadata: ["reason": "\(problem)"])
+    case .rebuilding(let events, let done):
+      let (first, last) = (events.lowerBound.rawValue, events.upperBound.rawValue)
+      let metadata: Logger.Metadata = ["events": "\(first)–\(last)"]
+      progress.rebuiltIDs(done.rawValue + 1 - first, of: last + 1 - first)
+      if done < events.lowerBound {
+        logger.error(
+          "a file of old transaction ids is missing or damaged; it is made again",
+          metadata: metadata)
+        counters.foundDamage(in: .ids)
+      } else if done == events.upperBound {
+        logger.notice("a file of old transaction ids is restored", metadata: metadata)
+      }
+    }
+  }
+}
+
 /// Holds the lock of the data directory during its lifetime.
 final class DataDirectoryLock: Sendable {
   private let lock: DirectoryLock
 
-  init(_ directory: String) throws(StartProblem) {
+  /// Throws also if the node has halted.
+  init(_ directory: String, logger: Logger) throws(StartProblem) {
     do { lock = try DirectoryLock(directory) } catch {
       throw DirectoryLock.isTaken(error) ? .directoryTaken(directory) : .file(error)
     }
+    if let reason = DirectoryMark.halted.text(in: directory) {
+      throw .halted(reason: reason, mark: DirectoryMark.halted.path(in: directory))
+    }
+    guard let status = FileStatus(directory), status.isForeignToRoot else { return }
+    logger.warning(
+      "the node runs as root on another user's directory: that user cannot change its new files",
+      metadata: ["owner": "\(status.owner)"])
   }
 }
 

@@ -14,6 +14,12 @@ struct OperatorLog {
   let logger: Logger
   let name: @Sendable (NodeID) -> String
 
+  static let emptyReason = """
+    this node's log is empty, and it starts no new ledger: cluster.may_found is false, or its data \
+    directory has the file \(DirectoryMark.ledgerElsewhere.rawValue). If it has lost its data, \
+    restore it or replace it
+    """
+
   func write(_ note: NodeNote) {
     switch note {
     case .replica(let note): write(note)
@@ -137,15 +143,19 @@ struct OperatorLog {
       logger.error(
         "a peer's ledger differs from this node's",
         metadata: ["peer": "\(name(peer))", "index": "\(index.rawValue)"])
-    case .levelRaised, .levelMissing, .membersUnfit: writeLevel(note)
+    case .ledgerElsewhere, .levelRaised, .levelMissing, .membersUnfit: writeRare(note)
     case .segmentClosed(let first, let last):
       logger.info(
         "segment sealed", metadata: ["first": "\(first.rawValue)", "last": "\(last.rawValue)"])
     }
   }
 
-  private func writeLevel(_ note: ReplicaNote) {
-    if case .levelRaised(let level) = note {
+  private func writeRare(_ note: ReplicaNote) {
+    if case .ledgerElsewhere(let peer) = note {
+      logger.error(
+        "this node's log is empty, and a member has a ledger: this node will start no new one",
+        metadata: ["peer": "\(name(peer))"])
+    } else if case .levelRaised(let level) = note {
       logger.notice("feature level raised", metadata: ["feature_level": "\(level)"])
     } else if case .levelMissing(let level, let kind) = note {
       logger.warning(

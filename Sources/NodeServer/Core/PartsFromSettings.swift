@@ -37,7 +37,7 @@ extension ScrubService {
   convenience init(
     _ settings: NodeSettings, loop: any EventLoop, pool: NIOThreadPool,
     storage: StorageQueue<PosixFileSystem>, transport: PeerTransport, clock: HostClock,
-    last: LogIndex, logger: Logger
+    last: LogIndex, counters: NodeCounters, logger: Logger
   ) {
     self.init(
       loop: loop, pool: pool, storage: storage, transport: transport, clock: clock,
@@ -47,7 +47,7 @@ extension ScrubService {
         pauseNanoseconds: Int64(settings[.scrubPause]) * 1_000_000_000,
         position: LogIndex(UInt64.random(in: 0...last.rawValue)),
         at: clock.now().monotonicNanoseconds),
-      logger: logger)
+      counters: counters, logger: logger)
   }
 }
 
@@ -71,6 +71,7 @@ extension NodeSettings {
     identity.peerProtection = peerProtection
     identity.feedReadersMax = self[.httpFeedReadersMax]
     identity.hasConsole = hasConsole
+    (identity.hasArchive, identity.mayFound) = (!archiveDirectory.isEmpty, mayFound)
     let address = HostPort(host: httpHost, port: self[.httpPort])
     identity.exposure.publicAddress = address.isLoopback ? nil : "\(address)"
     identity.exposure.needsCredentials = authentication == .required || httpTLS?.authorities != nil

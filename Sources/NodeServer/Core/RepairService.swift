@@ -38,8 +38,9 @@ final class RepairService: @unchecked Sendable {
   /// missing batches, or if a file operation fails.
   static func run(
     _ settings: NodeSettings, credentials: PeerCredentials, signedThrough: LogIndex,
-    loop: any EventLoop, tls: PeerTLS?, clock: HostClock, logger: Logger
+    loop: any EventLoop, tls: PeerTLS?, clock: HostClock, _ watch: StartWatch
   ) async throws -> UInt64 {
+    let logger = watch.logger
     let repair = try begin(settings, signedThrough)
     if settings.isLogVouchedFor, !repair.isAlone { throw StartProblem.nothingToVouchFor }
     for stretch in repair.stretches {
@@ -60,7 +61,11 @@ final class RepairService: @unchecked Sendable {
     let outcome = await service.wait()
     try? await loop.flatSubmit { transport.close() }.get()
     if let outcome { throw outcome }
-    try? await loop.submit { service.sayCut(settings) }.get()
+    try? await loop.submit {
+      // A torn end is no fault of the disk.
+      if service.repair.cutFrom == nil { watch.counters.foundDamage(in: .log) }
+      service.sayCut(settings)
+    }.get()
     logger.notice("the log is repaired")
     return (try? await loop.submit { service.newerStart }.get()) ?? 0
   }
@@ -165,7 +170,8 @@ final class RepairService: @unchecked Sendable {
 }
 
 extension RepairService: PeerTransportDelegate {
-  var membersSequence: EventSequence { .zero }
+  /// Not known during a repair. Above zero it shows empty nodes that there is a ledger.
+  var membersSequence: EventSequence { EventSequence(1) }
 
   /// Accepts the members that the log names. Batches are checked by their hashes, whichever member
   /// sends them.

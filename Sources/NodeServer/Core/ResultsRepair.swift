@@ -23,13 +23,18 @@ final class ResultsRepair: ResultsRestorer {
 
   private let files: DerivedFileDirectory<PosixFileSystem>
   private let reader: LogReader<PosixFileSystem>
-  private let heldCount: Int
+  private let configuration: ReplicaConfiguration
+  /// Where a replay has its own files.
+  private let directory: String
+  private let counters: NodeCounters
   private let transport: PeerTransport
   private let pools: (own: NIOThreadPool, sending: NIOThreadPool)
   private let logger: Logger
   private let met: @Sendable (LogError) -> Void
   private let state = Mutex(State())
   private let replay = Mutex<ResultsReplay<PosixFileSystem>?>(nil)
+  /// When the replay writes its next snapshot.
+  private let saveTime = Mutex(ContinuousClock.now)
 
   private struct State {
     /// By their first events, each with the time from which on the peers are asked for it.
@@ -40,20 +45,39 @@ final class ResultsRepair: ResultsRestorer {
     var isStopped = false
   }
 
-  /// The pools must be started. `heldCount`: the ids that a replay keeps in memory. `met` is called
-  /// with its errors of the log.
+  /// The pools must be started. `met` is called with a replay's errors of the log.
   init(
     _ files: DerivedFileDirectory<PosixFileSystem>, reader: LogReader<PosixFileSystem>,
-    heldCount: Int, transport: PeerTransport, pools: (own: NIOThreadPool, sending: NIOThreadPool),
-    logger: Logger, met: @escaping @Sendable (LogError) -> Void
+    _ settings: NodeSettings, transport: PeerTransport,
+    pools: (own: NIOThreadPool, sending: NIOThreadPool),
+    counters: NodeCounters, logger: Logger, met: @escaping @Sendable (LogError) -> Void
   ) {
-    (self.files, self.reader, self.heldCount) = (files, reader, heldCount)
+    (self.files, self.reader, self.counters) = (files, reader, counters)
+    (configuration, directory) = (settings.replica, settings.dataDirectory + "/replay")
     (self.transport, self.pools, self.logger, self.met) = (transport, pools, logger, met)
     files.restorer = self
   }
 
   /// Whether a file is being restored.
   var isBusy: Bool { state.withLock { !$0.lost.isEmpty } }
+
+  /// Number of the files that are not restored yet.
+  var lostCount: Int { state.withLock { $0.lost.count } }
+
+  /// Restores the files that were missing at the start.
+  func start(with missing: [LostResults]) {
+    guard let first = missing.first else {
+      return ResultsReplay.discard(directory, in: PosixFileSystem())
+    }
+    logger.warning(
+      "files of results are missing; they are restored while the node serves",
+      metadata: name(first).merging(["count": "\(missing.count)"]) { $1 })
+    counters.foundDamage(in: .results)
+    state.withLock { state in
+      for lost in missing { state.lost[lost.events.lowerBound] = (lost, .now) }
+      state.task = state.task ?? Task.detached { await self.run() }
+    }
+  }
 
   func restore(_ lost: LostResults) {
     let isNew = state.withLock { state in
@@ -62,7 +86,9 @@ final class ResultsRepair: ResultsRestorer {
       if state.task == nil { state.task = Task.detached { await self.run() } }
       return true
     }
-    if isNew { logger.error("the results of a segment cannot be read", metadata: name(lost)) }
+    guard isNew else { return }
+    logger.error("the results of a segment cannot be read", metadata: name(lost))
+    counters.foundDamage(in: .results)
   }
 
   /// Returns when nothing works for it any more.
@@ -85,8 +111,9 @@ final class ResultsRepair: ResultsRestorer {
     // A reader that meets one missing file often meets the next one, so a replay waits for that.
     var idleEnd = ContinuousClock.now
     while !Task.isCancelled {
-      let waiting = state.withLock { Array($0.lost.values) }
-      for (lost, due) in waiting where due <= .now { await fetch(lost) }
+      let now = ContinuousClock.now
+      let due = state.withLock { $0.lost.values.filter { $0.due <= now } }
+      for (lost, _) in due where !Task.isCancelled { await fetch(lost) }
       if isBusy {
         await advanceReplay()
         idleEnd = .now + Self.pause
@@ -94,6 +121,7 @@ final class ResultsRepair: ResultsRestorer {
         try? await Task.sleep(for: .milliseconds(10))
       } else {
         replay.withLock { $0 = nil }
+        ResultsReplay.discard(directory, in: PosixFileSystem())
         let isOver = state.withLock { state in
           if state.lost.isEmpty { state.task = nil }
           return state.task == nil
@@ -119,7 +147,8 @@ final class ResultsRepair: ResultsRestorer {
   // MARK: Replay
 
   private func advanceReplay() async {
-    let waiting = state.withLock { $0.lost.values.filter { $0.due > .now }.map(\.results) }
+    let now = ContinuousClock.now
+    let waiting = state.withLock { $0.lost.values.filter { $0.due > now }.map(\.results) }
     guard let first = waiting.map(\.events.lowerBound).min() else { return }
     do {
       let written = try await pools.own.runBelowPayments { try self.advanceReplay(toward: first) }
@@ -139,10 +168,18 @@ final class ResultsRepair: ResultsRestorer {
   private func advanceReplay(toward event: EventSequence) throws -> EventSequence {
     try replay.withLock { present in
       if present?.writtenThrough ?? event >= event {
+        present = nil
         present = ResultsReplay(
-          PosixFileSystem(), reader: reader, results: files, heldCount: heldCount)
+          PosixFileSystem(), directory: directory, toward: event, reader: reader, results: files,
+          configuration: configuration)
+        saveTime.withLock { $0 = .now + .seconds(1) }
       }
       try present?.advance()
+      let start = ContinuousClock.now
+      if start >= saveTime.withLock({ $0 }), present?.writtenThrough ?? event < event {
+        present?.save()
+        saveTime.withLock { $0 = .now + max((.now - start) * 10, .seconds(1)) }
+      }
       return present?.writtenThrough ?? .zero
     }
   }
@@ -151,20 +188,29 @@ final class ResultsRepair: ResultsRestorer {
 
   /// A connection to the peer was established or closed.
   func setConnected(_ peer: NodeID, _ isConnected: Bool) {
-    state.withLock { if isConnected { $0.peers.insert(peer) } else { $0.peers.remove(peer) } }
+    state.withLock { state in
+      if isConnected { state.peers.insert(peer) } else { state.peers.remove(peer) }
+      // It may have the files.
+      if isConnected { state.lost = state.lost.mapValues { ($0.results, .now) } }
+    }
   }
 
   private func fetch(_ lost: LostResults) async {
     // The failure may have passed.
     if await finish(lost, by: "a second read") { return }
-    for peer in state.withLock({ $0.peers }).sorted() where !Task.isCancelled {
+    let peers = state.withLock { $0.peers }
+    for peer in peers.sorted() where !Task.isCancelled {
       do { try await copy(lost, from: peer) } catch {
         try? await pools.own.runBelowPayments { [files] in files.remove(lost.events) }
         continue
       }
       if await finish(lost, by: "node \(peer.rawValue)") { return }
     }
-    state.withLock { $0.lost[lost.events.lowerBound]?.due = .now + Self.pause }
+    state.withLock { state in
+      // With many lost files, the replay must not starve.
+      let pause = Self.pause * (1 + state.lost.count / 16)
+      if state.peers.isSubset(of: peers) { state.lost[lost.events.lowerBound]?.due = .now + pause }
+    }
   }
 
   /// Throws unless the peer's file has these results.

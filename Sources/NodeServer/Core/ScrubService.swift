@@ -38,6 +38,7 @@ final class ScrubService: @unchecked Sendable {
   private let storage: StorageQueue<PosixFileSystem>
   private let transport: PeerTransport
   private let clock: HostClock
+  private let counters: NodeCounters
   private let logger: Logger
   private let scrubber: ScrubberBox
   private var plan: ScrubPlan
@@ -50,8 +51,10 @@ final class ScrubService: @unchecked Sendable {
   init(
     loop: any EventLoop, pool: NIOThreadPool, storage: StorageQueue<PosixFileSystem>,
     transport: PeerTransport, clock: HostClock, logDirectory: String, plan: ScrubPlan,
+    counters: NodeCounters,
     logger: Logger
   ) {
+    self.counters = counters
     self.loop = loop
     self.pool = pool
     self.storage = storage
@@ -104,7 +107,9 @@ final class ScrubService: @unchecked Sendable {
       storage.sealedSegment(target) { segment in
         guard let segment else { return self.checked(nil) }
         self.segment = segment
-        self.run({ scrubber throws(LogError) in try scrubber.check(segment) }, self.checked)
+        let isNeeded = target == .segment(segment.id)
+        self.run(
+          { scrubber throws(LogError) in try scrubber.check(segment, isNeeded) }, self.checked)
       }
     case .ask(let request, let peer):
       transport.send(.batchesRequest(request), to: peer)
@@ -161,7 +166,11 @@ final class ScrubService: @unchecked Sendable {
 
   private func log(_ note: ScrubPlan.Note) {
     switch note {
+    case .outOfReach(let segment):
+      guard !counters.isArchiveAbsent.exchange(true, ordering: .relaxed) else { return }
+      logger.error(ArchiveService.absence, metadata: ["segment": "\(segment)"])
     case .damaged(let stretch):
+      counters.foundDamage(in: .log)
       logger.error(
         "a part of a sealed segment is damaged", metadata: stretch.metadata)
     case .repaired(let segment):
@@ -194,8 +203,8 @@ private final class ScrubberBox: @unchecked Sendable {
 
   init(_ scrubber: consuming SegmentScrubber<PosixFileSystem>) { self.scrubber = scrubber }
 
-  func check(_ segment: SealedSegment) throws(LogError) -> ScrubFinding {
-    try scrubber.check(segment)
+  func check(_ segment: SealedSegment, _ isNeeded: Bool) throws(LogError) -> ScrubFinding {
+    try scrubber.check(segment, isNeeded: isNeeded)
   }
 
   func restore(_ batches: [Batch]) throws(LogError) -> ScrubFinding {

@@ -39,7 +39,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   let logger: Logger
   let names: MemberNames
   let counters: NodeCounters
-  private let haltProcess: @Sendable (String) -> Void
+  private let directory: String
   private let snapshot: Mutex<RuntimeStatus?> = Mutex(nil)
   private var waiters: [UInt64: PaymentWaiter] = [:]
   private var readWaiters: [UInt64: CheckedContinuation<ReadResult, Never>] = [:]
@@ -78,7 +78,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
     disk: DiskWatch, evidence: ReceiptService,
     timeServers: NTPClient, journal: JournalService?, logger: Logger,
     names: MemberNames, counters: NodeCounters,
-    haltProcess: @escaping @Sendable (String) -> Void
+    directory: String
   ) {
     self.corrected = corrected
     clock = corrected.host
@@ -98,7 +98,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
     self.logger = logger
     self.names = names
     self.counters = counters
-    self.haltProcess = haltProcess
+    self.directory = directory
   }
 
   // Called by the node, on the loop.
@@ -249,6 +249,10 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
         if !evidence.isSuccessionWhole { log.write(note) }
       }
       return
+    case .replica(.ledgerElsewhere(let peer)):
+      let text = "\(names.name(of: peer)) has a ledger"
+      HostThread.detached { [directory] in DirectoryMark.ledgerElsewhere.write(text, in: directory)
+      }
     case .cosigning(.contradicted): counters.equivocations.add(1, ordering: .relaxed)
     case .replica, .peerHealth, .clock, .cosigning: break
     }
@@ -272,7 +276,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
 
   func suspect(_ segment: SegmentID) { scrub.suspect(segment) }
 
-  func halt(_ reason: String) { haltProcess(reason) }
+  func halt(_ reason: String) { Halt.now(reason, directory: directory, logger: logger) }
 
   // Called by ``DriverLoop``, on the loop.
 

@@ -20,6 +20,10 @@ package struct NodeIdentity: Sendable {
   package var peerProtection = PeerProtection.none
   /// Whether it serves the console.
   var hasConsole = true
+  /// Whether it has an `archive.directory`.
+  var hasArchive = false
+  /// The setting `cluster.may_found`.
+  var mayFound = true
   /// Who can reach it.
   var exposure = ExaminedNode.Exposure()
   /// Names of all nodes, including this one.

@@ -5,8 +5,9 @@ import Telemetry
 
 /// Provides the node's metrics.
 protocol MetricsResource: Sendable {
-  /// All metrics with their current values. Metrics of libraries come last.
-  func metrics() async -> [MetricFamily]
+  /// All metrics with their current values. Metrics of libraries come last. `ledger`: the
+  /// ledger's identity, if it is known.
+  func metrics(ledger: String?) async -> [MetricFamily]
 }
 
 extension Endpoint {
@@ -18,7 +19,7 @@ extension Endpoint {
       parameters: ["format"]
     ) { request, node async throws(HTTPProblem) in
       let format = request.query["format"].map { String(decoding: $0, as: UTF8.self) }
-      let families = await node.metrics.metrics()
+      let families = await node.metrics.metrics(ledger: node.ledgerIdentity.text())
       switch format ?? "prometheus" {
       case "prometheus":
         var answer = HTTPAnswer(text: MetricText.prometheus(families))

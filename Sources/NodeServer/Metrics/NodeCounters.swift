@@ -1,4 +1,6 @@
 import Bytes
+import Glibc
+import HostFiles
 import Ledger
 import Replica
 import Synchronization
@@ -63,6 +65,19 @@ final class NodeCounters: Sendable {
   /// Failed attempts to move segments to the archive.
   let archiveFailureCount = Atomic(0)
 
+  /// Whether the log has links into an archive that is not there.
+  let isArchiveAbsent = Atomic(false)
+
+  /// The files of a data directory that a node repairs.
+  enum Part: String, CaseIterable {
+    case log, results, ids, snapshot
+  }
+
+  /// Damaged or missing files that were found, by ``Part``.
+  let damages = Counters(Part.allCases.map(\.rawValue))
+  /// When the last one was found, also before this start.
+  let lastDamage: StoredTime?
+
   /// Turns of the node's event loop.
   let loopTurns = LoopTurns()
 
@@ -73,6 +88,19 @@ final class NodeCounters: Sendable {
   /// When a majority last signed a checkpoint, monotonic nanoseconds; 0 if none since the start.
   let checkpointTime = Atomic<Int64>(0)
   let checkpointSigners = Atomic<Int>(0)
+
+  /// `directory`: the node's data directory.
+  init(directory: String? = nil) {
+    lastDamage = directory.map { StoredTime("last-damage", in: $0) }
+  }
+
+  /// Counts a damaged or missing file.
+  func foundDamage(in part: Part) {
+    damages.add(part.rawValue)
+    let now = Int64(time(nil))
+    guard let lastDamage, lastDamage.seconds != now else { return }
+    HostThread.detached { lastDamage.note(seconds: now) }
+  }
 
   /// Counts an answered request.
   func answered(_ route: String, _ method: String, code: Int, nanoseconds: Int64) {

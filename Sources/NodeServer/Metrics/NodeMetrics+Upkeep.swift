@@ -1,10 +1,11 @@
+import HybridTime
 import Ledger
 import NodeRuntime
 import Synchronization
 import Telemetry
 
 extension NodeMetrics {
-  /// What alerts need to know of backups, the archive and the rules.
+  /// What alerts need to know of backups, the archive, damage, keys and the rules.
   static let upkeep = [
     NodeMetric(
       .gauge, "backup_last_success_timestamp_seconds", unit: "seconds",
@@ -14,6 +15,54 @@ extension NodeMetrics {
       .counter, "archive_failures_total", "Failed attempts to move segments to the archive"
     ) {
       [Sample($0.counters.archiveFailureCount.load(ordering: .relaxed))]
+    },
+    NodeMetric(
+      .gauge, "archive_out_of_reach",
+      "Whether archived segments are missing because the archive is not mounted"
+    ) {
+      [Sample($0.counters.isArchiveAbsent.load(ordering: .relaxed) ? 1 : 0)]
+    },
+    NodeMetric(
+      .gauge, "archive_directory_missing",
+      "Whether the rule archive.after_days is set, and this node has no archive.directory"
+    ) {
+      [Sample($0.node.policy[.archiveAfterDays] > 0 && !$0.identity.hasArchive ? 1 : 0)]
+    },
+    NodeMetric(
+      .counter, "damage_found_total",
+      "Damaged or missing files that were found, whether repaired or not",
+      by: [
+        Metric.Label(
+          "part", "log, results, ids, snapshot", atMost: NodeCounters.Part.allCases.count)
+      ]
+    ) { $0.counters.damages.all.sorted { $0.key < $1.key }.map { Sample($1, labels: [$0]) } },
+    NodeMetric(
+      .gauge, "damage_last_timestamp_seconds", unit: "seconds",
+      "When a damaged or missing file was last found, also before this start; 0 if never"
+    ) { [Sample($0.counters.lastDamage?.seconds ?? 0)] },
+    NodeMetric(
+      .gauge, "results_lost_files", "Files of results that cannot be read, and are not restored yet"
+    ) {
+      [Sample($0.lostResultsCount)]
+    },
+    NodeMetric(
+      .gauge, "api_key_next_expiry_timestamp_seconds", unit: "seconds",
+      "When the next valid API key expires; absent if none does"
+    ) { scrape in
+      let ends = scrape.node.access.keys.values.compactMap(\.expiresNanoseconds)
+      return ends.filter { $0 > scrape.clock.correctedNanoseconds }.min().map {
+        [Sample($0 / 1_000_000_000)]
+      } ?? []
+    },
+    NodeMetric(
+      .gauge, "ledger_info",
+      "The identity of the node's ledger; always 1, and absent while the log is empty",
+      by: [Metric.Label("ledger", "as in GET /v1/members", atMost: 1)]
+    ) { $0.ledgerIdentity.map { [Sample(1, labels: [$0])] } ?? [] },
+    NodeMetric(
+      .gauge, "may_found", "Whether the node could start a new ledger if its data were lost"
+    ) {
+      [Sample($0.identity.mayFound ? 1 : 0)]
     },
     NodeMetric(
       .gauge, "clock_tolerance_seconds", unit: "seconds", "The cluster's rule for the error bound"

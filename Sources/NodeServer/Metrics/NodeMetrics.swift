@@ -27,8 +27,11 @@ struct Scrape: Sendable {
     )?
   let witnesses: [WitnessBoard.Standing]
   let identity: NodeIdentity
-  /// See ``LastBackup/seconds``.
+  /// When a backup was last reported, seconds since 1970; 0 if none was.
   let backupSeconds: Int64
+  /// See ``LedgerIdentity``.
+  let ledgerIdentity: String?
+  let lostResultsCount: Int
   /// Monotonic clock at this instant, nanoseconds.
   let monotonicNanoseconds: Int64
 

@@ -13,11 +13,15 @@ enum HostNames {
   private struct Entry {
     var addresses: [SocketAddress] = []
     var isLookingUp = false
+    /// Whether a look-up has ended.
+    var hasEnded = false
   }
 
   /// No address of this host is known yet.
   struct Unresolved: Error {
     let host: String
+    /// Whether the name server may still answer.
+    let isPending: Bool
   }
 
   /// One entry for each address of a member or a time server that this process has known.
@@ -40,6 +44,7 @@ enum HostNames {
         let found = lookUp(host)
         entries.withLock { entries in
           entries[host]?.isLookingUp = false
+          entries[host]?.hasEnded = true
           if !found.isEmpty { entries[host]?.addresses = found }
         }
       }
@@ -54,7 +59,8 @@ enum HostNames {
     let entry = entries.withLock { $0[host] } ?? Entry()
     guard entry.isLookingUp, .now() < deadline else {
       return entry.addresses.isEmpty
-        ? loop.makeFailedFuture(Unresolved(host: host.host))
+        ? loop.makeFailedFuture(
+          Unresolved(host: host.host, isPending: entry.isLookingUp && !entry.hasEnded))
         : loop.makeSucceededFuture(entry.addresses)
     }
     return loop.flatScheduleTask(in: pollInterval) { result(of: host, on: loop, by: deadline) }

@@ -291,11 +291,17 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     }.whenComplete { result in
       self.dials[peer]?.isUnderWay = false
       self.endClosing()
-      if case .failure = result {
+      if case .failure(let error) = result {
         self.dials[peer]?.connection = nil
+        if (error as? HostNames.Unresolved)?.isPending != true { self.tried(peer, .failed) }
         self.dialLater(peer)
       }
     }
+  }
+
+  /// Deferred: the node may be in the middle of a step.
+  private func tried(_ peer: NodeID, _ result: MemberTry) {
+    if !isClosing { loop.execute { self.delegate?.tried(peer, result) } }
   }
 
   private func dialLater(_ peer: NodeID) {
@@ -343,7 +349,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
       }
       let since = unconnectedSince[peer.id, default: now]
       unconnectedSince[peer.id] = since
-      if now - since > Self.lowerNanoseconds { dial(peer.id) }
+      if now - since > Self.lowerNanoseconds || delegate?.isEmptyFounder == true { dial(peer.id) }
     }
   }
 
@@ -375,6 +381,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
       report(refusal, of: peer.node)
       return .refuse(refusal, refusal == .oldCopy ? starts.signed(peer.node) : nil)
     }
+    if admission == .admitted, peer.members > .zero { tried(peer.node, .hasLedger) }
     return admission == .admitted ? .admit : .needSuccession
   }
 
@@ -417,6 +424,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     }
     let number = peer?.node ?? dialledPeer(connection)
     guard let number else { return }
+    if [.otherDirectory, .otherKey, .notAMember].contains(refusal) { tried(number, .refused) }
     // After a restart of this node, its previous connection may still be open on the peer's side.
     if connection.isDialled, refusal != .alreadyConnected { refusedDials.insert(number) }
     if refusal != .alreadyConnected { refusing.withLock { $0[number] = refusal } }
@@ -461,6 +469,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
         dials[dialled]?.connection = nil
         let hasNoTLS = connection.certificate.map { $0.names.peer == .zero } ?? false
         dials[dialled]?.isPlain = tls?.isRequired == false && hasNoTLS
+        tried(dialled, .failed)
         dialLater(dialled)
       }
       return

@@ -16,6 +16,10 @@ protocol PeerTransportDelegate: AnyObject {
   ) -> PeerAdmission
   /// The signed changes of members after that event.
   func succession(after sequence: EventSequence) -> [SuccessionStep]
+  /// Whether the node may have to begin a new ledger. All members are dialled often then.
+  var isEmptyFounder: Bool { get }
+  /// An attempt to connect to a member had this result.
+  func tried(_ peer: NodeID, _ result: MemberTry)
   /// A connection to the peer is established.
   func peerConnected(_ peer: NodeID, _ identity: PeerIdentity)
   /// This node runs on an old copy of its data directory: a peer has presented this node's
@@ -27,4 +31,9 @@ protocol PeerTransportDelegate: AnyObject {
   func peerSaid(_ message: PeerMessage, peer: NodeID, at time: HostTime)
   /// All data that had arrived was delivered.
   func peersRead()
+}
+
+extension PeerTransportDelegate {
+  var isEmptyFounder: Bool { false }
+  func tried(_ peer: NodeID, _ result: MemberTry) {}
 }

@@ -25,6 +25,8 @@ package struct NodeSettings: Sendable {
   package var pins: [NodeID: [UInt8]] = [:]
   /// Whether this node is to be added to a running cluster.
   package var isJoining: Bool
+  /// Whether this node may help to begin a new ledger.
+  package var mayFound = true
   /// Address that this node's peer listener binds.
   package var peerBind: HostPort
   /// Files for TLS between nodes; nil without TLS.
@@ -136,6 +138,7 @@ package struct NodeSettings: Sendable {
         id: $0.id, peerAddress: "\($0.address)", publicKey: pins[$0.id] ?? [])
     }
     (replica.name, replica.clientAddress) = (name, announcedAddress)
+    (replica.founding, replica.restoresResults) = (mayFound ? .afterTries : .never, true)
     replica.batchEventsMax = self[.batchEvents]
     replica.batchByteCountMax = self[.batchBytes]
     replica.batchesInFlightMax = self[.batchesInFlight]

@@ -73,6 +73,11 @@ extension SettingKey {
     "Whether this node is to be added to a running cluster. It takes no part until an operator"
       + " adds it, and cluster.members lists some of the running nodes. The setting has an effect"
       + " only while the node's log is empty.")
+  static let clusterMayFound = SettingKey(
+    "cluster.may_found", .boolean(default: true),
+    "Whether this node may help to start a new ledger while its log is empty. Set it to false after"
+      + " the cluster's first start: nodes that have lost their data then never start a second one."
+  )
   static let peerBind = SettingKey(
     "cluster.bind_host", .text(default: ""),
     "Address that the peer listener binds. Empty: the host of this node's own entry in"
@@ -334,6 +339,7 @@ extension SettingKey {
   /// Every setting, in the order of the documentation.
   package static let all: [SettingKey] = [
     nodeID, nodeName, dataDirectory, archiveDirectory, clusterName, clusterMembers, clusterJoin,
+    clusterMayFound,
     peerBind, peerCertificate, peerKey, peerAuthorities, peerInsecure, certificateDays, httpHost,
     httpAdvertise, httpCertificate, httpKey, httpClientAuthorities, httpAuthentication,
     httpTokenKeys, httpTokenIssuer, httpTokenAudience,

@@ -29,6 +29,7 @@ extension NodeSettings {
         return "\(member.id.rawValue)=\(member.address)\(pin)"
       }
     case SettingKey.clusterJoin.name: isJoining
+    case SettingKey.clusterMayFound.name: mayFound
     case SettingKey.peerBind.name: peerBind.host
     case SettingKey.peerCertificate.name: peerTLS?.certificate ?? ""
     case SettingKey.peerKey.name: peerTLS?.key ?? ""

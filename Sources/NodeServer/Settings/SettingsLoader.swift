@@ -81,6 +81,7 @@ package struct SettingsLoader: Sendable {
         httpHost, port: integers[SettingKey.httpPort.name] ?? 0, own.address.host),
       integers: integers)
     settings.isLogJSON = try await isLogJSON()
+    settings.mayFound = try await boolean(.clusterMayFound)
     settings.hasConsole = try await boolean(.httpConsole)
     settings.witnesses = try WitnessAddress.all(try await list(.evidenceWitnesses))
     settings.pins = try Self.pins(texts)
@@ -109,7 +110,8 @@ package struct SettingsLoader: Sendable {
     return level
   }
 
-  private func isLogJSON() async throws(SettingsProblem) -> Bool {
+  /// Whether the log has JSON lines. It is known also if other settings are invalid.
+  package func isLogJSON() async throws(SettingsProblem) -> Bool {
     let format = try await text(.logFormat, emptyMeans: "text")
     guard ["text", "json"].contains(format) else {
       throw .wrongKind(key: SettingKey.logFormat.name, reason: "it must be text or json")

@@ -42,6 +42,10 @@ package struct ReplicaRecovery: ~Copyable {
   /// The last batch of the snapshot that recovery started from; nil if it started without one.
   package let began: BatchHeader?
 
+  /// Whether the remaining batches are left to the running node, because one needs a file of
+  /// results that must be restored first.
+  private var isWaiting = false
+
   /// Starts before the first batch. `knownCommitted` is the commit index in the hard state.
   package init(
     configuration: ReplicaConfiguration, knownCommitted: LogIndex, ledger: consuming LedgerState
@@ -101,6 +105,7 @@ package struct ReplicaRecovery: ~Copyable {
   /// already contains are skipped; the last of them must have the same hash as in the snapshot.
   package mutating func restore(_ batch: Batch) throws(RestoreError) {
     let header = batch.header
+    try completeIDs()
     if let began, header.index <= began.index {
       guard header.index < began.index || header.hash == began.hash else {
         throw .otherHistory(at: header.index)
@@ -123,6 +128,19 @@ package struct ReplicaRecovery: ~Copyable {
     hybridLast = max(hybridLast, header.hybridMax, header.stamp.hybrid)
     nextSequence = header.sequenceAfter
     do throws(LedgerError) { try applyCommitted() } catch { throw .ledger(error) }
+  }
+
+  /// See ``Ledger/LedgerState/completeIDs()``. The segments before the snapshot's must be readable.
+  package mutating func completeIDs() throws(RestoreError) {
+    do { try state.ledger.completeIDs() } catch { throw .ledger(error) }
+  }
+
+  /// The last event of the segments that the ledger has ended.
+  package var endedThrough: EventSequence { state.ledger.endedThrough }
+
+  /// The results of the ended segments whose files are not among these.
+  package func results(missingFrom present: Set<ClosedRange<EventSequence>>) -> [LostResults] {
+    state.ledger.results(missingFrom: present)
   }
 
   /// The first batch that is not applied yet and has a record of a newer version; nil if there is
@@ -153,11 +171,17 @@ package struct ReplicaRecovery: ~Copyable {
   package func image() -> StateImage? { state.image() }
 
   private mutating func applyCommitted() throws(LedgerError) {
-    while state.last.index < commit, let batch = entries[state.last.index.next] {
-      if var seal = try state.apply(batch) {
+    if isWaiting, entries.isFull(configuration.unappliedByteCountMax) { throw .idFileUnreadable }
+    while !isWaiting, state.last.index < commit, let batch = entries[state.last.index.next] {
+      do throws(LedgerError) {
+        guard var seal = try state.apply(batch) else { continue }
         // Most of these segments are sealed already, so keeping their keys would only use memory.
         seal.dropIndex()
         seals.append(seal)
+      } catch {
+        let needsFile = error == .idFileUnreadable || error == .pastUnreadable(segment: .zero)
+        guard needsFile, began != nil, configuration.restoresResults else { throw error }
+        isWaiting = true
       }
     }
     entries.trim(applied: state.last.index)

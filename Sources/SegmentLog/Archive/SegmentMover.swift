@@ -20,8 +20,8 @@ package struct MovedSegment: Hashable, Sendable {
 /// to `history-3`.
 ///
 /// HAZARD: if the archive is not mounted, its segments are missing from the log. A running node
-/// fetches those that it needs from the other nodes. A stopped node does not start, because the
-/// whole archive may not fit on the log's disk.
+/// fetches those that a reader needs from the other nodes, and moves no more. A stopped node does
+/// not start, because the whole archive may not fit on the log's disk.
 package final class SegmentMover<FS: LogFileSystem>: Sendable {
   /// Subdirectory of the archive for segments whose retention time has passed.
   package static var expiredName: String { "expired" }
@@ -54,6 +54,8 @@ package final class SegmentMover<FS: LogFileSystem>: Sendable {
     let ids = try files { () throws(FileError) in
       try fileSystem.list(log).compactMap { SegmentID(fileName: $0) }.sorted()
     }
+    // New files would be hidden when the archive is mounted again.
+    guard !fileSystem.isArchiveAbsent(of: log) else { return [] }
     var moved: [MovedSegment] = []
     var history = 1
     for id in ids.dropLast(2) where moved.count < countMax {
@@ -161,5 +163,29 @@ package final class SegmentMover<FS: LogFileSystem>: Sendable {
       }
       return isSame
     }
+  }
+}
+
+extension LogFileSystem {
+  /// Whether a segment is a link into an archive that is out of reach. If its directory has other
+  /// segments, the archive is there, and this file is lost.
+  package func isOutOfReach(_ path: String) -> Bool {
+    guard let target = try? linkTarget(path), (try? open(path, .read)) == nil,
+      let slash = target.lastIndex(of: "/")
+    else { return false }
+    let names = (try? list(String(target[..<slash]))) ?? []
+    return !names.contains { SegmentID(fileName: $0) != nil }
+  }
+
+  /// Whether the oldest or the newest archived segment of a log is out of reach.
+  package func isArchiveAbsent(of log: String) -> Bool {
+    let paths = ((try? list(log)) ?? []).filter { SegmentID(fileName: $0) != nil }.map {
+      "\(log)/\($0)"
+    }
+    let isLink = { (path: String) in (try? linkTarget(path)) != nil }
+    guard let oldest = paths.first(where: isLink), let newest = paths.last(where: isLink) else {
+      return false
+    }
+    return isOutOfReach(oldest) || isOutOfReach(newest)
   }
 }

@@ -18,6 +18,7 @@ final class SimulatedHost {
   var configured: [ClusterMember] = []
   /// Whether the node waits to be added to a cluster, instead of starting one.
   var isJoining = false
+  var founding = Founding.afterTries
   /// Whether the machine is unused.
   var isSpare = false
   /// Whether the disk was lost and the node still uses its old number.
@@ -80,7 +81,7 @@ final class SimulatedHost {
   var catchUps: [NodeID: CatchUpQueue] = [:]
   /// The last term that the running process reported.
   var term: Term?
-  /// Whether a file of old transaction ids was damaged. The node may halt when it reads the file.
+  /// Whether a file of old transaction ids was damaged.
   var hasDamagedIDs = false
   /// Snapshots with damaged bytes on disk.
   var damagedSnapshots: Set<SnapshotID> = []

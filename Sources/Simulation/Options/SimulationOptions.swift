@@ -28,6 +28,8 @@ package enum Canary: String, Sendable, CaseIterable {
   case damageTakenForAbsence = "damage-taken-for-absence"
   /// Peers accept a node that lost its disk under its old number.
   case lostDiskAdmitted = "lost-disk-admitted"
+  /// Nodes with empty logs elect a leader without a check.
+  case secondLedger = "second-ledger"
   /// The audit treats a batch as committed if a majority stores it, without comparing the terms of
   /// the nodes (Raft figure 8).
   case presenceCountsAlone = "presence-counts-alone"
@@ -232,6 +234,9 @@ package struct SimulationOptions: Sendable {
   /// Whether nodes sign checkpoints.
   package var isSigning: Bool
 
+  /// Whether a majority loses its disks after the world has settled.
+  package var losesMajority: Bool
+
   /// Draws the options from a seed.
   package init(seed: UInt64, canary: Canary = .none) {
     self.seed = seed
@@ -248,6 +253,7 @@ package struct SimulationOptions: Sendable {
     gathersCalls = random.chance(500)
     hasScrub = random.chance(700)
     isSigning = random.chance(150)
+    losesMajority = random.chance(250)
     var versions = SeededGenerator(seed: seed, concern: .levelOptions)
     levels = LevelOptions(&versions)
     if levels.earlierPermille > 0 { faults.upgradeMean = versions.pick([1, 2, 4]) * Span.second }
@@ -261,6 +267,7 @@ package struct SimulationOptions: Sendable {
   /// Disables all faults, for tests of the simulator itself.
   package mutating func calm() {
     faults = .none
+    losesMajority = false
     levels = LevelOptions()
     network.lossPermille = 0
     network.repeatPermille = 0
@@ -285,6 +292,7 @@ package struct SimulationOptions: Sendable {
     (levels, faults.upgradeMean) = (LevelOptions(), 0)
     switch canary {
     case .none: break
+    case .secondLedger: losesMajority = true
     case .voteNotPersisted:
       nodeCount = 3
       useShortElections()

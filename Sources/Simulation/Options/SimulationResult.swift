@@ -44,6 +44,8 @@ package struct SimulationStatistics: Sendable {
   package var memberChangeCount = 0
   /// Nodes that started under a new number.
   package var newNodeCount = 0
+  /// Worlds at whose end a majority lost its disks.
+  package var lostMajorityCount = 0
   /// Connections refused because of an unexpected data directory id.
   package var storesRefused = 0
   /// Machines that were taken back to the earlier version.
@@ -104,6 +106,7 @@ package struct SimulationStatistics: Sendable {
     startCount += other.startCount
     memberChangeCount += other.memberChangeCount
     newNodeCount += other.newNodeCount
+    lostMajorityCount += other.lostMajorityCount
     storesRefused += other.storesRefused
     takenBackCount += other.takenBackCount
     levelRaiseCount += other.levelRaiseCount
@@ -139,6 +142,7 @@ package struct SimulationStatistics: Sendable {
         + "\(lostHosts) hosts lost to damage, "
         + "\(unvouchedDamageCount) batches damaged beyond the recorded commit index",
       "\(memberChangeCount) membership changes, \(newNodeCount) nodes under new numbers, "
+        + "\(lostMajorityCount) lost majorities, "
         + "\(storesRefused) connections refused from nodes that lost their disks",
       "\(levelRaiseCount) feature levels raised after an upgrade, \(takenBackCount) nodes taken "
         + "back; payments that need the new level: \(newPaymentCount) acknowledged, "

@@ -34,6 +34,7 @@ extension World {
     configuration.appliesUncommitted = options.canary == .answeredBeforeCommit
     configuration.features = features(of: host)
     configuration.members = host.configured
+    configuration.founding = options.canary == .secondLedger ? .atOnce : host.founding
     configuration.publicKey = publicKey(of: host)
     configuration.batchEventsMax = node.batchEventsMax
     configuration.batchesInFlightMax = node.batchesInFlightMax

@@ -225,7 +225,7 @@ extension World {
     return true
   }
 
-  private func wipeDisk(_ host: SimulatedHost) {
+  func wipeDisk(_ host: SimulatedHost) {
     host.disk.wipe()
     host.diskNumber += 1
     host.evidenceKeyCount = 0

@@ -80,6 +80,7 @@ extension World {
   func dial(_ one: Int, _ other: Int) {
     guard network[side: one, other].connection == nil else { return }
     guard mayTalk(one, other), network.isOpen(one, other) else {
+      tried(one, other, .failed)
       let retry = network.random.span(50 * Span.millisecond...Span.second)
       return schedule(.dial(one, other), in: retry)
     }
@@ -96,13 +97,28 @@ extension World {
       network.isOpen(one, other), network[side: one, other].connection == nil
     else { return schedule(.dial(one, other), in: 100 * Span.millisecond) }
     let isRefused = [refuses(one, other), refuses(other, one)].contains(true)
-    guard !isRefused else { return schedule(.dial(one, other), in: Span.second) }
+    tried(one, other, .hasLedger)
+    guard !isRefused else {
+      tried(one, other, .failed)
+      return schedule(.dial(one, other), in: Span.second)
+    }
     // The other side may still hold an older connection because it has not seen its end.
     if network[side: other, one].connection != nil { notice(other, one, isUp: false) }
     network[side: one, other] = ConnectionSide(connection: connection, heard: now)
     network[side: other, one] = ConnectionSide(connection: connection, heard: now)
     notice(one, other, isUp: true)
     notice(other, one, isUp: true)
+  }
+
+  /// Reports an attempt to those of both nodes that have empty logs. A greeting shows a ledger by
+  /// its last change of members.
+  private func tried(_ one: Int, _ other: Int, _ result: MemberTry) {
+    for (host, peer) in [(hosts[one], hosts[other]), (hosts[other], hosts[one])]
+    where host.process?.node.isEmptyFounder == true {
+      guard result != .hasLedger || peer.process?.node.snapshot().membersSequence ?? .zero > .zero
+      else { continue }
+      act(host, host.life) { node, _ in node.tried(peer.id, result) }
+    }
   }
 
   /// Whether both hosts are up and at least one of them has the other in its member list.

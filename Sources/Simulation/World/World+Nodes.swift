@@ -67,9 +67,6 @@ extension World {
       check { () throws(Violation) in try checkAnswer(answer.call, answer.result) }
     }
     readGranted(host, process)
-    if process.environment.haltReason != nil, host.hasDamagedIDs {
-      return crash(host, losesPower: false, "halted")
-    }
     if let reason = process.environment.haltReason {
       check { () throws(Violation) in
         throw Violation(

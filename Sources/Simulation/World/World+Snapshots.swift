@@ -15,6 +15,21 @@ struct SimulatedSnapshots {
   var image: StateImage?
 }
 
+/// Saves the progress of a start at random segments.
+struct SimulatedReplay: ReplayMonitor {
+  let world: World
+  let host: SimulatedHost
+
+  func begin(byteCount: UInt64) {}
+  func advance(to byteCount: UInt64) {}
+  var isSnapshotDue: Bool { world.nodeRandom.chance(100) }
+  func end() {}
+
+  func save(_ work: @escaping Saving) {
+    if let written = try? work({ false }) { host.wrote(written.id) }
+  }
+}
+
 extension World {
   func snapshots(
     of host: SimulatedHost, lastSequence: EventSequence

@@ -101,11 +101,9 @@ package final class World {
 
   private func runToEnd() -> SimulationResult {
     begin()
-    while violation == nil, !isSettled, let (time, event) = queue.pop() {
-      now = time
-      dispatch(event)
-    }
+    run { isSettled }
     if violation == nil { check { () throws(Violation) in try checkEnd() } }
+    if violation == nil, options.losesMajority { loseMajority() }
     statistics.virtualNanoseconds = now
     statistics.operationCount = workload.operations.count
     statistics.messageCount = network.sentCount
@@ -120,6 +118,14 @@ package final class World {
       host.repair = nil
     }
     return result
+  }
+
+  /// Handles events until the first violation, or until `isOver`.
+  func run(until isOver: () -> Bool) {
+    while violation == nil, !isOver(), let (time, event) = queue.pop() {
+      now = time
+      dispatch(event)
+    }
   }
 
   /// Schedules an event `delay` nanoseconds from now.

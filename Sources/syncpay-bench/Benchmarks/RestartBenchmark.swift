@@ -41,6 +41,8 @@ struct RestartSettings: Sendable {
 
 /// Measures the time from the start of a node with a long history until it accepts payments.
 struct RestartBenchmark: Sendable {
+  private static let killCount = 5
+
   private let settings: RestartSettings
 
   init(_ settings: RestartSettings) { self.settings = settings }
@@ -58,8 +60,15 @@ struct RestartBenchmark: Sendable {
     _ nodes: BenchCluster, on group: MultiThreadedEventLoopGroup
   ) async throws -> BenchSection {
     let last = nodes.addresses.count - 1
-    let replayed = try await replay(last, of: nodes, on: group)
-    var memory = MemoryUse(afterReplay: nodes.residentByteCountMax(last))
+    var (whole, interrupted): ([Duration], [Duration]) = ([], [])
+    var memory = MemoryUse()
+    for _ in 1...min(settings.runs, 3) {
+      let time = try await replay(last, of: nodes, killedEvery: nil, on: group)
+      memory.afterReplay = nodes.residentByteCountMax(last)
+      whole.append(time)
+      interrupted.append(
+        try await replay(last, of: nodes, killedEvery: time / (Self.killCount + 1), on: group))
+    }
     // The nodes write their snapshots when they stop.
     for position in nodes.addresses.indices {
       memory.atEnd = max(memory.atEnd, try await nodes.end(position))
@@ -76,17 +85,25 @@ struct RestartBenchmark: Sendable {
       memory.afterSnapshot = nodes.residentByteCountMax(last)
     }
     let states = try await NodeState.settled(nodes.addresses, on: group)
-    var section = section(replayed, ended, killed, states, memory)
+    var section = section((whole, interrupted), ended, killed, states, memory)
     section.totals = nodes.resultsFields
     return section
   }
 
   /// Measures one start without a snapshot, while the other nodes run.
   private func replay(
-    _ position: Int, of nodes: BenchCluster, on group: MultiThreadedEventLoopGroup
+    _ position: Int, of nodes: BenchCluster, killedEvery pause: Duration?,
+    on group: MultiThreadedEventLoopGroup
   ) async throws -> Duration {
-    await nodes.kill(position)
-    return try await start(position, of: nodes, on: group)
+    await nodes.forget(position)
+    let started = ContinuousClock.now
+    for _ in 0..<(pause == nil ? 0 : Self.killCount) {
+      try await nodes.start(position)
+      try await Task.sleep(for: pause ?? .zero)
+      await nodes.kill(position)
+    }
+    _ = try await start(position, of: nodes, on: group)
+    return ContinuousClock.now - started
   }
 
   private func start(
@@ -124,7 +141,8 @@ struct RestartBenchmark: Sendable {
   }
 
   private func section(
-    _ replayed: Duration, _ ended: [Duration], _ killed: [Duration], _ states: [NodeState],
+    _ replays: (whole: [Duration], interrupted: [Duration]), _ ended: [Duration],
+    _ killed: [Duration], _ states: [NodeState],
     _ memory: MemoryUse
   ) -> BenchSection {
     var section = BenchSection(
@@ -136,7 +154,8 @@ struct RestartBenchmark: Sendable {
       ])
     section.results = [
       row("after SIGTERM", ended, memory.atEnd), row("after SIGKILL", killed, memory.afterSnapshot),
-      row("without a snapshot", [replayed], memory.afterReplay),
+      row("without a snapshot", replays.whole, memory.afterReplay),
+      row("the same, killed \(Self.killCount) times", replays.interrupted, nil),
     ]
     section.notes = [
       "Time from the start of the process until GET /readyz answers 200, while the other nodes of "
@@ -155,13 +174,11 @@ struct RestartBenchmark: Sendable {
 
   /// Peak resident memory of a node, bytes.
   private struct MemoryUse {
-    let afterReplay: Int
+    var afterReplay = 0
     var afterSnapshot = 0
     /// From the start of a node that replays the whole log until its end, including its first
     /// snapshot.
     var atEnd = 0
-
-    init(afterReplay: Int) { self.afterReplay = afterReplay }
   }
 
   private func row(_ name: String, _ durations: [Duration], _ memory: Int?) -> [Field] {

@@ -1,6 +1,7 @@
 import Bytes
 import ClusterKit
 import CommandKit
+import FoundationEssentials
 import Glibc
 import Ledger
 import NIOCore
@@ -111,6 +112,14 @@ struct BenchCluster: Sendable {
 
   /// Ends a node at once, as a power cut would, and waits until it is gone.
   func kill(_ position: Int) async { _ = await cluster.kill(files[position]) }
+
+  /// Kills a node, and removes all files that it derives from its log.
+  func forget(_ position: Int) async {
+    await kill(position)
+    for folder in ["snapshots", "ids", "results"] {
+      try? FileManager.default.removeItem(atPath: files[position].dataDirectory + "/" + folder)
+    }
+  }
 
   /// Sends a signal to a node, and does not wait.
   func send(_ signal: Int32, to position: Int) { cluster.send(signal, to: files[position]) }

@@ -3,22 +3,22 @@ import HostFiles
 import SegmentLog
 import Synchronization
 
-/// When a backup of the cluster was last reported to this node, for its metrics. A small file keeps
-/// that across restarts; losing it loses nothing else.
-final class LastBackup: Sendable {
+/// When something last happened, for a node's metrics. A small file keeps that across restarts;
+/// losing it loses nothing else.
+final class StoredTime: Sendable {
   private let path: String
   private let time: Mutex<Int64>
 
-  init(in directory: String) {
-    path = directory + "/last-backup"
+  init(_ name: String, in directory: String) {
+    path = directory + "/" + name
     let text = (try? PosixFileSystem().open(path, .read).read(at: 0, count: 20)) ?? []
     time = Mutex(Int64(String(decoding: text.prefix { $0 != 0x0a }, as: UTF8.self)) ?? 0)
   }
 
-  /// Seconds since 1970; 0 if there was none.
+  /// Seconds since 1970; 0 if it never happened.
   var seconds: Int64 { time.withLock { $0 } }
 
-  /// Notes a backup. Writes the file.
+  /// Sets the time. Writes the file.
   func note(seconds: Int64) {
     time.withLock { $0 = seconds }
     let (files, text) = (PosixFileSystem(), Array("\(seconds)\n".utf8))

@@ -1,0 +1,53 @@
+import Glibc
+
+/// Writes one line when the process ends by a trap or an abort. Without it, a release build that
+/// cannot get memory or a thread ends in silence.
+package enum LastWords {
+  /// Exit status if memory is exhausted (`EX_OSERR`).
+  package static let memoryStatus: Int32 = 71
+  /// The start of a line may have the fields of strftime(3).
+  private typealias Line = UnsafeMutablePointer<CChar>?
+
+  // `nonisolated(unsafe)`: they are set before other threads start, and never freed.
+  nonisolated(unsafe) private static var lines: (memory: Line, fault: Line) = (nil, nil)
+  nonisolated(unsafe) private static var earlier: [Int32: sigaction] = [:]
+
+  /// Installs the handler, or changes its lines. `format` makes a line of a sentence, as a format
+  /// of strftime(3).
+  package static func prepare(_ format: (String) -> String) {
+    lines = (
+      strdup(format("too little memory: raise the limit of the process, or add memory") + "\n"),
+      strdup(format("the program has crashed; please report this, with its version") + "\n")
+    )
+    guard earlier.isEmpty else { return }
+    for number in [SIGILL, SIGTRAP, SIGABRT, SIGSEGV] {
+      var (action, before) = (sigaction(), sigaction())
+      action.__sigaction_handler.sa_handler = { LastWords.handle($0) }
+      action.sa_flags = SA_ONSTACK
+      sigaction(number, &action, &before)
+      earlier[number] = before
+    }
+  }
+
+  /// Allocates nothing.
+  private static func handle(_ number: Int32) {
+    let isShort = errno == ENOMEM || !canMap(byteCount: 16 << 20)
+    withUnsafeTemporaryAllocation(of: CChar.self, capacity: 1024) { buffer in
+      guard let start = buffer.baseAddress, let line = isShort ? lines.memory : lines.fault else {
+        return
+      }
+      var (now, parts) = (time(nil), tm())
+      gmtime_r(&now, &parts)
+      _ = write(STDERR_FILENO, start, strftime(start, buffer.count, line, &parts))
+    }
+    if isShort { _exit(memoryStatus) }
+    var before = earlier[number] ?? sigaction()
+    sigaction(number, &before, nil)
+    raise(number)
+  }
+
+  private static func canMap(byteCount: Int) -> Bool {
+    let mapped = mmap(nil, byteCount, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)
+    return mapped != MAP_FAILED && munmap(mapped, byteCount) == 0
+  }
+}

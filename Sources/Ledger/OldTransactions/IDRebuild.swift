@@ -1,0 +1,154 @@
+package import Bytes
+
+/// Reads the records of some successive batches, beginning with the batch that has an event.
+package typealias RecordReader =
+  @Sendable (EventSequence) throws(TransactionHistoryError) -> (
+    first: EventSequence, records: [UInt8]
+  )
+
+/// Makes one file of old ids again, without a replay: the log has the ids, and the results of its
+/// segments have the outcomes (<doc:OldTransactions>).
+///
+/// It writes complete files for parts of the events and merges them, so a later start keeps them.
+struct IDRebuild: ~Copyable {
+  /// Most ids in memory, beyond those of one segment.
+  private static let pieceCountMax = 2 << 20
+  /// Number of files of one size that are merged.
+  private static let mergedCount = 16
+
+  private let events: ClosedRange<EventSequence>
+  private let source: IDRepair
+  private var entries = FlatStorage<IDEntry>()
+  /// The files so far, each with the number of merges that have made it.
+  private var pieces: [(file: IDFile, level: Int)] = []
+
+  init(_ events: ClosedRange<EventSequence>, from source: IDRepair) {
+    (self.events, self.source) = (events, source)
+  }
+
+  /// Returns the complete file. `segments`: those that have ended.
+  consuming func run(_ segments: [SealedResults]) throws(TransactionHistoryError) -> IDFile {
+    guard segments.last?.events.upperBound ?? .zero >= events.upperBound else {
+      throw .segment(.zero)
+    }
+    let ids = source.ids
+    ids.rebuilding(events, done: EventSequence(events.lowerBound.rawValue - 1))
+    var ended = EventSequence.zero
+    for segment in segments where segment.events.overlaps(events) {
+      let (part, before) = (segment.events.clamped(to: events), entries.count)
+      try gather(part, of: segment)
+      // Only now it is certain that ids remain for the last file, which must not be empty.
+      if before >= Self.pieceCountMax, entries.count > before {
+        try write(before, through: ended)
+        ids.rebuilding(events, done: ended)
+      }
+      ended = part.upperBound
+    }
+    guard entries.count > 0 else { throw .idFile(.damaged) }
+    try write(entries.count, through: events.upperBound)
+    if pieces.count > 1 { try merge(pieces.count) }
+    ids.rebuilding(events, done: events.upperBound)
+    return pieces[0].file
+  }
+
+  private mutating func gather(
+    _ part: ClosedRange<EventSequence>, of segment: SealedResults
+  ) throws(TransactionHistoryError) {
+    let results = source.results
+    segment.write(to: results)
+    let (codes, revised) = try Self.derived { () throws(DerivedFileProblem) in
+      try segment.read(results) { file throws(DerivedFileProblem) in
+        (try file.outcomeCodes(), try file.revisedSteps())
+      }
+    }
+    // A search needs only the segment of such a key, and may find it in two files.
+    for step in revised {
+      add(TransactionKey(step.id, revision: step.revision), part.lowerBound, .noted)
+    }
+    var next = part.lowerBound
+    while next <= part.upperBound {
+      let (first, bytes) = try source.log(next)
+      let records = bytes.span.bytes
+      var (cursor, sequence) = (RecordCursor(records), first)
+      do throws(DecodeError) {
+        while sequence <= part.upperBound, let record = try cursor.next(in: records) {
+          defer { sequence = sequence.next }
+          guard sequence >= next,
+            let code = codes[Int(sequence.rawValue - segment.events.lowerBound.rawValue)]
+          else { continue }
+          if record.kind == .payment {
+            add(TransactionKey(try TransferView(record, in: records), in: records), sequence, code)
+          } else if let client = try ClientRecord(record, in: records) {
+            add(TransactionKey(client.id(in: records)), sequence, code)
+          }
+        }
+      } catch { throw .idFile(.damaged) }
+      guard sequence > next else { throw .segment(.zero) }
+      next = sequence
+    }
+  }
+
+  private mutating func add(_ key: TransactionKey, _ sequence: EventSequence, _ code: OutcomeCode) {
+    entries.append(
+      IDEntry(
+        prefix: IDFileShape.prefix(key.position(seed: source.seed)),
+        packed: sequence.rawValue << IDFileShape.outcomeBitCount | UInt64(code.rawValue)))
+  }
+
+  /// Writes the first `count` entries as the next file.
+  private mutating func write(_ count: Int, through last: EventSequence)
+    throws(TransactionHistoryError)
+  {
+    var rest = FlatStorage<IDEntry>()
+    for place in count..<entries.count { rest.append(entries[place]) }
+    entries.shrink(to: count)
+    let first = pieces.last?.file.shape.events.upperBound.next ?? events.lowerBound
+    let shape = IDFileShape(seed: source.seed, events: first...last, count: UInt64(count))
+    let file = try create(shape) { content throws(DerivedFileProblem) in
+      var writer = IDFileWriter(shape, content)
+      try writer.write(entries, of: 0..<shape.bucketCount)
+      return try writer.finish()
+    }
+    entries = rest
+    pieces.append((file, 0))
+    while pieces.count >= Self.mergedCount,
+      pieces[pieces.count - Self.mergedCount].level == pieces.last?.level
+    {
+      try merge(Self.mergedCount)
+    }
+  }
+
+  /// Merges the last `count` files.
+  private mutating func merge(_ count: Int) throws(TransactionHistoryError) {
+    let merged = pieces.suffix(count).map(\.file)
+    let shape = IDFileShape(merging: merged)
+    let file = try create(shape) { content throws(DerivedFileProblem) in
+      try IDFileWriter(shape, content).write(merging: merged)
+    }
+    for piece in merged { source.ids.remove(piece.shape.events) }
+    let level = pieces[pieces.count - count].level + 1
+    pieces.replaceSubrange((pieces.count - count)..., with: [(file, level)])
+  }
+
+  private func create(
+    _ shape: IDFileShape, _ fill: (any DerivedFile) throws(DerivedFileProblem) -> IDFile
+  ) throws(TransactionHistoryError) -> IDFile {
+    let ids = source.ids
+    ids.remove(shape.events)
+    do throws(DerivedFileProblem) {
+      let file = try fill(ids.create(shape.events))
+      try ids.complete(shape.events)
+      return file
+    } catch {
+      ids.remove(shape.events)
+      ids.failed(error)
+      throw .idFile(error)
+    }
+  }
+
+  private static func derived<Value>(
+    _ body: () throws(DerivedFileProblem) -> Value
+  ) throws(TransactionHistoryError) -> Value {
+    do { return try body() } catch { throw .idFile(error) }
+  }
+}

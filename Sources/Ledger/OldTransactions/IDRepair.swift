@@ -1,0 +1,72 @@
+import Bytes
+import Synchronization
+
+/// Replaces damaged files of old ids beside a running ledger. Any thread may call.
+final class IDRepair: Sendable {
+  /// Most failed searches between a failed repair and the next attempt.
+  private static let pauseCountMax = 512
+
+  let log: RecordReader
+  let ids, results: any DerivedFileStorage
+  /// The seed of the positions.
+  let seed: UInt64
+  private let state = Mutex(State())
+
+  private struct State {
+    var segments: [SealedResults] = []
+    var isBusy = false
+    /// The segment of the log that the last attempt could not read; zero if there is none.
+    var unreadable = LogIndex.zero
+    var (pauseCount, restCount) = (1, 0)
+  }
+
+  init(
+    log: @escaping RecordReader, ids: any DerivedFileStorage, results: any DerivedFileStorage,
+    seed: UInt64
+  ) {
+    (self.log, self.ids, self.results, self.seed) = (log, ids, results, seed)
+  }
+
+  var isBusy: Bool { state.withLock { $0.isBusy } }
+
+  /// Sets the segments that have ended.
+  func know(_ segments: [SealedResults]) { state.withLock { $0.segments = segments } }
+
+  /// Makes the file for these events, and returns when it is complete.
+  func rebuild(_ events: ClosedRange<EventSequence>) throws(TransactionHistoryError) -> IDFile {
+    try IDRebuild(events, from: self).run(state.withLock { $0.segments })
+  }
+
+  /// Replaces those of the files that are damaged, and returns when that is over.
+  func replaceDamaged(_ files: [IDFile]) throws(TransactionHistoryError) {
+    for file in files.map(\.current) where (try? file.checkAll()) == nil {
+      // It stays open. Without its name, the next start knows that it is lost.
+      ids.remove(file.shape.events)
+      file.replace(with: try rebuild(file.shape.events))
+    }
+  }
+
+  /// Starts ``replaceDamaged(_:)`` beside the caller, unless it runs. Returns the error for a
+  /// search that must be repeated later.
+  @discardableResult
+  func suspect(_ files: [IDFile]) -> TransactionHistoryError {
+    let begins = state.withLock { state in
+      state.restCount = max(0, state.restCount - 1)
+      guard !state.isBusy, state.restCount == 0 else { return false }
+      state.isBusy = true
+      return true
+    }
+    if begins { ids.beside { self.repair(files) } }
+    return .segment(state.withLock { $0.unreadable })
+  }
+
+  private func repair(_ files: [IDFile]) {
+    var failure: TransactionHistoryError?
+    do { try replaceDamaged(files) } catch { failure = error }
+    state.withLock { state in
+      state.pauseCount = failure == nil ? 1 : min(2 * state.pauseCount, Self.pauseCountMax)
+      (state.isBusy, state.restCount) = (false, state.pauseCount)
+      state.unreadable = if case .segment(let first)? = failure { first } else { .zero }
+    }
+  }
+}

@@ -1,0 +1,83 @@
+import Bytes
+import Raft
+import SegmentLog
+
+/// When a node with an empty log helps to begin a new ledger.
+package enum Founding: Hashable, Sendable {
+  /// Never. It does not vote either, because it may have lost votes.
+  case never
+  /// After it has tried every other member, if none has a ledger.
+  case afterTries
+  /// Without any check, for callers that report no connections.
+  case atOnce
+}
+
+/// The result of an attempt to connect to a member.
+package enum MemberTry: Hashable, Sendable {
+  /// No connection came about.
+  case failed
+  /// The member has applied batches.
+  case hasLedger
+  /// The member refuses this node's key or data directory.
+  case refused
+}
+
+/// What a node with an empty log knows of the other members.
+struct FoundingGate {
+  /// Ticks after the start in which failed attempts do not count: the nodes of a cluster seldom
+  /// start at the same moment.
+  static let graceTicks = 200
+  /// Ticks that a connected member has to report its ledger.
+  static let reportTicks = 20
+
+  /// The tick from which on each member counts as tried.
+  var triedFrom: [NodeID: Int] = [:]
+  var withLedger: Set<NodeID> = []
+  /// Whether a member with a ledger has refused this node.
+  var isRefused = false
+}
+
+extension Replica {
+  /// Whether this node is one of the first members, and its log is empty.
+  package var isEmptyFounder: Bool {
+    raft.last.index == .zero && !configuration.raft.initial.voters.isEmpty
+  }
+
+  /// Whether only a ledger from another node can end the wait of this one.
+  package var isBarredFromFounding: Bool { isEmptyFounder && configuration.founding == .never }
+
+  mutating func take(_ result: MemberTry, of peer: NodeID, into effects: inout [ReplicaEffect]) {
+    guard isEmptyFounder, configuration.raft.initial.isVoter(peer) else { return }
+    switch result {
+    case .failed: if tick >= FoundingGate.graceTicks { founding.triedFrom[peer] = tick }
+    case .hasLedger: founding.withLedger.insert(peer)
+    case .refused:
+      guard founding.withLedger.contains(peer), !founding.isRefused else { return }
+      founding.isRefused = true
+      effects.append(.note(.ledgerElsewhere(peer)))
+    }
+    reviewFounding()
+  }
+
+  /// Notes a new connection, or with `isUp` false its end.
+  mutating func noteFounding(_ peer: NodeID, isUp: Bool, into effects: inout [ReplicaEffect]) {
+    founding.triedFrom[peer] = isUp ? tick + FoundingGate.reportTicks : nil
+    reviewFounding()
+    // A greeting shows a ledger by its last change of members. A converted log may have none.
+    guard isUp, state.last.index > .zero, membersSequence == .zero else { return }
+    effects.append(.send(.digest(index: state.last.index, state.ledgerDigest), to: peer))
+  }
+
+  mutating func reviewFounding() {
+    guard raft.last.index == .zero else { return }
+    let isTried = configuration.raft.initial.voters.allSatisfy {
+      $0 == id || founding.triedFrom[$0] ?? .max <= tick
+    }
+    raft.mayFound =
+      switch configuration.founding {
+      case .never: false
+      case .afterTries: isTried && founding.withLedger.isEmpty
+      case .atOnce: true
+      }
+  }
+}

@@ -1,0 +1,122 @@
+"""Nodes that have lost their data, or have halted, never make a second ledger."""
+
+import json
+import resource
+import shutil
+import signal
+
+import httpx
+import pytest
+from conftest import BIN, eventually, run
+
+
+def wipe(cluster, *nodes):
+    for n in nodes:
+        cluster.kill(n)
+        shutil.rmtree(cluster.directory / f"node{n}")
+
+
+def stays_empty(cluster, *nodes):
+    """Empty nodes that may found a ledger have done so after 5 seconds."""
+    for n in nodes:
+        eventually(lambda n=n: cluster.ask("/metrics", n) and cluster.ask("/metrics", n).is_success)
+        eventually(lambda n=n: cluster.metric("uptime_seconds", n) > 5)
+    return all(cluster.metric("raft_term", n) == 0 for n in nodes)
+
+
+@pytest.mark.parametrize("lost", [(1, 2), pytest.param((0, 1), marks=pytest.mark.slow)])
+def test_empty_nodes_found_nothing_beside_a_ledger_and_remember_it(lost, start):
+    cluster = start()
+    cluster.pay("once")
+    wipe(cluster, *lost)
+    for n in lost:
+        cluster.start(n)
+    assert stays_empty(cluster, *lost)
+    for n in lost:
+        eventually((cluster.directory / f"node{n}/ledger-elsewhere").exists)
+    for n in range(3):
+        cluster.kill(n)
+    for n in lost:
+        cluster.start(n)
+    assert stays_empty(cluster, *lost)
+    assert "starts no new ledger" in cluster.ask("/readyz", lost[0]).json()["error"]
+
+
+def test_the_doctor_asks_for_the_setting_with_which_empty_nodes_found_nothing(start):
+    cluster = start()
+    cluster.pay("once")
+    assert "cluster.may_found" in cluster.doctor()[1]
+    cluster.settings = ["cluster.may_found=false"]
+    for n in range(3):
+        cluster.restart(n)
+    assert "cluster.may_found" not in cluster.doctor()[1]
+    wipe(cluster, 0, 1, 2)
+    for n in range(3):
+        cluster.start(n)
+    assert stays_empty(cluster, 0, 1, 2)
+
+
+def test_a_majority_starts_a_new_cluster_and_the_doctor_finds_a_second_ledger(start):
+    cluster = start()
+    cluster.pay("once")
+    cluster.kill(0)
+    wipe(cluster, 1, 2)
+    for n in 1, 2:
+        cluster.start(n)
+    eventually(lambda: cluster.ask("/readyz", 1) and cluster.ask("/readyz", 1).is_success)
+    cluster.start(0)
+    eventually(lambda: cluster.ask("/metrics") and "ledger_info{" in cluster.ask("/metrics").text)
+    status, findings = cluster.doctor()
+    assert status == 1 and "different ledgers: node1; node2 and node3" in findings
+
+
+def test_the_doctor_finds_two_leaders_after_a_forced_start(start):
+    cluster = start()
+    cluster.pay("once")
+    for n in range(3):
+        cluster.kill(n)
+    cluster.start(0, "syncpayd", "--force-new-cluster")
+    eventually(lambda: cluster.is_ready(cluster.urls[0]))
+    for n in 1, 2:
+        cluster.start(n)
+    eventually(lambda: cluster.is_ready(cluster.urls[1]))
+    status, findings = cluster.doctor()
+    assert status == 1 and "each with a ledger of its own" in findings
+
+
+def test_a_node_remembers_that_it_has_halted(start):
+    cluster = start(1, "log.format=json")
+    cluster.fill(1)
+    process = cluster.processes[0]
+    resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (30_000, 30_000))
+    with pytest.raises(httpx.TransportError):
+        cluster.fill(1)
+    assert process.wait(60) == 70
+    cluster.start(0)
+    assert cluster.processes[0].wait(60) == 70
+    last = [json.loads(line) for line in cluster.said().splitlines()][-1]
+    assert "storage failed" in last["message"] and "node0/halted" in last["message"]
+    (cluster.directory / "node0/halted").unlink()
+    cluster.restart()
+
+
+@pytest.mark.parametrize("fault", ["node.id=0", "nothing=1", "http.certificate=none"])
+def test_invalid_settings_are_reported_in_the_format_of_the_log(fault, tmp_path):
+    (tmp_path / "node.json").write_text('{"log": {"format": "json"}, "node": {"id": 1}}')
+    words = "--config=node.json", "--set=cluster.members=1=127.0.0.1:1", f"--set={fault}"
+    said = run(f"{BIN}/syncpayd", *words, status=1, cwd=tmp_path, env={"SYNCPAY_NODE_I": "1"})
+    assert [json.loads(line)["level"] for line in said.splitlines()][-1] == "critical"
+
+
+def test_a_node_says_why_it_ends_without_memory_or_after_a_crash(start):
+    cluster = start(1, "log.format=json")
+    process = cluster.processes[0]
+    resource.prlimit(process.pid, resource.RLIMIT_AS, (1, 1))
+    with pytest.raises(httpx.TransportError):
+        for n in range(2000):
+            cluster.pay(*(f"{n}-{m}" for m in range(2000)))
+    assert process.wait(60) == 71
+    assert "too little memory" in json.loads(cluster.said().splitlines()[-1])["message"]
+    cluster.restart()
+    cluster.processes[0].send_signal(signal.SIGILL)
+    eventually(lambda: "has crashed" in cluster.said())
