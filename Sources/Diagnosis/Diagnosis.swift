@@ -30,6 +30,8 @@ package struct Finding: Sendable {
 /// The findings about a cluster, from what its nodes say.
 package struct Diagnosis {
   private static let day = 86_400.0
+  /// Less is a problem, whatever the reserve is.
+  private static let freeByteCountMin = Double(256 << 20)
 
   /// By node, and then those of the cluster.
   package private(set) var findings: [Finding] = []
@@ -40,17 +42,26 @@ package struct Diagnosis {
   package init(_ nodes: [ExaminedNode], voterCount: Int) {
     for node in nodes {
       name = node.name
+      if let reason = node.obstruction {
+        warning(
+          .members, "it runs, but was not examined (\(reason))",
+          "Give --ca and a key with the role operate, or run the doctor at that node.")
+        continue
+      }
       if let reason = node.silence {
         problem(.members, "it does not answer (\(reason))", "Start it, or replace it.")
         continue
       }
       examineState(node)
       examineStorage(node)
+      examineDamage(node)
       examineClock(node)
       examineAccess(node)
     }
     name = nil
-    examineCluster(nodes.filter { $0.silence == nil }, voterCount: voterCount)
+    examineLedgers(nodes)
+    examineCluster(
+      nodes.filter { $0.silence == nil && $0.obstruction == nil }, voterCount: voterCount)
   }
 
   private mutating func problem(_ check: Finding.Check, _ text: String, _ cure: String) {
@@ -89,7 +100,7 @@ package struct Diagnosis {
       let (text, cure) = (
         "\(Int(free / 1e6)) MB are free", "Enlarge the disk, or set archive.after_days."
       )
-      if free < 2 * reserve {
+      if free < max(2 * reserve, Self.freeByteCountMin) {
         problem(.disks, text, cure)
       } else if let left = node["disk_full_seconds"], left < 7 * Self.day {
         warning(.disks, "\(text), for about \(Int(left / 3600)) hours", cure)
@@ -99,9 +110,12 @@ package struct Diagnosis {
       warning(
         .disks, "segments could not be archived", "Check archive.directory; the log says why.")
     }
-    if let count = node["scrub_damaged_segments"], count > 0 {
-      problem(
-        .log, "\(Int(count)) segments are damaged", "Keep the other nodes up; replace the disk.")
+    if node["archive_out_of_reach"] == 1 {
+      problem(.disks, "its archive is out of reach", "Mount it: the node cannot start without it.")
+    }
+    if node["archive_directory_missing"] == 1 {
+      warning(
+        .disks, "archive.after_days has no effect here", "Set archive.directory on this node.")
     }
     // The slowest hundredth of the flushes since the start.
     let buckets = node.samples("log_fsync_duration_seconds_bucket").compactMap { labels, count in
@@ -113,6 +127,59 @@ package struct Diagnosis {
       warning(
         .flushes, "one flush in a hundred takes more than \(Int(exceeded * 1000)) ms",
         "Give the data directory a faster disk of its own.")
+    }
+  }
+
+  private mutating func examineDamage(_ node: ExaminedNode) {
+    if let count = node["scrub_damaged_segments"], count > 0 {
+      problem(
+        .log, "\(Int(count)) segments are damaged", "Keep the other nodes up; replace the disk.")
+    }
+    if let count = node["results_lost_files"], count > 0 {
+      problem(
+        .log, "\(Int(count)) files in results/ cannot be read, so some reads fail",
+        "The node restores them; keep the other nodes up.")
+    }
+    if let last = node["damage_last_timestamp_seconds"], last > 0, node.now - last < 7 * Self.day {
+      warning(
+        .disks, "a file was damaged or missing \(Int(max(0, node.now - last) / 3600)) hours ago",
+        "The node's log names it. Unless somebody removed it, replace the disk.")
+    }
+  }
+
+  private mutating func examineLedgers(_ nodes: [ExaminedNode]) {
+    let cure = "Stop the clients, and see Two ledgers under When something fails in the manual."
+    let ledgers = Dictionary(grouping: nodes) { $0.samples("ledger_info").first?.labels }.filter {
+      $0.key != nil
+    }
+    let leaders = nodes.filter(\.isLeader).map(\.name)
+    if ledgers.count > 1 {
+      let groups = ledgers.values.map { $0.map(\.name).joined(separator: " and ") }.sorted()
+      problem(.log, "the nodes have different ledgers: " + groups.joined(separator: "; "), cure)
+    } else if leaders.count > 1 {
+      problem(
+        .log, leaders.joined(separator: " and ") + " lead, each with a ledger of its own", cure)
+    }
+    let founders = nodes.filter { $0["may_found"] == 1 && $0["raft_applied_index"] ?? 0 > 0 }
+    if !founders.isEmpty {
+      warning(
+        .members,
+        founders.map(\.name).joined(separator: ", ")
+          + " may start a second ledger after a loss of data",
+        "Set cluster.may_found to false, and restart one node at a time.")
+    }
+    let expiry = nodes.compactMap { node in
+      node["api_key_next_expiry_timestamp_seconds"].map { $0 - node.now }
+    }.min()
+    guard let expiry, expiry < 14 * Self.day else { return }
+    let (text, renewal) = (
+      "an API key expires in \(Int(max(0, expiry) / 3600)) hours",
+      "`syncpay keys list` shows which. Give its client a new one, and revoke it."
+    )
+    if expiry < 2 * Self.day {
+      problem(.access, text, renewal)
+    } else {
+      warning(.access, text, renewal)
     }
   }
 

@@ -22,6 +22,8 @@ package struct ExaminedNode: Sendable {
   package var refusal: String?
   /// What is wrong with its place in the cluster; empty if nothing is.
   package var remark = ""
+  /// Why this client sees too little of a node that runs; nil if it sees enough.
+  package var obstruction: String?
   /// Its corrected time, seconds since 1970.
   package var now = 0.0
   /// As in `GET /status`.
@@ -51,6 +53,9 @@ package struct ExaminedNode: Sendable {
         ? (String(parts.dropFirst().first?.dropLast() ?? ""), value) : nil
     }.sorted { $0.labels < $1.labels }
   }
+
+  /// Whether it leads, by its metrics.
+  package var isLeader: Bool { self["raft_is_leader"] == 1 }
 
   /// The greatest sample of a metric.
   subscript(name: String) -> Double? { samples(name).map(\.value).max() }

@@ -29,6 +29,11 @@ import Testing
       ("archive_failures_total", 1, "warning disks"), ("scrub_damaged_segments", 1, "problem log"),
       (#"ledger_imbalance{currency="USD"}"#, -1, "problem log"),
       (#"log_fsync_duration_seconds_bucket{le="0.05"}"#, 980, "warning flushes"),
+      ("archive_out_of_reach", 1, "problem disks"), ("results_lost_files", 2, "problem log"),
+      ("archive_directory_missing", 1, "warning disks"),
+      ("damage_last_timestamp_seconds", 1e9 - 60, "warning disks"),
+      ("api_key_next_expiry_timestamp_seconds", 1e9 + 9e4, "problem access"),
+      ("api_key_next_expiry_timestamp_seconds", 1e9 + 9e5, "warning access"),
       ("clock_bound_seconds", 0.2, "warning clocks"),
       ("clock_correction_seconds", -5, "warning clocks"),
       (
@@ -46,6 +51,10 @@ import Testing
     ] as [(String, Double, String)])
   func `each fault is one finding`(metric: String, value: Double, finding: String) {
     #expect(findings([metric: value]) == [finding])
+  }
+
+  @Test func `a full disk is a problem also without a reserve`() {
+    #expect(findings(["disk_reserve_bytes": 0, "disk_free_bytes": 1e6]) == ["problem disks"])
   }
 
   @Test func `a port for other hosts needs authentication and TLS`() {

@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 package import Evidence
 import Ledger
 package import SegmentLog
@@ -53,6 +53,13 @@ package enum BackupProblem: Error, Sendable {
     case .audit(let error): error.description
     case .log(let error): error.sentence
     }
+  }
+
+  /// Whether other bytes of the segments may end it. A full disk would only fill again.
+  package var mayBeOfCopy: Bool {
+    if case .audit(.file(let error)) = self { return error.isAbsent || error.isUnreadable }
+    if case .audit = self { return !isOfNewerVersion }
+    return if case .unproven = self { true } else { false }
   }
 
   /// Whether a newer version wrote the log or its evidence.
@@ -112,7 +119,7 @@ package struct BackupDirectory<Files: LogFileSystem> {
   private func name(_ segment: SegmentID) -> String { "\(log)/\(segment.fileName)" }
 
   /// Bytes of a segment that an interrupted run has left. They are trusted only after
-  /// ``finish(_:policy:succession:after:meter:)`` has verified the whole log.
+  /// ``finish(_:policy:succession:after:replays:meter:)`` has verified the whole log.
   package func byteCount(of segment: SegmentID) -> UInt64 {
     (try? files.open(name(segment), .read).size()) ?? 0
   }
@@ -128,15 +135,31 @@ package struct BackupDirectory<Files: LogFileSystem> {
     }
   }
 
+  /// Whether a segment verifies by itself: up to its successor, or the last one up to `index`.
+  package func isSound(_ segment: SegmentID, successor: SegmentID?, through index: LogIndex) -> Bool
+  {
+    guard
+      let scanned = try? SegmentScanner(files, directory: log).open(segment, successor: successor)
+    else { return false }
+    var batches = SegmentIterator(scanned)
+    do throws(LogError) {
+      while successor != nil || batches.summary.lastIndex < index, try batches.next() != nil {}
+    } catch { return false }
+    guard let successor else { return batches.summary.lastIndex == index }
+    return batches.summary.lastIndex.next == successor.firstIndex && scanned.footer != nil
+  }
+
+  func digest(of segment: SegmentID) -> Digest256? { try? files.digest(name(segment)) }
+
   /// Removes what was written of a segment, to start it again.
   package func remove(_ segment: SegmentID) { try? files.remove(name(segment)) }
 
   /// Cuts everything after the checkpoint, verifies everything before it, and gives the backup its
   /// final name. `succession`: the signed membership changes as text. `earlier`: the backup whose
-  /// sealed segments this one shares.
+  /// sealed segments this one shares. `replays`: these are verified too.
   package func finish(
     _ note: SignedNote, policy: String, succession: String?, after earlier: EarlierBackup? = nil,
-    meter: ProgressMeter
+    replays: Bool = false, meter: ProgressMeter
   ) throws(BackupProblem) {
     let checkpoint: LogCheckpoint
     do throws(EvidenceError) { checkpoint = try LogCheckpoint(note) } catch {
@@ -154,10 +177,12 @@ package struct BackupDirectory<Files: LogFileSystem> {
       if let succession { try files.replace(successionPath, Array(succession.utf8)) }
     }
     // The list leaves the claims out: earlier versions refuse a list with names that they lack.
-    _ = try files.prove(
-      log, checkpoint: checkpointPath, policy: policyPath,
-      succession: succession.map { _ in successionPath }, after: earlier,
-      claims: "\(partial)/\(SegmentClaims.directoryName)", meter: meter)
+    for since in replays ? [earlier, nil] : [earlier] {
+      _ = try files.prove(
+        log, checkpoint: checkpointPath, policy: policyPath,
+        succession: succession.map { _ in successionPath }, after: since,
+        claims: "\(partial)/\(SegmentClaims.directoryName)", meter: meter)
+    }
     try backing { () throws(FileError) in
       var lines: [String] = []
       let segments = try files.list(log)
@@ -165,8 +190,10 @@ package struct BackupDirectory<Files: LogFileSystem> {
       for name in evidence + (succession.map { _ in [BackupLayout.successionName] } ?? [])
         + segments.map({ "\(BackupLayout.logName)/\($0)" })
       {
-        if let line = earlier?.sealed[name] {
-          lines.append(line)
+        if let id = SegmentID(fileName: String(name.dropFirst(BackupLayout.logName.count + 1))),
+          let digest = earlier?.sealed[id]
+        {
+          lines.append("\(digest.hexadecimal)  \(name)\n")
           continue
         }
         try files.open("\(partial)/\(name)", .update).sync()

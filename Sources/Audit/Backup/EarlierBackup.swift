@@ -1,14 +1,14 @@
-import Bytes
+package import Bytes
 import Evidence
 package import SegmentLog
 
-/// A complete backup that a new one continues. Its sealed segments are not read again.
+/// A complete backup that a new one continues.
 package struct EarlierBackup: Sendable {
   /// Its directory.
   package let path: String
   let checkpoint: LogCheckpoint
-  /// The files of its sealed segments, relative to it, each with its line in the list.
-  package let sealed: [String: String]
+  /// The digests of its sealed segments, as its list has them.
+  package private(set) var sealed: [SegmentID: Digest256]
   /// Its last segment, which is copied again.
   package let last: SegmentID
 
@@ -17,21 +17,29 @@ package struct EarlierBackup: Sendable {
   /// Reads the list and the checkpoint of a backup. Throws if it is incomplete.
   package init(_ path: String, in files: some LogFileSystem) throws(BackupProblem) {
     self.path = path
-    var segments: [(id: SegmentID, name: String, line: String)] = []
+    var segments: [(id: SegmentID, digest: Digest256)] = []
     for (name, digest) in try BackupManifest.entries(of: path, in: files) {
       guard !name.hasPrefix(OtherVersion.originalsName) else {
         throw .unproven("a backup that was converted cannot be continued; make a new one")
       }
       let id = SegmentID(fileName: String(name.dropFirst(BackupLayout.logName.count + 1)))
-      if let id { segments.append((id, name, "\(digest.hexadecimal)  \(name)\n")) }
+      if let id { segments.append((id, digest)) }
     }
     segments.sort { $0.id < $1.id }
     guard let last = segments.popLast() else { throw .unfinished(path) }
     self.last = last.id
-    sealed = Dictionary(segments.map { ($0.name, $0.line) }) { $1 }
+    sealed = Dictionary(segments.map { ($0.id, $0.digest) }) { $1 }
     let place = "\(path)/\(BackupLayout.checkpointName)"
     do { checkpoint = try SignedCheckpoints.read(place, under: nil, in: files).checkpoint } catch {
       throw .audit(error)
     }
+  }
+
+  /// Takes a segment off the list, so that the new backup hashes its own file. Returns whether that
+  /// file has the digest that was listed.
+  package mutating func forget(_ id: SegmentID, in backup: BackupDirectory<some LogFileSystem>)
+    -> Bool
+  {
+    sealed.removeValue(forKey: id).map { $0 == backup.digest(of: id) } ?? false
   }
 }

@@ -93,7 +93,9 @@ package struct NodeReport: Sendable {
       }
       guard answer.isSuccess, let body = answer.body else {
         return NodeReport(
-          address: address, status: nil, health: nil, reason: "status \(answer.status)")
+          address: address, status: nil, health: nil,
+          reason: answer.body?["code"]?.text == "starting"
+            ? answer.sentence : "status \(answer.status)")
       }
       return NodeReport(address: address, status: body, health: await health?.body)
     } catch {

@@ -26,11 +26,13 @@ struct DoctorCommand: OperatorCommand {
 
   func perform() async throws {
     let findings = try await nodes.withClient { client in
-      let (view, reports) = try await NodeReport.members(of: nodes, client)
-      guard reports.contains(where: \.isReachable) else { throw CommandFailure.silent(view) }
-      var examined: [ExaminedNode] = []
-      for report in reports { examined.append(await ExaminedNode(report, client)) }
-      return Diagnosis(examined, voterCount: view.members.count(where: \.isVoter)).findings
+      var (examined, voterCount) = try await examine(client)
+      // After an election, the old leader may not know of it for some seconds.
+      for _ in 0..<2 where examined.count(where: \.isLeader) > 1 {
+        try await Task.sleep(for: .seconds(2))
+        (examined, voterCount) = try await examine(client)
+      }
+      return Diagnosis(examined, voterCount: voterCount).findings
     }
     if nodes.format == .json {
       for finding in findings { Terminal.data(String(decoding: finding.json.bytes, as: UTF8.self)) }
@@ -40,6 +42,41 @@ struct DoctorCommand: OperatorCommand {
     let count = findings.count { strict || $0.isProblem }
     guard count == 0 else {
       throw CommandFailure(.refused, "\(ReportText.count(count, "thing")) to mend.")
+    }
+  }
+
+  private func examine(_ client: NodeClient) async throws -> ([ExaminedNode], voterCount: Int) {
+    let (reports, voterCount) = try await reports(client)
+    let given = try nodes.addresses()
+    let isLocal = given.allSatisfy(\.isSocket)
+    var examined: [ExaminedNode] = []
+    for report in reports {
+      var node = await ExaminedNode(report, client)
+      let isHeard = reports.contains {
+        $0.status?["peer_health"]?[report.name]?["healthy"]?.bool == true
+      }
+      if report.isLimited, report.refusal == nil, isLocal {
+        node.obstruction = report.remark
+      } else if !report.isReachable, isHeard, isLocal {
+        node.obstruction = report.reason
+      }
+      examined.append(node)
+    }
+    return (examined, voterCount)
+  }
+
+  private func reports(_ client: NodeClient) async throws -> ([NodeReport], voterCount: Int) {
+    do {
+      let (view, reports) = try await NodeReport.members(of: nodes, client)
+      guard reports.contains(where: \.isReachable) else { throw CommandFailure.silent(view) }
+      return (reports, view.members.count(where: \.isVoter))
+    } catch let error as CommandFailure where error.reason == .usage {
+      // Other commands refuse nodes of two ledgers. If they have one name, that is a finding.
+      let reports = await NodeReport.all(
+        of: try nodes.addresses(), client: client, within: .seconds(5))
+      guard Set(reports.compactMap { $0.status?["cluster"]?.text }).count == 1 else { throw error }
+      let members = reports.compactMap { $0.status?["members"]?.elements }.first ?? []
+      return (reports, members.count { $0["role"]?.text == "voter" })
     }
   }
 

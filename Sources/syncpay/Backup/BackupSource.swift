@@ -1,0 +1,123 @@
+import Audit
+import Bytes
+import CommandKit
+import Evidence
+import HostFiles
+import SegmentLog
+
+/// Why a log could not be copied from a node.
+enum SourceLost: Error {
+  /// Another node may have the log.
+  case unreachable(String)
+  /// Its log is not the one that was signed, or that the backup has. Another node's may be.
+  case unsound(String)
+  /// Another node cannot help.
+  case final(CommandFailure)
+}
+
+/// A node from which a backup is copied.
+final class BackupSource {
+  /// A segment as listed by `GET /v1/log`.
+  struct Listed {
+    let id: SegmentID
+    let byteCount: UInt64
+    let isSealed: Bool
+  }
+
+  private let client: NodeClient
+  private let node: NodeAddress
+  private let timeout: Duration
+  private var known: [SegmentID: Listed] = [:]
+
+  var name: String { node.name }
+
+  init(_ client: NodeClient, _ node: NodeAddress, timeout: Duration) {
+    self.client = client
+    self.node = node
+    self.timeout = timeout
+  }
+
+  /// A checkpoint that covers everything acknowledged before this call. Nodes sign about once a
+  /// second.
+  func newest() async throws(SourceLost) -> (SignedNote, LogCheckpoint) {
+    let status = try await get("/status?consistency=linearizable")
+    guard let last = status.body?["last_sequence"]?.text.flatMap({ UInt64($0) }) else {
+      throw .unreachable("its status cannot be read")
+    }
+    let clock = ContinuousClock()
+    let end = clock.now + timeout
+    while clock.now < end {
+      let answer = try await get("/v1/checkpoint")
+      guard let note = try? SignedNote(parsing: answer.text),
+        let checkpoint = try? LogCheckpoint(note)
+      else { throw .unreachable("its checkpoint is invalid") }
+      if checkpoint.lastSequence.rawValue >= last { return (note, checkpoint) }
+      do { try await clock.sleep(for: .milliseconds(50)) } catch { break }
+    }
+    throw .unreachable("no majority signed its log within the timeout")
+  }
+
+  func policy() async throws(SourceLost) -> String { try await get("/v1/trust-policy").text }
+
+  /// The signed changes of members; nil if the node has none yet.
+  func succession() async throws(SourceLost) -> String? {
+    let answer: Answer
+    do throws(NoAnswer) {
+      answer = try await client.send(.get("/v1/succession"), to: node, within: timeout)
+    } catch {
+      throw .unreachable(error.reason)
+    }
+    return answer.isSuccess ? answer.text : nil
+  }
+
+  func listed() async throws(SourceLost) -> [Listed] {
+    let entries = try await get("/v1/log").body?["segments"]?.elements ?? []
+    let segments = entries.compactMap { entry -> Listed? in
+      guard let name = entry["name"]?.text, let id = SegmentID(fileName: name),
+        let bytes = entry["bytes"]?.text.flatMap({ UInt64($0) }), let sealed = entry["sealed"]?.bool
+      else { return nil }
+      return Listed(id: id, byteCount: bytes, isSealed: sealed)
+    }
+    guard segments.count == entries.count, !segments.isEmpty else {
+      throw .unreachable("its list of segments cannot be read")
+    }
+    known = Dictionary(segments.map { ($0.id, $0) }) { $1 }
+    return segments
+  }
+
+  /// Copies a segment. With `resumes`, it keeps the part of a sealed one that the backup has.
+  func copy(
+    _ id: SegmentID, to backup: BackupDirectory<PosixFileSystem>, resumes: Bool,
+    progress: (UInt64) -> Void
+  ) async throws {
+    if known[id] == nil { _ = try await listed() }
+    guard let segment = known[id] else { throw SourceLost.unreachable("it has no segment \(id)") }
+    var offset = resumes && segment.isSealed ? backup.byteCount(of: id) : 0
+    if offset == 0 || offset > segment.byteCount {
+      backup.remove(id)
+      offset = 0
+    }
+    while offset < segment.byteCount {
+      let piece = try await get("/v1/log/\(id.fileName)?offset=\(offset)").bytes
+      let room = segment.byteCount - offset
+      guard !piece.isEmpty else { throw SourceLost.unreachable("its log has become shorter") }
+      try backup.write(Array(piece.prefix(Int(clamping: room))), to: id, at: offset)
+      offset += UInt64(piece.count)
+      progress(offset)
+    }
+  }
+
+  private func get(_ path: String) async throws(SourceLost) -> Answer {
+    let answer: Answer
+    do throws(NoAnswer) {
+      answer = try await client.send(.get(path), to: node, within: timeout)
+    } catch {
+      throw .unreachable(error.reason)
+    }
+    if answer.isDenial {
+      throw .final(CommandFailure(.refused, "\(node.name): \(answer.sentence)"))
+    }
+    guard answer.isSuccess else { throw .unreachable(answer.sentence) }
+    return answer
+  }
+}

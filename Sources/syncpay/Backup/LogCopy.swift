@@ -1,0 +1,196 @@
+import Audit
+import Bytes
+import CommandKit
+import Evidence
+import HostFiles
+import SegmentLog
+
+/// The content of a backup.
+struct CopiedLog {
+  let checkpoint: LogCheckpoint
+  let segmentCount: Int
+  let byteCount: UInt64
+  /// Segments of an earlier backup whose bytes this run has not read.
+  let unreadCount: Int
+}
+
+/// Copies a cluster's log into a backup. One node names the checkpoint and the segments, and each
+/// segment comes from the first node that sends it intact.
+struct LogCopy {
+  private var sources: [BackupSource]
+  private let backup: BackupDirectory<PosixFileSystem>
+  private let checkpoint: LogCheckpoint
+  private let segments: [BackupSource.Listed]
+  private var earlier: EarlierBackup?
+  /// The node that has sent each new segment.
+  private var origins: [SegmentID: BackupSource] = [:]
+  /// Whether the list of the earlier backup does not prove all its segments.
+  private var needsReplay = false
+
+  /// Creates the backup at `path`. `policy`: whose signatures count; nil for what the nodes say.
+  static func make(
+    _ path: String, from sources: [BackupSource], policy: String?, increment: BackupIncrement?
+  ) async throws(CommandFailure) -> CopiedLog {
+    var (reasons, exit) = ([String](), ExitReason.unreachable)
+    for first in sources.indices {
+      do throws(SourceLost) {
+        return try await make(path, Array(sources[first...] + sources[..<first]), policy, increment)
+      } catch {
+        switch error {
+        case .final(let failure): throw failure
+        case .unreachable(let reason): reasons.append("\(sources[first].name): \(reason)")
+        case .unsound(let reason):
+          exit = .refused
+          reasons.append("\(sources[first].name): \(reason)")
+        }
+      }
+    }
+    throw CommandFailure(
+      exit, (exit == .refused ? "" : "no node sent its log: ") + reasons.joined(separator: "; "))
+  }
+
+  private static func make(
+    _ path: String, _ sources: [BackupSource], _ trusted: String?, _ increment: BackupIncrement?
+  ) async throws(SourceLost) -> CopiedLog {
+    let (note, checkpoint) = try await sources[0].newest()
+    let policy = if let trusted { trusted } else { try await sources[0].policy() }
+    let succession = try await sources[0].succession()
+    let segments = try await sources[0].listed().filter { $0.id.firstIndex <= checkpoint.index }
+    if let increment, !increment.segments.isSubset(of: segments.map(\.id)) {
+      throw .unsound("the log does not continue \(increment.earlier.path), which stays as it was.")
+    }
+    do {
+      increment?.clear()
+      var copy = LogCopy(
+        sources: sources,
+        backup: try BackupDirectory(making: increment?.staging ?? path, in: PosixFileSystem()),
+        checkpoint: checkpoint, segments: segments, earlier: increment?.earlier)
+      try increment?.link(into: copy.backup.partial)
+      let check = increment?.check(segments)
+      for id in check?.doubtful ?? [] { try await copy.replaceEarlier(id) }
+      try await copy.fill { backup, earlier, replays in
+        try backup.finish(
+          note, policy: policy, succession: succession, after: earlier, replays: replays,
+          meter: Terminal.meter("verified"))
+      }
+      if let check { try increment?.finish(after: check) }
+      return CopiedLog(
+        checkpoint: checkpoint, segmentCount: segments.count, byteCount: copy.byteCount,
+        unreadCount: copy.needsReplay ? 0 : check?.unreadCount ?? 0)
+    } catch let failure as CommandFailure {
+      throw .final(failure)
+    } catch let lost as SourceLost {
+      throw lost
+    } catch let problem as BackupProblem {
+      if problem.mayBeOfCopy { throw .unsound(problem.sentence) }
+      throw .final(
+        CommandFailure(problem.isOfNewerVersion ? .newerVersion : .refused, problem.sentence))
+    } catch {
+      throw .unreachable("\(error)")
+    }
+  }
+
+  private var byteCount: UInt64 { segments.reduce(0) { $0 + $1.byteCount } }
+
+  private var newSegments: [BackupSource.Listed] {
+    segments.filter { $0.id >= earlier?.last ?? $0.id }
+  }
+
+  /// Copies the new segments, and calls `finish` until it accepts them or nothing else can be
+  /// tried.
+  private mutating func fill(
+    _ finish: (BackupDirectory<PosixFileSystem>, EarlierBackup?, _ replays: Bool) throws -> Void
+  ) async throws {
+    func fails(_ copy: LogCopy) throws -> BackupProblem? {
+      do { try finish(copy.backup, copy.earlier, copy.needsReplay) } catch let problem
+        as BackupProblem where problem.mayBeOfCopy
+      {
+        return problem
+      }
+      return nil
+    }
+    try await copyNew()
+    guard var problem = try fails(self) else { return }
+    let damaged = newSegments.map(\.id).filter { !isSound($0) }
+    for id in damaged { try await fetchSound(id) }
+    if !damaged.isEmpty {
+      guard let next = try fails(self) else { return }
+      problem = next
+    }
+    guard backup.isResumed else { throw problem }
+    Terminal.note("What an earlier run left in \(backup.partial) is unusable: copying again.")
+    try backup.discardSegments()
+    try await copyNew()
+    if let last = try fails(self) { throw last }
+  }
+
+  private mutating func copyNew() async throws {
+    var done: UInt64 = 0
+    let new = newSegments
+    let total = new.reduce(0) { $0 + $1.byteCount }
+    for segment in new {
+      for left in sources.indices.reversed() {
+        let source = sources[0]
+        do {
+          try await source.copy(segment.id, to: backup, resumes: true) {
+            Terminal.progress("copied \(done + $0) of \(total) bytes from \(source.name)")
+          }
+          origins[segment.id] = source
+          break
+        } catch SourceLost.unreachable where left > 0 {
+          sources.append(sources.removeFirst())
+        }
+      }
+      if done == 0 { try refuseOlderFormat() }
+      done += segment.byteCount
+    }
+  }
+
+  private func isSound(_ id: SegmentID) -> Bool {
+    backup.isSound(id, successor: segments.first { $0.id > id }?.id, through: checkpoint.index)
+  }
+
+  /// Copies a segment from the first node that has it intact.
+  private func fetchSound(_ id: SegmentID) async throws {
+    func warn(of source: BackupSource) {
+      Terminal.complain(
+        "warning: \(source.name) has no intact copy of \(id.fileName). Check its disk.")
+    }
+    // An interrupted run may have left the damage.
+    let suspect = backup.isResumed ? nil : origins[id]
+    if let suspect { warn(of: suspect) }
+    for source in sources where source !== suspect {
+      do { try await source.copy(id, to: backup, resumes: false) { _ in } } catch SourceLost
+        .unreachable
+      { continue }
+      if isSound(id) { return }
+      warn(of: source)
+    }
+    let rest = earlier.map { " \($0.path) stays as it was." } ?? ""
+    throw CommandFailure(.refused, "no node has sent an intact copy of \(id.fileName).\(rest)")
+  }
+
+  /// Handles a segment of the earlier backup that is missing, or differs from its list.
+  private mutating func replaceEarlier(_ id: SegmentID) async throws {
+    guard let path = earlier?.path else { return }
+    if !isSound(id) {
+      Terminal.complain(
+        "warning: \(id.fileName) in \(path) is damaged or missing, and is copied again. Check"
+          + " that disk."
+      )
+      try await fetchSound(id)
+    }
+    if earlier?.forget(id, in: backup) != true { needsReplay = true }
+  }
+
+  /// Throws if the segments that were copied have an older format, which cannot be verified here.
+  private func refuseOlderFormat() throws(CommandFailure) {
+    guard case .older(_, let format)? = OtherVersion(of: backup.partial, in: PosixFileSystem())
+    else { return }
+    throw CommandFailure(
+      .refused,
+      "\(sources[0].name) runs an older version, with format \(format). Remove"
+        + " \(backup.partial), make"
+        + " the backup with the syncpay of that version, and convert it with `syncpay upgrade`.")
+  }
+}

@@ -1,0 +1,97 @@
+"""Backups that can be restored, whatever a node's disk or their own has lost."""
+
+import json
+import os
+import shutil
+import tempfile
+
+import pytest
+from conftest import BIN, eventually, flip, run
+
+QUIET = "segment.bytes_max=65536", "scrub.bytes_per_second=0"
+
+
+def back_up(cluster, *more, status=0):
+    nodes = [f"--node={url}" for url in cluster.urls]
+    words = "backup", "--incremental", cluster.directory / "hourly", *nodes, *more
+    return run(f"{BIN}/syncpay", *words, status=status)
+
+
+def restores(cluster):
+    shutil.rmtree(cluster.directory / "drill", ignore_errors=True)
+    words = "restore", "hourly", "--data=drill", "--number=1"
+    return "replayed" in run(f"{BIN}/syncpay", *words, cwd=cluster.directory)
+
+
+def test_an_increment_repairs_what_the_backup_has_lost(start):
+    cluster = start(1, *QUIET)
+    cluster.fill(8)
+    back_up(cluster)
+    segment = sorted((cluster.directory / "hourly/log").iterdir())[1]
+    listing = cluster.directory / "hourly/SHA256SUMS"
+
+    def relist(change):
+        lines = listing.read_text().splitlines(keepends=True)
+        listing.write_text("".join(change(one) if segment.name in one else one for one in lines))
+
+    for fault in [
+        lambda: segment.write_bytes(b""),
+        lambda: flip(segment),
+        segment.unlink,
+        lambda: relist(lambda _: ""),
+        lambda: relist(lambda line: "0" * 64 + line[64:]),
+    ]:
+        fault()
+        back_up(cluster)
+        assert restores(cluster)
+    flip(segment)
+    flip(cluster.files("log")[1])
+    before = {path: path.read_bytes() for path in [listing, *segment.parent.iterdir()]}
+    assert "stays as it was" in back_up(cluster, status=1)
+    assert all(path.read_bytes() == bytes for path, bytes in before.items())
+
+
+def test_each_segment_comes_from_a_node_that_has_it_intact(start):
+    cluster = start(3, *QUIET)
+    for round in range(2):
+        known = len(cluster.files("log"))
+        cluster.fill(8)
+        for n in range(3):
+            eventually(lambda n=n: len(cluster.files("log", n)) == len(cluster.files("log")))
+            flip(cluster.files("log", n)[known + n])
+        cluster.files("log")[known + 3].write_bytes(b"")
+        assert "has no intact copy" in back_up(cluster), round
+        assert restores(cluster)
+
+
+@pytest.mark.parametrize("first", ["root", "owner"])
+def test_a_run_as_root_leaves_the_backup_to_its_owner(first, start):
+    if os.getuid() != 0:
+        pytest.skip("needs root")
+    cluster = start(1, *QUIET)
+    with tempfile.TemporaryDirectory() as home:
+        os.chown(home, 10001, 10001)
+        program = shutil.copy(f"{BIN}/syncpay", home)
+        command = [program, "backup", "--incremental", f"{home}/b", "--node", cluster.urls[0]]
+        owner = {"user": 10001, "group": 10001, "extra_groups": []}
+        for who in first, "root", "owner":
+            cluster.fill(2)
+            run(*command, cwd="/", umask=0o027, **(owner if who == "owner" else {}))
+        assert run("find", f"{home}/b", "-user", "root") == ""
+
+
+@pytest.mark.slow
+def test_the_share_that_is_hashed_rotates(start):
+    cluster = start(1, "segment.bytes_max=16777216")
+    rows = cluster.directory / "rows.csv"
+    lines = (f"{n},a,b,1,{os.urandom(100).hex()}\n" for n in range(1_700_000))
+    rows.write_text("transaction_id,sender,receiver,amount,reference\n" + "".join(lines))
+    run(f"{BIN}/syncpay", "pay", "--file", rows, "--node", cluster.urls[0])
+    back_up(cluster)
+    segment = sorted((cluster.directory / "hourly/log").iterdir())[-2]
+    times = segment.stat().st_atime, segment.stat().st_mtime
+    flip(segment)
+    os.utime(segment, times)
+    assert json.loads(back_up(cluster, "--format=json"))["segments_unread"] > 0
+    assert "is copied again" in back_up(cluster)
+    assert json.loads(back_up(cluster, "--check-all", "--format=json"))["segments_unread"] == 0
