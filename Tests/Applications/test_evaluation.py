@@ -1,6 +1,9 @@
 """The parts of tools/evaluate.sh that decide what a figure means. `--quick` runs all of it."""
 
+import sys
+
 import pytest
+from conftest import BIN, ROOT, run
 from evaluation.lab import Failed, Lab
 from evaluation.page import Table, figure, with_tables
 from evaluation.peers import postgres
@@ -64,3 +67,10 @@ def test_postgresql_does_the_work_of_a_ledger():
         assert peer.query("select count(*) from payments where sender = receiver") == "0"
         with pytest.raises(Failed, match="check constraint"):
             peer.query("select pay('big', wallet(1), wallet(2), 1e15::bigint, '')")
+
+
+def test_the_capacity_is_measured():
+    words = "--bin", BIN, "--rates=50", "--seconds=1", "--segment-bytes=1000000"
+    row = run(sys.executable, ROOT / "tools/capacity.py", *words).splitlines()[-1].split("|")
+    log, index, ids, results = map(int, row[2:6])
+    assert log > 200 and 4 < index < 100 and 8 <= ids < 16 and 8 < results < 100

@@ -1,8 +1,14 @@
 """Checks of the units, the compose file and the chart that start nothing."""
 
+import http.server
+import json
+import shlex
+import shutil
+import threading
+
 import pytest
 from Applications.conftest import BIN, run
-from files import CHART, CONFIGS, compose, objects
+from files import CHART, CONFIGS, compose, objects, unit
 
 
 def test_systemd_accepts_the_units_and_finds_them_hardened(tmp_path):
@@ -32,6 +38,7 @@ def test_compose_publishes_on_loopback_and_shares_no_key():
     [
         ("a", "replicas=3"),
         ("l" * 53, "replicas=6,founders=5,shareHosts=true,storage.className=fast"),
+        ("b", "archive.enabled=true,backup.open=true,numbers.1=7,paused={0},mayFound=false"),
         ("syncpay", r"backup.enabled=false,tls.files.node1\.crt=x,settings.http\.threads=2"),
     ],
 )
@@ -55,3 +62,64 @@ def test_settings_of_the_chart_reach_the_node_as_written(tmp_path):
     assert given["SYNCPAY_SEGMENT_BYTES_MAX"] == "134217728"
     assert (given["SYNCPAY_TIME_KERNEL"], given["SYNCPAY_HTTP_AUTHENTICATION"]) == ("false", "off")
     assert "founders" in run("helm", "template", CHART, "--set=founders=2", status=1)
+
+
+def test_the_unit_gives_flags_to_one_start(tmp_path):
+    def flags():
+        before = unit("syncpayd.service", "ExecStartPre").replace("/run/", f"{tmp_path}/")
+        run(*shlex.split(before.lstrip("+")))
+        file = tmp_path / unit("syncpayd.service", "EnvironmentFile").removeprefix("-/run/")
+        return file.exists() and file.read_text()
+
+    (tmp_path / "syncpayd.once").write_text("FLAGS=--force-new-cluster")
+    assert [flags(), flags()] == ["FLAGS=--force-new-cluster", False]
+
+
+def test_what_one_pod_is_changes_no_other_and_numbers_are_checked():
+    def rendered(values):
+        return objects(run("helm", "template", "syncpay", CHART, "--set", values))
+
+    before, after = rendered("replicas=3"), rendered("numbers.2=4,paused={2},mayFound=false")
+    assert [key for key in before if before[key] != after[key]] == [("ConfigMap", "syncpay-pods")]
+    assert before["StatefulSet", "syncpay"]["spec"]["updateStrategy"]["type"] == "OnDelete"
+    for values, words in (
+        ("numbers.2=4,replicas=4", "two pods"),
+        ("numbers.0=3,numbers.2=5", "never"),
+    ):
+        assert words in run("helm", "template", CHART, "--set", values, status=1)
+
+
+def test_an_upgrade_keeps_the_installed_claims_and_says_how_to_enlarge_them(tmp_path):
+    installed = objects(run("helm", "template", "syncpay", CHART))["StatefulSet", "syncpay"]
+    kind = {"name": "statefulsets", "kind": "StatefulSet", "namespaced": True, "verbs": ["get"]}
+    answers = {
+        "/version": {"major": "1", "minor": "33", "gitVersion": "v1.33.0"},
+        "/api": {"versions": []},
+        "/apis": {"groups": []},
+        "/apis/apps/v1": {"groupVersion": "apps/v1", "resources": [kind]},
+        "/apis/apps/v1/namespaces/default/statefulsets/syncpay": installed,
+    }
+
+    class API(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = answers.get(self.path.split("?")[0])
+            self.send_response(200 if body else 404)
+            self.send_header("Content-Type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps(body or {}).encode())
+
+    # The notes as a template, because `helm template` does not print them.
+    chart = shutil.copytree(CHART, tmp_path / "chart")
+    notes = (chart / "templates/NOTES.txt").read_text()
+    defined = '{{ define "notes" }}' + notes + "{{ end }}"
+    shown = 'kind: Notes\nmetadata: {name: n}\ntext: {{ include "notes" . | quote }}'
+    (chart / "templates/notes.yaml").write_text(defined + shown)
+    with http.server.HTTPServer(("127.0.0.1", 0), API) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        api = f"--kube-apiserver=http://127.0.0.1:{server.server_port}"
+        helm = "helm", "template", "syncpay", chart, "--dry-run=server", api
+        made = objects(run(*helm, "--set=storage.size=200Gi"))
+        assert "--cascade=orphan" in run(*helm, "--set=archive.enabled=true", status=1)
+        server.shutdown()
+    assert made["StatefulSet", "syncpay"] == installed
+    assert "patch pvc data-syncpay-2" in made["Notes", "n"]["text"]

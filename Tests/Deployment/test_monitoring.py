@@ -2,14 +2,12 @@
 
 import json
 import re
-import socket
-import subprocess
 
 import httpx
 import pytest
 import yaml
 from Applications.conftest import BIN, ROOT, eventually, run
-from files import CONFIGS
+from files import CONFIGS, prometheus
 
 RULES = CONFIGS / "prometheus/alerts.yml"
 ALERTS = yaml.safe_load(RULES.read_text())["groups"][0]["rules"]
@@ -25,8 +23,8 @@ def test_every_alert_fires_is_silent_and_is_explained():
     assert {(c["alertname"], "exp_alerts" in c) for c in cases} == {
         (name, fires) for name in names for fires in (True, False)
     }
-    page = (ROOT / "Sources/Manual/Monitoring.md").read_text()
-    assert re.findall(r"^### (\w+)\n\n\S", page, re.MULTILINE) == names
+    page = (ROOT / "Sources/Manual/Troubleshoot.md").read_text()
+    assert re.findall(r"^### (Syncpay\w+)\n\n\S", page, re.MULTILINE) == names
 
 
 def test_alerts_and_panels_use_metrics_that_exist():
@@ -39,31 +37,8 @@ def test_alerts_and_panels_use_metrics_that_exist():
 def watched(start, tmp_path):
     """Three nodes, and a function that asks the Prometheus that scrapes them."""
     cluster = start()
-    targets = [url.removeprefix("http://") for url in cluster.urls]
-    settings = {
-        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
-        "rule_files": [str(RULES)],
-        "scrape_configs": [{"job_name": "syncpay", "static_configs": [{"targets": targets}]}],
-    }
-    (tmp_path / "prometheus.yml").write_text(json.dumps(settings))
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        address = f"127.0.0.1:{free.getsockname()[1]}"
-    options = ["--config.file=prometheus.yml", "--storage.tsdb.path=data"]
-    command = ["prometheus", f"--web.listen-address={address}", *options]
-    server = subprocess.Popen(command, cwd=tmp_path)
-
-    def ask(query):
-        try:
-            url = f"http://{address}/api/v1/query"
-            answer = httpx.get(url, params={"query": query}, trust_env=False)
-        except httpx.TransportError:
-            return []
-        assert answer.status_code in (200, 503), answer.text
-        return answer.json()["data"]["result"] if answer.is_success else []
-
-    yield cluster, ask
-    server.kill()
-    server.wait()
+    with prometheus(tmp_path, RULES, {"syncpay": cluster.urls}) as ask:
+        yield cluster, ask
 
 
 def test_prometheus_fills_every_panel_and_fires_on_a_lost_majority(watched, tmp_path):

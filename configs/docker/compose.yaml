@@ -14,6 +14,8 @@ x-node: &node
 
 x-settings: &settings
   SYNCPAY_CLUSTER_MEMBERS: 1=node1:6001,2=node2:6001,3=node3:6001
+  # After the first start: echo MAY_FOUND=false > configs/docker/.env
+  SYNCPAY_CLUSTER_MAY_FOUND: ${MAY_FOUND:-true}
   SYNCPAY_CLUSTER_BIND_HOST: 0.0.0.0
   SYNCPAY_PEER_CERTIFICATE: /etc/syncpay/tls/node.crt
   SYNCPAY_PEER_KEY: /etc/syncpay/tls/node.key

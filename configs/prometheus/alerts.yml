@@ -1,18 +1,34 @@
-# Alerts for Prometheus. Give each cluster a job of its own whose name begins with "syncpay".
-# Sources/Manual/Monitoring.md says what to do about each.
+# Alerts for Prometheus. Give each cluster a job of its own with "syncpay" in its name.
+# Sources/Manual/Troubleshoot.md says what to do about each.
 groups:
   - name: syncpay
     rules:
       - alert: SyncpayNoLeader
-        expr: max by (job) (syncpay_raft_is_leader) == 0 or max by (job) (up{job=~"syncpay.*"}) == 0
+        expr: max by (job) (syncpay_raft_is_leader) == 0 or max by (job) (up{job=~".*syncpay.*"}) == 0
         for: 30s
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.job }} has no leader, and takes no payments."}
+      - alert: SyncpayNoTargets
+        expr: >-
+          max by (job) (last_over_time(syncpay_raft_is_leader[1d])) unless on (job) (up{job=~".*syncpay.*"} or syncpay_raft_is_leader)
+          or absent(up{job=~".*syncpay.*"} or last_over_time(syncpay_raft_is_leader[1d]))
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "Prometheus knows no node any more."}
+      - alert: SyncpayTwoLedgers
+        expr: count by (job) (count by (job, ledger) (syncpay_ledger_info)) > 1 or sum by (job) (syncpay_raft_is_leader) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.job }} has two ledgers, and may pay one id twice."}
       - alert: SyncpayNodeDown
-        expr: up{job=~"syncpay.*"} == 0
+        expr: up{job=~".*syncpay.*"} == 0 or (up == 0 and on (job, instance) last_over_time(syncpay_node_info[1d]))
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} does not answer."}
+      - alert: SyncpayRestarts
+        expr: max by (job, instance) (changes(process_start_time_seconds[15m]) > 2 and on (job, instance) last_over_time(syncpay_raft_is_leader[15m]) or resets(syncpay_uptime_seconds[15m]) > 2 or changes(up{job=~".*syncpay.*"}[15m]) > 5)
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} restarts again and again."}
       - alert: SyncpayPeerLost
         expr: min by (job, instance) (syncpay_peer_up) == 0
         for: 5m
@@ -48,7 +64,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The disk of {{ $labels.instance }} will be full within three days."}
       - alert: SyncpayDiskFull
-        expr: syncpay_disk_free_bytes < 2 * syncpay_disk_reserve_bytes
+        expr: syncpay_disk_free_bytes < clamp_min(2 * syncpay_disk_reserve_bytes, 2^28)
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "The disk of {{ $labels.instance }} is nearly full."}
@@ -56,6 +72,15 @@ groups:
         expr: syncpay_scrub_damaged_segments > 0
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} has a damaged segment."}
+      - alert: SyncpayDamageFound
+        expr: time() - (syncpay_damage_last_timestamp_seconds > 0) < 86400
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has found a damaged or missing file."}
+      - alert: SyncpayResultsLost
+        expr: syncpay_results_lost_files > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot read the entries of some segments."}
       - alert: SyncpayEquivocation
         expr: syncpay_equivocations_total > 0
         labels: {severity: critical}
@@ -95,11 +120,20 @@ groups:
         expr: min by (job, instance) (syncpay_tls_certificate_not_after_timestamp_seconds) - time() < 7 * 86400
         labels: {severity: critical}
         annotations: {summary: "A certificate of {{ $labels.instance }} expires within 7 days."}
+      - alert: SyncpayKeyExpires
+        expr: min by (job) (syncpay_api_key_next_expiry_timestamp_seconds) - time() < 7 * 86400
+        labels: {severity: warning}
+        annotations: {summary: "An API key of {{ $labels.job }} expires within 7 days."}
       - alert: SyncpayNoBackup
         expr: time() - max by (job) (syncpay_backup_last_success_timestamp_seconds) > 26 * 3600
         for: 20m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.job }} has no backup of the last 26 hours."}
+      - alert: SyncpayArchiveAbsent
+        expr: syncpay_archive_out_of_reach > 0 or syncpay_archive_directory_missing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has no archive."}
       - alert: SyncpayArchiveFails
         expr: increase(syncpay_archive_failures_total[2h]) > 0
         labels: {severity: warning}

@@ -129,8 +129,8 @@ tests:
     alert_rule_test: [{alertname: SyncpayDiskFilling, eval_time: 30m}]
   - interval: 1m
     input_series:
-      - {series: 'syncpay_disk_free_bytes{job="syncpay",instance="a"}', values: 150x60}
-      - {series: 'syncpay_disk_reserve_bytes{job="syncpay",instance="a"}', values: 100x60}
+      - {series: 'syncpay_disk_free_bytes{job="syncpay",instance="a"}', values: 1.5e9x60}
+      - {series: 'syncpay_disk_reserve_bytes{job="syncpay",instance="a"}', values: 1e9x60}
     alert_rule_test:
       - alertname: SyncpayDiskFull
         eval_time: 30m
@@ -139,8 +139,8 @@ tests:
             exp_annotations: {summary: "The disk of a is nearly full."}
   - interval: 1m
     input_series:
-      - {series: 'syncpay_disk_free_bytes{job="syncpay",instance="a"}', values: 250x60}
-      - {series: 'syncpay_disk_reserve_bytes{job="syncpay",instance="a"}', values: 100x60}
+      - {series: 'syncpay_disk_free_bytes{job="syncpay",instance="a"}', values: 2.5e9x60}
+      - {series: 'syncpay_disk_reserve_bytes{job="syncpay",instance="a"}', values: 1e9x60}
     alert_rule_test: [{alertname: SyncpayDiskFull, eval_time: 30m}]
   - interval: 1m
     input_series:
@@ -304,3 +304,136 @@ tests:
     input_series:
       - {series: 'syncpay_archive_failures_total{job="syncpay",instance="a"}', values: 3x60}
     alert_rule_test: [{alertname: SyncpayArchiveFails, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="syncpay",instance="a"}', values: 1x10 stale}
+      - {series: 'syncpay_raft_is_leader{job="syncpay",instance="a"}', values: 1x10 stale}
+    alert_rule_test:
+      - alertname: SyncpayNoTargets
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay}
+            exp_annotations: {summary: "Prometheus knows no node any more."}
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="syncpay",instance="a"}', values: 1x60}
+      - {series: 'syncpay_raft_is_leader{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test: [{alertname: SyncpayNoTargets, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_is_leader{job="syncpay",instance="a"}', values: 1x60}
+      - {series: 'syncpay_raft_is_leader{job="syncpay",instance="b"}', values: 1x60}
+    alert_rule_test:
+      - alertname: SyncpayTwoLedgers
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay}
+            exp_annotations: {summary: "syncpay has two ledgers, and may pay one id twice."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_raft_is_leader{job="syncpay",instance="a"}', values: 1x60}
+      - {series: 'syncpay_raft_is_leader{job="syncpay",instance="b"}', values: 0x60}
+    alert_rule_test: [{alertname: SyncpayTwoLedgers, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="syncpay",instance="a"}', values: 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0}
+    alert_rule_test:
+      - alertname: SyncpayRestarts
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "a restarts again and again."}
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="syncpay",instance="a"}', values: 1x20 0 1x38}
+    alert_rule_test: [{alertname: SyncpayRestarts, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_damage_last_timestamp_seconds{job="syncpay",instance="a"}', values: 600x60}
+    alert_rule_test:
+      - alertname: SyncpayDamageFound
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "a has found a damaged or missing file."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_damage_last_timestamp_seconds{job="syncpay",instance="a"}', values: 0x60}
+    alert_rule_test: [{alertname: SyncpayDamageFound, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_results_lost_files{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test:
+      - alertname: SyncpayResultsLost
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "a cannot read the entries of some segments."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_results_lost_files{job="syncpay",instance="a"}', values: 1 0x59}
+    alert_rule_test: [{alertname: SyncpayResultsLost, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_api_key_next_expiry_timestamp_seconds{job="syncpay",instance="a"}', values: 500000x60}
+    alert_rule_test:
+      - alertname: SyncpayKeyExpires
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay}
+            exp_annotations: {summary: "An API key of syncpay expires within 7 days."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_api_key_next_expiry_timestamp_seconds{job="syncpay",instance="a"}', values: 700000x60}
+    alert_rule_test: [{alertname: SyncpayKeyExpires, eval_time: 30m}]
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_archive_out_of_reach{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test:
+      - alertname: SyncpayArchiveAbsent
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "a has no archive."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_archive_out_of_reach{job="syncpay",instance="a"}', values: 0x60}
+    alert_rule_test: [{alertname: SyncpayArchiveAbsent, eval_time: 30m}]
+  # The job that service discovery names after the chart's service.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="payments-syncpay",instance="a"}', values: 0x60}
+    alert_rule_test:
+      - alertname: SyncpayNoLeader
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: payments-syncpay}
+            exp_annotations: {summary: "payments-syncpay has no leader, and takes no payments."}
+  # A job with any other name, once a node has answered in it.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="pods",instance="a"}', values: 1x5 0x55}
+      - {series: 'up{job="pods",instance="other"}', values: 0x60}
+      - {series: 'syncpay_node_info{job="pods",instance="a"}', values: 1x5 stale}
+      - {series: 'syncpay_raft_is_leader{job="pods",instance="a"}', values: 1x5 stale}
+    alert_rule_test:
+      - alertname: SyncpayNodeDown
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: pods, instance: a}
+            exp_annotations: {summary: "a does not answer."}
+      - alertname: SyncpayNoTargets
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: pods}
+            exp_annotations: {summary: "Prometheus knows no node any more."}
+  # No node was ever found.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="other",instance="a"}', values: 1x60}
+    alert_rule_test:
+      - alertname: SyncpayNoTargets
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "Prometheus knows no node any more."}

@@ -19,6 +19,7 @@ start() {
   user=$(value User) file=$(value EnvironmentFile)
   [ -z "$(value RuntimeDirectory)" ] ||
     install -d -o "$user" -g "$user" -m 750 "/run/$(value RuntimeDirectory)"
+  sh -c "$(value ExecStartPre)"
   command="$(value Environment); $([ ! -e "$file" ] || cat "$file")
     umask $(value UMask); cd /$(value WorkingDirectory)
     exec setpriv --reuid=$user --regid=$(value Group) --clear-groups --no-new-privs $(value ExecStart)"
@@ -30,7 +31,6 @@ start() {
     is_active || { cat "/var/log/$unit" >&2 && exit 1; }
     sleep 0.05
   done
-  sh -c "$(value ExecStartPost)"
 }
 
 case ${words[0]:-} in

@@ -72,6 +72,8 @@ def test_the_chart_forms_a_cluster_with_the_longest_names(lab, image, tmp_path):
     notes = re.findall(r"^  (.*)", made["info"]["notes"], re.MULTILINE)
     lab.sh("\n".join(line for line in notes if line.startswith("syncpay pki")))
     run("chown", "-R", "10001", tmp_path / "pki")
+    for pod, text in by_kind["ConfigMap"]["data"].items():
+        (volume(lab, pod + "pods") / pod).write_text(text)
 
     def inside(pod, container):
         volumes = [

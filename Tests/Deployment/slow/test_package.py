@@ -105,8 +105,8 @@ def test_production_in_ten_minutes_works_as_written(lab, packages, tmp_path):
         curl -s --cacert pki/client-ca.crt https://pay1.example.net:5001/transactions"""
     start = "set -o pipefail; PATH=$PWD/bin:$PATH; export no_proxy='*'\n"
     output = lab.sh(start + "echo ---\n".join([*blocks, after])).split("---\n")
-    print(output[4])
+    print(output[5])
     for check in ["members", "certificates", "access", "backups"]:
-        assert f"ok       {check}" in output[4]
-    assert "-10.00" in output[5] and "-10.00" in output[7] and "credentials_missing" in output[8]
+        assert f"ok       {check}" in output[5]
+    assert "-10.00" in output[6] and "-10.00" in output[8] and "credentials_missing" in output[9]
     lab.expect_monitored("prometheus.yml")

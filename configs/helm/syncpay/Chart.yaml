@@ -2,6 +2,6 @@ apiVersion: v2
 name: syncpay
 description: A replicated ledger of payments
 type: application
-version: 0.1.0
+version: 0.2.0
 appVersion: "1.3.0"
 kubeVersion: ">=1.25.0-0"

@@ -1,10 +1,19 @@
 # The image of configs/docker/Dockerfile, in a registry of yours. An empty tag means appVersion.
 image: {repository: syncpay, tag: "", pullPolicy: IfNotPresent, pullSecrets: []}
 
-# Pod N is node N+1. The first `founders` pods start the cluster: never change that number. Further
-# pods wait for `syncpay members add`.
+# The first `founders` pods start the cluster: never change that number. Further pods wait for
+# `syncpay members add`.
 replicas: 3
 founders: 3
+# Set it to false once the cluster runs. Pods with new volumes then never start a second ledger.
+mayFound: true
+# Pod N is node N+1, unless it has another number here. After the loss of pod 2: {"2": 4}.
+numbers: {}
+# These pods start no node, so that `kubectl exec` can work on their volumes: [0, 1, 2].
+paused: []
+# With OnDelete, you restart the pods after a change, as the notes show. RollingUpdate may stop a
+# healthy pod while another is down.
+updateStrategy: OnDelete
 # As given to `syncpay pki init --cluster`.
 clusterName: syncpay
 clusterDomain: cluster.local
@@ -19,7 +28,10 @@ tls:
 # Further settings of all nodes, such as time.servers: ntp.example.net
 settings: {}
 
+# Kubernetes cannot change the claims of a StatefulSet. After a new size, follow the notes.
 storage: {size: 100Gi, className: ""}
+# A second volume for each node, to which the rule archive.after_days moves old segments.
+archive: {enabled: false, size: 1Ti, className: ""}
 resources:
   requests: {cpu: "1", memory: 2Gi}
 # Whether two nodes may run on one host.
@@ -30,6 +42,8 @@ tolerations: []
 backup:
   enabled: true
   schedule: "17 * * * *"
+  # Whether a pod holds the backup's volume for `kubectl exec`. No backup is made meanwhile.
+  open: false
   # A secret whose entry "key" is an API key with the role backup. Empty: the chart's name with "-backup".
   secretName: ""
   storage: {size: 100Gi, className: ""}

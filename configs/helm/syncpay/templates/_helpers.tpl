@@ -59,3 +59,42 @@ resources: {requests: {storage: {{ .size | quote }}}}
 storageClassName: {{ . | quote }}
 {{- end }}
 {{- end -}}
+
+{{/* The node number of a pod. Takes the list of the root context and the pod's ordinal. */}}
+{{- define "syncpay.number" -}}
+{{- $ordinal := index . 1 -}}
+{{- get ((index . 0).Values.numbers | default dict) (toString $ordinal) | default (add1 $ordinal) | int -}}
+{{- end -}}
+
+{{/* The claim templates of the StatefulSet that is installed, by name. They cannot be changed. */}}
+{{- define "syncpay.installedClaims" -}}
+{{- $claims := dict -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "syncpay.name" .) -}}
+{{- range dig "spec" "volumeClaimTemplates" list $installed -}}
+{{- $_ := set $claims .metadata.name .spec -}}
+{{- end -}}
+{{- toJson $claims -}}
+{{- end -}}
+
+{{/* The claims that the values ask for, by name. */}}
+{{- define "syncpay.wantedClaims" -}}
+{{- $claims := dict "data" .Values.storage -}}
+{{- if (.Values.archive).enabled }}{{ $_ := set $claims "archive" .Values.archive }}{{ end -}}
+{{- toJson $claims -}}
+{{- end -}}
+
+{{/* A pod that has the backup's volume. Takes the list of the root context and the command. */}}
+{{- define "syncpay.backupHolder" -}}
+{{- $root := index . 0 -}}
+{{ include "syncpay.pod" $root }}
+restartPolicy: Never
+terminationGracePeriodSeconds: 1
+containers:
+  - name: holder
+    {{- include "syncpay.container" $root | nindent 4 }}
+    command: {{ toJson (index . 1) }}
+    volumeMounts: [{name: backups, mountPath: /backups}]
+volumes:
+  - name: backups
+    persistentVolumeClaim: {claimName: {{ include "syncpay.name" $root }}-backup}
+{{- end -}}

@@ -8,6 +8,26 @@ metadata:
   annotations: {helm.sh/resource-policy: keep}
 spec: {{- include "syncpay.claim" .Values.backup.storage | nindent 2 }}
 ---
+# Where volumes bind only for a pod, `helm --wait` would wait until the first backup.
+{{- $holder := include "syncpay.backupHolder" (list . (list "true")) }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-bind-{{ sha256sum $holder | trunc 6 }}
+  labels: {{- include "syncpay.labels" . | nindent 4 }}
+spec:
+  template:
+    spec: {{- $holder | nindent 6 }}
+{{- if .Values.backup.open }}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: {{ $name }}-backup
+  labels: {{- include "syncpay.labels" . | nindent 4 }}
+spec: {{- include "syncpay.backupHolder" (list . (list "sleep" "infinity")) | nindent 2 }}
+{{- end }}
+---
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -16,6 +36,7 @@ metadata:
 spec:
   schedule: {{ .Values.backup.schedule | quote }}
   concurrencyPolicy: Forbid
+  suspend: {{ .Values.backup.open | default false }}
   jobTemplate:
     spec:
       backoffLimit: 2

@@ -4,6 +4,36 @@
 {{- range until (int .Values.founders) }}
 {{- $founders = append $founders (printf "%d=%s-%d.%s:6001" (add1 .) $name . $domain) }}
 {{- end }}
+{{- $present := dict }}
+{{- range until (int .Values.replicas) }}
+{{- $number := include "syncpay.number" (list $ .) }}
+{{- if hasKey $present $number }}{{ fail (printf "two pods are node %s: give pod %d another in numbers" $number .) }}{{ end }}
+{{- if and (ne (int $number) (add1 . | int)) (le (int $number) (int $.Values.founders)) }}
+{{- fail (printf "pod %d needs a number that the cluster has never had" .) }}
+{{- end }}
+{{- $_ := set $present $number (printf "%s=%s-%d.%s:6001" $number $name . $domain) }}
+{{- end }}
+{{- $wanted := include "syncpay.wantedClaims" . | fromJson }}
+{{- $installed := include "syncpay.installedClaims" . | fromJson }}
+{{- if and $installed (ne (len $installed) (len $wanted)) }}
+{{- fail (printf "archive.enabled changes the claims. First run: kubectl -n %s delete statefulset %s --cascade=orphan" .Release.Namespace $name) }}
+{{- end }}
+# What each pod is. A container reads it at each start, so a change restarts no other pod.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-pods
+  labels: {{- include "syncpay.labels" . | nindent 4 }}
+data:
+  {{- range until (int .Values.replicas) }}
+  {{- $number := include "syncpay.number" (list $ .) }}
+  {{- $joins := gt (int $number) (int $.Values.founders) }}
+  {{ $name }}-{{ . }}: |
+    number={{ $number }} join={{ $joins }} may_found={{ ne (toString $.Values.mayFound) "false" }}
+    members={{ ternary (values $present | sortAlpha) $founders $joins | join "," }}
+    paused={{ has (toString .) (toStrings ($.Values.paused | default list)) }}
+  {{- end }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -15,6 +45,11 @@ spec:
   # No node is ready before a majority runs.
   podManagementPolicy: Parallel
   minReadySeconds: 10
+  {{- if eq (.Values.updateStrategy | default "OnDelete") "OnDelete" }}
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  {{- else }}
+  updateStrategy: {type: RollingUpdate}
+  {{- end }}
   selector:
     matchLabels: {{- include "syncpay.nodeLabels" . | nindent 6 }}
   template:
@@ -41,7 +76,8 @@ spec:
             - sh
             - -ec
             - |
-              node=node$(( ${POD##*-} + 1 ))
+              . /pods/$POD
+              node=node$number
               for end in .crt .key -http.crt -http.key; do
                 install -m 400 /secret/$node$end /etc/syncpay/tls/node$end
               done
@@ -49,6 +85,7 @@ spec:
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           volumeMounts:
+            - {name: pods, mountPath: /pods, readOnly: true}
             - {name: secret, mountPath: /secret, readOnly: true}
             - {name: tls, mountPath: /etc/syncpay/tls}
       containers:
@@ -58,10 +95,9 @@ spec:
             - sh
             - -ec
             - |
-              number=$(( ${POD##*-} + 1 )) members={{ join "," $founders }} join=false
-              if [ $number -gt {{ .Values.founders }} ]; then
-                members=$members,$number=$POD.{{ $domain }}:6001 join=true
-              fi
+              trap exit TERM
+              while . /pods/$POD && $paused; do sleep 1; done
+              export SYNCPAY_CLUSTER_MAY_FOUND=${SYNCPAY_CLUSTER_MAY_FOUND:-$may_found}
               # Flags for one start, such as --vouch-for-log.
               once=$(cat /var/lib/syncpay/once 2>/dev/null || true)
               rm -f /var/lib/syncpay/once
@@ -74,6 +110,9 @@ spec:
             {{- range $key, $file := dict "peer.certificate" "node.crt" "peer.key" "node.key" "peer.ca" "peer-ca.crt" "http.certificate" "node-http.crt" "http.key" "node-http.key" }}
             {{- $_ := set $settings $key (print $tls $file) }}
             {{- end }}
+            {{- if $wanted.archive }}
+            {{- $_ := set $settings "archive.directory" "/var/lib/syncpay-archive/segments" }}
+            {{- end }}
             {{- range $key, $value := mergeOverwrite $settings .Values.settings }}
             - name: SYNCPAY_{{ $key | replace "." "_" | upper }}
               value: {{ ternary (int64 $value) $value (kindIs "float64" $value) | quote }}
@@ -81,11 +120,11 @@ spec:
           ports:
             - {name: https, containerPort: 5001}
             - {name: peer, containerPort: 6001}
-          # A node listens only after it has read its log: it gets an hour for that.
+          # A node answers /livez also while it reads its log. A paused pod does not, and must stay.
           startupProbe:
             httpGet: {path: /livez, port: https, scheme: HTTPS}
             periodSeconds: 2
-            failureThreshold: 1800
+            failureThreshold: 1000000
           livenessProbe:
             httpGet: {path: /livez, port: https, scheme: HTTPS}
             timeoutSeconds: 5
@@ -97,15 +136,25 @@ spec:
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/syncpay}
+            {{- if $wanted.archive }}
+            - {name: archive, mountPath: /var/lib/syncpay-archive}
+            {{- end }}
+            - {name: pods, mountPath: /pods, readOnly: true}
             - {name: tls, mountPath: /etc/syncpay/tls, readOnly: true}
       volumes:
+        - name: pods
+          configMap: {name: {{ $name }}-pods}
         - name: secret
           secret: {secretName: {{ include "syncpay.tlsSecret" . }}, defaultMode: 288}
         - name: tls
           emptyDir: {medium: Memory}
   volumeClaimTemplates:
-    - metadata: {name: data}
-      spec: {{- include "syncpay.claim" .Values.storage | nindent 8 }}
+    {{- range $claim := list "data" "archive" }}
+    {{- with get $wanted $claim }}
+    - metadata: {name: {{ $claim }}}
+      spec: {{ get $installed $claim | default (include "syncpay.claim" . | fromYaml) | toJson }}
+    {{- end }}
+    {{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -114,6 +163,9 @@ metadata:
   labels: {{- include "syncpay.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
+  {{- if semverCompare ">=1.27.0-0" .Capabilities.KubeVersion.Version }}
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  {{- end }}
   selector:
     matchLabels: {{- include "syncpay.nodeLabels" . | nindent 6 }}
 {{- with .Values.tls.files }}
