@@ -90,15 +90,22 @@ def test_what_one_pod_is_changes_no_other_and_numbers_are_checked():
 
 
 def test_an_upgrade_keeps_the_installed_claims_and_says_how_to_enlarge_them(tmp_path):
-    installed = objects(run("helm", "template", "syncpay", CHART))["StatefulSet", "syncpay"]
-    kind = {"name": "statefulsets", "kind": "StatefulSet", "namespaced": True, "verbs": ["get"]}
+    rendered = objects(run("helm", "template", "syncpay", CHART))
+    installed = rendered["StatefulSet", "syncpay"]
     answers = {
         "/version": {"major": "1", "minor": "33", "gitVersion": "v1.33.0"},
-        "/api": {"versions": []},
+        "/api": {"versions": ["v1"]},
         "/apis": {"groups": []},
-        "/apis/apps/v1": {"groupVersion": "apps/v1", "resources": [kind]},
         "/apis/apps/v1/namespaces/default/statefulsets/syncpay": installed,
     }
+    for version in {one["apiVersion"] for one in rendered.values()}:
+        kinds = {one["kind"] for one in rendered.values() if one["apiVersion"] == version}
+        listed = [{"name": f"{kind.lower()}s", "kind": kind, "namespaced": True} for kind in kinds]
+        path = "/api/v1" if version == "v1" else f"/apis/{version}"
+        answers[path] = {"groupVersion": version, "resources": listed}
+        if version != "v1":
+            versions = [{"groupVersion": version, "version": "v1"}]
+            answers["/apis"]["groups"].append({"name": version[:-3], "versions": versions})
 
     class API(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
@@ -112,14 +119,24 @@ def test_an_upgrade_keeps_the_installed_claims_and_says_how_to_enlarge_them(tmp_
     chart = shutil.copytree(CHART, tmp_path / "chart")
     notes = (chart / "templates/NOTES.txt").read_text()
     defined = '{{ define "notes" }}' + notes + "{{ end }}"
-    shown = 'kind: Notes\nmetadata: {name: n}\ntext: {{ include "notes" . | quote }}'
+    shown = 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: m}\n'
+    shown += 'text: {{ include "notes" . | quote }}'
     (chart / "templates/notes.yaml").write_text(defined + shown)
     with http.server.HTTPServer(("127.0.0.1", 0), API) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         api = f"--kube-apiserver=http://127.0.0.1:{server.server_port}"
-        helm = "helm", "template", "syncpay", chart, "--dry-run=server", api
+        helm = (
+            "helm",
+            "template",
+            "syncpay",
+            chart,
+            "--dry-run=server",
+            api,
+            "--take-ownership",
+            "--disable-openapi-validation",
+        )
         made = objects(run(*helm, "--set=storage.size=200Gi"))
         assert "--cascade=orphan" in run(*helm, "--set=archive.enabled=true", status=1)
         server.shutdown()
     assert made["StatefulSet", "syncpay"] == installed
-    assert "patch pvc data-syncpay-2" in made["Notes", "n"]["text"]
+    assert "patch pvc data-syncpay-2" in made["ConfigMap", "m"]["text"]

@@ -75,6 +75,7 @@ private final class ScrubbedNode {
     }
     notes += plan.takeNotes().map { note in
       switch note {
+      case .outOfReach(let id): "out of reach \(id.firstIndex.rawValue)"
       case .damaged(let stretch): "damaged \(stretch.missing?.lowerBound.rawValue ?? 0)"
       case .repaired(let id): "repaired \(id.firstIndex.rawValue)"
       case .noCopy(let index, _): "no copy \(index.rawValue)"

@@ -39,7 +39,8 @@ import Trust
           "time.peer_poll_milliseconds=30000",
         ] + flags
       ).load()
-      return try await NodeAssembly.start(settings, logger: quiet)
+      let progress = StartProgress(writesSnapshots: false, logger: quiet)
+      return try await NodeAssembly.start(settings, progress, logger: quiet)
     }
     // Node 1 does not campaign, and there is no leader before node 2 runs: the log stays empty.
     let first = try await start(
