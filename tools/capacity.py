@@ -39,8 +39,8 @@ def payment() -> dict[str, str]:
 
 
 def post(port: int, path: str, body: object) -> None:
-    known = connections.__dict__
-    node = known.setdefault(port, http.client.HTTPConnection("127.0.0.1", port, timeout=60))
+    new = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
+    node = vars(connections).setdefault(str(port), new)
     node.request("POST", path, json.dumps(body).encode(), {"Content-Type": "application/json"})
     answer = node.getresponse()
     if (text := answer.read()) and answer.status != 200:

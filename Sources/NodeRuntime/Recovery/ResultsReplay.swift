@@ -8,6 +8,8 @@ package import SegmentLog
 /// Replays the log beside a running ledger, and writes those files of results again that are
 /// missing or damaged. It takes as much memory as that ledger. Its snapshots and its files of ids
 /// are in a directory of its own, so that a later one goes on from there.
+///
+/// `@unchecked Sendable`: it cannot be copied, and nothing else refers to its ledger.
 package struct ResultsReplay<FileSystem: LogFileSystem>: ~Copyable, @unchecked Sendable {
   /// Why it cannot go on.
   package enum Failure: Error {
@@ -22,7 +24,6 @@ package struct ResultsReplay<FileSystem: LogFileSystem>: ~Copyable, @unchecked S
 
   private let reader: LogReader<FileSystem>
   private let snapshots: SnapshotDirectory<FileSystem>
-  /// `@unchecked Sendable`: only this value refers to it.
   private var recovery: ReplicaRecovery
 
   /// The last event whose results it has checked or written.

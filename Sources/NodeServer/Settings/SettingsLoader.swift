@@ -89,17 +89,21 @@ package struct SettingsLoader: Sendable {
     settings.isPeerInsecure = try await boolean(.peerInsecure)
     settings.httpTLS = try await httpTLS()
     settings.isHTTPInsecure = try await boolean(.httpInsecure)
-    let mode = try await text(.httpAuthentication, emptyMeans: "off")
-    guard let authentication = AuthenticationMode(rawValue: mode) else {
-      throw .wrongKind(
-        key: SettingKey.httpAuthentication.name, reason: "it must be off, optional or required")
-    }
-    settings.authentication = authentication
+    settings.authentication = try await authentication()
     settings.tokens = try await tokens()
     let socket = try await text(.adminSocket, emptyMeans: "")
     settings.adminSocket = socket.isEmpty ? nil : socket
     try check(settings)
     return settings
+  }
+
+  private func authentication() async throws(SettingsProblem) -> AuthenticationMode {
+    let name = try await text(.httpAuthentication, emptyMeans: "off")
+    guard let mode = AuthenticationMode(rawValue: name) else {
+      throw .wrongKind(
+        key: SettingKey.httpAuthentication.name, reason: "it must be off, optional or required")
+    }
+    return mode
   }
 
   private func logLevel() async throws(SettingsProblem) -> Logger.Level {

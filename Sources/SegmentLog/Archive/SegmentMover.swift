@@ -170,7 +170,7 @@ extension LogFileSystem {
   /// Whether a segment is a link into an archive that is out of reach. If its directory has other
   /// segments, the archive is there, and this file is lost.
   package func isOutOfReach(_ path: String) -> Bool {
-    guard let target = try? linkTarget(path), (try? open(path, .read)) == nil,
+    guard let target = try? linkTarget(path), (try? self.open(path, .read)) == nil,
       let slash = target.lastIndex(of: "/")
     else { return false }
     let names = (try? list(String(target[..<slash]))) ?? []

@@ -26,7 +26,7 @@ extension World {
   private func launch(_ host: SimulatedHost) throws(LogError) {
     var recovery = try NodeRecovery(
       host.disk, directory: SimulatedHost.directory, configuration: replicaConfiguration(host),
-      ledgerSeed: 1, seed: nodeRandom.next(), monitor: SimulatedReplay(world: self, host: host))
+      ledgerSeed: 1, seed: nodeRandom.next(), monitor: SimulatedReplay(world: self))
     host.life += 1
     host.pausedUntil = now
     host.isSuspect = host.isSuspect && host.disk.isDamaged

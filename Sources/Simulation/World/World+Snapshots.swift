@@ -18,7 +18,6 @@ struct SimulatedSnapshots {
 /// Saves the progress of a start at random segments.
 struct SimulatedReplay: ReplayMonitor {
   let world: World
-  let host: SimulatedHost
 
   func begin(byteCount: UInt64) {}
   func advance(to byteCount: UInt64) {}
@@ -26,7 +25,7 @@ struct SimulatedReplay: ReplayMonitor {
   func end() {}
 
   func save(_ work: @escaping Saving) {
-    if let written = try? work({ false }) { host.wrote(written.id) }
+    _ = try? work { false }
   }
 }
 

@@ -160,9 +160,11 @@ struct LogCopy {
     let suspect = backup.isResumed ? nil : origins[id]
     if let suspect { warn(of: suspect) }
     for source in sources where source !== suspect {
-      do { try await source.copy(id, to: backup, resumes: false) { _ in } } catch SourceLost
-        .unreachable
-      { continue }
+      do {
+        try await source.copy(id, to: backup, resumes: false) { _ in }
+      } catch SourceLost.unreachable {
+        continue
+      }
       if isSound(id) { return }
       warn(of: source)
     }

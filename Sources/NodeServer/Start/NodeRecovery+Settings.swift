@@ -38,15 +38,7 @@ extension NodeRecovery<PosixFileSystem> {
     if report.batchCount == 0, configuration.founding == .never, !settings.isJoining {
       logger.warning("\(OperatorLog.emptyReason)")
     }
-    for cut in report.cuts {
-      logger.warning(
-        cut.kind == .footer
-          ? "a segment's index was damaged or incomplete; it is written again. No payment is lost"
-          : "torn bytes at the end of the log were cut",
-        metadata: [
-          "segment": "\(cut.segment)", "offset": "\(cut.offset)", "bytes": "\(cut.byteCount)",
-        ])
-    }
+    logCuts(logger)
     if wasVouchedFor {
       logger.warning(
         """
@@ -80,6 +72,18 @@ extension NodeRecovery<PosixFileSystem> {
         "snapshot": "\(snapshot.map { "\($0)" } ?? "none")",
         "took": "\(ContinuousClock.now - start)",
       ])
+  }
+
+  private func logCuts(_ logger: Logger) {
+    for cut in report.cuts {
+      logger.warning(
+        cut.kind == .footer
+          ? "a segment's index was damaged or incomplete; it is written again. No payment is lost"
+          : "torn bytes at the end of the log were cut",
+        metadata: [
+          "segment": "\(cut.segment)", "offset": "\(cut.offset)", "bytes": "\(cut.byteCount)",
+        ])
+    }
   }
 }
 
