@@ -1,8 +1,10 @@
 """The files of configs/, as the tools that use them read them."""
 
 import contextlib
+import http.server
 import json
 import subprocess
+import threading
 
 import httpx
 import yaml
@@ -20,6 +22,42 @@ def compose():
 def objects(text):
     """The objects of a rendered chart, by kind and name."""
     return {(o["kind"], o["metadata"]["name"]): o for o in yaml.safe_load_all(text) if o}
+
+
+@contextlib.contextmanager
+def kubernetes(installed):
+    """A mock of the API that has these objects, by their paths. Gives helm's options for it."""
+    rendered = objects(run("helm", "template", CHART, "--set=backup.open=true")).values()
+    answers = {
+        "/version": {"major": "1", "minor": "33", "gitVersion": "v1.33.0"},
+        "/api": {"versions": ["v1"]},
+        "/apis": {"groups": []},
+        **installed,
+    }
+    for version in {one["apiVersion"] for one in rendered}:
+        kinds = {one["kind"] for one in rendered if one["apiVersion"] == version}
+        listed = [{"name": f"{kind.lower()}s", "kind": kind, "namespaced": True} for kind in kinds]
+        path = "/api/v1" if version == "v1" else f"/apis/{version}"
+        answers[path] = {"groupVersion": version, "resources": listed}
+        if version != "v1":
+            versions = [{"groupVersion": version, "version": "v1"}]
+            answers["/apis"]["groups"].append({"name": version[:-3], "versions": versions})
+
+    class API(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = answers.get(self.path.split("?")[0])
+            self.send_response(200 if body else 404)
+            self.send_header("Content-Type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps(body or {}).encode())
+
+    with http.server.HTTPServer(("127.0.0.1", 0), API) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        url = f"http://127.0.0.1:{server.server_port}"
+        try:
+            yield f"--kube-apiserver={url}", "--disable-openapi-validation"
+        finally:
+            server.shutdown()
 
 
 def unit(name, key):

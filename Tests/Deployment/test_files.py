@@ -1,14 +1,12 @@
 """Checks of the units, the compose file and the chart that start nothing."""
 
-import http.server
 import json
 import shlex
 import shutil
-import threading
 
 import pytest
 from Applications.conftest import BIN, run
-from files import CHART, CONFIGS, compose, objects, unit
+from files import CHART, CONFIGS, compose, kubernetes, objects, unit
 
 
 def test_systemd_accepts_the_units_and_finds_them_hardened(tmp_path):
@@ -90,30 +88,7 @@ def test_what_one_pod_is_changes_no_other_and_numbers_are_checked():
 
 
 def test_an_upgrade_keeps_the_installed_claims_and_says_how_to_enlarge_them(tmp_path):
-    rendered = objects(run("helm", "template", "syncpay", CHART))
-    installed = rendered["StatefulSet", "syncpay"]
-    answers = {
-        "/version": {"major": "1", "minor": "33", "gitVersion": "v1.33.0"},
-        "/api": {"versions": ["v1"]},
-        "/apis": {"groups": []},
-        "/apis/apps/v1/namespaces/default/statefulsets/syncpay": installed,
-    }
-    for version in {one["apiVersion"] for one in rendered.values()}:
-        kinds = {one["kind"] for one in rendered.values() if one["apiVersion"] == version}
-        listed = [{"name": f"{kind.lower()}s", "kind": kind, "namespaced": True} for kind in kinds]
-        path = "/api/v1" if version == "v1" else f"/apis/{version}"
-        answers[path] = {"groupVersion": version, "resources": listed}
-        if version != "v1":
-            versions = [{"groupVersion": version, "version": "v1"}]
-            answers["/apis"]["groups"].append({"name": version[:-3], "versions": versions})
-
-    class API(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            body = answers.get(self.path.split("?")[0])
-            self.send_response(200 if body else 404)
-            self.send_header("Content-Type", "application/json")
-            self.end_headers()
-            self.wfile.write(json.dumps(body or {}).encode())
+    installed = objects(run("helm", "template", "syncpay", CHART))["StatefulSet", "syncpay"]
 
     # The notes as a template, because `helm template` does not print them.
     chart = shutil.copytree(CHART, tmp_path / "chart")
@@ -122,21 +97,9 @@ def test_an_upgrade_keeps_the_installed_claims_and_says_how_to_enlarge_them(tmp_
     shown = 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: m}\n'
     shown += 'text: {{ include "notes" . | quote }}'
     (chart / "templates/notes.yaml").write_text(defined + shown)
-    with http.server.HTTPServer(("127.0.0.1", 0), API) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        api = f"--kube-apiserver=http://127.0.0.1:{server.server_port}"
-        helm = (
-            "helm",
-            "template",
-            "syncpay",
-            chart,
-            "--dry-run=server",
-            api,
-            "--take-ownership",
-            "--disable-openapi-validation",
-        )
+    with kubernetes({"/apis/apps/v1/namespaces/default/statefulsets/syncpay": installed}) as api:
+        helm = "helm", "template", "syncpay", chart, "--dry-run=server", "--take-ownership", *api
         made = objects(run(*helm, "--set=storage.size=200Gi"))
         assert "--cascade=orphan" in run(*helm, "--set=archive.enabled=true", status=1)
-        server.shutdown()
     assert made["StatefulSet", "syncpay"] == installed
     assert "patch pvc data-syncpay-2" in made["ConfigMap", "m"]["text"]

@@ -6,8 +6,8 @@ import shutil
 import socket
 import threading
 
-from Applications.conftest import ROOT, eventually, run
-from files import CHART, objects
+from Applications.conftest import ENVIRONMENT, ROOT, eventually, run
+from files import CHART, kubernetes, objects
 
 NAME = "payments-syncpay"
 DOMAIN = f"{NAME}-peers.default.svc.cluster.local"
@@ -24,15 +24,22 @@ os.execvp(command[0], command)
 
 class Kubernetes:
     def __init__(self, lab, image):
-        self.lab, self.image, self.values, self.running = lab, image, [], {}
-        self.upgrade("mayFound=true")
+        self.lab, self.image, self.release, self.running = lab, image, None, {}
+        self.helm("install")
         for pod in [*self.made["ConfigMap"]["data"], f"{NAME}-backup"]:
             lab.add(f"{pod}.{DOMAIN}")
 
-    def upgrade(self, values):
-        self.values.append(f"--set={values}")
-        text = run("helm", "template", "payments", CHART, *self.values)
-        self.made = {kind: one for (kind, _), one in objects(text).items()}
+    def helm(self, verb, *words):
+        """Helm itself merges the values: its driver `memory` reads the earlier release."""
+        releases = self.lab.directory / "releases"
+        releases.write_text(json.dumps([self.release] if self.release else []))
+        driver = {"HELM_DRIVER": "memory", "HELM_MEMORY_DRIVER_DATA": str(releases)}
+        with kubernetes({}) as api:
+            command = "helm", verb, "payments", CHART, "--dry-run=client", *api, *words
+            text = run(*command, "--output=json", env=ENVIRONMENT | driver)
+        self.release = json.JSONDecoder().raw_decode(text)[0]
+        self.release["info"]["status"] = "deployed"
+        self.made = {kind: one for (kind, _), one in objects(self.release["manifest"]).items()}
         for pod, text in self.made["ConfigMap"]["data"].items():
             (self.volume(pod, "pods") / "new").write_text(text)
             (self.volume(pod, "pods") / "new").rename(self.volume(pod, "pods") / pod)
@@ -77,7 +84,7 @@ class Kubernetes:
                 self.inside(pod, self.spec(pod)["containers"][0]) + words[words.index("--") + 1 :]
             )
         if words[0] == "upgrade":
-            self.upgrade(words[-1])
+            self.helm("upgrade", *words[3:])
         for word in words[1:] if words[0] == "delete" else []:
             pod = re.sub("^(pod/|pvc/data-)", "", word)
             if word.startswith("pvc/"):
@@ -106,8 +113,7 @@ def test_a_lost_volume_is_replaced_and_all_nodes_are_restored(lab, image, tmp_pa
         (tmp_path / "bin" / name).chmod(0o755)
     listener = socket.create_server(str(tmp_path / "bin/socket"), family=socket.AF_UNIX)
     threading.Thread(target=cluster.serve, args=[listener], daemon=True).start()
-    made = json.loads(run("helm", "install", "payments", CHART, "--dry-run=client", "-ojson"))
-    notes = re.findall(r"^  (.*)", made["info"]["notes"], re.MULTILINE)
+    notes = re.findall(r"^  (.*)", cluster.release["info"]["notes"], re.MULTILINE)
     page = (ROOT / "Sources/Manual/Installing.md").read_text()
     replace, restore = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)[-2:]
 
@@ -128,23 +134,23 @@ def test_a_lost_volume_is_replaced_and_all_nodes_are_restored(lab, image, tmp_pa
     sh(*(line for line in notes if line.startswith("admin ")))
     sh("admin access set shop pay read:balance audit; admin keys create shop > shop.key")
     sh(client, "syncpay pay --from a --to b --amount 12.34")
-    sh("helm upgrade --set mayFound=false", f"kubectl delete pvc/data-{pods[2]} pod/{pods[2]}")
+    cluster.helm("upgrade", "--set=mayFound=false")
+    sh(f"kubectl delete pvc/data-{pods[2]} pod/{pods[2]}")
     eventually(lambda: "refused_by_peers" in cluster.ask(2))
 
     sh(replace)
     eventually(are_ready)
     assert re.search(r"4 +node4 +voter", sh("admin members list"))
     sh(*(line for line in notes if "evidence/key" in line))
-    job = cluster.made["CronJob"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"][
-        0
-    ]
+    template = cluster.made["CronJob"]["spec"]["jobTemplate"]["spec"]["template"]
+    job = template["spec"]["containers"][0]
     key = (tmp_path / "backup.key").read_text()
     run(*cluster.inside(f"{NAME}-backup", job, SYNCPAY_API_KEY=key), *job["command"])
     fetch = f'-H "Authorization: Bearer $SYNCPAY_API_KEY" {url}/v1/trust-policy'
     sh(client, f"curl -fsk {fetch} > trusted.txt")
 
     sh(*(f"kubectl delete pvc/data-{pod} pod/{pod}" for pod in pods))
-    eventually(lambda: "starts no new ledger" in cluster.ask(0))
+    eventually(lambda: "another number" in cluster.ask(0))
     sh(restore)
     eventually(are_ready)
     assert "12.34" in sh(client, "syncpay balance b")
