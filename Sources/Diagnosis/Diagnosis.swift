@@ -49,7 +49,8 @@ package struct Diagnosis {
         continue
       }
       if let reason = node.silence {
-        problem(.members, "it does not answer (\(reason))", "Start it, or replace it.")
+        let cure = reason.contains("is starting") ? "Wait for it." : "Start it, or replace it."
+        problem(.members, "it does not answer (\(reason))", cure)
         continue
       }
       examineState(node)

@@ -16,6 +16,9 @@ package enum Founding: Hashable, Sendable {
 package enum MemberTry: Hashable, Sendable {
   /// No connection came about.
   case failed
+  /// A node of this cluster runs at its address and may have a ledger: it is starting, or it has
+  /// another number.
+  case undecided
   /// The member has applied batches.
   case hasLedger
   /// The member refuses this node's key or data directory.
@@ -32,6 +35,8 @@ struct FoundingGate {
 
   /// The tick from which on each member counts as tried.
   var triedFrom: [NodeID: Int] = [:]
+  /// The tick from which on failed attempts count, if that is later than ``graceTicks``.
+  var failsFrom: [NodeID: Int] = [:]
   var withLedger: Set<NodeID> = []
   /// Whether a member with a ledger has refused this node.
   var isRefused = false
@@ -49,7 +54,12 @@ extension Replica {
   mutating func take(_ result: MemberTry, of peer: NodeID, into effects: inout [ReplicaEffect]) {
     guard isEmptyFounder, configuration.raft.initial.isVoter(peer) else { return }
     switch result {
-    case .failed: if tick >= FoundingGate.graceTicks { founding.triedFrom[peer] = tick }
+    case .failed:
+      guard tick >= founding.failsFrom[peer] ?? FoundingGate.graceTicks else { return }
+      founding.triedFrom[peer] = tick
+    case .undecided:
+      founding.triedFrom[peer] = nil
+      founding.failsFrom[peer] = tick + FoundingGate.graceTicks
     case .hasLedger: founding.withLedger.insert(peer)
     case .refused:
       guard founding.withLedger.contains(peer), !founding.isRefused else { return }

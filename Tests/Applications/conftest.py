@@ -9,6 +9,7 @@ import os
 import re
 import shlex
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -54,6 +55,26 @@ def flip(path):
         byte = file.read(1)[0]
         file.seek(-1, os.SEEK_CUR)
         file.write(bytes([byte ^ 255]))
+
+
+@contextlib.contextmanager
+def slowed(process, pause=0.02):
+    """Gives a process a small share of the time, so that a short replay is a long one."""
+    is_over = threading.Event()
+
+    def throttle():
+        while not is_over.is_set():
+            process.send_signal(signal.SIGSTOP)
+            time.sleep(pause)
+            process.send_signal(signal.SIGCONT)
+            time.sleep(0.001)
+
+    (thread := threading.Thread(target=throttle)).start()
+    try:
+        yield process
+    finally:
+        is_over.set()
+        thread.join()
 
 
 def free_address():
@@ -159,6 +180,12 @@ class Cluster:
             for _ in range(count):
                 notes = (os.urandom(60).hex() for _ in range(400))
                 operate(http, [payment("bank", "shop", reference=note) for note in notes])
+
+    def flood(self, count):
+        """Makes so many lists of 8,000 payments."""
+        with self.http() as http:
+            body = {"json": [{"sender": "bank", "receiver": "shop", "amount": 1}] * 8000}
+            assert all(http.post("/v1/payments", **body).is_success for _ in range(count))
 
     def back_up(self):
         (self.directory / "policy").write_text(self.http().get("/v1/trust-policy").text)

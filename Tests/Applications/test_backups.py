@@ -40,6 +40,8 @@ def test_an_increment_repairs_what_the_backup_has_lost(start):
         segment.unlink,
         lambda: relist(lambda _: ""),
         lambda: relist(lambda line: "0" * 64 + line[64:]),
+        lambda: flip(listing),
+        listing.unlink,
     ]:
         fault()
         back_up(cluster)
@@ -49,6 +51,8 @@ def test_an_increment_repairs_what_the_backup_has_lost(start):
     before = {path: path.read_bytes() for path in [listing, *segment.parent.iterdir()]}
     assert "stays as it was" in back_up(cluster, status=1)
     assert all(path.read_bytes() == bytes for path, bytes in before.items())
+    (cluster.directory / "hourly/checkpoint").write_text("")
+    assert "the next run then makes a whole backup" in back_up(cluster, status=1)
 
 
 def test_each_segment_comes_from_a_node_that_has_it_intact(start):
@@ -61,10 +65,11 @@ def test_each_segment_comes_from_a_node_that_has_it_intact(start):
             flip(cluster.files("log", n)[known + n])
         cluster.files("log")[known + 3].write_bytes(b"")
         assert "has no intact copy" in back_up(cluster), round
+        eventually(lambda: "a sealed segment is repaired" in cluster.said())
         assert restores(cluster)
 
 
-@pytest.mark.parametrize("first", ["root", "owner"])
+@pytest.mark.parametrize("first", ["root", "owner", "whole", "empty"])
 def test_a_run_as_root_leaves_the_backup_to_its_owner(first, start):
     if os.getuid() != 0:
         pytest.skip("needs root")
@@ -74,10 +79,16 @@ def test_a_run_as_root_leaves_the_backup_to_its_owner(first, start):
         program = shutil.copy(f"{BIN}/syncpay", home)
         command = [program, "backup", "--incremental", f"{home}/b", "--node", cluster.urls[0]]
         owner = {"user": 10001, "group": 10001, "extra_groups": []}
+        if first == "whole":
+            run(*command[:2], *command[3:])
+        elif first == "empty":
+            os.mkdir(f"{home}/b")
         for who in first, "root", "owner":
             cluster.fill(2)
             run(*command, cwd="/", umask=0o027, **(owner if who == "owner" else {}))
         assert run("find", f"{home}/b", "-user", "root") == ""
+        run("chown", "-R", "root", f"{home}/b")
+        assert "chown -R 10001" in run(*command, cwd="/", status=1, **owner)
 
 
 @pytest.mark.slow

@@ -1,14 +1,11 @@
 """A lost file of ids or of results costs no replay of the whole log, and a replay is resumed."""
 
-import contextlib
 import re
 import shutil
 import signal
-import threading
-import time
 
 import pytest
-from conftest import eventually, every_type, flip, operate, payment
+from conftest import eventually, every_type, flip, operate, payment, slowed
 
 SMALL = "segment.bytes_max=65536", "ledger.payments_in_memory=1000", "snapshot.events_min=2000"
 
@@ -94,31 +91,23 @@ def test_missing_results_are_restored_while_the_node_serves(count, start):
     assert "a file was damaged or missing" in cluster.doctor()[1]
 
 
-@contextlib.contextmanager
-def slowed(process):
-    """Gives a process a small share of the time, so that a short replay is a long one."""
-    is_over = threading.Event()
-
-    def throttle():
-        while not is_over.is_set():
-            process.send_signal(signal.SIGSTOP)
-            time.sleep(0.02)
-            process.send_signal(signal.SIGCONT)
-            time.sleep(0.001)
-
-    (thread := threading.Thread(target=throttle)).start()
-    try:
-        yield process
-    finally:
-        is_over.set()
-        thread.join()
+def test_a_rebuild_of_ids_asks_for_all_its_damaged_results_at_once(start):
+    cluster = start(1, *SMALL)
+    probe = history(cluster)
+    before = probe()
+    stop(cluster)
+    cluster.restart()
+    for path in cluster.files("ids")[0], *cluster.files("results"):
+        with open(path, "r+b") as file:
+            file.write(bytes(path.stat().st_size))
+    eventually(lambda: cluster.ask("/v1/payments/0%2F7").is_success)
+    eventually(lambda: probe() == before)
+    assert cluster.said().count("ids is missing or damaged") < 6
 
 
 def test_a_replay_shows_its_progress_ends_at_a_signal_and_goes_on(start):
     cluster = start(1, "segment.bytes_max=262144", "ledger.payments_in_memory=20000")
-    with cluster.http() as http:
-        body = {"json": [{"sender": "bank", "receiver": "shop", "amount": 1}] * 8000}
-        assert all(http.post("/v1/payments", **body).is_success for _ in range(100))
+    cluster.flood(100)
     balance = cluster.ask("/v1/accounts/shop").json()["balance"]
     cluster.kill(0)
     for folder in "snapshots", "ids", "results":
@@ -141,3 +130,9 @@ def test_a_replay_shows_its_progress_ends_at_a_signal_and_goes_on(start):
     cluster.restart()
     assert last_snapshot(cluster) != "none"
     assert cluster.ask("/v1/accounts/shop").json()["balance"] == balance
+
+    stop(cluster)
+    max(cluster.files("ids"), key=lambda path: path.stat().st_size).unlink()
+    cluster.start(0)
+    with slowed(cluster.processes[0]):
+        assert "file of old ids" in eventually(progress)["error"]

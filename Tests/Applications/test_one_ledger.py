@@ -7,7 +7,7 @@ import signal
 
 import httpx
 import pytest
-from conftest import BIN, eventually, run
+from conftest import BIN, eventually, run, slowed
 
 
 def wipe(cluster, *nodes):
@@ -40,6 +40,36 @@ def test_empty_nodes_found_nothing_beside_a_ledger_and_remember_it(lost, start):
         cluster.start(n)
     assert stays_empty(cluster, *lost)
     assert "starts no new ledger" in cluster.ask("/readyz", lost[0]).json()["error"]
+
+
+def test_empty_nodes_wait_for_one_that_reads_its_log(start):
+    cluster = start(3, "snapshot.events_min=0")
+    cluster.flood(60)
+    cluster.kill(0)
+    wipe(cluster, 1, 2)
+    cluster.start(0)
+    with slowed(cluster.processes[0], 0.1):
+        eventually(lambda: cluster.ask("/readyz"))
+        for n in 1, 2:
+            cluster.start(n)
+        assert stays_empty(cluster, 1, 2)
+        assert "Wait for it" in cluster.doctor()[1]
+    eventually((cluster.directory / "node1/ledger-elsewhere").exists)
+
+
+def test_empty_nodes_wait_for_one_that_has_taken_the_address_of_a_member(start):
+    cluster = start()
+    cluster.kill(2)
+    peers = [f"127.0.0.1:{port}" for port in cluster.ports[3:]]
+    members = f"cluster.members=1={peers[0]},2={peers[1]},4={peers[2]}"
+    cluster.settings = ["node.id=4", members, "cluster.join=true"]
+    wipe(cluster, 0, 1, 2)
+    cluster.start(2)
+    eventually(lambda: cluster.ask("/readyz", 2))
+    cluster.settings = []
+    for n in 0, 1:
+        cluster.start(n)
+    assert stays_empty(cluster, 0, 1)
 
 
 def test_the_doctor_asks_for_the_setting_with_which_empty_nodes_found_nothing(start):
@@ -82,6 +112,9 @@ def test_the_doctor_finds_two_leaders_after_a_forced_start(start):
     eventually(lambda: cluster.is_ready(cluster.urls[1]))
     status, findings = cluster.doctor()
     assert status == 1 and "each with a ledger of its own" in findings
+    nodes = [f"--node={url}" for url in cluster.urls]
+    assert "ledger of only one" in run(f"{BIN}/syncpay", "backup", cluster.directory / "b", *nodes)
+    assert not cluster.metric("backup_last_success_timestamp_seconds", 1)
 
 
 def test_a_node_remembers_that_it_has_halted(start):

@@ -1,6 +1,5 @@
 """Checks of the units, the compose file and the chart that start nothing."""
 
-import json
 import shlex
 import shutil
 
@@ -94,7 +93,7 @@ def test_an_upgrade_keeps_the_installed_claims_and_says_how_to_enlarge_them(tmp_
     chart = shutil.copytree(CHART, tmp_path / "chart")
     notes = (chart / "templates/NOTES.txt").read_text()
     defined = '{{ define "notes" }}' + notes + "{{ end }}"
-    shown = 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: m}\n'
+    shown = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: m}\n"
     shown += 'text: {{ include "notes" . | quote }}'
     (chart / "templates/notes.yaml").write_text(defined + shown)
     with kubernetes({"/apis/apps/v1/namespaces/default/statefulsets/syncpay": installed}) as api:

@@ -179,6 +179,7 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
   func bytes(of segment: SegmentID, from offset: UInt64) async throws(ReadProblem) -> [UInt8]? {
     nil
   }
+  func check(_ segment: SegmentID) {}
   func trustPolicy() -> TrustPolicy? { policy }
   func succession() -> SuccessionFile { SuccessionFile([]) }
 

@@ -14,21 +14,24 @@ package struct EarlierBackup: Sendable {
 
   var checkpointPath: String { "\(path)/\(BackupLayout.checkpointName)" }
 
-  /// Reads the list and the checkpoint of a backup. Throws if it is incomplete.
+  /// Reads the list and the checkpoint of a backup. A list that is missing or damaged proves no
+  /// segment.
   package init(_ path: String, in files: some LogFileSystem) throws(BackupProblem) {
     self.path = path
     var segments: [(id: SegmentID, digest: Digest256)] = []
-    for (name, digest) in try BackupManifest.entries(of: path, in: files) {
+    for (name, digest) in (try? BackupManifest.entries(of: path, in: files)) ?? [] {
       guard !name.hasPrefix(OtherVersion.originalsName) else {
         throw .unproven("a backup that was converted cannot be continued; make a new one")
       }
       let id = SegmentID(fileName: String(name.dropFirst(BackupLayout.logName.count + 1)))
       if let id { segments.append((id, digest)) }
     }
-    segments.sort { $0.id < $1.id }
-    guard let last = segments.popLast() else { throw .unfinished(path) }
-    self.last = last.id
-    sealed = Dictionary(segments.map { ($0.id, $0.digest) }) { $1 }
+    let names = (try? files.list("\(path)/\(BackupLayout.logName)")) ?? []
+    guard let last = (names.compactMap(SegmentID.init(fileName:)) + segments.map(\.id)).max() else {
+      throw .unfinished(path)
+    }
+    self.last = last
+    sealed = Dictionary(segments.filter { $0.id < last }.map { ($0.id, $0.digest) }) { $1 }
     let place = "\(path)/\(BackupLayout.checkpointName)"
     do { checkpoint = try SignedCheckpoints.read(place, under: nil, in: files).checkpoint } catch {
       throw .audit(error)

@@ -34,15 +34,18 @@ struct IDRebuild: ~Copyable {
     let ids = source.ids
     ids.rebuilding(events, done: EventSequence(events.lowerBound.rawValue - 1))
     var ended = EventSequence.zero
-    for segment in segments where segment.events.overlaps(events) {
+    let needed = segments.filter { $0.events.overlaps(events) }
+    for (place, segment) in needed.enumerated() {
       let (part, before) = (segment.events.clamped(to: events), entries.count)
-      try gather(part, of: segment)
-      // Only now it is certain that ids remain for the last file, which must not be empty.
-      if before >= Self.pieceCountMax, entries.count > before {
-        try write(before, through: ended)
-        ids.rebuilding(events, done: ended)
+      do { try gather(part, of: segment) } catch {
+        // A read reports lost results. So all are restored before the next attempt.
+        for later in needed[(place + 1)...] { _ = try? outcomes(of: later) }
+        throw error
       }
+      // Only now it is certain that ids remain for the last file, which must not be empty.
+      if before >= Self.pieceCountMax, entries.count > before { try write(before, through: ended) }
       ended = part.upperBound
+      if ended < events.upperBound { ids.rebuilding(events, done: ended) }
     }
     guard entries.count > 0 else { throw .idFile(.damaged) }
     try write(entries.count, through: events.upperBound)
@@ -51,16 +54,21 @@ struct IDRebuild: ~Copyable {
     return pieces[0].file
   }
 
+  private func outcomes(
+    of segment: SealedResults
+  ) throws(TransactionHistoryError) -> (codes: [OutcomeCode?], revised: [StepFacts]) {
+    segment.write(to: source.results)
+    do throws(DerivedFileProblem) {
+      return try segment.read(source.results) { file throws(DerivedFileProblem) in
+        (try file.outcomeCodes(), try file.revisedSteps())
+      }
+    } catch { throw .idFile(error) }
+  }
+
   private mutating func gather(
     _ part: ClosedRange<EventSequence>, of segment: SealedResults
   ) throws(TransactionHistoryError) {
-    let results = source.results
-    segment.write(to: results)
-    let (codes, revised) = try Self.derived { () throws(DerivedFileProblem) in
-      try segment.read(results) { file throws(DerivedFileProblem) in
-        (try file.outcomeCodes(), try file.revisedSteps())
-      }
-    }
+    let (codes, revised) = try outcomes(of: segment)
     // A search needs only the segment of such a key, and may find it in two files.
     for step in revised {
       add(TransactionKey(step.id, revision: step.revision), part.lowerBound, .noted)
@@ -144,11 +152,5 @@ struct IDRebuild: ~Copyable {
       ids.failed(error)
       throw .idFile(error)
     }
-  }
-
-  private static func derived<Value>(
-    _ body: () throws(DerivedFileProblem) -> Value
-  ) throws(TransactionHistoryError) -> Value {
-    do { return try body() } catch { throw .idFile(error) }
   }
 }

@@ -31,6 +31,8 @@ extension NodeGateway: LogResource {
     try await reading { reader throws(LogError) in try reader.extents() }
   }
 
+  func check(_ segment: SegmentID) { environment.scrub.suspect(segment) }
+
   func bytes(
     of segment: SegmentID, from offset: UInt64
   ) async throws(ReadProblem) -> [UInt8]? {

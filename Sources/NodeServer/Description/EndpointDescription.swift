@@ -113,6 +113,8 @@ struct EndpointDescription {
     case "GET /v1/succession": Self("get_succession", "text/plain", "Signed changes of members")
     case "GET /v1/log": Self("list_segments", "Segments")
     case "GET /v1/log/{name}": Self("read_segment", "application/octet-stream", "At most 4 MiB")
+    case "POST /v1/log/{name}/check":
+      Self("check_segment", body: .object("Empty").closed, .named("Alive"))
     default: nil
     }
   }

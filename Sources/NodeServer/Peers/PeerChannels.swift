@@ -13,7 +13,7 @@ struct PeerChannels: Sendable {
 
   /// Listens for peers. `accept` adds a connection to each channel before any data is read.
   func listen(
-    at address: HostPort, _ accept: @escaping @Sendable (any Channel) throws -> PeerConnection
+    at address: HostPort, _ accept: @escaping @Sendable (any Channel) throws -> PeerConnection?
   ) -> EventLoopFuture<any Channel> {
     ServerBootstrap(group: loop)
       .serverChannelOption(.backlog, value: 64)
@@ -23,13 +23,12 @@ struct PeerChannels: Sendable {
         channel.eventLoop.makeCompletedFuture {
           let connection = try accept(channel)
           guard let tls else { return }
-          guard !tls.isRequired else {
-            connection.certificate = try tls.protect(channel, isDialled: false)
-            return
+          func protect(_ channel: any Channel) throws {
+            let certificate = try tls.protect(channel, isDialled: false)
+            connection?.certificate = certificate
           }
-          let detector = TLSDetector {
-            connection.certificate = try tls.protect($0, isDialled: false)
-          }
+          guard !tls.isRequired else { return try protect(channel) }
+          let detector = TLSDetector { try protect($0) }
           try channel.pipeline.syncOperations.addHandler(detector, position: .first)
         }
       }

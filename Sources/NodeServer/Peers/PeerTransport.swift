@@ -425,6 +425,8 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     let number = peer?.node ?? dialledPeer(connection)
     guard let number else { return }
     if [.otherDirectory, .otherKey, .notAMember].contains(refusal) { tried(number, .refused) }
+    if [.starting, .meantForAnother].contains(refusal) { tried(number, .undecided) }
+    guard refusal != .starting else { return }
     // After a restart of this node, its previous connection may still be open on the peer's side.
     if connection.isDialled, refusal != .alreadyConnected { refusedDials.insert(number) }
     if refusal != .alreadyConnected { refusing.withLock { $0[number] = refusal } }

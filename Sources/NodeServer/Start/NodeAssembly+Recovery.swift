@@ -58,6 +58,10 @@ extension NodeAssembly {
       HostMemory.giveBack()
     }
     defer { trimming.cancel() }
+    let channels = PeerChannels(loop: loop, tls: tls)
+    var notice = await StartNotice.listen(at: settings.peerBind, channels)
+    // The loop closes it before the node binds the address again.
+    defer { notice?.close(promise: nil) }
     if settings.isForced { try await force(settings, &startupEvidence, loop, clock, watch) }
     do {
       let recovery = try NodeRecovery(settings, startupEvidence, watch)
@@ -70,6 +74,7 @@ extension NodeAssembly {
       logger.error("the log is damaged", metadata: ["error": "\(damage.sentence)"])
     }
     watch.progress.enter(.repairing)
+    notice?.close(promise: nil)
     // The failed recovery has counted this start. With a greater number, an old copy would pass for
     // the newest state of the directory.
     let own = HardState.read(PosixFileSystem(), directory: settings.dataDirectory).state
@@ -78,6 +83,7 @@ extension NodeAssembly {
     startupEvidence.newerStart = try await RepairService.run(
       settings, credentials: credentials, signedThrough: startupEvidence.signedThrough, loop: loop,
       tls: tls, clock: clock, watch)
+    notice = await StartNotice.listen(at: settings.peerBind, channels)
     return try NodeRecovery(settings, startupEvidence, watch)
   }
 

@@ -70,6 +70,8 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
   case certificateInvalid
   /// The cluster uses features that the node's version does not know.
   case versionTooOld
+  /// The refusing node still reads its log.
+  case starting
 
   /// What is wrong with the refused node, as the refusing node reports it.
   package var finding: String {
@@ -91,6 +93,7 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
     case .certificateOfAnother: "its certificate does not identify it as that node of this cluster"
     case .certificateInvalid: "its certificate has expired, or its authority is no longer trusted"
     case .versionTooOld: "its version has a lower feature level than the log: upgrade it"
+    case .starting: "this node is starting"
     }
   }
 
@@ -137,6 +140,7 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
     case .versionTooOld:
       "the cluster uses features that this node's version does not know: upgrade the node to a"
         + " version with the log's feature level (syncpay members list)"
+    case .starting: "the peer is starting"
     }
   }
 }

@@ -103,7 +103,7 @@ extension PeerRefusal {
     switch self {
     case .otherCluster, .noCommonVersion, .meantForAnother, .falseProof, .otherDirectory, .otherKey,
       .identityOfAnother, .notAMember, .alreadyConnected, .oldCopy, .busy, .otherCertificate,
-      .certificateOfAnother, .certificateInvalid, .versionTooOld:
+      .certificateOfAnother, .certificateInvalid, .versionTooOld, .starting:
       PeerVersion.oldest
     }
   }

@@ -32,22 +32,12 @@ struct BackupIncrement {
     var last: SegmentID?
   }
 
-  /// Lets root go on as the owner of the backup, or of its place. That user's next run could not
-  /// replace root's files.
-  static func becomeOwner(of path: String) {
-    var place = URL(filePath: path).absoluteURL.standardized
-    while FileStatus(place.path(percentEncoded: false)) == nil, place.pathComponents.count > 1 {
-      place.deleteLastPathComponent()
-    }
-    let directory = place.path(percentEncoded: false)
-    guard let status = FileStatus(directory), status.becomeOwner() else { return }
-    Terminal.note("Acting as the user \(status.owner), who owns \(directory)")
-  }
-
   /// Nil if there is no complete backup at `given`. The lock stays until the process ends.
   init?(of given: String, checksAll: Bool) throws(CommandFailure) {
     self.checksAll = checksAll
-    guard Files.mayExist("\(given)/\(BackupLayout.listName)") else { return nil }
+    guard
+      [BackupLayout.listName, "checkpoint"].contains(where: { Files.mayExist("\(given)/\($0)") })
+    else { return nil }
     let url = URL(filePath: given).resolvingSymlinksInPath()
     let (path, parent) = (url.path(percentEncoded: false), url.deletingLastPathComponent())
     staging = parent.appending(path: ".\(url.lastPathComponent).increment").path(
@@ -58,7 +48,9 @@ struct BackupIncrement {
       throw CommandFailure(.refused, "another run continues \(given) now.")
     }
     do { earlier = try EarlierBackup(path, in: PosixFileSystem()) } catch {
-      throw CommandFailure(error.isOfNewerVersion ? .newerVersion : .refused, error.sentence)
+      if error.isOfNewerVersion { throw CommandFailure(.newerVersion, error.sentence) }
+      throw CommandFailure(
+        .refused, error.sentence + " Move \(given) away: the next run then makes a whole backup.")
     }
     let own = [
       BackupLayout.listName, SegmentClaims.directoryName, "log", "checkpoint", "trust-policy",

@@ -107,6 +107,13 @@ final class BackupSource {
     }
   }
 
+  /// Warns that its copy of a segment is damaged, and asks the node to repair it.
+  func reportDamage(of id: SegmentID) async {
+    Terminal.complain("warning: \(name) has no intact copy of \(id.fileName). Check its disk.")
+    _ = try? await client.send(
+      .post("/v1/log/\(id.fileName)/check", [:]), to: node, within: timeout)
+  }
+
   private func get(_ path: String) async throws(SourceLost) -> Answer {
     let answer: Answer
     do throws(NoAnswer) {

@@ -152,13 +152,9 @@ struct LogCopy {
 
   /// Copies a segment from the first node that has it intact.
   private func fetchSound(_ id: SegmentID) async throws {
-    func warn(of source: BackupSource) {
-      Terminal.complain(
-        "warning: \(source.name) has no intact copy of \(id.fileName). Check its disk.")
-    }
     // An interrupted run may have left the damage.
     let suspect = backup.isResumed ? nil : origins[id]
-    if let suspect { warn(of: suspect) }
+    await suspect?.reportDamage(of: id)
     for source in sources where source !== suspect {
       do {
         try await source.copy(id, to: backup, resumes: false) { _ in }
@@ -166,7 +162,7 @@ struct LogCopy {
         continue
       }
       if isSound(id) { return }
-      warn(of: source)
+      await source.reportDamage(of: id)
     }
     let rest = earlier.map { " \($0.path) stays as it was." } ?? ""
     throw CommandFailure(.refused, "no node has sent an intact copy of \(id.fileName).\(rest)")

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Audit
 import Bytes
+import ClusterKit
 import CommandKit
 import Evidence
 import HostFiles
@@ -25,10 +26,10 @@ struct BackupCommand: OperatorCommand {
 
       With --incremental, a backup that is in the directory gets what is new. That is verified by \
       its hashes and signatures, without a replay. Of the earlier segments, all lengths are \
-      checked, and the hashes of a share that rotates. A damaged one is copied again. Run as root, \
-      it acts as the directory's owner.
+      checked, and the hashes of a share that rotates. A damaged one is copied again.
 
-      A segment that one node cannot send intact is copied from another.
+      A segment that one node cannot send intact is copied from another. Run as root, the command \
+      acts as the directory's owner.
 
       Exit codes: 0 the backup is complete; 1 it does not match what was signed, or cannot be \
       written; 2 the node could not be reached; 9 a newer version wrote the log; 64 invalid \
@@ -60,7 +61,8 @@ struct BackupCommand: OperatorCommand {
     HostMemory.keepFreed()
     let copied = try await nodes.withClient { client in
       let trusted = try policy.map(Self.policy)
-      if incremental { BackupIncrement.becomeOwner(of: path) }
+      BackupOwner.become(of: path)
+      if incremental { try BackupOwner.require(of: path) }
       let increment = incremental ? try BackupIncrement(of: path, checksAll: checkAll) : nil
       defer { increment?.clear() }
       let view = try await nodes.reach(client)
@@ -68,10 +70,7 @@ struct BackupCommand: OperatorCommand {
       let sources = view.nodes.map { BackupSource(client, $0, timeout: nodes.timeoutDuration) }
       let copied = try await LogCopy.make(
         path, from: sources, policy: trusted, increment: increment)
-      // For their metrics. A node that misses it changes nothing about the backup.
-      for node in view.nodes {
-        _ = try? await client.send(.post("/v1/backups", [:]), to: node, within: .seconds(2))
-      }
+      await Self.announce(to: view.nodes, client)
       return copied
     }
     let checkpoint = copied.checkpoint
@@ -95,6 +94,20 @@ struct BackupCommand: OperatorCommand {
             : " Of \(ReportText.count(copied.unreadCount, "earlier segment")), only the"
               + " lengths were checked.")
       )
+    }
+  }
+
+  /// Notes the backup in the nodes' metrics. A node that misses it changes nothing about the backup.
+  private static func announce(to nodes: [NodeAddress], _ client: NodeClient) async {
+    let leaders = await NodeReport.all(of: nodes, client: client, within: .seconds(2))
+      .filter(\.isLeader).map(\.name)
+    guard leaders.count < 2 else {
+      return Terminal.complain(
+        "warning: \(leaders.joined(separator: " and ")) lead, and this backup has the ledger of only"
+          + " one. Run syncpay doctor.")
+    }
+    for node in nodes {
+      _ = try? await client.send(.post("/v1/backups", [:]), to: node, within: .seconds(2))
     }
   }
 

@@ -74,6 +74,20 @@ extension Endpoint {
       return HTTPAnswer(bytes: bytes)
     },
     Endpoint(
+      "POST", "/v1/log/{name}/check", for: [.operate, .backup],
+      "lets the node check a sealed segment now, and repair it"
+    ) { request, node async throws(HTTPProblem) in
+      try request.read { body throws(HTTPProblem) in try OperatorBody.requireEmpty(body) }
+      let segments: [SegmentExtent]
+      do throws(ReadProblem) { segments = try await node.log.segments() } catch {
+        throw HTTPProblem(error)
+      }
+      guard let id = SegmentID(fileName: request.name), segments.contains(where: { $0.id == id })
+      else { throw .segmentUnknown(request.name) }
+      node.log.check(id)
+      return HTTPAnswer(200, node.text.alive())
+    },
+    Endpoint(
       "POST", "/v1/backups", for: [.backup], "notes a complete backup in this node's metrics"
     ) {
       request, node async throws(HTTPProblem) in

@@ -230,4 +230,7 @@ protocol LogResource: Sendable {
   /// Part of a segment's file, starting at `offset`. Empty at the end of the file, nil if there is
   /// no such segment.
   func bytes(of segment: SegmentID, from offset: UInt64) async throws(ReadProblem) -> [UInt8]?
+
+  /// Checks a sealed segment soon, and repairs it if it is damaged.
+  func check(_ segment: SegmentID)
 }
