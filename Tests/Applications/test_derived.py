@@ -26,7 +26,7 @@ def history(cluster):
 
     def probe():
         with cluster.http() as http:
-            return operate(http, sent), http.get("/v1/payments/t0-1").json()
+            return operate(http, sent), http.get("/v1/operations/t0-1").json()
 
     return probe
 
@@ -44,6 +44,7 @@ def test_lost_files_of_ids_are_made_again_without_a_replay(start):
     cluster = start(1, *SMALL)
     probe = history(cluster)
     before = probe()
+    assert before[1]["transaction_id"] == "t0-1"
 
     def first(change):
         return lambda: change(cluster.files("ids")[0])
@@ -100,7 +101,7 @@ def test_a_rebuild_of_ids_asks_for_all_its_damaged_results_at_once(start):
     for path in cluster.files("ids")[0], *cluster.files("results"):
         with open(path, "r+b") as file:
             file.write(bytes(path.stat().st_size))
-    eventually(lambda: cluster.ask("/v1/payments/0%2F7").is_success)
+    eventually(lambda: cluster.ask("/v1/operations/0%2F7").is_success)
     eventually(lambda: probe() == before)
     assert cluster.said().count("ids is missing or damaged") < 6
 

@@ -97,14 +97,14 @@ struct BackupCommand: OperatorCommand {
     }
   }
 
-  /// Notes the backup in the nodes' metrics. A node that misses it changes nothing about the backup.
+  /// Notes the backup in the nodes' metrics. It does no harm if a node misses that.
   private static func announce(to nodes: [NodeAddress], _ client: NodeClient) async {
     let leaders = await NodeReport.all(of: nodes, client: client, within: .seconds(2))
       .filter(\.isLeader).map(\.name)
     guard leaders.count < 2 else {
       return Terminal.complain(
-        "warning: \(leaders.joined(separator: " and ")) lead, and this backup has the ledger of only"
-          + " one. Run syncpay doctor.")
+        "warning: \(leaders.joined(separator: " and ")) lead, and this backup has the ledger of"
+          + " only one. Run syncpay doctor.")
     }
     for node in nodes {
       _ = try? await client.send(.post("/v1/backups", [:]), to: node, within: .seconds(2))

@@ -61,19 +61,6 @@ extension Endpoint {
       }
     },
     Endpoint(
-      "GET", "/v1/log/{name}", for: [.audit, .backup], "returns part of a segment's file",
-      parameters: [SegmentQuery.parameter]
-    ) { request, node async throws(HTTPProblem) in
-      let offset = try SegmentQuery(request.query).offset
-      guard let id = SegmentID(fileName: request.name) else { throw .segmentUnknown(request.name) }
-      let bytes: [UInt8]?
-      do throws(ReadProblem) { bytes = try await node.log.bytes(of: id, from: offset) } catch {
-        throw HTTPProblem(error)
-      }
-      guard let bytes else { throw .segmentUnknown(request.name) }
-      return HTTPAnswer(bytes: bytes)
-    },
-    Endpoint(
       "POST", "/v1/log/{name}/check", for: [.operate, .backup],
       "lets the node check a sealed segment now, and repair it"
     ) { request, node async throws(HTTPProblem) in
@@ -86,6 +73,19 @@ extension Endpoint {
       else { throw .segmentUnknown(request.name) }
       node.log.check(id)
       return HTTPAnswer(200, node.text.alive())
+    },
+    Endpoint(
+      "GET", "/v1/log/{name}", for: [.audit, .backup], "returns part of a segment's file",
+      parameters: [SegmentQuery.parameter]
+    ) { request, node async throws(HTTPProblem) in
+      let offset = try SegmentQuery(request.query).offset
+      guard let id = SegmentID(fileName: request.name) else { throw .segmentUnknown(request.name) }
+      let bytes: [UInt8]?
+      do throws(ReadProblem) { bytes = try await node.log.bytes(of: id, from: offset) } catch {
+        throw HTTPProblem(error)
+      }
+      guard let bytes else { throw .segmentUnknown(request.name) }
+      return HTTPAnswer(bytes: bytes)
     },
     Endpoint(
       "POST", "/v1/backups", for: [.backup], "notes a complete backup in this node's metrics"
