@@ -30,7 +30,9 @@ from servers import serving
 HERE = ROOT / "Tests/Applications"
 
 
-@pytest.fixture(scope="module", params=["python", "asyncio", "swift"])
+@pytest.fixture(
+    scope="module", params=["python", pytest.param("asyncio", marks=pytest.mark.slow), "swift"]
+)
 def driver(request, tmp_path_factory):
     if request.param == "swift":
         source = (HERE / "drivers/driver.swift").read_text()

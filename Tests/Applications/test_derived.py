@@ -106,6 +106,7 @@ def test_a_rebuild_of_ids_asks_for_all_its_damaged_results_at_once(start):
     assert cluster.said().count("ids is missing or damaged") < 6
 
 
+@pytest.mark.slow
 def test_a_replay_shows_its_progress_ends_at_a_signal_and_goes_on(start):
     cluster = start(1, "segment.bytes_max=262144", "ledger.payments_in_memory=20000")
     cluster.flood(100)

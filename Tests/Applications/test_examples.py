@@ -17,7 +17,7 @@ def example(language):
     return code
 
 
-@pytest.mark.parametrize("source", ["wheel", "git"])
+@pytest.mark.parametrize("source", ["wheel", pytest.param("git", marks=pytest.mark.slow)])
 def test_the_python_package_installs_and_runs_the_example(source, start, tmp_path):
     environment = {k: v for k, v in ENVIRONMENT.items() if k != "PYTHONPATH"}
     copy = tmp_path / "syncpay"

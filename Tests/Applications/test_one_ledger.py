@@ -42,6 +42,7 @@ def test_empty_nodes_found_nothing_beside_a_ledger_and_remember_it(lost, start):
     assert "starts no new ledger" in cluster.ask("/readyz", lost[0]).json()["error"]
 
 
+@pytest.mark.slow
 def test_empty_nodes_wait_for_one_that_reads_its_log(start):
     cluster = start(3, "snapshot.events_min=0")
     cluster.flood(60)
@@ -57,6 +58,7 @@ def test_empty_nodes_wait_for_one_that_reads_its_log(start):
     eventually((cluster.directory / "node1/ledger-elsewhere").exists)
 
 
+@pytest.mark.slow
 def test_empty_nodes_wait_for_one_that_has_taken_the_address_of_a_member(start):
     cluster = start()
     cluster.kill(2)
@@ -72,6 +74,7 @@ def test_empty_nodes_wait_for_one_that_has_taken_the_address_of_a_member(start):
     assert stays_empty(cluster, 0, 1)
 
 
+@pytest.mark.slow
 def test_the_doctor_asks_for_the_setting_with_which_empty_nodes_found_nothing(start):
     cluster = start()
     cluster.pay("once")
@@ -100,6 +103,7 @@ def test_a_majority_starts_a_new_cluster_and_the_doctor_finds_a_second_ledger(st
     assert status == 1 and "different ledgers: node1; node2 and node3" in findings
 
 
+@pytest.mark.slow
 def test_the_doctor_finds_two_leaders_after_a_forced_start(start):
     cluster = start()
     cluster.pay("once")

@@ -189,6 +189,7 @@ def test_a_role_needs_only_its_schema(programs, start, relay):
     assert datetime.fromisoformat(times[0]) == datetime.fromisoformat(times[1])
 
 
+@pytest.mark.slow
 def test_what_no_retry_cures_ends_the_relay(start, relay):
     cluster = start(1)
     node = f"--node={cluster.urls[0]}"

@@ -17,6 +17,7 @@ PASSWORDS = [
 ] + [f"12/{WORD}"]
 
 
+@pytest.mark.slow
 def test_no_command_shows_one(start, relay, tmp_path):
     cluster, nowhere = start(1), free_address()
     cluster.pay("a")

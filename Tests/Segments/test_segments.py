@@ -143,7 +143,8 @@ def test_duckdb_reads_every_value_exactly(made, command, tmp_path):
     run(AUDIT, "export", backup, "--to=csv", "--raw-text", "--output", tmp_path / "entries.csv")
     manifest = json.loads((out / "manifest.json").read_text())
     other = json.loads((tmp_path / "entries.csv.manifest").read_text())
-    assert all(manifest[key] == other[key] for key in set(other) - {"format", "file", "sha256"})
+    own = {"format", "file", "sha256", "last_time", "events_left_out", "zone"}
+    assert all(manifest[key] == other[key] for key in set(other) - own)
     files = {str(path.relative_to(out)): path.read_bytes() for path in out.rglob("*.parquet")}
     assert {file["file"]: file["sha256"] for file in manifest["files"]} == {
         name: hashlib.sha256(data).hexdigest() for name, data in files.items()

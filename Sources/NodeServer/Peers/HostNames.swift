@@ -15,6 +15,8 @@ enum HostNames {
     var isLookingUp = false
     /// Whether a look-up has ended.
     var hasEnded = false
+    /// When the first look-up counts as failed.
+    let deadline = NIODeadline.now() + .seconds(10)
   }
 
   /// No address of this host is known yet.
@@ -60,7 +62,7 @@ enum HostNames {
     guard entry.isLookingUp, .now() < deadline else {
       return entry.addresses.isEmpty
         ? loop.makeFailedFuture(
-          Unresolved(host: host.host, isPending: entry.isLookingUp && !entry.hasEnded))
+          Unresolved(host: host.host, isPending: !entry.hasEnded && .now() < entry.deadline))
         : loop.makeSucceededFuture(entry.addresses)
     }
     return loop.flatScheduleTask(in: pollInterval) { result(of: host, on: loop, by: deadline) }

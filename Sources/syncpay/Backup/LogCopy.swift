@@ -112,13 +112,15 @@ struct LogCopy {
     try await copyNew()
     guard var problem = try fails(self) else { return }
     let damaged = newSegments.map(\.id).filter { !isSound($0) }
-    for id in damaged { try await fetchSound(id) }
+    let unusable = "What an earlier run left in \(backup.partial) is unusable: copying again."
     if !damaged.isEmpty {
+      if backup.isResumed { Terminal.note(unusable) }
+      for id in damaged { try await fetchSound(id) }
       guard let next = try fails(self) else { return }
       problem = next
     }
     guard backup.isResumed else { throw problem }
-    Terminal.note("What an earlier run left in \(backup.partial) is unusable: copying again.")
+    if damaged.isEmpty { Terminal.note(unusable) }
     try backup.discardSegments()
     try await copyNew()
     if let last = try fails(self) { throw last }
