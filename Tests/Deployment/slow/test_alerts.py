@@ -104,8 +104,13 @@ def test_every_alert_fires(start, tmp_path_factory):
         fire("Restarts NodeDown PeerLost FollowerBehind")
         cluster.kill(1)
         flip(cluster.files("log")[2])
-        fire("NoLeader PaymentsRefused DamagedSegment CheckpointOld ClockWithoutSource")
+        fire("NoLeader PaymentsRefused DamagedSegment CheckpointOld")
+        # The same node, 50 minutes later.
+        later = re.sub(r"(?m)^(syncpay_clock_void\S+) .*", r"\1 599", cluster.ask("/metrics").text)
+        discover(home, {**jobs, "later-syncpay": [replaying(later)]})
+        fire("ClockWithoutSource", "later-syncpay")
         cluster.kill(0)
+        flip(cluster.files("log")[2])
         for n in 1, 2:
             shutil.rmtree(cluster.directory / f"node{n}")
             cluster.start(n)
