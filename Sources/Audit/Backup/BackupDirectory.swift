@@ -75,10 +75,16 @@ package enum BackupLayout {
   package static let listName = "SHA256SUMS"
   /// Suffix of the directory name while the backup is incomplete.
   package static let partialSuffix = ".partial"
-  static let checkpointName = "checkpoint"
+  /// The signed checkpoint.
+  package static let checkpointName = "checkpoint"
   static let policyName = "trust-policy"
   static let successionName = "succession"
-  static let logName = "log"
+  /// The folder of the segments.
+  package static let logName = "log"
+  /// All names that a backup's directory may have.
+  package static let names = [
+    listName, SegmentClaims.directoryName, logName, checkpointName, policyName, successionName,
+  ]
 }
 
 /// A copy of a log up to a signed checkpoint. It holds `log/` with the segments, `checkpoint`,

@@ -9,6 +9,8 @@ package struct EarlierBackup: Sendable {
   let checkpoint: LogCheckpoint
   /// The digests of its sealed segments, as its list has them.
   package private(set) var sealed: [SegmentID: Digest256]
+  /// The segments that it has or lists.
+  package let segments: Set<SegmentID>
   /// Its last segment, which is copied again.
   package let last: SegmentID
 
@@ -18,20 +20,19 @@ package struct EarlierBackup: Sendable {
   /// segment.
   package init(_ path: String, in files: some LogFileSystem) throws(BackupProblem) {
     self.path = path
-    var segments: [(id: SegmentID, digest: Digest256)] = []
+    var listed: [SegmentID: Digest256] = [:]
     for (name, digest) in (try? BackupManifest.entries(of: path, in: files)) ?? [] {
       guard !name.hasPrefix(OtherVersion.originalsName) else {
         throw .unproven("a backup that was converted cannot be continued; make a new one")
       }
       let id = SegmentID(fileName: String(name.dropFirst(BackupLayout.logName.count + 1)))
-      if let id { segments.append((id, digest)) }
+      if let id { listed[id] = digest }
     }
     let names = (try? files.list("\(path)/\(BackupLayout.logName)")) ?? []
-    guard let last = (names.compactMap(SegmentID.init(fileName:)) + segments.map(\.id)).max() else {
-      throw .unfinished(path)
-    }
+    segments = Set(names.compactMap(SegmentID.init(fileName:)) + listed.keys)
+    guard let last = segments.max() else { throw .unfinished(path) }
     self.last = last
-    sealed = Dictionary(segments.filter { $0.id < last }.map { ($0.id, $0.digest) }) { $1 }
+    sealed = listed.filter { $0.key < last }
     let place = "\(path)/\(BackupLayout.checkpointName)"
     do { checkpoint = try SignedCheckpoints.read(place, under: nil, in: files).checkpoint } catch {
       throw .audit(error)

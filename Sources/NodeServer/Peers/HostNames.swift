@@ -13,10 +13,8 @@ enum HostNames {
   private struct Entry {
     var addresses: [SocketAddress] = []
     var isLookingUp = false
-    /// Whether a look-up has ended.
-    var hasEnded = false
-    /// When the first look-up counts as failed.
-    let deadline = NIODeadline.now() + .seconds(10)
+    /// Until then the first look-up may still answer. Its end sets this to the past.
+    var pendingUntil = NIODeadline.now() + .seconds(10)
   }
 
   /// No address of this host is known yet.
@@ -46,7 +44,7 @@ enum HostNames {
         let found = lookUp(host)
         entries.withLock { entries in
           entries[host]?.isLookingUp = false
-          entries[host]?.hasEnded = true
+          entries[host]?.pendingUntil = .distantPast
           if !found.isEmpty { entries[host]?.addresses = found }
         }
       }
@@ -62,7 +60,7 @@ enum HostNames {
     guard entry.isLookingUp, .now() < deadline else {
       return entry.addresses.isEmpty
         ? loop.makeFailedFuture(
-          Unresolved(host: host.host, isPending: !entry.hasEnded && .now() < entry.deadline))
+          Unresolved(host: host.host, isPending: .now() < entry.pendingUntil))
         : loop.makeSucceededFuture(entry.addresses)
     }
     return loop.flatScheduleTask(in: pollInterval) { result(of: host, on: loop, by: deadline) }

@@ -13,8 +13,6 @@ struct BackupIncrement {
   let earlier: EarlierBackup
   /// Where the new backup is made.
   let staging: String
-  /// The segments that the earlier backup has or lists.
-  let segments: Set<SegmentID>
   /// The open lock file. It has the name of the segment that was hashed last.
   private let lock: Int32
   private let checksAll: Bool
@@ -35,9 +33,8 @@ struct BackupIncrement {
   /// Nil if there is no complete backup at `given`. The lock stays until the process ends.
   init?(of given: String, checksAll: Bool) throws(CommandFailure) {
     self.checksAll = checksAll
-    guard
-      [BackupLayout.listName, "checkpoint"].contains(where: { Files.mayExist("\(given)/\($0)") })
-    else { return nil }
+    let marks = [BackupLayout.listName, BackupLayout.checkpointName]
+    guard marks.contains(where: { Files.mayExist("\(given)/\($0)") }) else { return nil }
     let url = URL(filePath: given).resolvingSymlinksInPath()
     let (path, parent) = (url.path(percentEncoded: false), url.deletingLastPathComponent())
     staging = parent.appending(path: ".\(url.lastPathComponent).increment").path(
@@ -52,19 +49,15 @@ struct BackupIncrement {
       throw CommandFailure(
         .refused, error.sentence + " Move \(given) away: the next run then makes a whole backup.")
     }
-    let own = [
-      BackupLayout.listName, SegmentClaims.directoryName, "log", "checkpoint", "trust-policy",
-      "succession",
-    ]
-    let inLog = (try? PosixFileSystem().list(path + "/log")) ?? []
-    let others = ((try? PosixFileSystem().list(path)) ?? []).filter { !own.contains($0) }
+    let inLog = (try? PosixFileSystem().list("\(path)/\(BackupLayout.logName)")) ?? []
+    let others = ((try? PosixFileSystem().list(path)) ?? []).filter {
+      !BackupLayout.names.contains($0)
+    }
     if let other = (others + inLog.filter { SegmentID(fileName: $0) == nil }.map { "log/" + $0 })
       .first
     {
       throw CommandFailure(.refused, "\(other) in \(given) is no part of a backup; move it away.")
     }
-    segments = Set(
-      inLog.compactMap(SegmentID.init(fileName:)) + earlier.sealed.keys + [earlier.last])
   }
 
   private static func failure(_ what: String) -> CommandFailure {
@@ -107,7 +100,7 @@ struct BackupIncrement {
 
   /// Shares the sealed segments with the incomplete directory `partial`.
   func link(into partial: String) throws(CommandFailure) {
-    for name in segments.filter({ $0 < earlier.last }).map({ "log/" + $0.fileName })
+    for name in earlier.segments.filter({ $0 < earlier.last }).map({ "log/" + $0.fileName })
     where Glibc.link("\(earlier.path)/\(name)", "\(partial)/\(name)") != 0 && errno != ENOENT {
       throw Self.failure("\(name) cannot get a hard link in \(partial)")
     }

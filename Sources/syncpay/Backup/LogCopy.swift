@@ -56,7 +56,7 @@ struct LogCopy {
     let policy = if let trusted { trusted } else { try await sources[0].policy() }
     let succession = try await sources[0].succession()
     let segments = try await sources[0].listed().filter { $0.id.firstIndex <= checkpoint.index }
-    if let increment, !increment.segments.isSubset(of: segments.map(\.id)) {
+    if let increment, !increment.earlier.segments.isSubset(of: segments.map(\.id)) {
       throw .unsound("the log does not continue \(increment.earlier.path), which stays as it was.")
     }
     do {
