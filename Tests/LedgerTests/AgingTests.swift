@@ -284,6 +284,7 @@ import Testing
     let isKept = ledger.keep(newest: 4000, past: past, ids: ids)
     #expect(isKept)
     var sample: [(id: TransactionID, lookup: TransactionLookup)] = []
+    var all: [TransactionID] = []
     for number in 0..<400 {
       let drafts = try (0..<250).map { _ in
         try draft(TransactionID(high: random.next(), low: random.next()).text, "1.00", "a", "b")
@@ -294,6 +295,7 @@ import Testing
         state.add(first, bytes, count: drafts.count)
         state.searchable = ledger.lastSequence
       }
+      all += drafts.map(\.id)
       for draft in [drafts[0], drafts[128]] {
         sample.append((draft.id, try ledger.lookup(draft.id)))
       }
@@ -318,6 +320,13 @@ import Testing
       #expect(try ledger.lookup(id) == .unknown, "seed \(seed)")
     }
     #expect(searchCount < 20_000 / 25, "seed \(seed)")
+    // A start makes the filter anew, in two halves.
+    var started = try LedgerState(pieces: ledger.pieces())
+    _ = started.keep(newest: 4000, past: past, ids: ids)
+    let lost = all.count {
+      if case .known(.unknown) = started.recallLookup($0) { true } else { false }
+    }
+    #expect(lost == 0, "seed \(seed)")
     // All ids of the files are searched for in their pages if there is no room for filters.
     var loaded = try LedgerState(pieces: ledger.pieces())
     let isLoadedKept = loaded.keep(newest: 4000, past: past, ids: ids, filterByteCountMax: 10)

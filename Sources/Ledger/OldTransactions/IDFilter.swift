@@ -1,5 +1,6 @@
 import Bytes
 import CCacheLine
+import Synchronization
 
 /// The ids in all files of a ledger: a Bloom filter in blocks of one cache line (Putze, Sanders and
 /// Singler, "Cache-, Hash- and Space-Efficient Bloom Filters", WEA 2007, section 3).
@@ -9,8 +10,8 @@ import CCacheLine
 /// The blocks are in the order of the ids' positions, like the pages of a file. So adding a file
 /// writes each block once.
 ///
-/// `@unchecked Sendable`: one thread at a time adds ids, and the ledger reads meanwhile. Both
-/// access words atomically. The ledger asks for added ids only after it was told of their file.
+/// `@unchecked Sendable`: one thread at a time adds ids to a block, and the ledger reads meanwhile.
+/// Both access words atomically. The ledger asks for added ids only once it knows their file.
 final class IDFilter: @unchecked Sendable {
   /// Bits for an id in a new filter, and in a full one.
   private static let bitsPerIDMax: UInt64 = 21
@@ -20,6 +21,8 @@ final class IDFilter: @unchecked Sendable {
   /// With fewer bits for an id, a filter would hardly recognize new ones.
   private static let bitsPerIDOfUse: UInt64 = 4
   private static let blockByteCount = 64
+  /// Fewest ids that two threads add to a new filter.
+  private static let sharedCountMin: UInt64 = 1 << 16
   /// Bits that are set for an id. Each is chosen by 9 bits of its hash.
   fileprivate static let probeCount: UInt64 = 7
 
@@ -96,9 +99,10 @@ final class IDFilter: @unchecked Sendable {
   }
 
   /// A filter with the ids of all these files, for at least `expectedCount` ids; nil if there is
-  /// too little memory for a useful one.
+  /// too little memory for a useful one. A thread of `helper` does half of the work.
   static func over(
-    _ files: [IDFile], for expectedCount: UInt64 = 0, byteCountMax: Int
+    _ files: [IDFile], for expectedCount: UInt64 = 0, byteCountMax: Int,
+    helper: (any DerivedFileStorage)? = nil
   ) throws(DerivedFileProblem) -> IDFilter? {
     let count = files.reduce(0) { $0 + $1.shape.count }
     // What is expected needs no room for later ids.
@@ -106,16 +110,48 @@ final class IDFilter: @unchecked Sendable {
     guard count > 0, let filter = IDFilter(for: roomyCount, byteCountMax: byteCountMax) else {
       return nil
     }
+    guard let helper, count >= Self.sharedCountMin else {
+      try filter.insert(files) { 0..<$0.pageCount }
+      return filter
+    }
+    let failure = Mutex<DerivedFileProblem?>(nil)
+    let end = ThreadSemaphore()
+    helper.beside {
+      do throws(DerivedFileProblem) {
+        try filter.insert(files) { middle(of: $0).upperBound..<$0.pageCount }
+      } catch {
+        failure.withLock { $0 = error }
+      }
+      end.signal()
+    }
+    do {
+      defer { end.wait() }
+      try filter.insert(files) { 0..<middle(of: $0).lowerBound }
+    }
+    if let problem = failure.withLock({ $0 }) { throw problem }
+    try filter.insert(files, pages: middle)
+    return filter
+  }
+
+  /// The pages before these have only ids of the filter's lower half. Those after them have only
+  /// ids that are a bucket above it, which is wider than a block. So two threads share no block.
+  private static func middle(of file: IDFile) -> Range<UInt64> {
+    let half = file.shape.bucketCount / 2
+    return half..<min(half + IDFileShape.overflowPageCountMax + 2, file.pageCount)
+  }
+
+  private func insert(
+    _ files: [IDFile], pages: (IDFile) -> Range<UInt64>
+  ) throws(DerivedFileProblem) {
     var entries = FlatStorage<IDEntry>()
     for file in files {
-      var scanner = IDScanner(file)
-      while !scanner.isAtEnd {
+      var scanner = IDScanner(file, from: pages(file).lowerBound)
+      for _ in pages(file) {
         entries.removeAll()
         try scanner.read { entries.append($0) }
-        filter.insert(entries)
+        insert(entries)
       }
     }
-    return filter
   }
 }
 

@@ -74,13 +74,13 @@ struct IDPage {
 struct IDScanner: ~Copyable {
   private let file: IDFile
   private var pages: IDPages
-  private var next: UInt64 = 0
+  private var next: UInt64
   private var wasFull = false
 
   private static let aheadCount = 64
 
-  init(_ file: IDFile) {
-    self.file = file
+  init(_ file: IDFile, from page: UInt64 = 0) {
+    (self.file, next) = (file, page)
     pages = file.pages(aheadCount: Self.aheadCount)
   }
 

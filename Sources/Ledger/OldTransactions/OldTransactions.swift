@@ -108,8 +108,8 @@ struct OldTransactions: ~Copyable, Sendable {
   private mutating func makeFilter() throws(DerivedFileProblem) {
     let (files, count, byteCount) = (files, expectedCount, filterByteCountMax)
     set(
-      try Self.again { () throws(DerivedFileProblem) in
-        try IDFilter.over(files, for: count, byteCountMax: byteCount)
+      try Self.again { [storage] () throws(DerivedFileProblem) in
+        try IDFilter.over(files, for: count, byteCountMax: byteCount, helper: storage)
       })
   }
 
