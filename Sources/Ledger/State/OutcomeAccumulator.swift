@@ -4,6 +4,18 @@ import Bytes
 ///
 /// Two 64-bit lanes with different constants process each word. Each step is a bijection of the
 /// lane's state, so one changed word always changes both lanes.
+///
+/// HAZARD: footers and checkpoints state the digest, and a node that computes another one halts.
+/// Besides the outcomes, the digest of an applied operation with an envelope depends on:
+/// - which accounts its rules look up, also those that they leave unchanged, and in which order
+///   they first do: the sender before the receiver, and members in order. A refund of a whole group
+///   looks up the receivers of all members, and then their senders from the last to the first;
+/// - the facts that its rules set, in order, also those that they set twice: a capture sets those
+///   of its hold before its own;
+/// - the numbers of accounts, and so the order in which they are opened;
+/// - the bytes of ``AccountState/encode(into:)`` and ``StepFacts/encode(into:)``.
+///
+/// `PinnedDigestTests` has the digests of a release.
 struct OutcomeAccumulator {
   private var first: UInt64 = 0x243f_6a88_85a3_08d3
   private var second: UInt64 = 0x1319_8a2e_0370_7344
