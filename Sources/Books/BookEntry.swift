@@ -49,7 +49,7 @@ package struct BookEntry: Sendable {
     if let step = entry.step, step.heldChange != 0 {
       let id = expired ?? StepID(entry.sequence, member: step.member)
       let content = operation?.content.members.dropFirst(step.member ?? 0).first
-      let used = (content as? CaptureOperation)?.hold ?? (content as? VoidOperation)?.hold
+      let used = content?.references.first?.name
       let own = operation.map { StepName($0.id, member: id.member) }
       let change = Int128(entry.side == .credit ? step.heldChange : -step.heldChange)
       held = (expired == nil ? used ?? own : own, id, change)
@@ -59,7 +59,7 @@ package struct BookEntry: Sendable {
     reference = String(
       decoding: operation.reference(member: entry.step?.member) ?? [], as: UTF8.self)
     metadata = operation.content.metadata?.texts ?? []
-    if let member = entry.step?.member, operation.content is GroupOperation,
+    if let member = entry.step?.member, operation.isGroup,
       let own = operation.members.dropFirst(member).first?.metadata?.texts
     {
       metadata = (own + metadata.filter { pair in !own.contains { $0.key == pair.key } }).sorted {

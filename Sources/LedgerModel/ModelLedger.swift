@@ -183,22 +183,30 @@ package struct ModelLedger {
   private mutating func apply(_ content: any OperationContent, of whole: ClientOperation) -> Fault?
   {
     func fault(_ code: OutcomeCode) -> Fault? { code == .applied ? nil : (code, nil) }
-    switch content {
-    case let payment as PaymentOperation: return pay(payment)
-    case let opening as OpenAccount: return fault(open(opening))
-    case let change as ChangeAccount: return fault(self.change(change))
-    case let definition as DefineCurrency: return fault(define(definition.currency))
-    case let hold as HoldOperation: return self.hold(hold)
-    case let capture as CaptureOperation: return self.capture(capture, whole.scope)
-    case let void as VoidOperation: return self.void(void.hold, whole.scope)
-    case let refund as RefundOperation: return self.refund(refund, whole.scope)
-    case let group as GroupOperation:
-      for (place, content) in group.members.enumerated() {
+    /// The content as the type of its kind.
+    func typed<Content: OperationContent>(_: Content.Type = Content.self) -> Content {
+      guard let typed = content as? Content else { preconditionFailure("a kind has one type") }
+      return typed
+    }
+    // No `default`: a new kind does not compile without its rule.
+    switch type(of: content).kind {
+    case .payment, .detailedPayment: return pay(typed())
+    case .openAccount: return fault(open(typed()))
+    case .changeAccount: return fault(change(typed()))
+    case .defineCurrency: return fault(define(typed(DefineCurrency.self).currency))
+    case .hold: return hold(typed())
+    case .capture: return capture(typed(), whole.scope)
+    case .void: return void(typed(VoidOperation.self).hold, whole.scope)
+    case .refund: return refund(typed(), whole.scope)
+    case .group:
+      for (place, content) in content.members.enumerated() {
         member = place
         if let fault = apply(content, of: whole) { return fault }
       }
       return nil
-    default: preconditionFailure("the model has no rule for \(whole.typeName)")
+    case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
+      .nodeEvent, .access, .expiry:
+      preconditionFailure("no client sends these")
     }
   }
 

@@ -64,7 +64,8 @@ extension Replica {
     // A record that still waits for its result was submitted before its batch was committed.
     let work = LedgerWork(
       ledger, cluster: configuration.cluster, batches: batches,
-      resultsOf: pendingRecords.isEmpty ? nil : id, doubts: pendingRecords.doubts)
+      resultsOf: pendingRecords.isEmpty ? nil : id, entriesOf: pendingRecords.wantingEntries,
+      doubts: pendingRecords.doubts)
     return (work, byteCount <= configuration.inlineByteCountMax)
   }
 
@@ -150,12 +151,17 @@ extension Replica {
     }
     for id in applied.doubted { pendingRecords.endDoubt(id) }
     for results in applied.results {
-      var rest = results.results[...]
+      var (rest, decisions) = (results.results[...], results.decisions[...])
       while !rest.isEmpty {
         let place = pendingRecords.place(of: results.first.advanced(by: rest.startIndex))
         let count = place.map { min(rest.count, pendingRecords.recordCount(from: $0)) } ?? 1
-        if let place { settle(place, rest.prefix(count), into: &effects) }
-        rest = rest.dropFirst(count)
+        let last = results.first.advanced(by: rest.startIndex + count - 1)
+        let own = decisions.prefix { $0.stamp.hybrid <= last }
+        if let place {
+          if !own.isEmpty { pendingRecords.add(own, at: place) }
+          settle(place, rest.prefix(count), into: &effects)
+        }
+        (rest, decisions) = (rest.dropFirst(count), decisions.dropFirst(own.count))
       }
     }
   }
@@ -188,7 +194,9 @@ extension Replica {
       } else if position > 0, case .rejected(let code, let sequence, _)? = results.first {
         results = [.rejected(code, sequence: sequence, isRepeated: true)]
       }
-      effects.append(.settle(SubmissionAnswer(token: token, results: results)))
+      let decisions = position == 0 ? pending.decisions ?? [] : []
+      effects.append(
+        .settle(SubmissionAnswer(token: token, results: results, decisions: decisions)))
     }
   }
 }

@@ -11,9 +11,14 @@ package struct Submission: Sendable {
   package var records: SubmittedRecords
   /// The reading of the node's clock when the request was read.
   package var reading: ClockReading
+  /// Whether the answer has ``SubmissionAnswer/decisions``.
+  package var wantsEntries: Bool
 
   /// A submission of `records`, which arrived at the time `reading`.
-  package init(token: UInt64, records: SubmittedRecords, reading: ClockReading) {
+  package init(
+    token: UInt64, records: SubmittedRecords, reading: ClockReading, wantsEntries: Bool = false
+  ) {
+    self.wantsEntries = wantsEntries
     self.token = token
     self.records = records
     self.reading = reading
@@ -74,10 +79,27 @@ package enum SubmissionResult: Sendable {
   }
 }
 
+/// All that the ledger did with a record that it applied or rejected.
+package struct Decision: Sendable {
+  package let sequence: EventSequence
+  package let index: LogIndex
+  package let stamp: Stamp
+  /// Nil if it was applied.
+  package let rejection: Rejection?
+  /// Of each step the sender's, then the receiver's.
+  package let entries: [NamedEntry]
+}
+
 /// The answer to one ``Submission``.
 package struct SubmissionAnswer: Sendable {
   /// The submission's token.
   package var token: UInt64
   /// The result of each record, in order.
   package var results: [SubmissionResult]
+  /// If the submission wants entries: of the records that were no repetitions, ascending.
+  package var decisions: [Decision]
+
+  package init(token: UInt64 = 0, results: [SubmissionResult], decisions: [Decision] = []) {
+    (self.token, self.results, self.decisions) = (token, results, decisions)
+  }
 }

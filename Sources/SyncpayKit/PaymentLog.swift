@@ -68,36 +68,28 @@ public struct PaymentLog {
   public func forEachPayment(_ body: (LoggedPayment) -> Bool) throws(SyncpayError) {
     try translated { () throws(AuditError) in
       let committed = log.committed
-      _ = try log.replay(through: log.lastIndex, listsEntries: false) {
-        header, records, outcomes, ledger throws(AuditError) in
-        var (cursor, rest) = (RecordCursor(records), ledger.steppedMovements[...])
-        do throws(DecodeError) {
-          for (position, outcome) in outcomes.enumerated() {
-            guard let record = try cursor.next(in: records) else { break }
-            let sequence = header.firstSequence.rawValue + UInt64(position)
-            let movements = rest.prefix { $0.entry.sequence.rawValue == sequence }
-            rest.removeFirst(movements.count)
-            guard record.isPayment || !movements.isEmpty,
-              let client = try ClientRecord(record, in: records)
-            else { continue }
-            func passes(_ draft: PaymentDraft, _ step: EntryStep?) -> Bool {
-              var logged = LoggedPayment(
-                Payment(draft: draft, stamp: client.stamp), outcome, sequence: sequence,
-                isCommitted: header.index <= committed)
-              if let step { (logged.type, logged.member) = (step.type.name, step.member) }
-              return body(logged)
-            }
-            if let draft = client.payment(moved: outcome.movedMinorUnits, in: records) {
-              guard passes(draft, nil) else { return .stop }
-              continue
-            }
-            let operation = client.operation(in: records)
-            for step in movements where !passes(operation.payment(of: step), step.entry.step) {
-              return .stop
-            }
+      _ = try log.replay(through: log.lastIndex, listing: .stepped) {
+        header, records, outcomes, ledger in
+        var events = AppliedEvents(records, outcomes)
+        while let event = events.next(in: records, of: ledger) {
+          guard event.record.isPayment || event.movesMoney, let client = event.client(in: records)
+          else { continue }
+          func passes(_ draft: PaymentDraft, _ step: EntryStep?) -> Bool {
+            var logged = LoggedPayment(
+              Payment(draft: draft, stamp: client.stamp), event.outcome,
+              sequence: event.sequence.rawValue, isCommitted: header.index <= committed)
+            if let step { (logged.type, logged.member) = (step.type.name, step.member) }
+            return body(logged)
           }
-        } catch {
-          throw .record(index: header.index, error)
+          if let draft = client.payment(moved: event.outcome.movedMinorUnits, in: records) {
+            guard passes(draft, nil) else { return .stop }
+            continue
+          }
+          let operation = client.operation(in: records)
+          for step in ledger.movements(of: event)
+          where !passes(operation.payment(of: step), step.entry.step) {
+            return .stop
+          }
         }
         return .proceed
       }

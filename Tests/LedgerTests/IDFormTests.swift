@@ -48,7 +48,7 @@ enum TimedForm: CaseIterable {
         texts.insert(uuid[..<place] + [byte] + uuid[(place + 1)...])
       }
     }
-    let keys = texts.map { text in IDKey(TransactionKey(text: text.span.bytes)) }
+    let keys = texts.map { text in TransactionKey(text: text.span.bytes) }
     #expect(Set(keys).count == texts.count)
     // No hash can equal the digits of a UUID: 31 places have 15 other digits, the variant 7.
     #expect(keys.count { $0.low & 8 != 0 } == 1 + 31 * 15 + 7)

@@ -35,7 +35,7 @@ struct LedgerAndModel: ~Copyable {
     }
     let events = model.events[first...]
     var outcomes: [Outcome] = []
-    ledger.listsEntries = listsEntries
+    ledger.listing = listsEntries ? .all : .none
     let batch = BatchContext(
       firstSequence: ledger.lastSequence.next, count: UInt64(events.count),
       hash: Digest256Hasher.digest(bytes.span.bytes), stamp: now, startsSegment: startsSegment)

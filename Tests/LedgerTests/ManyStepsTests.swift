@@ -8,7 +8,7 @@ extension LedgerState {
   /// The outcomes of a dry run.
   func rehearse(_ operations: [ClientOperation]) throws -> [RehearsedOutcome] {
     var plan = RehearsalPlan(operations)
-    let fits = try plan.take(originalSearch(for: plan.references, findsAll: true))
+    let fits = try plan.take(originalSearch(for: plan.references))
     try #require(fits)
     var rehearsal = try Rehearsal(plan, plan.excerpt(of: self))
     return operations.map { _ in rehearsal.next() }

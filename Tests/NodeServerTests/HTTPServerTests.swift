@@ -19,10 +19,10 @@ private struct HeldPayments: PaymentResource {
   var arrived: AsyncStream<Void>.Continuation
   var release: AsyncStream<Void>
 
-  func submit(_ records: SubmittedRecords) async -> [SubmissionResult] {
+  func submit(_ records: SubmittedRecords, wantsEntries: Bool) async -> SubmissionAnswer {
     arrived.yield()
     for await _ in release {}
-    return await node.submit(records)
+    return await node.submit(records, wantsEntries: wantsEntries)
   }
 
   func awaitPassed(_ stamp: Stamp) async -> Bool { true }

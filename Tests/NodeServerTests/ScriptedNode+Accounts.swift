@@ -36,7 +36,7 @@ extension ScriptedNode {
         commit: .zero, stamp: stamp, correctedMin: stamp.correctedNanoseconds,
         correctedMax: stamp.correctedNanoseconds, hybridMax: stamp.hybrid, previousHash: .zero)
       var builder = BatchBuilder()
-      return try builder.build(fields, records: writer.bytes)
+      return BatchPart(try builder.build(fields, records: writer.bytes))
     }
     do { return try body(&reader) } catch { throw .unreadable(reason: "\(error)") }
   }

@@ -51,8 +51,8 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
       wallNanoseconds: { 1_727_123_456_000_000_000 })
   }
 
-  func submit(_ records: SubmittedRecords) async -> [SubmissionResult] {
-    Array(repeating: result, count: records.count)
+  func submit(_ records: SubmittedRecords, wantsEntries: Bool) async -> SubmissionAnswer {
+    SubmissionAnswer(results: Array(repeating: result, count: records.count))
   }
 
   func explain(_ obstacle: PaymentObstacle) -> Unavailability {

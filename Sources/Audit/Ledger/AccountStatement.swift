@@ -23,9 +23,9 @@ struct AccountStatement {
 
   /// Writes an entry of the account. `balance`: the sum of its certain entries so far.
   mutating func take(
-    _ entry: Entry, of payment: UncertainPayment, _ certainty: MomentCertainty, balance: Int128
+    _ timed: TimedEntry, _ certainty: MomentCertainty, balance: Int128
   ) throws(OutputError) {
-    let posting = Posting(payment: payment, certainty: certainty, entry: entry, balance: balance)
+    let posting = Posting(timed: timed, certainty: certainty, balance: balance)
     if count == 0 && format == .table { writer.row(Posting.heading) }
     if count == 0 && format == .csv { try writeCSVHeading() }
     count += 1
@@ -88,20 +88,18 @@ struct AccountStatement {
   }
 }
 
-/// One side of a payment.
+/// A line of the statement.
 private struct Posting {
-  let payment: UncertainPayment
+  let timed: TimedEntry
   let certainty: MomentCertainty
-  let entry: Entry
   /// Balance after the posting, in minor units, from the certain postings alone.
   let balance: Int128
 
-  private var draft: PaymentDraft { payment.draft }
-  private var amount: Int128 { entry.change }
-  private var otherParty: [UInt8] { entry.side == .debit ? draft.receiver : draft.sender }
+  private var amount: Int128 { timed.named.entry.change }
+  private var otherParty: [UInt8] { timed.named.otherAccount.name }
 
   private func money(_ units: Int128) -> String {
-    Amount.text(minorUnits: units, currency: draft.currency)
+    Amount.text(minorUnits: units, currency: timed.currency)
   }
 
   /// Why the posting is not part of the balance; nil if it is.
@@ -141,10 +139,10 @@ private struct Posting {
 
   func writeLine(to writer: BufferedOutput) throws(OutputError) {
     let line = Self.line(
-      TimeText.text(nanoseconds: payment.stamp.correctedNanoseconds),
-      String(payment.sequence.rawValue), amount: (amount > 0 ? "+" : "") + money(amount),
-      draft.currency.code, balance: remark == nil ? money(balance) : "–",
-      ReportText.safe(otherParty), draft.id.text + (remark.map { "  " + $0 } ?? ""))
+      TimeText.text(nanoseconds: timed.stamp.correctedNanoseconds),
+      String(timed.sequence.rawValue), amount: (amount > 0 ? "+" : "") + money(amount),
+      timed.currency.code, balance: remark == nil ? money(balance) : "–",
+      ReportText.safe(otherParty), timed.id.text + (remark.map { "  " + $0 } ?? ""))
     writer.row(line)
     try writer.spill()
   }
@@ -157,17 +155,17 @@ private struct Posting {
 
   func writeCSV(_ csv: inout CSVLine, to writer: BufferedOutput) throws(OutputError) {
     csv.removeAll()
-    csv.field(time: payment.stamp.correctedNanoseconds)
-    csv.field(payment.sequence.rawValue)
+    csv.field(time: timed.stamp.correctedNanoseconds)
+    csv.field(timed.sequence.rawValue)
     csv.field(money(amount))
-    csv.field(draft.currency.code)
+    csv.field(timed.currency.code)
     csv.field(remark == nil ? money(balance) : "")
     csv.field(name: otherParty)
-    csv.field(text: draft.id.text)
+    csv.field(text: timed.id.text)
     csv.field(certainty.rawValue)
-    csv.field(time: payment.moment.earliest)
-    csv.field(time: payment.moment.latest)
-    csv.field(payment.moment.proof.rawValue)
+    csv.field(time: timed.moment.earliest)
+    csv.field(time: timed.moment.latest)
+    csv.field(timed.moment.proof.rawValue)
     csv.end()
     writer.text.append(contentsOf: csv.bytes)
     try writer.spill()
@@ -177,33 +175,33 @@ private struct Posting {
     json.removeAll()
     json.beginObject()
     json.key("sequence")
-    json.integer(payment.sequence.rawValue)
+    json.integer(timed.sequence.rawValue)
     json.key("time")
-    json.string(TimeText.text(nanoseconds: payment.stamp.correctedNanoseconds, decimals: 9))
+    json.string(TimeText.text(nanoseconds: timed.stamp.correctedNanoseconds, decimals: 9))
     json.key("transaction_id")
-    json.string(utf8: draft.id.bytes)
+    json.string(utf8: timed.id.bytes)
     json.key("amount")
-    json.decimal(amount, decimals: draft.currency.exponent)
+    json.decimal(amount, decimals: timed.currency.exponent)
     json.key("balance")
     if certainty == .certain {
-      json.decimal(balance, decimals: draft.currency.exponent)
+      json.decimal(balance, decimals: timed.currency.exponent)
     } else {
       json.null()
     }
     json.key("currency")
-    json.string(draft.currency.code)
+    json.string(timed.currency.code)
     json.key("other_party")
     json.string(utf8: otherParty)
     json.key("certainty")
     json.string(certainty.rawValue)
-    for (name, time) in [("earliest", payment.moment.earliest), ("latest", payment.moment.latest)]
+    for (name, time) in [("earliest", timed.moment.earliest), ("latest", timed.moment.latest)]
       as [(StaticString, Int64?)]
     {
       json.key(name)
       if let time { json.string(TimeText.exact(time)) } else { json.null() }
     }
     json.key("latest_by")
-    json.string(payment.moment.proof.rawValue)
+    json.string(timed.moment.proof.rawValue)
     json.endObject()
     json.endLine()
     writer.text.append(contentsOf: json.bytes)

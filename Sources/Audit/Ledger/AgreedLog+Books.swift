@@ -22,32 +22,17 @@ extension AgreedLog {
     _ visit: (BookEntry, LogIndex) -> VisitAction
   ) throws(AuditError) -> BooksEnd {
     var time: Int64 = 0
-    let ledger = try replay(through: limit, listsEntries: true) {
-      header, records, _, ledger throws(AuditError) in
+    let ledger = try replay(through: limit, listing: .all) { header, records, outcomes, ledger in
       time = header.stamp.correctedNanoseconds
-      var (cursor, next) = (RecordCursor(records), header.firstSequence.rawValue)
-      var event: (operation: ClientOperation?, stamp: Stamp, expired: StepID?)?
-      // A step makes two entries: the sender's, then the receiver's.
-      for place in stride(from: 0, to: ledger.entries.count - 1, by: 2) {
-        let pair = ledger.entries[place...place + 1]
-        let keys = pair.map { ledger.account(number: $0.account) }
-        guard name == nil || keys.contains(where: { $0.name == name }) else { continue }
-        let sequence = pair[place].entry.sequence.rawValue
-        try decoding(header.index) { () throws(DecodeError) in
-          while next <= sequence, let record = try cursor.next(in: records) {
-            next += 1
-            guard next > sequence else { continue }
-            let operation = try ClientRecord(record, in: records)?.operation(in: records)
-            let expiry = operation == nil ? try record.content(in: records) as? HoldExpiry : nil
-            event = (operation, try record.stamp(in: records), expiry?.hold)
-          }
-        }
-        guard let (operation, stamp, expired) = event else { continue }
-        let moment = PaymentMoment(stamp, batchStamp: header.stamp)
-        for (key, made) in zip(keys, pair) where name == nil || key.name == name {
-          let named = NamedEntry(made.entry, sender: keys[0], receiver: keys[1])
+      var events = AppliedEvents(records, outcomes)
+      while let event = events.next(in: records, of: ledger) {
+        let entries = ledger.entries(of: event, concerning: name)
+        guard !entries.isEmpty else { continue }
+        let (operation, stamp) = (event.operation(in: records), event.stamp(in: records))
+        for named in entries where name == nil || named.account.name == name {
           let entry = BookEntry(
-            named, of: operation, expired: expired, corrected: stamp.correctedNanoseconds, moment)
+            named, of: operation, expired: event.expiredHold(in: records),
+            corrected: stamp.correctedNanoseconds, PaymentMoment(stamp, batchStamp: header.stamp))
           if case .stop = visit(entry, header.index) { return .stop }
         }
       }

@@ -43,12 +43,15 @@ struct AccountRange: Hashable, Sendable {
   var greatestWithUndatable: Int128 { greatest + undatable.positive }
 }
 
-/// A payment that may have been made before or after the requested time.
-struct UncertainPayment: Sendable {
-  let sequence: EventSequence
-  let draft: PaymentDraft
+/// An entry that moved money, with its operation's id and time.
+struct TimedEntry: Sendable {
+  let named: NamedEntry
+  let id: TransactionID
   let stamp: Stamp
   let moment: PaymentMoment
+
+  var sequence: EventSequence { named.entry.sequence }
+  var currency: Currency { named.sender.currency }
 }
 
 /// Uncertain payments in the log's order. All are counted, the first ``listedMax`` are kept.
@@ -57,9 +60,9 @@ struct UncertainPayments: Sendable {
   static let listedMax = 10_000
 
   private(set) var count: UInt64 = 0
-  private(set) var listed: [UncertainPayment] = []
+  private(set) var listed: [TimedEntry] = []
 
-  mutating func take(_ payment: UncertainPayment) {
+  mutating func take(_ payment: TimedEntry) {
     count += 1
     if listed.count < Self.listedMax { listed.append(payment) }
   }
@@ -108,12 +111,20 @@ struct BalancesAtTime: Sendable {
     if payment.reference == .cluster { isByClusterTime = true }
   }
 
-  /// Adds an entry that the whole log made.
-  mutating func take(_ entry: Entry, of key: AccountKey, _ certainty: MomentCertainty) {
+  /// Adds an entry that the whole log made. A payment is counted with its debit.
+  mutating func take(_ timed: TimedEntry, _ certainty: MomentCertainty) {
+    let (key, entry) = (timed.named.account, timed.named.entry)
+    let isListed = entry.side == .debit && account.map(timed.named.concerns) ?? true
     switch certainty {
-    case .certain: accounts[key, default: AccountRange()].certain += entry.change
-    case .astride: accounts[key, default: AccountRange()].astride.take(entry.change)
-    case .undatable: accounts[key, default: AccountRange()].undatable.take(entry.change)
+    case .certain:
+      accounts[key, default: AccountRange()].certain += entry.change
+      if entry.side == .debit { certainCount += 1 }
+    case .astride:
+      accounts[key, default: AccountRange()].astride.take(entry.change)
+      if isListed { astride.take(timed) }
+    case .undatable:
+      accounts[key, default: AccountRange()].undatable.take(entry.change)
+      if isListed { undatable.take(timed) }
     case .after: break
     }
   }
@@ -124,18 +135,6 @@ struct BalancesAtTime: Sendable {
     guard case .sequence(let last) = moment, entry.sequence <= last else { return }
     accounts[key, default: AccountRange()].heldIn = entry.sums.heldIn
     accounts[key, default: AccountRange()].heldOut = entry.sums.heldOut
-  }
-
-  /// Counts a payment that the whole log applied.
-  mutating func take(_ payment: UncertainPayment, _ certainty: MomentCertainty) {
-    let draft = payment.draft
-    let isListed = account.map { $0 == draft.sender || $0 == draft.receiver } ?? true
-    switch certainty {
-    case .certain: certainCount += 1
-    case .astride: if isListed { astride.take(payment) }
-    case .undatable: if isListed { undatable.take(payment) }
-    case .after: break
-    }
   }
 
   /// The accounts, ordered by name, then by currency.
@@ -162,14 +161,14 @@ extension UncertainPayments {
   }
 }
 
-extension UncertainPayment {
+extension TimedEntry {
   fileprivate var row: [ReportCell] {
     let earliest: ReportCell = moment.earliest.map { .time($0) } ?? "not known"
     let latest: ReportCell = moment.latest.map { .latestTime($0) } ?? "not known"
     return [
-      .number(sequence.rawValue), .text(draft.id.text), earliest, latest,
-      .money(Int128(draft.amountMinorUnits), draft.currency), .text(draft.currency.code),
-      "\(ReportText.safe(draft.sender)) → \(ReportText.safe(draft.receiver))",
+      .number(sequence.rawValue), .text(id.text), earliest, latest,
+      .money(Int128(named.entry.minorUnits), currency), .text(currency.code),
+      "\(ReportText.safe(named.sender.name)) → \(ReportText.safe(named.receiver.name))",
       "\(stamp.reading.status.name), \(stamp.reading.reference.name)",
     ]
   }
@@ -242,13 +241,13 @@ extension AccountRange {
   }
 }
 
-extension UncertainPayment: JSONObject {
+extension TimedEntry: JSONObject {
   var json: JSONMembers {
     let payment: JSONMembers = [
-      "sequence": sequence, "transaction_id": ReceivedText(draft.id.bytes),
-      "sender": ReceivedText(draft.sender), "receiver": ReceivedText(draft.receiver),
-      "amount": ExactNumber(Int128(draft.amountMinorUnits), decimals: draft.currency.exponent),
-      "currency": draft.currency.code,
+      "sequence": sequence, "transaction_id": ReceivedText(id.bytes),
+      "sender": ReceivedText(named.sender.name), "receiver": ReceivedText(named.receiver.name),
+      "amount": ExactNumber(Int128(named.entry.minorUnits), decimals: currency.exponent),
+      "currency": currency.code,
     ]
     return payment + moment.json
       + [

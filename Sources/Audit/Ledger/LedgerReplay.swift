@@ -45,16 +45,15 @@ extension AgreedLog {
       _, _, _ in .proceed
     }
   ) throws(AuditError) -> ReplayedLedger {
-    try replay(through: limit, isPartial: isPartial, besides: byteCount, listsEntries: false) {
+    try replay(through: limit, isPartial: isPartial, besides: byteCount, listing: .none) {
       header, records, outcomes, _ throws(AuditError) in try visit(header, records, outcomes)
     }
   }
 
-  /// The same, and `visit` also receives the ledger after the batch. `listsEntries`: that has the
-  /// batch's entries.
+  /// The same, and `visit` also receives the ledger after the batch. `AppliedEvents` reads both.
   package func replay(
     through limit: LogIndex, isPartial: Bool = false, besides byteCount: Int = 0,
-    listsEntries: Bool,
+    listing: EntryListing,
     _ visit: (BatchHeader, borrowing RawSpan, [Outcome], borrowing LedgerState) throws(AuditError)
       -> VisitAction
   ) throws(AuditError) -> ReplayedLedger {
@@ -66,7 +65,7 @@ extension AgreedLog {
     var visited = LogIndex.zero
     let repairedBefore = repairedCount
     while true {
-      ledger.state.listsEntries = listsEntries
+      ledger.state.listing = listing
       do throws(AuditError) {
         try forEachBatch(through: limit) { header, records throws(AuditError) in
           try ledger.apply(header, records, &outcomes)

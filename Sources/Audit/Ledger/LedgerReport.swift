@@ -61,10 +61,13 @@ extension AgreedLog {
     var past = BalancesAtTime(options.moment, account: options.account)
     let isPast = options.moment != .end
     let needsEntries = isPast || options.account != nil
-    let whole = try replay(through: limit, listsEntries: needsEntries) {
-      header, records, _, ledger throws(AuditError) in
+    let whole = try replay(through: limit, listing: needsEntries ? .all : .none) {
+      header, records, outcomes, ledger throws(AuditError) in
       guard needsEntries else { return .proceed }
-      try take(header, records, ledger, of: options.account, &past, &statement)
+      var events = AppliedEvents(records, outcomes)
+      while let event = events.next(in: records, of: ledger) {
+        try take(event, of: header, records, ledger, options.account, &past, &statement)
+      }
       if case .sequence(let last) = options.moment, header.lastSequence >= last { return .stop }
       return .proceed
     }
@@ -81,64 +84,32 @@ extension AgreedLog {
     return sheet.summary
   }
 
-  /// Adds the entries of a batch to the balances and the statement. For the end of the log the
-  /// ledger already has the balances, so only the payments of `account` are read.
+  /// Adds the entries of an event to the balances and the statement. For the end of the log the
+  /// ledger already has the balances, so only the steps of `account` are read.
   private func take(
-    _ header: BatchHeader, _ records: borrowing RawSpan, _ ledger: borrowing LedgerState,
-    of account: [UInt8]?, _ past: inout BalancesAtTime, _ statement: inout AccountStatement
+    _ event: AppliedEvent, of header: BatchHeader, _ records: borrowing RawSpan,
+    _ ledger: borrowing LedgerState, _ account: [UInt8]?, _ past: inout BalancesAtTime,
+    _ statement: inout AccountStatement
   ) throws(AuditError) {
-    var cursor = RecordCursor(records)
-    var rest = ledger.entries[...]
-    for number in 0..<UInt64(header.count) {
-      let sequence = EventSequence(header.firstSequence.rawValue + number)
-      let next = try decoding(header.index) { () throws(DecodeError) in
-        try cursor.next(in: records)
-      }
-      guard let record = next else { return }
-      let stamp = try decoding(header.index) { () throws(DecodeError) in
-        try record.stamp(in: records)
-      }
-      var made = rest.prefix { $0.entry.sequence == sequence }
-      rest.removeFirst(made.count)
-      if made.first?.entry.step != nil {
-        for (number, entry) in made {
-          past.takeHeld(after: entry, of: ledger.account(number: number))
-        }
-        made.removeAll { !$0.entry.type.movesMoney }
-      }
-      past.see(stamp, isAppliedPayment: !made.isEmpty)
-      guard !made.isEmpty else { continue }
-      let moment = PaymentMoment(stamp, batchStamp: header.stamp)
-      past.see(moment)
-      let certainty = past.certainty(moment, sequence)
-      guard certainty != .after else { continue }
-      let client = try decoding(header.index) { () throws(DecodeError) in
-        try ClientRecord(record, in: records)
-      }
-      if let account, past.moment == .end, record.isPayment,
-        client?.concerns(account, in: records) != true
-      {
-        continue
-      }
-      while let first = made.first?.entry {
-        defer { made.removeFirst(2) }
-        guard
-          let draft = ledger.named(first).flatMap({ client?.operation(in: records).payment(of: $0) }
-          )
-            ?? client?.payment(moved: first.minorUnits, in: records)
-        else { continue }
-        let payment = UncertainPayment(
-          sequence: sequence, draft: draft, stamp: stamp, moment: moment)
-        past.take(payment, certainty)
-        for (number, entry) in made.prefix(2) {
-          let key = ledger.account(number: number)
-          past.take(entry, of: key, certainty)
-          guard key.name == account else { continue }
-          let balance = past.accounts[key]?.certain ?? 0
-          try writing { () throws(OutputError) in
-            try statement.take(entry, of: payment, certainty, balance: balance)
-          }
-        }
+    let stamp = event.stamp(in: records)
+    past.see(stamp, isAppliedPayment: event.movesMoney)
+    guard event.hasEntries else { return }
+    let moment = PaymentMoment(stamp, batchStamp: header.stamp)
+    if event.movesMoney { past.see(moment) }
+    let certainty = past.certainty(moment, event.sequence)
+    guard certainty != .after else { return }
+    let entries = ledger.entries(of: event, concerning: past.moment == .end ? account : nil)
+    guard !entries.isEmpty else { return }
+    let id = event.client(in: records)?.id(in: records)
+    for named in entries {
+      if named.entry.step != nil { past.takeHeld(after: named.entry, of: named.account) }
+      guard named.entry.type.movesMoney, let id else { continue }
+      let posting = TimedEntry(named: named, id: id, stamp: stamp, moment: moment)
+      past.take(posting, certainty)
+      guard named.account.name == account else { continue }
+      let balance = past.accounts[named.account]?.certain ?? 0
+      try writing { () throws(OutputError) in
+        try statement.take(posting, certainty, balance: balance)
       }
     }
   }
@@ -181,20 +152,15 @@ extension AgreedLog {
     var namedCount: UInt64 = 0
     var first: (sequence: EventSequence, time: Int64)?
     do throws(AuditError) {
-      _ = try replay(through: limit) { header, records, outcomes throws(AuditError) in
-        var cursor = RecordCursor(records)
-        for (number, outcome) in outcomes.enumerated() {
-          let view = try decoding(header.index) { () throws(DecodeError) -> ClientRecord? in
-            guard let record = try cursor.next(in: records), record.isPayment else { return nil }
-            return try ClientRecord(record, in: records)
-          }
-          guard let view, view.concerns(account, in: records) else { continue }
+      _ = try replay(through: limit, listing: .none) { _, records, outcomes, ledger in
+        var events = AppliedEvents(records, outcomes)
+        while let event = events.next(in: records, of: ledger) {
+          guard event.record.isPayment,
+            event.client(in: records)?.concerns(account, in: records) == true
+          else { continue }
           namedCount += 1
-          guard outcome.code == .applied else { continue }
-          first = (
-            EventSequence(header.firstSequence.rawValue + UInt64(number)),
-            view.stamp.correctedNanoseconds
-          )
+          guard event.outcome.code == .applied else { continue }
+          first = (event.sequence, event.stamp(in: records).correctedNanoseconds)
           return .stop
         }
         return .proceed

@@ -21,9 +21,7 @@ struct AccountTrail {
     let operation = client.operation(in: records)
     var isFound = false
     for (place, member) in operation.members.enumerated() {
-      let original =
-        (member as? CaptureOperation)?.hold ?? (member as? VoidOperation)?.hold
-        ?? (member as? RefundOperation)?.payment
+      let original = member.references.first?.name
       if original != nil { hasReferences = true }
       guard original.map(known.contains) ?? member.accounts.contains(where: { $0.name == name })
       else {
@@ -31,7 +29,7 @@ struct AccountTrail {
       }
       isFound = true
       known.insert(StepName(operation.id))
-      if operation.content is GroupOperation { known.insert(StepName(operation.id, member: place)) }
+      if operation.isGroup { known.insert(StepName(operation.id, member: place)) }
     }
     return isFound
   }

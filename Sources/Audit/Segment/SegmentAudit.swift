@@ -144,13 +144,11 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
     do { try check.apply(batch) } catch { throw AuditError(error, directory: directory) }
     if check.replay.fault == nil {
       replayed = batch.header
-      if check.state.listsEntries {
+      if check.state.listing == .all {
         let (rows, records) = (
           EventRows(operations: tables[.operations], entries: tables[.entries]), batch.records
         )
-        try decoding(batch.header.index) { () throws(DecodeError) in
-          try rows.take(batch.header, records.span.bytes, check.outcomes, check.state)
-        }
+        rows.take(batch.header, records.span.bytes, check.outcomes, check.state)
       }
     }
     ledger = consume check

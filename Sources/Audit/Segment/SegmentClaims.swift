@@ -88,7 +88,7 @@ extension LedgerCheck {
     var state = try LedgerState(claims: bytes.span.bytes, seed: seed)
     let before = segment.header.firstSequence.rawValue &- 1
     guard state.lastSequence.rawValue == before, claims.tree.size == before else { return nil }
-    state.listsEntries = listsEntries
+    state.listing = listsEntries ? .all : .none
     state.reserve(forFileOf: segment.bytes.byteCount)
     self.init(state, directory: directory, marking: marking, results: nil) {
       preconditionFailure("a ledger from claims reads no files")

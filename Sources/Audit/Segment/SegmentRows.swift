@@ -120,27 +120,15 @@ struct EventRows {
   func take(
     _ header: BatchHeader, _ records: borrowing RawSpan, _ outcomes: [Outcome],
     _ ledger: borrowing LedgerState
-  ) throws(DecodeError) {
-    var (cursor, rest) = (RecordCursor(records), ledger.entries[...])
-    for (place, outcome) in outcomes.enumerated() {
-      guard let record = try cursor.next(in: records) else { return }
-      let sequence = header.firstSequence.rawValue + UInt64(place)
-      let made = rest.prefix { $0.entry.sequence.rawValue == sequence }
-      rest = rest.dropFirst(made.count)
-      guard record.isFromClient || !made.isEmpty else { continue }
-      let operation = try ClientRecord(record, in: records)?.operation(in: records)
-      // A step makes two entries: the sender's, then the receiver's.
-      let named = stride(from: made.startIndex, to: made.endIndex, by: 2).flatMap { debit in
-        let (sender, receiver) = (made[debit].account, made[debit + 1].account)
-        let keys = (ledger.account(number: sender), ledger.account(number: receiver))
-        return made[debit...debit + 1].map {
-          NamedEntry($0.entry, sender: keys.0, receiver: keys.1)
-        }
-      }
+  ) {
+    var events = AppliedEvents(records, outcomes)
+    while let applied = events.next(in: records, of: ledger) {
+      guard applied.record.isFromClient || applied.hasEntries else { continue }
+      let (operation, named) = (applied.operation(in: records), ledger.entries(of: applied))
       let event = Event(
-        header: header, sequence: sequence, stamp: try record.stamp(in: records),
-        id: operation?.id.bytes, operation: operation, isPlain: record.kind == .payment)
-      if let operations { Self.add(event, outcome, named, to: operations) }
+        header: header, sequence: applied.sequence.rawValue, stamp: applied.stamp(in: records),
+        id: operation?.id.bytes, operation: operation, isPlain: applied.record.kind == .payment)
+      if let operations { Self.add(event, applied.outcome, named, to: operations) }
       if let entries { for entry in named { Self.add(entry, of: event, to: entries) } }
     }
   }
@@ -167,7 +155,7 @@ struct EventRows {
     table.text(code.isRejection ? code.name : nil)
     table.number(outcome.original > .zero ? outcome.original.rawValue : nil)
     // What it did if that is one step, or else what a payment asked for.
-    let asked = made.isEmpty ? operation?.content as? PaymentOperation : nil
+    let asked = made.isEmpty ? operation?.content.asPayment : nil
     let step = made.count == 2 ? made.first : nil
     let sender = step?.sender ?? asked?.sender
     table.bytes(sender?.name)

@@ -27,7 +27,7 @@ struct RetainedBatches {
     var index = LogIndex.zero
     var isCommitted = false
     var isJournal = false
-    /// See ``Ledger/LedgerState/steppedMovements``.
+    /// The credits of its captures, refunds and members of groups.
     var movements: [NamedEntry] = []
     /// Number of events still waiting, plus one while the batch is being read.
     var useCount = 0
@@ -37,8 +37,7 @@ struct RetainedBatches {
   private var free: [Int32] = []
 
   mutating func retain(
-    _ records: borrowing RawSpan, index: LogIndex, isCommitted: Bool, isJournal: Bool = false,
-    movements: [NamedEntry] = []
+    _ records: borrowing RawSpan, index: LogIndex, isCommitted: Bool, isJournal: Bool = false
   ) -> Int32 {
     let slot: Int32
     if let freed = free.popLast() {
@@ -53,9 +52,15 @@ struct RetainedBatches {
     batches[number].index = index
     batches[number].isCommitted = isCommitted
     batches[number].isJournal = isJournal
-    batches[number].movements = movements
+    batches[number].movements = []
     batches[number].useCount = 1
     return slot
+  }
+
+  /// Adds movements to a batch, and returns their place.
+  mutating func add(_ movements: [NamedEntry], to slot: Int32) -> Int32 {
+    batches[Int(slot)].movements += movements
+    return Int32(batches[Int(slot)].movements.count - movements.count)
   }
 
   mutating func use(_ slot: Int32) { batches[Int(slot)].useCount += 1 }
@@ -142,25 +147,17 @@ struct TimelinePass<Files: LogFileSystem> {
   /// Reads the next batch.
   mutating func take(
     _ header: BatchHeader, _ records: borrowing RawSpan, _ outcomes: [Outcome], isCommitted: Bool,
-    movements: [NamedEntry] = []
+    of ledger: borrowing LedgerState
   ) throws(AuditError) -> VisitAction {
-    let slot = retained.retain(
-      records, index: header.index, isCommitted: isCommitted, movements: movements)
-    var rest = movements[...]
+    let slot = retained.retain(records, index: header.index, isCommitted: isCommitted)
     if let change = MembershipChange(firstOf: records) {
       members = Set(change.voters + change.outgoing + change.learners)
       membersEver.formUnion(members)
     }
-    var cursor = RecordCursor(records)
-    for (number, outcome) in outcomes.enumerated() {
-      let next = try decoding(header.index) { () throws(DecodeError) in
-        try cursor.next(in: records)
-      }
-      guard let record = next else { break }
-      let sequence = EventSequence(header.firstSequence.rawValue + UInt64(number))
-      let moved = rest.prefix { $0.entry.sequence == sequence }
-      rest.removeFirst(moved.count)
-      try take(record, records, slot, sequence, outcome, header.index, moved)
+    var events = AppliedEvents(records, outcomes)
+    while let event = events.next(in: records, of: ledger) {
+      try take(
+        event, records, slot, header.index, event.movesMoney ? ledger.movements(of: event) : [])
     }
     retained.release(slot)
     if options.order != .log { try advance(header) }
@@ -168,21 +165,20 @@ struct TimelinePass<Files: LogFileSystem> {
   }
 
   private mutating func take(
-    _ record: Record, _ records: borrowing RawSpan, _ slot: Int32, _ sequence: EventSequence,
-    _ outcome: Outcome, _ index: LogIndex, _ movements: ArraySlice<NamedEntry>
+    _ event: AppliedEvent, _ records: borrowing RawSpan, _ slot: Int32, _ index: LogIndex,
+    _ movements: [NamedEntry]
   ) throws(AuditError) {
+    let (record, sequence, outcome) = (event.record, event.sequence, event.outcome)
     if record.kind == .beacon { try heed(record, records, index) }
     guard record.isPayment || !movements.isEmpty || outcome.code.isRejection || options.showsAll
     else { return }
     guard record.isFromClient || options.account == nil else { return }
-    let stamp = try decoding(index) { () throws(DecodeError) in try record.stamp(in: records) }
+    let stamp = event.stamp(in: records)
     let time = stamp.time(options.order)
     let number = source(of: stamp.node)
     sources[number].correction = stamp.reading.correctionNanoseconds
     if let account = options.account {
-      let isParty = try decoding(index) { () throws(DecodeError) in
-        try ClientRecord(record, in: records)?.concerns(account, in: records) == true
-      }
+      let isParty = event.client(in: records)?.concerns(account, in: records) == true
       guard isParty || movements.contains(where: { $0.concerns(account) }) else { return }
       concerningCount += 1
     }
@@ -195,7 +191,8 @@ struct TimelinePass<Files: LogFileSystem> {
       slot: slot, bodyStart: Int32(record.body.lowerBound),
       bodyEnd: Int32(record.body.upperBound), kindNumber: record.kindNumber,
       outcome: outcome.code.rawValue, moved: outcome.movedMinorUnits,
-      firstMovement: Int32(movements.startIndex), movementCount: Int32(movements.count))
+      firstMovement: movements.isEmpty ? 0 : retained.add(movements, to: slot),
+      movementCount: Int32(movements.count))
     try hold(
       held, source: number,
       TimelineKey(
@@ -444,11 +441,11 @@ extension AgreedLog {
     let limit = options.showsUncommitted ? lastIndex : committed
     let committed = committed
     let isPartial = options.limit < .max
-    let ledger = try replay(through: limit, isPartial: isPartial, listsEntries: false) {
+    let ledger = try replay(through: limit, isPartial: isPartial, listing: .stepped) {
       header, records, outcomes, ledger throws(AuditError) in
       try pass.take(
         header, records, outcomes, isCommitted: header.index <= committed,
-        movements: ledger.steppedMovements)
+        of: ledger)
     }
     let known = pass.knownNodes
     if let node = options.node, pass.summary.shownCount == 0, !known.contains(node) {

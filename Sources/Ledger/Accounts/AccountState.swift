@@ -156,15 +156,15 @@ package struct AccountState: Hashable, Sendable, BitwiseCopyable {
   /// Whether `amount` may leave. `needsFunds`: the rule of the cluster forbids overdrafts. Nothing
   /// is always allowed, also beyond the limit.
   @inline(__always)
-  func floorAllows(_ amount: Int64, needsFunds: Bool) -> Bool {
+  func floorAllows(_ amount: Int128, needsFunds: Bool) -> Bool {
     guard let lowest = terms.lowest(needsFunds: needsFunds) else { return true }
-    return sums.available &- Int128(amount) >= Int128(lowest) || amount == 0
+    return sums.available &- amount >= Int128(lowest) || amount == 0
   }
 
   /// Whether `amount` may arrive.
   @inline(__always)
-  func ceilingAllows(_ amount: Int64) -> Bool {
+  func ceilingAllows(_ amount: Int128) -> Bool {
     guard let ceiling = terms.ceiling else { return true }
-    return sums.balance &+ sums.heldIn &+ Int128(amount) <= Int128(ceiling) || amount == 0
+    return sums.balance &+ sums.heldIn &+ amount <= Int128(ceiling) || amount == 0
   }
 }

@@ -45,9 +45,6 @@ extension LedgerState {
     accounts.find(key.name, key.currency).map { accounts.state($0) }
   }
 
-  /// The account with a number of ``entries``.
-  package func account(number: Int) -> AccountKey { accounts.key(number) }
-
   /// An entry with the accounts of its step; nil if only its record names them.
   package func named(_ entry: Entry) -> NamedEntry? {
     guard let step = entry.step, max(step.sender, step.receiver) < accounts.count else {
@@ -56,9 +53,6 @@ extension LedgerState {
     return NamedEntry(
       entry, sender: accounts.key(step.sender), receiver: accounts.key(step.receiver))
   }
-
-  /// The credits of the last batch's captures, refunds and members of groups that moved money.
-  package var steppedMovements: [NamedEntry] { movements.compactMap { named($0) } }
 
   /// The currencies in which an account with this name exists, ascending.
   package func currencies(of name: [UInt8]) -> [Currency] {

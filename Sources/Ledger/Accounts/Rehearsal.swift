@@ -1,4 +1,5 @@
 import Bytes
+import HybridTime
 
 /// What would happen to an operation if it were logged now.
 package struct RehearsedOutcome: Sendable {
@@ -15,7 +16,7 @@ package struct RehearsedOutcome: Sendable {
   package fileprivate(set) var isRepetition = false
 }
 
-/// A dry run. It applies operations, by the ledger's own rules, to a copy of what they can touch.
+/// A dry run. It applies the records of operations to a ledger with a copy of what they can touch.
 /// So any thread can run it while the ledger goes on, however many steps it has.
 package struct Rehearsal: ~Copyable, Sendable {
   private let plan: RehearsalPlan
@@ -23,9 +24,10 @@ package struct Rehearsal: ~Copyable, Sendable {
   package let known: [Precheck]
   private var ledger: LedgerState
   private var overlay = Overlay()
-  private var originals: [TransactionID: Original]
-  /// The ids that several operations have, each with the first of them once that is decided.
-  private var repeated: [TransactionID: (place: Int, outcome: RehearsedOutcome)?] = [:]
+  /// The ids that several operations have.
+  private var repeated: Set<TransactionID> = []
+  /// The outcomes of the first operations with these ids.
+  private var firsts: [EventSequence: RehearsedOutcome] = [:]
   /// The position of the next operation.
   private var place = 0
 
@@ -43,56 +45,53 @@ package struct Rehearsal: ~Copyable, Sendable {
     ledger = try LedgerState(excerpt, stepsOf: plan.originals.values.map(\.sequence).sorted())
     self.plan = plan
     self.known = known
-    originals = plan.originals
+    (ledger.originals, ledger.listing) = (plan.originals, .all)
     overlay.checkedPrefixes = checkedPrefixes
     var seen: Set<TransactionID> = []
     for operation in plan.operations where !seen.insert(operation.id).inserted {
-      repeated[operation.id] = .some(nil)
+      repeated.insert(operation.id)
     }
   }
 
   /// Decides the next operation. Precondition: there is one.
   package mutating func next() -> RehearsedOutcome {
-    defer { place += 1 }
-    let operation = plan.operations[place]
+    let (operation, sequence) = (plan.operations[place], ledger.lastSequence.next)
+    defer { (place, ledger.lastSequence) = (place + 1, sequence) }
     guard known[place] == .new else { return RehearsedOutcome(known: known[place]) }
-    if let first = repeated[operation.id] ?? nil {
-      guard plan.fingerprints[first.place] == plan.fingerprints[place] else {
-        return RehearsedOutcome(known: .conflict(sequence(at: first.place)))
-      }
-      var outcome = first.outcome
-      outcome.isRepetition = true
-      return outcome
+    let outcome = ledger.rehearse(operation, &overlay)
+    guard outcome.code != .idReused else {
+      return RehearsedOutcome(known: .conflict(outcome.original))
     }
-    let outcome = apply(operation)
-    if repeated[operation.id] != nil { repeated[operation.id] = (place, outcome) }
-    return outcome
+    if outcome.code == .duplicate, var first = firsts[outcome.original] {
+      first.isRepetition = true
+      return first
+    }
+    var rehearsed = RehearsedOutcome(known: .new)
+    (rehearsed.rejection, rehearsed.entries) = (outcome.rejection, ledger.entries(of: sequence))
+    rehearsed.unchecked = Set(overlay.unchecked).sorted { $0.lexicographicallyPrecedes($1) }
+    if repeated.contains(operation.id) { firsts[sequence] = rehearsed }
+    return rehearsed
   }
+}
 
-  private func sequence(at place: Int) -> EventSequence {
-    EventSequence(ledger.lastSequence.next.rawValue + UInt64(place))
-  }
-
-  private mutating func apply(_ operation: ClientOperation) -> RehearsedOutcome {
-    overlay.reset(for: sequence(at: place))
-    overlay.scope = operation.scope
-    originals[operation.id] = Original(
-      sequence: overlay.sequence, payment: operation.content as? PaymentOperation)
-    for reference in operation.content.references {
-      overlay.originals[reference.id] = originals[reference.id]
+extension LedgerState {
+  /// Applies an operation as the next event, at the time of the last batch.
+  fileprivate mutating func rehearse(
+    _ operation: ClientOperation, _ overlay: inout Overlay
+  ) -> Outcome {
+    var (writer, accumulator) = (ByteWriter(), OutcomeAccumulator())
+    operation.encode(stamp: .unset, into: &writer)
+    let (bytes, sequence) = (writer.bytes, lastSequence.next)
+    let records = bytes.span.bytes
+    do { try gather(records, sequence.rawValue, count: 1) } catch {
+      preconditionFailure("an operation can be read from its record")
     }
-    var outcome = RehearsedOutcome(known: .new)
-    do throws(Rejection) {
-      try operation.content.apply(to: &overlay, over: ledger)
-      ledger.commit(overlay)
-      ledger.movements.removeAll(keepingCapacity: true)
-      outcome.entries = overlay.namedEntries
-    } catch {
-      originals[operation.id] = nil
-      outcome.rejection = error
+    beginBatch()
+    let outcome = settle(0, in: records, &overlay, &accumulator)
+    // There is no log from which a refund could read it.
+    if outcome.code == .applied, let payment = payment(of: decoded[0], in: records) {
+      originals[decoded[0].key] = Original(sequence: sequence, payment: payment)
     }
-    outcome.unchecked = Set(overlay.unchecked.map { overlay.slots[$0].key.name })
-      .sorted { $0.lexicographicallyPrecedes($1) }
     return outcome
   }
 }

@@ -10,7 +10,7 @@ package struct RehearsalPlan: Sendable {
   /// The references of all operations, each once.
   package let references: [OperationReference]
   /// The originals that existed when ``take(_:)`` was called, without their steps.
-  private(set) var originals: [TransactionID: Original] = [:]
+  private(set) var originals: [TransactionKey: Original] = [:]
   private var names: Set<AccountKey>
   private var numbers: [Int] = []
 
@@ -18,7 +18,11 @@ package struct RehearsalPlan: Sendable {
   package init(_ operations: [ClientOperation]) {
     self.operations = operations
     fingerprints = operations.map(\.fingerprint)
-    references = Array(Set(operations.lazy.flatMap(\.content.references)))
+    references = Array(
+      Set(
+        operations.lazy.flatMap(\.content.references).map {
+          OperationReference(name: StepName($0.id), mayBePayment: $0.mayBePayment)
+        }))
     names = Set(operations.lazy.flatMap(\.content.accounts))
   }
 

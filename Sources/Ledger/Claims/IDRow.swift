@@ -71,14 +71,13 @@ extension LedgerState {
   /// The ids that the segment has taken from earlier ones or found absent, in the order of use.
   package var soughtIDs: [IDRow] {
     guard let used else { return [] }
-    return used.ids.sorted { $0.value.usedAt < $1.value.usedAt }.compactMap { id, known in
+    return used.ids.sorted { $0.value.usedAt < $1.value.usedAt }.compactMap { key, known in
       guard known.entry.isEmpty else {
         return IDRow(
           entry: known.entry, payment: known.payment ?? StatedPayment(),
           role: known.payment == nil ? .known : .refunded, usedAt: known.usedAt)
       }
       // If the segment has it by now, its row as a new id claims the same.
-      let key = id.key
       guard transactions.locate(key, at: transactions.position(key)).entry.isEmpty else {
         return nil
       }

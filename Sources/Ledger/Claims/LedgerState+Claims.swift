@@ -163,22 +163,18 @@ extension LedgerState {
     func account(_ number: UInt32) -> AccountKey {
       accounts.key(claimed.ownNumbers[number] ?? Int(number) - hidden.accountCount)
     }
-    for operation in operations {
-      for reference in operation.content.references where reference.mayBePayment {
-        guard let sequence = recentSequence(ofApplied: reference.id), !steps.has(sequence) else {
-          continue
-        }
-        let stated =
-          sequence.rawValue < first
-          ? claimed.earlier[sequence] : claimed.own[Int(sequence.rawValue - first)]
-        var original = Original(sequence: sequence)
-        if let stated, stated != StatedPayment() {
-          original.payment = PaymentOperation(
-            sender: account(stated.sender), receiver: account(stated.receiver),
-            minorUnits: stated.minorUnits)
-        }
-        originals[reference.id] = original
+    for step in decodedSteps.elements where step.stated.mayNamePayment {
+      guard let sequence = recentSequence(ofOriginal: step), !steps.has(sequence) else { continue }
+      let stated =
+        sequence.rawValue < first
+        ? claimed.earlier[sequence] : claimed.own[Int(sequence.rawValue - first)]
+      var original = Original(sequence: sequence)
+      if let stated, stated != StatedPayment() {
+        original.payment = PaymentOperation(
+          sender: account(stated.sender), receiver: account(stated.receiver),
+          minorUnits: stated.minorUnits)
       }
+      originals[step.original] = original
     }
   }
 
@@ -191,7 +187,7 @@ extension LedgerState {
         (payment.sender, payment.receiver) = (hidden.number(sender), hidden.number(receiver))
         payment.minorUnits = event.amount
       } else if outcome.code == .applied, event.hasID {
-        payment = stated(content(of: event, in: records) as? PaymentOperation)
+        payment = stated(self.payment(of: event, in: records))
       }
       claimed.own.append(payment)
     }

@@ -1,15 +1,5 @@
 import Bytes
 
-/// A transaction key as a key of dictionaries.
-struct IDKey: Hashable {
-  let high, low: UInt64
-  let isText: Bool
-
-  init(_ key: TransactionKey) { (high, low, isText) = (key.high, key.low, key.isText) }
-
-  var key: TransactionKey { TransactionKey(high: high, low: low, isText: isText) }
-}
-
 /// What a refund reads of a payment's record. All zeros for another operation.
 struct StatedPayment: Hashable {
   /// The accounts' numbers in the whole ledger.
@@ -37,7 +27,7 @@ struct UsedFacts: Sendable {
   var absent: Set<AccountKey> = []
   /// The steps of earlier events, as they were before the segment.
   var steps: [EventSequence: [StepFacts]] = [:]
-  var ids: [IDKey: KnownID] = [:]
+  var ids: [TransactionKey: KnownID] = [:]
 
   /// Precondition: if the account is not noted yet, the segment has not changed it.
   @inline(__always)
@@ -70,7 +60,7 @@ extension LedgerState {
   }
 
   /// Notes what the prepared batch will use, as far as its records show it.
-  mutating func noteUse() throws(LedgerError) {
+  mutating func noteUse(in records: borrowing RawSpan) throws(LedgerError) {
     guard var used = used.take() else { return }
     defer { self.used = used }
     for expiry in expiries { noteSteps(of: expiry.hold.sequence, in: &used) }
@@ -80,8 +70,10 @@ extension LedgerState {
         used.note(receiver, in: accounts)
       } else if event.isEnveloped {
         let sequence = EventSequence(lastSequence.next.rawValue + UInt64(index))
-        for reference in operations[Int(event.amount)].content.references {
-          try note(reference.id, at: sequence, in: &used)
+        for place in operations[Int(event.amount)].steps {
+          let step = decodedSteps[place].stated
+          guard !step.original.isEmpty else { continue }
+          try note(StepName(step, in: records).id, at: sequence, in: &used)
         }
       }
     }
@@ -102,12 +94,12 @@ extension LedgerState {
       }
     }
     guard entry.sequence <= used.head.lastSequence else { return }
-    var known = used.ids[IDKey(key)] ?? UsedFacts.KnownID(entry: entry, usedAt: sequence)
-    defer { used.ids[IDKey(key)] = known }
+    var known = used.ids[key] ?? UsedFacts.KnownID(entry: entry, usedAt: sequence)
+    defer { used.ids[key] = known }
     guard !entry.isEmpty, entry.code == .applied else { return }
     noteSteps(of: entry.sequence, in: &used)
     // Once the payment has facts, a search no longer reads its record.
-    guard let original = originals[id], known.payment == nil || original.payment != nil else {
+    guard let original = originals[key], known.payment == nil || original.payment != nil else {
       return
     }
     known.payment = stated(original.payment)
@@ -131,20 +123,17 @@ extension LedgerState {
   mutating func noteUse(of overlay: borrowing Overlay) {
     guard var used = used.take() else { return }
     for slot in overlay.slots {
-      if let number = slot.number, number < accounts.count {
-        used.note(number, in: accounts)
-      } else {
-        used.absent.insert(slot.key)
-      }
+      if let number = slot.number, slot.newKey == nil { used.note(number, in: accounts) }
     }
+    for (key, _) in overlay.newKeys { used.absent.insert(key) }
     self.used = used
   }
 
   /// Notes that an event repeats an id.
   mutating func noteUse(of earlier: TransactionEntry, at sequence: EventSequence) {
     guard let before = used?.head.lastSequence, earlier.sequence <= before,
-      used?.ids[IDKey(earlier.key)] == nil
+      used?.ids[earlier.key] == nil
     else { return }
-    used?.ids[IDKey(earlier.key)] = UsedFacts.KnownID(entry: earlier, usedAt: sequence)
+    used?.ids[earlier.key] = UsedFacts.KnownID(entry: earlier, usedAt: sequence)
   }
 }

@@ -2,12 +2,11 @@ package import Bytes
 package import HybridTime
 
 /// What all records of clients have: a stamp, a transaction id, a fingerprint and a feature level.
-/// Replication needs no more of them.
+/// Replication needs no more of them. The record is read in place.
 package struct ClientRecord: Sendable {
   private enum Form {
-    /// A plain payment, read in place.
     case plain(TransferView)
-    case enveloped(ClientOperation, Stamp)
+    case enveloped(OperationView)
   }
 
   private let form: Form
@@ -17,9 +16,8 @@ package struct ClientRecord: Sendable {
   package init?(_ record: Record, in bytes: borrowing RawSpan) throws(DecodeError) {
     if record.kind == .payment {
       form = .plain(try TransferView(record, in: bytes))
-    } else if record.isFromClient, let type = record.kind?.operationType {
-      let (operation, stamp) = try ClientOperation.read(type, body: record.body, in: bytes)
-      form = .enveloped(operation, stamp)
+    } else if let kind = record.kind, kind.isFromClient {
+      form = .enveloped(try OperationView(kind, body: record.body, in: bytes))
     } else {
       return nil
     }
@@ -29,7 +27,7 @@ package struct ClientRecord: Sendable {
   package var stamp: Stamp {
     switch form {
     case .plain(let payment): payment.stamp
-    case .enveloped(_, let stamp): stamp
+    case .enveloped(let view): view.stamp
     }
   }
 
@@ -37,7 +35,7 @@ package struct ClientRecord: Sendable {
   package func id(in bytes: borrowing RawSpan) -> TransactionID {
     switch form {
     case .plain(let payment): payment.id(in: bytes)
-    case .enveloped(let operation, _): operation.id
+    case .enveloped(let view): view.id(in: bytes)
     }
   }
 
@@ -45,7 +43,7 @@ package struct ClientRecord: Sendable {
   package func has(_ id: TransactionID, in bytes: borrowing RawSpan) -> Bool {
     switch form {
     case .plain(let payment): payment.has(id, in: bytes)
-    case .enveloped(let operation, _): operation.id == id
+    case .enveloped(let view): view.id(in: bytes) == id
     }
   }
 
@@ -53,7 +51,7 @@ package struct ClientRecord: Sendable {
   package func featureLevel(in bytes: borrowing RawSpan) -> Int64 {
     switch form {
     case .plain(let payment): payment.featureLevel(in: bytes)
-    case .enveloped(let operation, _): operation.featureLevel
+    case .enveloped(let view): view.featureLevel
     }
   }
 
@@ -61,7 +59,7 @@ package struct ClientRecord: Sendable {
   func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
     switch form {
     case .plain(let payment): payment.fingerprint(in: bytes)
-    case .enveloped(let operation, _): operation.fingerprint
+    case .enveloped(let view): view.fingerprint(in: bytes)
     }
   }
 
@@ -69,7 +67,7 @@ package struct ClientRecord: Sendable {
   package func concerns(_ name: [UInt8], in bytes: borrowing RawSpan) -> Bool {
     switch form {
     case .plain(let payment): payment.concerns(name, in: bytes)
-    case .enveloped(let operation, _): operation.content.accounts.contains { $0.name == name }
+    case .enveloped: operation(in: bytes).content.accounts.contains { $0.name == name }
     }
   }
 
@@ -77,7 +75,7 @@ package struct ClientRecord: Sendable {
   package func operation(in bytes: borrowing RawSpan) -> ClientOperation {
     switch form {
     case .plain(let payment): ClientOperation(payment.draft(in: bytes))
-    case .enveloped(let operation, _): operation
+    case .enveloped(let view): ClientOperation(view, in: bytes)
     }
   }
 
@@ -85,7 +83,7 @@ package struct ClientRecord: Sendable {
   package func payment(moved: Int64? = nil, in bytes: borrowing RawSpan) -> PaymentDraft? {
     switch form {
     case .plain(let payment): payment.draft(in: bytes)
-    case .enveloped(let operation, _): operation.payment(moved: moved)
+    case .enveloped: operation(in: bytes).payment(moved: moved)
     }
   }
 

@@ -16,6 +16,8 @@ package protocol EventContent: Hashable, Sendable, FeatureGated {
   static var writer: EventWriter { get }
   /// Whether ``change(_:at:)`` changes anything.
   static var changesCluster: Bool { get }
+  /// The type of operation in its records; nil if they have no envelope.
+  static var operationType: (any OperationContent.Type)? { get }
   /// Sample events that together use every field and form: seeds for fuzzing.
   static func samples(_ stamp: Stamp) -> [Self]
 
@@ -40,6 +42,8 @@ package protocol EventContent: Hashable, Sendable, FeatureGated {
 extension EventContent {
   /// False: most kinds change nothing about the cluster.
   package static var changesCluster: Bool { false }
+  /// Nil: only ``ClientOperation`` has an envelope.
+  package static var operationType: (any OperationContent.Type)? { nil }
   /// The level of the kind. A kind with parts that came later states the highest level of all.
   package var featureLevel: Int64 { Self.kind.featureLevel }
   /// ``name``.

@@ -2,7 +2,7 @@
 /// a newer version wrote it.
 ///
 /// All other properties of a kind belong to its type: see ``EventContent``.
-public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
+public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGated {
   /// Moves money from one account to another (``Payment``).
   case payment = 1
   /// The state of a node's clock synchronization (``ClockReport``).
@@ -73,14 +73,10 @@ public enum EventKind: UInt8, Sendable, CaseIterable, FeatureGated {
 
   /// The type of operation in records of this kind; nil if they have no envelope
   /// (``ClientOperation``).
-  var operationType: (any OperationContent.Type)? { Self.operationTypeByKind[self] }
+  package var operationType: (any OperationContent.Type)? { type.operationType }
 
   /// All types of operations.
   package static let operationTypes = allCases.compactMap(\.operationType)
-
-  private static let operationTypeByKind: [EventKind: any OperationContent.Type] = allCases.reduce(
-    into: [:]
-  ) { $0[$1] = ($1.type as? any EnvelopedEvent.Type)?.contentType }
 
   /// The feature level of the cluster from which events of this kind may be written.
   package var featureLevel: Int64 {

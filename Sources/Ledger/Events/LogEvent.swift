@@ -55,9 +55,9 @@ public enum LogEvent: Hashable, Sendable {
   /// kinds that belong in journals only.
   public init(_ record: Record, in records: borrowing RawSpan) throws(DecodeError) {
     let body = record.body
-    if let type = record.kind?.operationType {
-      let (operation, stamp) = try ClientOperation.read(type, body: body, in: records)
-      self = .operation(operation, stamp)
+    if let kind = record.kind, kind.operationType != nil {
+      let view = try OperationView(kind, body: body, in: records)
+      self = .operation(ClientOperation(view, in: records), view.stamp)
       return
     }
     switch record.kind {

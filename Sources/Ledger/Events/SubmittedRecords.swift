@@ -142,20 +142,23 @@ extension SubmittedRecords {
     return map { payload, flags, bytes throws(DecodeError) in
       let payment = try TransferView(payload: payload, flags: flags, .unset, in: bytes)
       return Identity(id: payment.id(in: bytes), fingerprint: payment.fingerprint(in: bytes))
-    } other: {
-      Identity(id: $0.id, fingerprint: $0.fingerprint)
+    } other: { view, bytes in
+      Identity(id: view.id(in: bytes), fingerprint: view.fingerprint(in: bytes))
     }
   }
 
   /// The keys and times of the IDs, in order.
   var keys: [(key: TransactionKey, time: IDTime?)] {
-    map(plain: TransactionKey.timed) { (TransactionKey($0.id), IDTime($0.id)) }
+    map(plain: TransactionKey.timed) { view, bytes in
+      let id = view.id(in: bytes)
+      return (TransactionKey(id), IDTime(id))
+    }
   }
 
   /// A value for each record, in order. `plain` gets the payload and the flags of a plain payment.
   private func map<R>(
     plain: (ByteReader, UInt8, borrowing RawSpan) throws(DecodeError) -> R,
-    other: (ClientOperation) -> R
+    other: (OperationView, borrowing RawSpan) -> R
   ) -> [R] {
     var found: [R] = []
     found.reserveCapacity(count)
@@ -165,8 +168,9 @@ extension SubmittedRecords {
       let flags = span.unsafeLoad(fromByteOffset: record.lowerBound + 4, as: UInt8.self)
       let payload = ByteReader(record.lowerBound + Self.headByteCount..<record.upperBound)
       do throws(DecodeError) {
-        if kind != EventKind.payment.rawValue, let type = EventKind(rawValue: kind)?.operationType {
-          found.append(other(try ClientOperation(type, payload: payload, flags: flags, in: span)))
+        if kind != EventKind.payment.rawValue, let kind = EventKind(rawValue: kind) {
+          let view = try OperationView(kind, payload: payload, flags: flags, .unset, in: span)
+          found.append(other(view, span))
         } else {
           found.append(try plain(payload, flags, span))
         }

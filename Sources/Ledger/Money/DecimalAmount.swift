@@ -4,7 +4,7 @@ import JSONText
 /// An amount without a currency: digits × 10^scale. Equal amounts have equal parts.
 ///
 /// In a record: the digits as a varint, the scale as a zigzag varint.
-package struct DecimalAmount: Hashable, Sendable {
+package struct DecimalAmount: Hashable, Sendable, BitwiseCopyable {
   static let scales = -18...18
 
   /// Invariant: no multiple of ten.

@@ -20,7 +20,7 @@ extension CaptureOperation: OperationContent {
   package static var kind: EventKind { .capture }
   package static var name: String { StepType.capture.name }
   package static let fieldNames = ["hold", "member", "amount", "final"]
-  package var references: [OperationReference] { [.init(id: hold.id, mayBePayment: false)] }
+  package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
     hold = try StepName("hold", of: fields)
@@ -29,35 +29,29 @@ extension CaptureOperation: OperationContent {
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    hold = try StepName(from: &reader, in: bytes)
-    if try reader.isPresent(in: bytes) { amount = try DecimalAmount(from: &reader, in: bytes) }
-    isFinal = try reader.isPresent(in: bytes)
+    let step = try Self.step(from: &reader, in: bytes)
+    (hold, amount, isFinal) = (StepName(step, in: bytes), step.part, step.isFinal)
+  }
+
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try step(from: &reader, in: bytes))
+  }
+
+  private static func step(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> OperationStep {
+    var step = try StepName.step(.capture, from: &reader, in: bytes)
+    if try reader.isPresent(in: bytes) { step.part = try DecimalAmount(from: &reader, in: bytes) }
+    step.isFinal = try reader.isPresent(in: bytes)
+    return step
   }
 
   package func encode(into writer: inout ByteWriter) {
     hold.encode(into: &writer)
     writer.optional(amount) { $1.encode(into: &$0) }
     writer.integer(UInt8(isFinal ? 1 : 0))
-  }
-
-  package func apply(
-    to overlay: inout Overlay, over ledger: borrowing LedgerState
-  ) throws(Rejection) {
-    var (facts, parties) = try overlay.openHold(hold, over: ledger)
-    let (sender, receiver) = (overlay.slots[parties.sender], overlay.slots[parties.receiver])
-    let remaining = facts.remainingUnits
-    let moved = try amount.minorUnits(of: sender.key.currency, atMost: remaining, else: .aboveHold)
-    try sender.state?.checkOpen(as: .sender)
-    try receiver.state?.checkOpen(as: .receiver)
-
-    let ends = isFinal || moved == remaining
-    overlay.post(
-      .capture, moved, between: parties, heldChange: ends ? -remaining : -moved,
-      holdCount: ends ? -1 : 0)
-    facts.usedUnits += moved
-    if ends { facts.state = .captured }
-    overlay.set(facts)
-    overlay.set(overlay.newFacts(.capture, moved, between: parties))
   }
 
   package var text: String {
@@ -80,17 +74,5 @@ extension CaptureOperation: OperationContent {
     var samples = StepName.samples.map { CaptureOperation($0) }
     (samples[1].amount, samples[1].isFinal) = (DecimalAmount(minorUnits: 1250, decimals: 2), false)
     return samples
-  }
-}
-
-extension DecimalAmount? {
-  /// The minor units of an amount that may be `remaining` at most, and is that if it is nil.
-  func minorUnits(
-    of currency: Currency, atMost remaining: Int64, else code: OutcomeCode
-  ) throws(Rejection) -> Int64 {
-    guard let self else { return remaining }
-    guard let units = self.minorUnits(of: currency) else { throw Rejection(.amountTooPrecise) }
-    guard units <= Int128(remaining) else { throw Rejection(code) }
-    return Int64(units)
   }
 }

@@ -62,25 +62,10 @@ extension ChangeAccount: OperationContent {
     writer.optional(expectedVersion) { $0.varint($1) }
   }
 
-  package func apply(
-    to overlay: inout Overlay, over ledger: borrowing LedgerState
-  ) throws(Rejection) {
-    let slot = overlay.slot(account, over: ledger)
-    guard let state = overlay.slots[slot].state else { throw Rejection(.unknownAccount) }
-    var terms = state.terms
-    guard expectedVersion ?? terms.version == terms.version else {
-      throw Rejection(.versionDiffers)
-    }
-    if status == .closed, overlay.checksLimits(of: slot) {
-      guard state.sums.balance == 0 else { throw Rejection(.balanceNotZero) }
-      guard state.openHoldCount == 0 else { throw Rejection(.holdsOpen) }
-    }
-    if let floor { terms.floor = floor }
-    if let ceiling { terms.ceiling = ceiling }
-    if let status { terms.status = status }
-    if let metadata { terms.metadataSequence = metadata.isEmpty ? .zero : overlay.sequence }
-    terms.version &+= 1
-    overlay.set(terms, of: slot)
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try OperationStep(.changeAccount, Self.self, from: &reader, in: bytes))
   }
 
   package var text: String {

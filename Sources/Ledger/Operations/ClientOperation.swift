@@ -17,7 +17,6 @@ package import JSONText
 public struct ClientOperation: Hashable, Sendable {
   /// Most bytes of a record. The limits of the fields keep every record below it.
   package static let recordByteCountMax = 65_535
-  private static let flagScope: UInt8 = 2
 
   /// The idempotency key.
   package let id: TransactionID
@@ -54,29 +53,37 @@ public struct ClientOperation: Hashable, Sendable {
     self.init(id: draft.id, PaymentOperation(draft), principal: draft.principal)
   }
 
+  /// Whether its ``members`` have positions.
+  package var isGroup: Bool { type(of: content).kind == .group }
+
   /// `type` in requests and answers.
   package var typeName: String { type(of: content).name }
 
   /// The operation as a payment of `moved` minor units, or of as many as it asks for; nil if it is
   /// of another type. For readers only: the amount may be 0.
   package func payment(moved: Int64? = nil) -> PaymentDraft? {
-    var draft = (content as? PaymentOperation)?.draft(id: id, moved: moved)
+    var draft = content.asPayment?.draft(id: id, moved: moved)
     draft?.principal = principal
     return draft
   }
 
   /// The payment whose record it has; nil unless it is a plain payment.
   private var plain: PaymentDraft? {
-    guard type(of: content) == PaymentOperation.self else { return nil }
-    return (content as? PaymentOperation)?.isPlain == true ? payment() : nil
+    content.asPayment?.isPlain == true ? payment() : nil
   }
 
   /// Two operations with one id ask for the same only if their fingerprints are equal.
   package var fingerprint: UInt64 {
     if let identity = plain?.unstamped.identity { return identity.fingerprint }
     let payload = content.asRequested.payload
-    let seed = HashMixer.multiplier2 &* UInt64(type(of: content).kind.rawValue)
-    return HashMixer.hash(0..<payload.count, in: payload.span.bytes, seed: seed)
+    return Self.fingerprint(of: type(of: content).kind, 0..<payload.count, in: payload.span.bytes)
+  }
+
+  /// The fingerprint of the encoded content at `range`.
+  static func fingerprint(
+    of kind: EventKind, _ range: Range<Int>, in bytes: borrowing RawSpan
+  ) -> UInt64 {
+    HashMixer.hash(range, in: bytes, seed: HashMixer.multiplier2 &* UInt64(kind.rawValue))
   }
 
   /// The lowest level of the log at which it may be logged.
@@ -96,7 +103,8 @@ public struct ClientOperation: Hashable, Sendable {
     assert(writer.count + 5 + Stamp.encodedByteCountMax <= Self.recordByteCountMax)
     let flags =
       (id.compactBits == nil ? TransferView.flagTextID : 0)
-      | (principal == nil ? 0 : TransferView.flagPrincipal) | (scope == nil ? 0 : Self.flagScope)
+      | (principal == nil ? 0 : TransferView.flagPrincipal)
+      | (scope == nil ? 0 : OperationView.flagScope)
     return (type(of: content).kind, flags, writer.bytes)
   }
 
@@ -118,33 +126,17 @@ public struct ClientOperation: Hashable, Sendable {
     }
   }
 
-  /// Reads what follows the stamp of an envelope, up to the reader's end.
-  init(
-    _ type: any OperationContent.Type, payload: ByteReader, flags: UInt8,
-    in bytes: borrowing RawSpan
-  ) throws(DecodeError) {
-    var reader = payload
-    guard flags & ~(TransferView.flagTextID | Self.flagScope | TransferView.flagPrincipal) == 0
-    else {
-      throw .invalidField("operation.flags", offset: reader.offset)
+  /// Copies an operation out of its record.
+  package init(_ view: OperationView, in bytes: borrowing RawSpan) {
+    var reader = ByteReader(view.content.range)
+    guard let content = try? view.kind.operationType?.init(from: &reader, in: bytes) else {
+      preconditionFailure("the view was read from these bytes")
     }
-    if flags & TransferView.flagTextID == 0 {
-      id = TransactionID(
-        high: try reader.integer(UInt64.self, in: bytes).byteSwapped,
-        low: try reader.integer(UInt64.self, in: bytes).byteSwapped)
-    } else {
-      id = TransactionID(stored: try TransferView.textID(&reader, in: bytes), in: bytes)
+    (id, self.content) = (view.id(in: bytes), content)
+    if !view.principal.isEmpty {
+      principal = String(decoding: view.principal.array(in: bytes), as: UTF8.self)
     }
-    if flags & TransferView.flagPrincipal != 0 {
-      var checked = reader
-      try TransferView.skipPrincipal(&checked, in: bytes)
-      principal = try ClusterMember.text(from: &reader, in: bytes)
-    }
-    if flags & Self.flagScope != 0 { scope = try OperationScope(from: &reader, in: bytes) }
-    content = try type.init(from: &reader, in: bytes)
-    guard reader.isAtEnd, plain == nil else {
-      throw .invalidField("operation.end", offset: reader.offset)
-    }
+    scope = OperationScope(view.scope, in: bytes)
   }
 
   /// The operation with a stamp, as an event.
@@ -216,17 +208,12 @@ public struct ClientOperation: Hashable, Sendable {
   public func hash(into hasher: inout Hasher) { hasher.combine(id) }
 }
 
-/// An event whose record has the envelope.
-protocol EnvelopedEvent: EventContent {
-  static var contentType: any OperationContent.Type { get }
-}
-
 /// A logged operation of one type.
-struct OperationEvent<Content: OperationContent>: EnvelopedEvent {
+struct OperationEvent<Content: OperationContent>: EventContent {
   let operation: ClientOperation
   let stamp: Stamp
 
-  static var contentType: any OperationContent.Type { Content.self }
+  static var operationType: (any OperationContent.Type)? { Content.self }
   static var kind: EventKind { Content.kind }
   static var name: String { Content.name }
   static var writer: EventWriter { .client }
@@ -252,18 +239,7 @@ struct OperationEvent<Content: OperationContent>: EnvelopedEvent {
 
 extension OperationEvent {
   init(_ body: Range<Int>, in bytes: borrowing RawSpan) throws(DecodeError) {
-    (operation, stamp) = try ClientOperation.read(Content.self, body: body, in: bytes)
-  }
-}
-
-extension ClientOperation {
-  /// Reads the body of a record with an envelope.
-  static func read(
-    _ type: any OperationContent.Type, body: Range<Int>, in bytes: borrowing RawSpan
-  ) throws(DecodeError) -> (operation: ClientOperation, stamp: Stamp) {
-    var reader = ByteReader(body)
-    let flags = try reader.integer(UInt8.self, in: bytes)
-    let stamp = try Stamp(from: &reader, in: bytes)
-    return (try ClientOperation(type, payload: reader, flags: flags, in: bytes), stamp)
+    let view = try OperationView(Content.kind, body: body, in: bytes)
+    (operation, stamp) = (ClientOperation(view, in: bytes), view.stamp)
   }
 }

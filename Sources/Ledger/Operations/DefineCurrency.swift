@@ -38,11 +38,10 @@ extension DefineCurrency: OperationContent {
 
   package func encode(into writer: inout ByteWriter) { writer.currency(currency) }
 
-  package func apply(
-    to overlay: inout Overlay, over ledger: borrowing LedgerState
-  ) throws(Rejection) {
-    guard overlay.fixed(currency, over: ledger) == nil else { throw Rejection(.currencyExists) }
-    overlay.fix(currency, over: ledger)
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try OperationStep(.defineCurrency, Self.self, from: &reader, in: bytes))
   }
 
   package var text: String { "define \(currency.code) with \(currency.exponent) decimals" }

@@ -12,12 +12,10 @@ package struct GroupOperation {
   /// Most bytes of the content. The envelope fits in what a record has beyond it.
   static let byteCountMax = 60_000
   /// The types that a member may have.
-  static let memberTypes = EventKind.operationTypes.filter {
-    $0.kind != .group && $0.kind != .defineCurrency
-  }
+  static let memberTypes = EventKind.operationTypes.filter { mayBeMember($0.kind) }
 
-  private static let typesByKind = (0...UInt8.max).map { number in
-    memberTypes.first { $0.kind.rawValue == number }
+  private static func mayBeMember(_ kind: EventKind) -> Bool {
+    kind != .group && kind != .defineCurrency
   }
 
   /// 1 to ``memberCountMax`` operations of ``memberTypes``.
@@ -68,22 +66,44 @@ extension GroupOperation: OperationContent {
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    let (start, count) = (
-      reader.offset, try reader.choice(upTo: UInt8(Self.memberCountMax), in: bytes)
-    )
-    members = try (0..<count).map { _ throws(DecodeError) in
-      let number = try reader.integer(UInt8.self, in: bytes)
-      guard let type = Self.typesByKind[Int(number)] else {
-        throw .invalidField("operation.member", offset: reader.offset - 1)
-      }
-      return try type.init(from: &reader, in: bytes)
+    var members: [any OperationContent] = []
+    let texts = try Self.read(&reader, in: bytes) { type, _, reader throws(DecodeError) in
+      members.append(try type.init(from: &reader, in: bytes))
     }
-    reference = try reader.reference(in: bytes)
-    let read = try Metadata(from: &reader, in: bytes)
-    metadata = read.isEmpty ? nil : read
-    guard count > 0, reader.offset - start <= Self.byteCountMax else {
+    (self.members, reference) = (members, texts.reference.text(in: bytes))
+    metadata = Metadata(texts.metadata, in: bytes)
+  }
+
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    _ = try read(&reader, in: bytes) { type, place, reader throws(DecodeError) in
+      try type.readSteps(from: &reader, in: bytes) { step in
+        var step = step
+        step.member = place
+        take(step)
+      }
+    }
+  }
+
+  /// Reads a group. `member` reads the content of each member, and gets its position.
+  private static func read(
+    _ reader: inout ByteReader, in bytes: borrowing RawSpan,
+    member: (any OperationContent.Type, UInt8, inout ByteReader) throws(DecodeError) -> Void
+  ) throws(DecodeError) -> (reference: RecordRange, metadata: RecordRange) {
+    let start = reader.offset
+    let count = try reader.choice(upTo: UInt8(memberCountMax), in: bytes)
+    for place in 0..<count {
+      guard let kind = EventKind(rawValue: try reader.integer(UInt8.self, in: bytes)),
+        mayBeMember(kind), let type = kind.operationType
+      else { throw .invalidField("operation.member", offset: reader.offset - 1) }
+      try member(type, place, &reader)
+    }
+    let texts = (try reader.reference(in: bytes), try Metadata.check(&reader, in: bytes))
+    guard count > 0, reader.offset - start <= byteCountMax else {
       throw .invalidField("operation.group", offset: start)
     }
+    return texts
   }
 
   package func encode(into writer: inout ByteWriter) {
@@ -94,21 +114,6 @@ extension GroupOperation: OperationContent {
     }
     writer.optional(reference) { $0.text($1) }
     (metadata ?? Metadata()).encode(into: &writer)
-  }
-
-  package func apply(
-    to overlay: inout Overlay, over ledger: borrowing LedgerState
-  ) throws(Rejection) {
-    defer { overlay.member = nil }
-    try overlay.allOrNothing { overlay throws(Rejection) in
-      for (place, member) in members.enumerated() {
-        overlay.member = place
-        do throws(Rejection) { try member.apply(to: &overlay, over: ledger) } catch {
-          if place > 0, ledger.canary.contains(.appliesPartOfGroup) { continue }
-          throw Rejection(error.code, of: error.party, member: place)
-        }
-      }
-    }
   }
 
   package var text: String { "group: " + members.map(\.text).joined(separator: "; ") }

@@ -37,32 +37,32 @@ extension HoldOperation: OperationContent {
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    payment = try PaymentOperation(from: &reader, in: bytes)
+    let step = try Self.step(from: &reader, in: bytes)
+    payment = PaymentOperation(step, in: bytes)
+    timeoutSeconds = step.timeoutSeconds == 0 ? nil : step.timeoutSeconds
+  }
+
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try step(from: &reader, in: bytes))
+  }
+
+  private static func step(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> OperationStep {
+    var step = try PaymentOperation.step(.hold, from: &reader, in: bytes)
     let seconds = try reader.varint(in: bytes)
-    guard seconds <= Self.timeoutSecondsMax else {
+    guard seconds <= timeoutSecondsMax else {
       throw .invalidField("operation.timeout", offset: reader.offset)
     }
-    timeoutSeconds = seconds == 0 ? nil : UInt32(seconds)
+    step.timeoutSeconds = UInt32(seconds)
+    return step
   }
 
   package func encode(into writer: inout ByteWriter) {
     payment.encode(into: &writer)
     writer.varint(UInt64(timeoutSeconds ?? 0))
-  }
-
-  package func apply(
-    to overlay: inout Overlay, over ledger: borrowing LedgerState
-  ) throws(Rejection) {
-    let (parties, amount) = try payment.check(in: &overlay, over: ledger)
-    try overlay.checkRoomForHold(over: ledger)
-
-    overlay.open(parties.sender, over: ledger)
-    overlay.open(parties.receiver, over: ledger)
-    overlay.post(.hold, 0, between: parties, heldChange: amount, holdCount: 1)
-    var hold = overlay.newFacts(.hold, amount, between: parties)
-    (hold.madeNanoseconds, hold.timeoutSeconds) = (ledger.batchTime.corrected, timeoutSeconds ?? 0)
-    if let proven = ledger.batchTime.proven { hold.startTimeout(at: proven.latest) }
-    overlay.set(hold)
   }
 
   package var text: String {
@@ -78,45 +78,5 @@ extension HoldOperation: OperationContent {
 
   package static var samples: [HoldOperation] {
     zip(PaymentOperation.samples, [nil, 600]).map { HoldOperation($0, timeoutSeconds: $1) }
-  }
-}
-
-extension Overlay {
-  /// The open hold that an operation names, with the slots of its accounts.
-  mutating func openHold(
-    _ name: StepName, over ledger: borrowing LedgerState
-  ) throws(Rejection) -> (hold: StepFacts, parties: (sender: Int, receiver: Int)) {
-    guard let original = originals[name.id],
-      let hold = facts(of: original, member: name.member, over: ledger), hold.type == .hold
-    else { throw Rejection(.holdUnknown) }
-    let parties = parties(of: hold, over: ledger)
-    let names = (slots[parties.sender].key.name, slots[parties.receiver].key.name)
-    guard scope?.mayEndHold(from: names.0, to: names.1) ?? true else {
-      throw Rejection(.holdUnknown)
-    }
-    switch hold.state {
-    case .open: return (hold, parties)
-    case .captured: throw Rejection(.holdCaptured)
-    case .voided: throw Rejection(.holdVoided)
-    case .expired: throw Rejection(.holdExpired)
-    }
-  }
-
-  /// The slots of the accounts of a step.
-  mutating func parties(
-    of facts: StepFacts, over ledger: borrowing LedgerState
-  ) -> (sender: Int, receiver: Int) {
-    (slot(number: facts.sender, over: ledger), slot(number: facts.receiver, over: ledger))
-  }
-
-  /// Ends an open hold, and releases what remains of it.
-  mutating func release(_ hold: StepFacts, as state: HoldState, over ledger: borrowing LedgerState)
-  {
-    let parties = parties(of: hold, over: ledger)
-    let type: StepType = state == .expired ? .expiry : .void
-    post(type, 0, between: parties, heldChange: -hold.remainingUnits, holdCount: -1)
-    var ended = hold
-    ended.state = state
-    set(ended)
   }
 }

@@ -32,18 +32,51 @@ package struct Metadata: Hashable, Sendable {
   }
 
   init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    let fault = DecodeError.invalidField("operation.metadata", offset: reader.offset)
-    func text() throws(DecodeError) -> [UInt8] {
-      let text = try reader.array(Int(clamping: try reader.varint(in: bytes)), in: bytes)
-      guard String(validating: text, as: UTF8.self) != nil else { throw fault }
-      return text
+    self = Metadata(try Self.check(&reader, in: bytes), in: bytes) ?? Metadata()
+  }
+
+  /// Copies what ``check(_:in:)`` has found; nil if that is empty.
+  init?(_ checked: RecordRange, in bytes: borrowing RawSpan) {
+    guard !checked.isEmpty else { return nil }
+    var (reader, pairs) = (ByteReader(checked.range), [Pair]())
+    while let key = try? Self.text(&reader, in: bytes),
+      let value = try? Self.text(&reader, in: bytes)
+    {
+      pairs.append(Pair(key: key.array(in: bytes), value: value.array(in: bytes)))
     }
-    var pairs: [Pair] = []
-    for _ in 0..<(try reader.integer(UInt8.self, in: bytes)) {
-      pairs.append(Pair(key: try text(), value: try text()))
+    self.pairs = pairs
+  }
+
+  /// Reads metadata in place, and returns the range of the pairs.
+  static func check(
+    _ reader: inout ByteReader, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> RecordRange {
+    let count = Int(try reader.integer(UInt8.self, in: bytes))
+    let start = reader.offset
+    var (previous, byteCount) = (RecordRange(), 0)
+    for _ in 0..<count {
+      let (key, value) = (try text(&reader, in: bytes), try text(&reader, in: bytes))
+      byteCount += key.count + value.count
+      let isValid = bytes.withUnsafeBytes { all in
+        all[previous.range].lexicographicallyPrecedes(all[key.range])
+          && isUTF8(all[key.range]) && isUTF8(all[value.range])
+      }
+      guard isValid, count <= pairCountMax, byteCount <= byteCountMax else {
+        throw .invalidField("operation.metadata", offset: start - 1)
+      }
+      previous = key
     }
-    guard let checked = Metadata(pairs), checked.pairs == pairs else { throw fault }
-    self = checked
+    return RecordRange(start..<reader.offset)
+  }
+
+  private static func text(
+    _ reader: inout ByteReader, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> RecordRange {
+    RecordRange(try reader.skip(Int(clamping: try reader.varint(in: bytes))))
+  }
+
+  private static func isUTF8(_ text: Slice<UnsafeRawBufferPointer>) -> Bool {
+    text.allSatisfy { $0 < 0x80 } || String(validating: text, as: UTF8.self) != nil
   }
 
   /// Whether there are no pairs.

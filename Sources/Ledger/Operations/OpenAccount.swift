@@ -50,19 +50,10 @@ extension OpenAccount: OperationContent {
     (metadata ?? Metadata()).encode(into: &writer)
   }
 
-  package func apply(
-    to overlay: inout Overlay, over ledger: borrowing LedgerState
-  ) throws(Rejection) {
-    let slot = overlay.slot(account, over: ledger)
-    try overlay.checkDecimals(of: account.currency, over: ledger)
-    guard overlay.slots[slot].state == nil else { throw Rejection(.accountExists) }
-    try overlay.checkRoom(for: 1, over: ledger)
-
-    var terms = AccountTerms()
-    (terms.floor, terms.ceiling) = (floor, ceiling)
-    if metadata != nil { terms.metadataSequence = overlay.sequence }
-    overlay.open(slot, over: ledger)
-    overlay.set(terms, of: slot)
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try OperationStep(.openAccount, Self.self, from: &reader, in: bytes))
   }
 
   package var text: String {

@@ -1,9 +1,10 @@
 package import Bytes
 package import JSONText
 
-/// One type of operation: its fields, its record, its rights and its rules.
+/// One type of operation: its fields, its record, its rights and its steps.
 ///
-/// To add a type: write a file with such a struct, and give it a row in ``EventKind``.
+/// To add a type: write a file with such a struct, and give it a row in ``EventKind``. If its steps
+/// need a new ``OperationStep/Action``, the compiler asks for the rule.
 package protocol OperationContent: Hashable, Sendable {
   /// The number of its records.
   static var kind: EventKind { get }
@@ -18,6 +19,10 @@ package protocol OperationContent: Hashable, Sendable {
   init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem)
   /// Reads what ``encode(into:)`` wrote, and rejects everything else.
   init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
+  /// Reads the same in place, and gives each step to `take`.
+  static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError)
 
   /// Appends the part of the record that follows the envelope.
   func encode(into writer: inout ByteWriter)
@@ -34,14 +39,13 @@ package protocol OperationContent: Hashable, Sendable {
   var reference: [UInt8]? { get }
   /// The operations that it names by their ids.
   var references: [OperationReference] { get }
+  /// The operation, if it is a payment outside a group.
+  var asPayment: PaymentOperation? { get }
   /// The members of a group; otherwise the operation itself.
   var members: [any OperationContent] { get }
 
   /// Most steps that it can make, at least 1. The work for it and its answer grow with them.
   var stepCountMax: Int { get }
-
-  /// Checks the rules in their order. Only if all hold, it makes the changes in `overlay`.
-  func apply(to overlay: inout Overlay, over ledger: borrowing LedgerState) throws(Rejection)
 
   /// A short description for people.
   var text: String { get }
@@ -65,6 +69,8 @@ extension OperationContent {
   package var reference: [UInt8]? { nil }
   /// None.
   package var references: [OperationReference] { [] }
+  /// Nil.
+  package var asPayment: PaymentOperation? { nil }
   /// The operation itself.
   package var members: [any OperationContent] { [self] }
 
@@ -186,18 +192,17 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-  /// Reads a text that ``NameText`` allows.
-  mutating func text(
-    scalarCountMax: Int = NameText.nameScalarCountMax, in bytes: borrowing RawSpan
-  ) throws(DecodeError) -> [UInt8] {
-    let range = try TransferView.text(&self, "operation.text", scalarCountMax, in: bytes)
-    return bytes.extracting(range).withUnsafeBytes { [UInt8]($0) }
+  /// Reads the name of an account.
+  mutating func name(in bytes: borrowing RawSpan) throws(DecodeError) -> RecordRange {
+    RecordRange(
+      try TransferView.text(&self, "operation.text", NameText.nameScalarCountMax, in: bytes))
   }
 
   /// Reads u8 0, or 1 and a reference.
-  mutating func reference(in bytes: borrowing RawSpan) throws(DecodeError) -> [UInt8]? {
-    guard try isPresent(in: bytes) else { return nil }
-    return try text(scalarCountMax: NameText.referenceScalarCountMax, in: bytes)
+  mutating func reference(in bytes: borrowing RawSpan) throws(DecodeError) -> RecordRange {
+    guard try isPresent(in: bytes) else { return RecordRange() }
+    return RecordRange(
+      try TransferView.text(&self, "operation.text", NameText.referenceScalarCountMax, in: bytes))
   }
 
   mutating func currency(in bytes: borrowing RawSpan) throws(DecodeError) -> Currency {
@@ -209,6 +214,11 @@ extension ByteReader {
 
   mutating func account(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountKey {
     let currency = try currency(in: bytes)
-    return AccountKey(name: try text(in: bytes), currency: currency)
+    return AccountKey(name: try name(in: bytes).array(in: bytes), currency: currency)
   }
+}
+
+extension RecordRange {
+  /// A copy of the bytes; nil if there are none.
+  func text(in records: borrowing RawSpan) -> [UInt8]? { isEmpty ? nil : array(in: records) }
 }

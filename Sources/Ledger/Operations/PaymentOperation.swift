@@ -3,7 +3,7 @@ package import JSONText
 import PlainText
 
 /// Whose limit lowers the amount of a payment. The raw value is its number in the log.
-package enum Balancing: UInt8, Sendable, CaseIterable {
+package enum Balancing: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   /// No more than the sender has available above zero, and above its floor.
   case sender = 1
   /// No more than brings the receiver up to its ceiling, or to zero if it has none.
@@ -21,7 +21,7 @@ package enum Balancing: UInt8, Sendable, CaseIterable {
   }
 }
 
-/// Moves money from one account to another. Its rules are those of every payment.
+/// Moves money from one account to another.
 ///
 /// Without balancing and metadata it has the record of ``Payment``. Otherwise: currency, sender,
 /// receiver, varint amount, u8 balancing (0: none), u8 1 if all was asked for, u8 1 and the
@@ -70,6 +70,7 @@ extension PaymentOperation: OperationContent {
     "sender", "receiver", "amount", "currency", "reference", "metadata", "balancing",
   ]
   package var accounts: [AccountKey] { [sender, receiver] }
+  package var asPayment: PaymentOperation? { self }
   var isPlain: Bool { balancing == nil && metadata == nil }
 
   package var rights: [OperationRight] {
@@ -107,18 +108,40 @@ extension PaymentOperation: OperationContent {
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    self.init(try Self.step(.pay, from: &reader, in: bytes), in: bytes)
+  }
+
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try step(.pay, from: &reader, in: bytes))
+  }
+
+  /// Reads the fields, which a hold has too.
+  static func step(
+    _ action: OperationStep.Action, from reader: inout ByteReader, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> OperationStep {
     let start = reader.offset
-    sender = try reader.account(in: bytes)
-    receiver = AccountKey(name: try reader.text(in: bytes), currency: sender.currency)
-    minorUnits = Int64(truncatingIfNeeded: try reader.varint(in: bytes))
-    balancing = Balancing(rawValue: try reader.choice(upTo: Balancing.both.rawValue, in: bytes))
-    isAll = try reader.isPresent(in: bytes)
-    reference = try reader.reference(in: bytes)
-    let read = try Metadata(from: &reader, in: bytes)
-    metadata = read.isEmpty ? nil : read
-    guard minorUnits >= 1, balancing != nil || !isAll else {
-      throw .invalidField("operation.payment", offset: start)
-    }
+    var step = OperationStep(action)
+    step.currency = try reader.currency(in: bytes)
+    (step.sender, step.receiver) = (try reader.name(in: bytes), try reader.name(in: bytes))
+    step.minorUnits = Int128(try reader.varint(in: bytes))
+    step.balancing = Balancing(
+      rawValue: try reader.choice(upTo: Balancing.both.rawValue, in: bytes))
+    step.isAll = try reader.isPresent(in: bytes)
+    step.reference = try reader.reference(in: bytes)
+    step.metadata = try Metadata.check(&reader, in: bytes)
+    guard (1...Int128(Int64.max)).contains(step.minorUnits), step.balancing != nil || !step.isAll
+    else { throw .invalidField("operation.payment", offset: start) }
+    return step
+  }
+
+  /// Copies a payment or a hold out of its record.
+  package init(_ step: OperationStep, in bytes: borrowing RawSpan) {
+    sender = AccountKey(name: step.sender.array(in: bytes), currency: step.currency)
+    receiver = AccountKey(name: step.receiver.array(in: bytes), currency: step.currency)
+    (minorUnits, balancing, isAll) = (Int64(step.minorUnits), step.balancing, step.isAll)
+    (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
 
   package func encode(into writer: inout ByteWriter) {
@@ -129,60 +152,6 @@ extension PaymentOperation: OperationContent {
     writer.integer(UInt8(isAll ? 1 : 0))
     writer.optional(reference) { $0.text($1) }
     (metadata ?? Metadata()).encode(into: &writer)
-  }
-
-  package func apply(
-    to overlay: inout Overlay, over ledger: borrowing LedgerState
-  ) throws(Rejection) {
-    let (parties, amount) = try check(in: &overlay, over: ledger)
-
-    overlay.open(parties.sender, over: ledger)
-    overlay.open(parties.receiver, over: ledger)
-    overlay.post(.payment, amount, between: parties)
-    // A refund finds the others in their records.
-    guard balancing != nil || overlay.member != nil else { return }
-    overlay.set(overlay.newFacts(.payment, amount, between: parties))
-  }
-
-  /// Checks the rules in their order. Returns the slots of the accounts, and the minor units to
-  /// move.
-  func check(
-    in overlay: inout Overlay, over ledger: borrowing LedgerState
-  ) throws(Rejection) -> (parties: (sender: Int, receiver: Int), amount: Int64) {
-    let slots = (overlay.slot(sender, over: ledger), overlay.slot(receiver, over: ledger))
-    let found = (overlay.slots[slots.0].state, overlay.slots[slots.1].state)
-    let (from, to) = (found.0 ?? AccountState(), found.1 ?? AccountState())
-    let amount = amount(from: from, to: to)
-
-    guard slots.0 != slots.1 else { throw Rejection(.sameAccount) }
-    try overlay.checkDecimals(of: sender.currency, over: ledger)
-    if !ledger.cluster.opensAccounts {
-      guard found.0 != nil else { throw Rejection(.unknownAccount, of: .sender) }
-      guard found.1 != nil else { throw Rejection(.unknownAccount, of: .receiver) }
-    }
-    try from.checkOpen(as: .sender)
-    try to.checkOpen(as: .receiver)
-    guard from.floorAllows(amount, needsFunds: ledger.cluster.needsFunds) else {
-      throw Rejection(.insufficientFunds)
-    }
-    guard !overlay.checksLimits(of: slots.1) || to.ceilingAllows(amount) else {
-      throw Rejection(.aboveCeiling)
-    }
-    try overlay.checkRoom(for: (found.0 == nil ? 1 : 0) + (found.1 == nil ? 1 : 0), over: ledger)
-    return (slots, amount)
-  }
-
-  /// The minor units to move between accounts in these states.
-  private func amount(from: AccountState, to: AccountState) -> Int64 {
-    var most = Int128(minorUnits)
-    if balancing == .sender || balancing == .both {
-      let floor = from.terms.lowest(needsFunds: false) ?? 0
-      most = min(most, from.sums.available &- Int128(max(floor, 0)))
-    }
-    if balancing == .receiver || balancing == .both {
-      most = min(most, Int128(to.terms.ceiling ?? 0) &- to.sums.balance &- to.sums.heldIn)
-    }
-    return Int64(max(most, 0))
   }
 
   /// The payment with an id, and with `moved` minor units if that is not nil.

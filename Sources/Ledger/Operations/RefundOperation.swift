@@ -22,7 +22,7 @@ extension RefundOperation: OperationContent {
   package static var kind: EventKind { .refund }
   package static var name: String { StepType.refund.name }
   package static let fieldNames = ["payment", "member", "amount", "reference"]
-  package var references: [OperationReference] { [.init(id: payment.id, mayBePayment: true)] }
+  package var references: [OperationReference] { [.init(name: payment, mayBePayment: true)] }
 
   /// Without a member and an amount, it may refund a whole group.
   package var stepCountMax: Int {
@@ -35,73 +35,30 @@ extension RefundOperation: OperationContent {
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    payment = try StepName(from: &reader, in: bytes)
-    if try reader.isPresent(in: bytes) { amount = try DecimalAmount(from: &reader, in: bytes) }
-    reference = try reader.reference(in: bytes)
+    let step = try Self.step(from: &reader, in: bytes)
+    (payment, amount) = (StepName(step, in: bytes), step.part)
+    reference = step.reference.text(in: bytes)
+  }
+
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try step(from: &reader, in: bytes))
+  }
+
+  private static func step(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> OperationStep {
+    var step = try StepName.step(.refund, from: &reader, in: bytes)
+    if try reader.isPresent(in: bytes) { step.part = try DecimalAmount(from: &reader, in: bytes) }
+    step.reference = try reader.reference(in: bytes)
+    return step
   }
 
   package func encode(into writer: inout ByteWriter) {
     payment.encode(into: &writer)
     writer.optional(amount) { $1.encode(into: &$0) }
     writer.optional(reference) { $0.text($1) }
-  }
-
-  package func apply(
-    to overlay: inout Overlay, over ledger: borrowing LedgerState
-  ) throws(Rejection) {
-    let originals = originals(in: &overlay, over: ledger)
-    let receivers = originals.map { overlay.slot(number: $0.receiver, over: ledger) }
-    guard !originals.isEmpty,
-      receivers.allSatisfy({ overlay.scope?.mayPay(from: overlay.slots[$0].key.name) ?? true })
-    else { throw Rejection(.paymentUnknown) }
-    let entryCount = overlay.entries.count
-    try overlay.allOrNothing { overlay throws(Rejection) in
-      for original in originals.reversed() { try refund(original, in: &overlay, over: ledger) }
-    }
-    guard overlay.entries.count > entryCount else { throw Rejection(.aboveRefundable) }
-  }
-
-  /// The steps that it names, in order.
-  private func originals(in overlay: inout Overlay, over ledger: borrowing LedgerState)
-    -> [StepFacts]
-  {
-    guard let original = overlay.originals[payment.id] else { return [] }
-    let id = StepID(original.sequence, member: payment.member)
-    if let facts = overlay.facts(of: original, member: id.member, over: ledger) {
-      return facts.type == .hold ? [] : [facts]
-    }
-    guard payment.member == nil else { return [] }
-    if let stated = original.payment {
-      let slots = stated.accounts.map { overlay.slot($0, over: ledger) }
-      return [
-        StepFacts(
-          .payment, id: id, sender: overlay.number(of: slots[0]),
-          receiver: overlay.number(of: slots[1]), minorUnits: stated.minorUnits)
-      ]
-    }
-    guard amount == nil else { return [] }
-    return (0..<GroupOperation.memberCountMax)
-      .compactMap { overlay.facts(of: original, member: $0, over: ledger) }
-      .filter { $0.type != .hold }
-  }
-
-  /// Refunds one step. Makes no entries if it asks for all that remains, and nothing does.
-  private func refund(
-    _ original: StepFacts, in overlay: inout Overlay, over ledger: borrowing LedgerState
-  ) throws(Rejection) {
-    let slots = overlay.parties(of: original, over: ledger)
-    let (from, to) = (overlay.slots[slots.receiver].key, overlay.slots[slots.sender].key)
-    var facts = original
-    if ledger.canary.contains(.refundsAgain) { facts.usedUnits = 0 }
-    let units = try amount.minorUnits(
-      of: from.currency, atMost: facts.remainingUnits, else: .aboveRefundable)
-    guard units > 0 else { return }
-    let back = PaymentOperation(sender: from, receiver: to, minorUnits: units)
-    let (parties, _) = try back.check(in: &overlay, over: ledger)
-
-    overlay.post(.refund, units, between: parties)
-    facts.usedUnits += units
-    overlay.set(facts)
   }
 
   package var text: String { "refund \(amount?.text ?? "the rest") of \(payment.text)" }

@@ -24,14 +24,25 @@ package struct StepName: Hashable, Sendable {
       .map { Int($0) }
   }
 
-  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+  /// Reads a name in place, as the original of a new step.
+  static func step(
+    _ action: OperationStep.Action, from reader: inout ByteReader, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> OperationStep {
     let range = try reader.skip(Int(try reader.integer(UInt8.self, in: bytes)))
-    guard let id = try? TransactionID(validating: bytes.extracting(range)) else {
-      throw .invalidField("operation.original", offset: range.lowerBound)
-    }
-    self.id = id
+    guard (1...TransactionID.textByteCountMax).contains(range.count),
+      TransactionID.isVisibleASCII(range, in: bytes)
+    else { throw .invalidField("operation.original", offset: range.lowerBound) }
     let mark = try reader.choice(upTo: UInt8(GroupOperation.memberCountMax), in: bytes)
-    member = mark == 0 ? nil : Int(mark) - 1
+    var step = OperationStep(action)
+    (step.original, step.originalMember) = (RecordRange(range), mark == 0 ? nil : mark - 1)
+    return step
+  }
+
+  /// Copies the name of a step's original out of its record.
+  package init(_ step: OperationStep, in bytes: borrowing RawSpan) {
+    let bits = TransactionID.compactBits(step.original.range, in: bytes)
+    id = bits.map(TransactionID.init) ?? TransactionID(stored: step.original.range, in: bytes)
+    member = step.originalMember.map { Int($0) }
   }
 
   func encode(into writer: inout ByteWriter) {
@@ -73,15 +84,24 @@ package struct OperationScope: Hashable, Sendable {
     (self.paying, self.capturing) = (paying, capturing)
   }
 
-  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    func prefixes() throws(DecodeError) -> [[UInt8]] {
-      let count = try reader.choice(upTo: UInt8(AccessAction.ruleCountMax), in: bytes)
-      return try (0..<count).map { _ throws(DecodeError) in
+  /// Copies a checked scope out of its record; nil if the range is empty.
+  package init?(_ checked: RecordRange, in bytes: borrowing RawSpan) {
+    guard !checked.isEmpty else { return nil }
+    var (reader, lists) = (ByteReader(checked.range), [[[UInt8]]](repeating: [], count: 2))
+    try? Self.read(&reader, in: bytes) { lists[$0].append($1.array(in: bytes)) }
+    (paying, capturing) = (lists[0], lists[1])
+  }
+
+  /// Reads a scope in place. `take` gets each prefix with the number of its list.
+  static func read(
+    _ reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (Int, RecordRange) -> Void
+  ) throws(DecodeError) {
+    for list in 0..<2 {
+      for _ in 0..<(try reader.choice(upTo: UInt8(AccessAction.ruleCountMax), in: bytes)) {
         let length = try reader.choice(upTo: UInt8(AccessRule.prefixByteCountMax), in: bytes)
-        return try reader.array(Int(length), in: bytes)
+        take(list, RecordRange(try reader.skip(Int(length))))
       }
     }
-    (paying, capturing) = (try prefixes(), try prefixes())
   }
 
   func encode(into writer: inout ByteWriter) {
@@ -105,4 +125,13 @@ package struct OperationScope: Hashable, Sendable {
   package func mayEndHold(from sender: [UInt8], to receiver: [UInt8]) -> Bool {
     mayPay(from: sender) || capturing.contains { receiver.starts(with: $0) }
   }
+}
+
+/// An operation, or a member of it, that another one refers to.
+package struct OperationReference: Hashable, Sendable {
+  package let name: StepName
+  /// Whether it may be a payment of which the ledger has no facts. Then its record is read.
+  package let mayBePayment: Bool
+
+  package var id: TransactionID { name.id }
 }

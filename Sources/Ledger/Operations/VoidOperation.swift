@@ -16,24 +16,23 @@ extension VoidOperation: OperationContent {
   package static var kind: EventKind { .void }
   package static var name: String { StepType.void.name }
   package static let fieldNames = ["hold", "member"]
-  package var references: [OperationReference] { [.init(id: hold.id, mayBePayment: false)] }
+  package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
     hold = try StepName("hold", of: fields)
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    hold = try StepName(from: &reader, in: bytes)
+    hold = StepName(try StepName.step(.void, from: &reader, in: bytes), in: bytes)
+  }
+
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try StepName.step(.void, from: &reader, in: bytes))
   }
 
   package func encode(into writer: inout ByteWriter) { hold.encode(into: &writer) }
-
-  package func apply(
-    to overlay: inout Overlay, over ledger: borrowing LedgerState
-  ) throws(Rejection) {
-    let open = try overlay.openHold(hold, over: ledger)
-    overlay.release(open.hold, as: .voided, over: ledger)
-  }
 
   package var text: String { "void \(hold.text)" }
 

@@ -111,13 +111,14 @@ extension ByteWriter {
 }
 
 extension LedgerState {
-  /// Adds the leaf of the batch's event at `index`. `overlay`: what it did, once that is committed.
+  /// Adds the leaf of the batch's event at `index`. If it was applied, `overlay` is committed.
   mutating func addLeaf(
-    _ decision: Rejection, _ overlay: Overlay?, at index: Int, in records: borrowing RawSpan
+    _ decision: Rejection, _ overlay: borrowing Overlay, at index: Int,
+    in records: borrowing RawSpan
   ) {
     var writer = results.outcomes.takeWriter()
     writer.decision(decision)
-    if let overlay {
+    if decision.code == .applied {
       for (slot, entry) in overlay.entries where entry.side == .credit {
         let sender = entry.step?.sender ?? overlay.number(of: overlay.entries[0].slot)
         writer.step(

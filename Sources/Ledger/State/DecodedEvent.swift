@@ -21,7 +21,7 @@ struct DecodedEvent: BitwiseCopyable {
   var answer: Int32 = 0
   var parties = Parties.none
   /// Range of a text id in the records; empty for a compact id.
-  var id = RecordRange(0..<0)
+  var id = RecordRange()
 
   /// An event that moves no money.
   static var noted: DecodedEvent {
@@ -29,6 +29,33 @@ struct DecodedEvent: BitwiseCopyable {
       position: 0, fingerprint: 0, amount: 0, key: TransactionKey(high: 0, low: 0, isText: false),
       hasID: false)
   }
+}
+
+/// What the ledger needs of an operation with an envelope, besides its ``DecodedEvent``.
+struct DecodedOperation: BitwiseCopyable {
+  let kind: EventKind
+  /// Its ``OperationScope``; empty if it has none.
+  let scope: RecordRange
+  private let firstStep, stepCount: Int
+
+  init(_ view: OperationView, steps: Range<Int>) {
+    (kind, scope, firstStep, stepCount) = (view.kind, view.scope, steps.lowerBound, steps.count)
+  }
+
+  /// Its indexes in ``LedgerState/decodedSteps``.
+  var steps: Range<Int> { firstStep..<firstStep + stepCount }
+}
+
+/// A step with what the ledger can look up before earlier events have been applied.
+struct DecodedStep: BitwiseCopyable {
+  var stated: OperationStep
+  /// The accounts of a payment or a hold.
+  var parties = Parties.none
+  /// The key of its original's id, and its position in the transaction table.
+  var original = TransactionKey(high: 0, low: 0, isText: false)
+  var position: UInt64 = 0
+
+  init(_ stated: OperationStep) { self.stated = stated }
 }
 
 /// The accounts of a payment: the numbers of two different ones that were open before its batch, or
@@ -60,24 +87,15 @@ struct PartyNames: BitwiseCopyable {
   var sender: AccountName
   var currency: Currency
   var receiver: AccountName
-  /// The payment's index in its batch.
-  var event: UInt32
-}
+  /// The index of a plain payment in its batch, or the complement (`~`) of a step's index.
+  var owner: Int32
 
-/// A range of a batch's records, which are shorter than 2^32 bytes. `Range` itself is not bitwise
-/// copyable.
-struct RecordRange: BitwiseCopyable {
-  private let start, byteCount: UInt32
-
-  @inline(__always) init(_ range: Range<Int>) {
-    start = UInt32(truncatingIfNeeded: range.lowerBound)
-    byteCount = UInt32(truncatingIfNeeded: range.upperBound &- range.lowerBound)
-  }
-
-  @inline(__always) var count: Int { Int(byteCount) }
-
-  @inline(__always) var range: Range<Int> {
-    Range(uncheckedBounds: (Int(start), Int(start) &+ count))
+  /// Copies the accounts out of the records.
+  func keys(in records: borrowing RawSpan) -> (sender: AccountKey, receiver: AccountKey) {
+    (
+      AccountKey(name: sender.place.array(in: records), currency: currency),
+      AccountKey(name: receiver.place.array(in: records), currency: currency)
+    )
   }
 }
 

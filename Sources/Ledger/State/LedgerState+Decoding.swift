@@ -11,6 +11,8 @@ extension LedgerState {
     names.removeAll()
     changes.removeAll()
     operations.removeAll()
+    decodedSteps.removeAll()
+    stepCountMax = 0
     expiries.removeAll()
     var offset = 0
     while offset < records.byteCount {
@@ -46,7 +48,7 @@ extension LedgerState {
           currency: currency,
           receiver: accounts.hasher.name(
             payment.receiver, payment.receiverHead, in: records, currency),
-          event: UInt32(truncatingIfNeeded: decoded.count)))
+          owner: Int32(truncatingIfNeeded: decoded.count)))
       let key = payment.key(in: records)
       decoded.appendWithinCapacity(
         DecodedEvent(
@@ -80,9 +82,7 @@ extension LedgerState {
     _ record: Record, _ kind: EventKind, in records: borrowing RawSpan
   ) throws(DecodeError) -> DecodedEvent {
     guard kind == .payment else {
-      if let type = kind.operationType {
-        return gathered(try ClientOperation.read(type, body: record.body, in: records).operation)
-      }
+      if kind.isFromClient { return try gatheredOperation(record, kind, in: records) }
       let event = try record.content(in: records)
       if kind.type.changesCluster { changes.append((decoded.count, event)) }
       guard let expiry = event as? HoldExpiry else { return .noted }
@@ -98,7 +98,7 @@ extension LedgerState {
       PartyNames(
         sender: accounts.hasher.name(transfer.sender, in: records, currency), currency: currency,
         receiver: accounts.hasher.name(transfer.receiver, in: records, currency),
-        event: UInt32(truncatingIfNeeded: decoded.count)))
+        owner: Int32(truncatingIfNeeded: decoded.count)))
     return DecodedEvent(
       position: transactions.position(key), fingerprint: transfer.fingerprint(in: records),
       amount: transfer.amountMinorUnits, key: key, hasID: true,
@@ -106,12 +106,43 @@ extension LedgerState {
   }
 
   @inline(never)
-  private mutating func gathered(_ operation: ClientOperation) -> DecodedEvent {
-    operations.append(operation)
-    let key = TransactionKey(operation.id)
+  private mutating func gatheredOperation(
+    _ record: Record, _ kind: EventKind, in records: borrowing RawSpan
+  ) throws(DecodeError) -> DecodedEvent {
+    let first = decodedSteps.count
+    let view = try OperationView(kind, body: record.body, in: records) { gather($0, in: records) }
+    operations.append(DecodedOperation(view, steps: first..<decodedSteps.count))
+    let key =
+      view.idText.isEmpty
+      ? TransactionKey(high: view.idHigh, low: view.idLow, isText: false)
+      : TransactionKey(text: records.extracting(view.idText.range))
     return DecodedEvent(
-      position: transactions.position(key), fingerprint: operation.fingerprint,
-      amount: Int64(operations.count - 1), key: key, hasID: true, isEnveloped: true)
+      position: transactions.position(key), fingerprint: view.fingerprint(in: records),
+      amount: Int64(operations.count - 1), key: key, hasID: true, isEnveloped: true,
+      id: view.idText)
+  }
+
+  private mutating func gather(_ stated: OperationStep, in records: borrowing RawSpan) {
+    var step = DecodedStep(stated)
+    if !stated.receiver.isEmpty {
+      let currency = stated.currency
+      names.append(
+        PartyNames(
+          sender: accounts.hasher.name(stated.sender.range, in: records, currency),
+          currency: currency,
+          receiver: accounts.hasher.name(stated.receiver.range, in: records, currency),
+          owner: ~Int32(decodedSteps.count)))
+    }
+    if !stated.original.isEmpty {
+      let id = stated.original.range
+      step.original =
+        TransactionID.compactBits(id, in: records).map {
+          TransactionKey(high: $0.high, low: $0.low, isText: false)
+        } ?? TransactionKey(text: records.extracting(id))
+      step.position = transactions.position(step.original)
+    }
+    stepCountMax += stated.countMax
+    decodedSteps.append(step)
   }
 
   /// Replaces the ``names`` from `first` on by account numbers, where both accounts exist. An
@@ -135,16 +166,22 @@ extension LedgerState {
     }
     var kept = first
     for index in round.indices {
-      let event = Int(round[index].event)
+      let owner = Int(round[index].owner)
+      let parties: Parties
       if let sender = accounts.find(round[index].sender, in: records, round[index].currency),
         let receiver = accounts.find(round[index].receiver, in: records, round[index].currency),
         sender != receiver
       {
-        decoded[event].parties = Parties(sender: sender, receiver: receiver)
+        parties = Parties(sender: sender, receiver: receiver)
       } else {
-        decoded[event].parties = Parties(namesAt: kept)
+        parties = Parties(namesAt: kept)
         names[kept] = names[first + index]
         kept += 1
+      }
+      if owner >= 0 {
+        decoded[owner].parties = parties
+      } else {
+        decodedSteps[~owner].parties = parties
       }
     }
     names.shrink(to: kept)

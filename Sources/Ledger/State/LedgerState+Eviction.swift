@@ -167,8 +167,6 @@ extension LedgerState {
       let time: IDTime?
       if !event.key.isText {
         time = IDTime(compact: event.key.high)
-      } else if event.isEnveloped {
-        time = IDTime(operations[Int(event.amount)].id)
       } else {
         time = IDTime(text: records.extracting(event.id.range))
       }
@@ -200,11 +198,9 @@ extension LedgerState {
       guard transactions.locate(event.key, at: event.position).entry.isEmpty else { continue }
       guard readsFiles, !forgets else { throw .mustReadFiles }
       let id =
-        event.isEnveloped
-        ? operations[Int(event.amount)].id
-        : event.id.range.isEmpty
-          ? TransactionID(high: event.key.high, low: event.key.low)
-          : TransactionID(stored: event.id.range, in: records)
+        event.id.isEmpty
+        ? TransactionID(high: event.key.high, low: event.key.low)
+        : TransactionID(stored: event.id.range, in: records)
       if files == nil { files = oldTransactions }
       let entry: TransactionEntry?
       do throws(TransactionHistoryError) {

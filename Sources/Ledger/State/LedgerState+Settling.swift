@@ -5,8 +5,8 @@ extension LedgerState {
   /// Applies new plain payments between accounts that allow them, as nearly all events are. Stops
   /// at the first event that is anything else, and returns its index.
   ///
-  /// It has the same effect as ``settle(_:in:_:)`` on each, in fewer instructions. It rejects
-  /// nothing: ``PaymentOperation`` has the rules and their order.
+  /// It has the same effect as ``settle(_:in:_:_:)`` on each, in fewer instructions. It rejects
+  /// nothing: ``Overlay`` has the rules and their order.
   @inline(never)
   mutating func settleUsual(_ range: Range<Int>, _ accumulator: inout OutcomeAccumulator) -> Int {
     // Nothing is decoded meanwhile, so the events stay in their place.
@@ -24,8 +24,8 @@ extension LedgerState {
       let location = transactions.locate(event.pointee.key, at: event.pointee.position)
       guard location.entry.isEmpty, accounts.accounts[sender].terms.status == .open,
         accounts.accounts[receiver].terms.status == .open,
-        accounts.state(sender).floorAllows(amount, needsFunds: needsFunds),
-        accounts.state(receiver).ceilingAllows(amount) || ignoresCeilings
+        accounts.state(sender).floorAllows(Int128(amount), needsFunds: needsFunds),
+        accounts.state(receiver).ceilingAllows(Int128(amount)) || ignoresCeilings
       else { break }
       let debited = post(.debit, amount, to: sender, sequence)
       let credited = post(.credit, amount, to: receiver, sequence)
@@ -77,7 +77,7 @@ extension LedgerState {
     var sums = accounts.state(account).sums
     sums.post(side, minorUnits)
     accounts.set(sums, of: account)
-    if listsEntries
+    if listing == .all
       || results.isKept && !results.rows.addShort(side, minorUnits, at: sequence, key: account + 1)
     {
       emitLast(side, minorUnits, of: account, sequence)
@@ -98,24 +98,31 @@ extension LedgerState {
   @inline(__always)
   mutating func emit(_ entry: Entry, of account: Int) {
     if results.isKept { results.rows.add(entry, key: account + 1) }
-    if listsEntries { entries.append((account, entry)) }
+    if listing == .all || listing == .stepped && entry.step != nil {
+      entries.append((account, entry))
+    }
   }
 
   /// Applies any event of the batch.
   @inline(never)
   mutating func settle(
-    _ index: Int, in records: borrowing RawSpan, _ accumulator: inout OutcomeAccumulator
+    _ index: Int, in records: borrowing RawSpan, _ overlay: inout Overlay,
+    _ accumulator: inout OutcomeAccumulator
   ) -> Outcome {
     let event = decoded[index]
     var (outcome, isPayment) = (Outcome(.noted), false)
-    let sequence = EventSequence(lastSequence.next.rawValue + UInt64(index))
+    if event.hasID || event.isExpiry {
+      overlay.reset(for: EventSequence(lastSequence.next.rawValue + UInt64(index)))
+    }
     if event.hasID {
-      let kind = event.isEnveloped ? type(of: content(of: event, in: records)).kind : .payment
-      outcome = settle(index, kind, sequence, in: records, &accumulator)
+      let kind = event.isEnveloped ? operations[Int(event.amount)].kind : .payment
+      outcome = decide(index, kind, in: records, &overlay, &accumulator)
       operationCounts[kind, outcome.code] += 1
       isPayment = kind.isPayment
-    } else if event.isExpiry {
-      outcome = settle(expiries[Int(event.amount)], sequence, &accumulator)
+    } else if event.isExpiry, overlay.expire(expiries[Int(event.amount)].hold, over: self) {
+      commit(overlay)
+      accumulator.mix(overlay, of: .expiry, hidden)
+      outcome = Outcome(moved: overlay.entries[0].entry.statedUnits)
     }
     if outcome.code != .applied { accumulator.mix(outcome) }
     bitmap.append(isPayment && outcome.code == .applied)
@@ -124,27 +131,24 @@ extension LedgerState {
   }
 
   /// Applies an operation, unless its id is known.
-  private mutating func settle(
-    _ index: Int, _ kind: EventKind, _ sequence: EventSequence,
-    in records: borrowing RawSpan, _ accumulator: inout OutcomeAccumulator
+  private mutating func decide(
+    _ index: Int, _ kind: EventKind, in records: borrowing RawSpan, _ overlay: inout Overlay,
+    _ accumulator: inout OutcomeAccumulator
   ) -> Outcome {
-    let event = decoded[index]
+    let (event, sequence) = (decoded[index], overlay.sequence)
     let location = transactions.locate(event.key, at: event.position)
     let earlier = event.answer > 0 ? pastAnswers[Int(event.answer) - 1] : location.entry
     guard earlier.isEmpty || canary.contains(.appliesAgain) else {
       noteUse(of: earlier, at: sequence)
       let isSame = earlier.fingerprint == event.fingerprint
-      addLeaf(Rejection(isSame ? .duplicate : .idReused), nil, at: index, in: records)
+      addLeaf(Rejection(isSame ? .duplicate : .idReused), overlay, at: index, in: records)
       return isSame
         ? Outcome(.duplicate, originalCode: earlier.code, original: earlier.sequence)
         : Outcome(.idReused, originalCode: .idReused, original: earlier.sequence)
     }
-    var overlay = spareOverlay.take() ?? Overlay()
-    overlay.reset(for: sequence)
-    if event.isEnveloped { introduce(operations[Int(event.amount)], to: &overlay, in: records) }
     var outcome = Outcome(.applied)
     do throws(Rejection) {
-      try content(of: event, in: records).apply(to: &overlay, over: self)
+      try overlay.apply(event, in: records, over: self)
       if kind == .payment {
         accumulator.mix(
           appliedWithSender: overlay.entries[0].entry.sums.balance,
@@ -156,9 +160,9 @@ extension LedgerState {
     } catch {
       outcome = Outcome(error)
       if results.isKept { results.add(error, at: sequence) }
-      addLeaf(error, nil, at: index, in: records)
+      addLeaf(error, overlay, at: index, in: records)
     }
-    noteUse(of: overlay)
+    if used != nil { noteUse(of: overlay) }
     if earlier.isEmpty {
       transactions.insert(
         TransactionEntry(
@@ -171,60 +175,22 @@ extension LedgerState {
       if results.isKept, event.isEnveloped { results.addApplied(overlay) }
       if event.isEnveloped { addLeaf(Rejection(.applied), overlay, at: index, in: records) }
     }
-    spareOverlay = overlay
     return outcome
   }
 
-  /// Ends a hold, if it is open and its time is certainly over.
-  private mutating func settle(
-    _ expiry: HoldExpiry, _ sequence: EventSequence, _ accumulator: inout OutcomeAccumulator
-  ) -> Outcome {
-    var overlay = spareOverlay.take() ?? Overlay()
-    defer { spareOverlay = overlay }
-    overlay.reset(for: sequence)
-    guard expiry.apply(to: &overlay, over: self) else { return Outcome(.noted) }
-    commit(overlay)
-    accumulator.mix(overlay, of: .expiry, hidden)
-    return Outcome(moved: overlay.entries[0].entry.statedUnits)
-  }
-
-  /// Sets an overlay's scope and originals to those of an operation of the batch.
-  private func introduce(
-    _ operation: ClientOperation, to overlay: inout Overlay, in records: borrowing RawSpan
-  ) {
-    overlay.scope = operation.scope
-    for id in operation.content.references.lazy.map(\.id) {
-      if id == operation.id {
-        overlay.originals[id] = Original(sequence: overlay.sequence)
-      } else if let found = originals[id] {
-        overlay.originals[id] = found
-      } else if let sequence = recentSequence(ofApplied: id) {
-        var original = Original(sequence: sequence)
-        if sequence > lastSequence {
-          let event = decoded[Int(sequence.rawValue - lastSequence.next.rawValue)]
-          original.payment = content(of: event, in: records) as? PaymentOperation
-        }
-        overlay.originals[id] = original
+  /// What an event of the batch asks for, if it is a payment outside a group.
+  func payment(of event: DecodedEvent, in records: borrowing RawSpan) -> PaymentOperation? {
+    if event.isEnveloped {
+      let operation = operations[Int(event.amount)]
+      guard operation.kind == .detailedPayment else { return nil }
+      return PaymentOperation(decodedSteps[operation.steps.lowerBound].stated, in: records)
+    }
+    let keys =
+      if let (sender, receiver) = event.parties.numbers {
+        (sender: accounts.key(sender), receiver: accounts.key(receiver))
+      } else {
+        names[event.parties.namesIndex].keys(in: records)
       }
-    }
-  }
-
-  /// What an event with an id asks for.
-  func content(
-    of event: DecodedEvent, in records: borrowing RawSpan
-  ) -> any OperationContent {
-    if event.isEnveloped { return operations[Int(event.amount)].content }
-    if let (sender, receiver) = event.parties.numbers {
-      return PaymentOperation(
-        sender: accounts.key(sender), receiver: accounts.key(receiver), minorUnits: event.amount)
-    }
-    let names = names[event.parties.namesIndex]
-    func key(_ name: AccountName) -> AccountKey {
-      AccountKey(
-        name: records.extracting(name.range).withUnsafeBytes { [UInt8]($0) },
-        currency: names.currency)
-    }
-    return PaymentOperation(
-      sender: key(names.sender), receiver: key(names.receiver), minorUnits: event.amount)
+    return PaymentOperation(sender: keys.sender, receiver: keys.receiver, minorUnits: event.amount)
   }
 }

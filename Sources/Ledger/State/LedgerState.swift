@@ -31,6 +31,9 @@ package struct LedgerState: ~Copyable, Sendable {
     var isIdle: Bool { if case .idle = self { true } else { false } }
   }
 
+  /// With a field of this type, the compiler passes a ledger only by its address. Otherwise it copies
+  /// all fields for a call, and takes seconds to check each function that borrows a ledger.
+  private let staysInMemory: (any Sendable)? = nil
   var transactions: TransactionTable
   /// The transactions that are no longer in ``transactions``.
   var old = OldTransactions()
@@ -59,11 +62,9 @@ package struct LedgerState: ~Copyable, Sendable {
   /// The time of the current or last batch.
   var batchTime = BatchTime()
   /// The originals of the current or last batch that were read from files.
-  var originals: [TransactionID: Original] = [:]
+  var originals: [TransactionKey: Original] = [:]
   /// The expiries of the current or last batch.
   var expiries: [HoldExpiry] = []
-  /// See ``steppedMovements``.
-  var movements: [Entry] = []
   /// The entries and rejections of all events.
   var results = LedgerResults()
   /// What the open segment has used of the ledger before it; nil if that is not noted.
@@ -88,11 +89,13 @@ package struct LedgerState: ~Copyable, Sendable {
   /// The indexes of those among them whose ids are not new by their time.
   var suspects = FlatStorage<UInt32>(capacity: 64)
   /// The operations among them that have an envelope.
-  var operations: [ClientOperation] = []
-  /// Most steps that these can make.
-  package private(set) var stepCountMax = 0
-  /// Memory for the next operation's overlay.
-  var spareOverlay: Overlay? = Overlay()
+  var operations = FlatStorage<DecodedOperation>()
+  /// Their steps.
+  var decodedSteps = FlatStorage<DecodedStep>()
+  /// Most steps with entries that these can make.
+  package internal(set) var stepCountMax = 0
+  /// Memory for the next batch's overlay.
+  private var spareOverlay: Overlay? = Overlay()
   /// The hash of the batch in ``decoded``, if that was decoded ahead and has not been used since.
   private var decodedAhead: Digest256?
 
@@ -106,8 +109,8 @@ package struct LedgerState: ~Copyable, Sendable {
   package internal(set) var counts = LedgerCounts()
   /// Number of operations since this ledger was created or loaded.
   var operationCounts = OperationCounts()
-  /// Whether ``entries`` is filled.
-  package var listsEntries = false
+  /// Which entries ``entries`` gets.
+  package var listing = EntryListing.none
   /// The entries that the last batch made, in order, each with the number of its account.
   package internal(set) var entries: [(account: Int, entry: Entry)] = []
   /// The last event applied; zero before the first.
@@ -190,14 +193,13 @@ package struct LedgerState: ~Copyable, Sendable {
         throw error
       }
     }
-    stepCountMax = operations.reduce(0) { $0 + $1.content.stepCountMax }
     guard stepCountMax <= stepsLeft ?? .max else { throw .mustReadFiles }
     let readsFiles = stepsLeft == nil
     noteIDs(in: records, at: batch.stamp)
     // If this fails, the same batch can be applied later: its ids may be noted twice.
     try resolveOld(in: records, readsFiles: readsFiles)
-    try resolveOriginals(readsFiles: readsFiles)
-    try noteUse()
+    try resolveOriginals(in: records, readsFiles: readsFiles)
+    try noteUse(in: records)
     phase = .prepared(batch)
   }
 
@@ -215,11 +217,10 @@ package struct LedgerState: ~Copyable, Sendable {
       results.noteTimes(of: batch, records, expiries)
       results.rows.reserve(keyCount: accounts.count + 1)
     }
-    results.outcomes.beginBatch()
+    beginBatch()
     takeTime(of: batch.stamp)
-    movements.removeAll(keepingCapacity: true)
-    var accumulator = OutcomeAccumulator()
-    if listsEntries { entries.removeAll(keepingCapacity: true) }
+    var (accumulator, overlay) = (OutcomeAccumulator(), spareOverlay.take() ?? Overlay())
+    defer { spareOverlay = overlay }
     let offset = outcomes.count
     outcomes.append(contentsOf: repeatElement(Outcome(.applied), count: decoded.count))
     prefetchRound(from: 0)
@@ -230,14 +231,14 @@ package struct LedgerState: ~Copyable, Sendable {
       while index < end {
         if decoded[index].parties.numbers != nil { index = settleUsual(index..<end, &accumulator) }
         guard index < end else { break }
-        outcomes[offset + index] = settle(index, in: records, &accumulator)
+        outcomes[offset + index] = settle(index, in: records, &overlay, &accumulator)
         index += 1
       }
       if collector.isCollecting { collectNames(first..<end, in: records) }
     }
     keepStatedPayments(outcomes[offset...], in: records)
     if collector.isCollecting {
-      collector.endBatch(decoded.elements, operations, from: firstSequence, in: records)
+      collector.endBatch(decoded.elements, from: firstSequence, in: records)
     }
     for change in changes {
       change.event.change(
@@ -251,6 +252,12 @@ package struct LedgerState: ~Copyable, Sendable {
     let workCount = decoded.count - operations.count + stepCountMax
     age(workCount)
     ageSteps(workCount)
+  }
+
+  /// Forgets what the last batch made.
+  mutating func beginBatch() {
+    results.outcomes.beginBatch()
+    entries.removeAll(keepingCapacity: true)
   }
 
   /// Requests the places of the ids of the round of events from `first` on.

@@ -102,6 +102,8 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
   public let originalCode: OutcomeCode
   /// The account at fault in a rejection, if its code does not say which it is.
   package private(set) var party: PaymentParty?
+  /// The member that a group was rejected for.
+  private var member: UInt8?
   /// Whether ``word`` is ``movedMinorUnits``, and not ``original``.
   private var hasAmount = false
   private var word: UInt64 = 0
@@ -119,7 +121,7 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
 
   init(_ rejection: Rejection) {
     self.init(rejection.code)
-    party = rejection.party
+    (party, member) = (rejection.party, rejection.member.map { UInt8($0) })
   }
 
   /// An applied event whose amount the ledger chose.
@@ -135,6 +137,12 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
   /// The amount of an applied event's first step. Nil if it made none, and for a plain payment,
   /// which moves what its record says.
   package var movedMinorUnits: Int64? { hasAmount ? Int64(word) : nil }
+
+  /// Why a rule rejected the event; nil if none did.
+  package var rejection: Rejection? {
+    guard code.isRejection, code != .idReused else { return nil }
+    return Rejection(code, of: party, member: member.map { Int($0) })
+  }
 
   /// Whether the payment has been applied, by this event or by the original that it repeats.
   @inlinable public var stands: Bool { originalCode == .applied }

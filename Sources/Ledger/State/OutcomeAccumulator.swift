@@ -19,6 +19,7 @@ import Bytes
 struct OutcomeAccumulator {
   private var first: UInt64 = 0x243f_6a88_85a3_08d3
   private var second: UInt64 = 0x1319_8a2e_0370_7344
+  private var spareWriter: ByteWriter?
 
   @inline(__always)
   private mutating func mix(_ word: UInt64) {
@@ -50,7 +51,8 @@ struct OutcomeAccumulator {
   ) {
     mix(UInt64(OutcomeCode.applied.rawValue) | UInt64(kind.rawValue) << 24)
     for currency in overlay.currencies { mix(UInt64(currency.packed)) }
-    var writer = ByteWriter(capacity: 128)
+    var writer = spareWriter.take() ?? ByteWriter(capacity: 128)
+    defer { spareWriter = writer }
     for slot in overlay.slots {
       guard let state = slot.state else { continue }
       writer.bytes.removeAll(keepingCapacity: true)

@@ -76,8 +76,7 @@ struct SearchKeyCollector: ~Copyable {
 
   /// Adds the names that were noted, and the ids of the batch's events, to ``keys``.
   mutating func endBatch(
-    _ batch: UnsafeBufferPointer<DecodedEvent>, _ operations: [ClientOperation],
-    from sequence: EventSequence,
+    _ batch: UnsafeBufferPointer<DecodedEvent>, from sequence: EventSequence,
     in records: borrowing RawSpan
   ) {
     hashes.move(to: &keys.names)
@@ -100,10 +99,7 @@ struct SearchKeyCollector: ~Copyable {
       for place in 0..<events.count {
         let payment = batch[Int(events[place] &- first)]
         guard payment.key.isText else { continue }
-        hashes[place] =
-          payment.isEnveloped
-          ? keys.hash.hash(whole: operations[Int(payment.amount)].id.indexedBytes)
-          : hash(payment.id.range, in: records)
+        hashes[place] = hash(payment.id.range, in: records)
       }
     }
     hashes.move(to: &keys.ids)
@@ -134,7 +130,7 @@ extension LedgerState {
         noteName(of: sender, event)
         noteName(of: receiver, event)
       } else if decoded[index].isEnveloped {
-        noteNames(of: operations[Int(decoded[index].amount)], event)
+        noteNames(of: operations[Int(decoded[index].amount)], in: records, event)
       } else if decoded[index].hasID {
         noteNames(at: decoded[index].parties.namesIndex, in: records, event)
       }
@@ -148,10 +144,23 @@ extension LedgerState {
   }
 
   @inline(never)
-  private mutating func noteNames(of operation: ClientOperation, _ event: UInt32) {
-    let names = operation.indexedNames
-    collector.reserve(paymentCount: names.count + Self.roundEventCount)
-    for name in names { collector.noteName(collector.keys.hash.hash(whole: name), event) }
+  private mutating func noteNames(
+    of operation: DecodedOperation, in records: borrowing RawSpan, _ event: UInt32
+  ) {
+    collector.reserve(paymentCount: operation.steps.count + Self.roundEventCount)
+    for place in operation.steps {
+      let step = decodedSteps[place].stated
+      if let (sender, receiver) = decodedSteps[place].parties.numbers {
+        noteName(of: sender, event)
+        noteName(of: receiver, event)
+      } else if !step.original.isEmpty {
+        collector.noteName(collector.keys.hash.hash(whole: ClientOperation.unnamedAccounts), event)
+      } else {
+        for name in [step.sender, step.receiver] where !name.isEmpty {
+          collector.noteName(collector.hash(name.range, in: records), event)
+        }
+      }
+    }
   }
 
   @inline(never)

@@ -17,16 +17,6 @@ public struct HoldExpiry: Hashable, Sendable {
 
   /// An expiry from its parts.
   package init(stamp: Stamp, hold: StepID) { (self.stamp, self.hold) = (stamp, hold) }
-
-  /// Ends the hold. Returns false, and changes nothing, if it must not.
-  func apply(to overlay: inout Overlay, over ledger: borrowing LedgerState) -> Bool {
-    guard let facts = ledger.steps[hold], facts.isOpenHold, let now = ledger.batchTime.proven,
-      let deadline = facts.deadlineNanoseconds,
-      deadline <= (ledger.canary.contains(.expiresEarly) ? now.latest : now.earliest)
-    else { return false }
-    overlay.release(facts, as: .expired, over: ledger)
-    return true
-  }
 }
 
 extension HoldExpiry: EventContent {

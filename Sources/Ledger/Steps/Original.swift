@@ -1,21 +1,13 @@
 import Bytes
 
 /// An applied operation that a capture, a void or a refund names by its id.
-package struct Original: Sendable {
+struct Original: Sendable {
   /// Its event.
   let sequence: EventSequence
   /// Its record, if that is a payment and was read.
   var payment: PaymentOperation?
   /// Its facts and those of its members, if some may have left the ledger's memory.
   var steps: [StepFacts] = []
-}
-
-/// The id of an operation that another one refers to.
-package struct OperationReference: Hashable, Sendable {
-  /// The id.
-  package let id: TransactionID
-  /// Whether it may be a payment of which the ledger has no facts. Then its record is read.
-  package let mayBePayment: Bool
 }
 
 /// The search for originals that the ledger's memory does not describe. It reads files; any thread
@@ -32,16 +24,18 @@ package struct OriginalSearch: Sendable {
   package var isEmpty: Bool { recent.isEmpty && old.isEmpty }
 
   /// The originals that exist. Stops once they have more than `stepCountMax` steps together.
-  package func run(
+  func run(
     stepCountMax: Int = .max
-  ) throws(TransactionHistoryError) -> [TransactionID: Original] {
+  ) throws(TransactionHistoryError) -> [TransactionKey: Original] {
     guard let (ids, archive) = sources else { return [:] }
     var places = recent.map { (id: $0.id, sequence: $0.sequence, isCertain: true) }
     for id in old { places += try ids?.appliedEvents(of: id).map { (id, $0, false) } ?? [] }
     // In this order each batch of the log is read once.
     places.sort { $0.sequence < $1.sequence }
-    var (found, stepCount) = ([TransactionID: Original](), 0)
-    for (id, sequence, isCertain) in places where stepCount <= stepCountMax && found[id] == nil {
+    var (found, stepCount) = ([TransactionKey: Original](), 0)
+    for (id, sequence, isCertain) in places where stepCount <= stepCountMax {
+      let key = TransactionKey(id)
+      guard found[key] == nil else { continue }
       var original = Original(sequence: sequence, steps: try archive.facts(of: sequence))
       if !isCertain || original.steps.isEmpty {
         guard let logged = try past?.find(id, at: sequence) else {
@@ -50,7 +44,7 @@ package struct OriginalSearch: Sendable {
         }
         if original.steps.isEmpty { original.payment = logged.payment }
       }
-      found[id] = original
+      found[key] = original
       stepCount += original.steps.count
     }
     return found
@@ -58,47 +52,73 @@ package struct OriginalSearch: Sendable {
 }
 
 extension LedgerState {
-  /// What must be read from files before operations with these references can be decided.
-  /// `findsAll`: the search also returns the originals that memory describes.
-  package func originalSearch(
-    for references: some Sequence<OperationReference>, findsAll: Bool = false
-  ) -> OriginalSearch {
+  /// The search for all originals with these references, also those that memory describes.
+  package func originalSearch(for references: [OperationReference]) -> OriginalSearch {
     var search = OriginalSearch(past: past)
     for reference in references {
       let key = TransactionKey(reference.id)
       let position = transactions.position(key)
       let entry = transactions.locate(key, at: position).entry
-      if entry.isEmpty {
-        guard old.evictedThrough > .zero, old.mayContain(reference.id, at: position) else {
-          continue
-        }
-        search.old.append(reference.id)
-      } else if entry.code == .applied, findsAll || reference.mayBePayment,
-        steps.has(entry.sequence) ? findsAll : reference.mayBePayment
-      {
-        search.recent.append((reference.id, entry.sequence))
-      }
+      guard entry.isEmpty || reference.mayBePayment || steps.has(entry.sequence) else { continue }
+      add(reference.id, entry, at: position, to: &search)
     }
     if !search.isEmpty { search.sources = (oldTransactions, stepArchive) }
     return search
   }
 
-  /// Finds the originals of the decoded batch that only files describe. If it must not read files
-  /// (`readsFiles`), throws ``LedgerError/mustReadFiles`` instead.
-  mutating func resolveOriginals(readsFiles: Bool) throws(LedgerError) {
+  /// `entry`: what memory has of the id.
+  private func add(
+    _ id: TransactionID, _ entry: TransactionEntry, at position: UInt64,
+    to search: inout OriginalSearch
+  ) {
+    if !entry.isEmpty {
+      if entry.code == .applied { search.recent.append((id, entry.sequence)) }
+    } else if old.evictedThrough > .zero, old.mayContain(id, at: position) {
+      search.old.append(id)
+    }
+  }
+
+  /// Reads the originals of the decoded batch that only files describe, in the order of the log. If
+  /// it must not read files (`readsFiles`), throws ``LedgerError/mustReadFiles`` instead.
+  mutating func resolveOriginals(
+    in records: borrowing RawSpan, readsFiles: Bool
+  ) throws(LedgerError) {
     if !originals.isEmpty { originals = [:] }
     guard claimed == nil else { return resolveClaimedOriginals() }
-    guard !operations.isEmpty else { return }
-    let search = originalSearch(for: operations.lazy.flatMap(\.content.references))
+    guard decodedSteps.count > 0 else { return }
+    var search = OriginalSearch(past: past)
+    for place in 0..<decodedSteps.count {
+      let ahead = min(place + Self.lookahead, decodedSteps.count - 1)
+      transactions.prefetch(decodedSteps[ahead].position)
+      guard !decodedSteps[place].stated.original.isEmpty else { continue }
+      let step = decodedSteps[place]
+      let entry = transactions.locate(step.original, at: step.position).entry
+      guard entry.isEmpty || step.stated.mayNamePayment && !steps.has(entry.sequence) else {
+        continue
+      }
+      add(StepName(step.stated, in: records).id, entry, at: step.position, to: &search)
+    }
     guard !search.isEmpty else { return }
     guard readsFiles, past != nil else { throw .mustReadFiles }
+    search.sources = (oldTransactions, stepArchive)
     do { originals = try search.run() } catch { throw LedgerError(error) }
   }
 
-  /// The event of the applied operation with an id, if that is in memory.
-  func recentSequence(ofApplied id: TransactionID) -> EventSequence? {
-    let key = TransactionKey(id)
-    let entry = transactions.locate(key, at: transactions.position(key)).entry
+  /// The applied operation that a step of the batch names; nil if there is none.
+  func original(of step: DecodedStep, in records: borrowing RawSpan) -> Original? {
+    if !originals.isEmpty, let found = originals[step.original] { return found }
+    guard let sequence = recentSequence(ofOriginal: step) else { return nil }
+    var original = Original(sequence: sequence)
+    if step.stated.mayNamePayment, sequence > lastSequence {
+      let event = decoded[Int(sequence.rawValue - lastSequence.next.rawValue)]
+      original.payment = payment(of: event, in: records)
+    }
+    return original
+  }
+
+  /// The event of the applied operation that a step names, if its id is in memory.
+  func recentSequence(ofOriginal step: DecodedStep) -> EventSequence? {
+    let entry = transactions.locate(step.original, at: step.position).entry
     return !entry.isEmpty && entry.code == .applied ? entry.sequence : nil
   }
 }

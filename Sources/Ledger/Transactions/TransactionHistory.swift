@@ -38,6 +38,6 @@ extension LoggedTransaction {
       return nil
     }
     fingerprint = client.fingerprint(in: records)
-    payment = client.operation(in: records).content as? PaymentOperation
+    payment = client.operation(in: records).content.asPayment
   }
 }

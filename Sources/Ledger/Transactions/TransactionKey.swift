@@ -1,7 +1,7 @@
 import Bytes
 
 /// A transaction id as a table key: 128 bits and the id's form.
-struct TransactionKey: Equatable, BitwiseCopyable {
+struct TransactionKey: Hashable, BitwiseCopyable {
   var high: UInt64
   var low: UInt64
   /// True if the bits stand for a text id (``init(text:)``); false if they are a compact id.

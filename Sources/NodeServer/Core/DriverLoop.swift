@@ -31,7 +31,8 @@ final class DriverLoop: @unchecked Sendable {
   struct QueuedSubmission {
     let records: SubmittedRecords
     let reading: ClockReading
-    let continuation: CheckedContinuation<[SubmissionResult], Never>
+    let wantsEntries: Bool
+    let continuation: CheckedContinuation<SubmissionAnswer, Never>
   }
 
   init(
@@ -61,10 +62,11 @@ final class DriverLoop: @unchecked Sendable {
 
   /// Submits records that a client sent together, from any thread. Returns the result of each when
   /// all are known.
-  func submit(_ records: SubmittedRecords) async -> [SubmissionResult] {
+  func submit(_ records: SubmittedRecords, wantsEntries: Bool) async -> SubmissionAnswer {
     let reading = environment.readClock()
     return await withCheckedContinuation { continuation in
-      let mail = QueuedSubmission(records: records, reading: reading, continuation: continuation)
+      let mail = QueuedSubmission(
+        records: records, reading: reading, wantsEntries: wantsEntries, continuation: continuation)
       let isFirst = submissionQueue.withLock { submissionQueue in
         submissionQueue.append(mail)
         return submissionQueue.count == 1
@@ -253,7 +255,7 @@ final class DriverLoop: @unchecked Sendable {
       Submission(
         token: environment.register(
           mail.continuation, id: mail.records.identity?.id, start: now),
-        records: mail.records, reading: mail.reading)
+        records: mail.records, reading: mail.reading, wantsEntries: mail.wantsEntries)
     }
     driver.submit(submissions)
     schedulePump()

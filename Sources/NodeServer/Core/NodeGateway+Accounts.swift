@@ -36,7 +36,7 @@ extension NodeGateway: AccountResource {
     isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
   ) async throws(ReadProblem) -> Value {
     let work: @Sendable () throws -> Value = { [environment] in
-      var reader = OperationReader { try environment.reader.batch(containing: $0) }
+      var reader = OperationReader { try environment.reader.part(containing: $0) }
       return try body(&reader)
     }
     func read() async throws -> Value {

@@ -38,10 +38,10 @@ final class NodeGateway: PaymentResource, LedgerResource {
   /// Only a payment that was sent alone is always looked up before it is logged. But a client may
   /// send a whole list of old payments again. The search for each in files would then keep the
   /// ledger, and everybody else's payments, waiting.
-  func submit(_ records: SubmittedRecords) async -> [SubmissionResult] {
+  func submit(_ records: SubmittedRecords, wantsEntries: Bool) async -> SubmissionAnswer {
     guard records.identity == nil, let old = environment.currentSnapshot().oldTransactions,
       old.mayHaveMany(of: records)
-    else { return await core.submit(records) }
+    else { return await core.submit(records, wantsEntries: wantsEntries) }
     let start = environment.clock.now().monotonicNanoseconds
     // The client must get a partial answer before it gives up, or its retries would not advance.
     let search = await environment.stages.search(
@@ -49,12 +49,17 @@ final class NodeGateway: PaymentResource, LedgerResource {
     if let failure = search.failure { core.searchFailed(failure) }
     // Payments that were not searched for may be old, so they are not logged.
     let known = KnownResults(search.found, inDoubt: search.count..<records.count)
-    guard !known.places.isEmpty else { return await core.submit(records) }
+    guard !known.places.isEmpty else {
+      return await core.submit(records, wantsEntries: wantsEntries)
+    }
     environment.counters.settled(
       known.results, isLeading: environment.currentSnapshot().role == .leader,
       nanoseconds: environment.clock.now().monotonicNanoseconds - start)
     let rest = records.without(known.places)
-    return known.joined(with: rest.count > 0 ? await core.submit(rest) : [])
+    guard rest.count > 0 else { return SubmissionAnswer(results: known.results) }
+    var answer = await core.submit(rest, wantsEntries: wantsEntries)
+    answer.results = known.joined(with: answer.results)
+    return answer
   }
 
   func awaitPassed(_ stamp: Stamp) async -> Bool {

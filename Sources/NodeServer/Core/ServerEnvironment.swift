@@ -59,7 +59,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
 
   /// A client that waits for the outcomes of its payments.
   private struct PaymentWaiter {
-    let continuation: CheckedContinuation<[SubmissionResult], Never>
+    let continuation: CheckedContinuation<SubmissionAnswer, Never>
     /// Nil if it sent several together.
     let id: TransactionID?
     /// When the payment arrived, monotonic nanoseconds.
@@ -153,7 +153,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
       if case .refused(let refusal)? = settlement.results.first, let id = waiter.id {
         journal?.refused(.paymentRefused, id, because: refusal.name, readClock())
       }
-      waiter.continuation.resume(returning: settlement.results)
+      waiter.continuation.resume(returning: settlement)
     }
   }
 
@@ -281,7 +281,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   // Called by ``DriverLoop``, on the loop.
 
   func register(
-    _ continuation: CheckedContinuation<[SubmissionResult], Never>, id: TransactionID?,
+    _ continuation: CheckedContinuation<SubmissionAnswer, Never>, id: TransactionID?,
     start: Int64
   ) -> UInt64 {
     nextToken += 1

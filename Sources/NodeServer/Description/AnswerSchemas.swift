@@ -86,8 +86,15 @@ extension APISchema {
           ["events": array(string()), "entries": array(string())]),
         "position_ids_after?": integer("The webhook-id of later events has their position").orNull,
       ])
+    let brief = object(
+      "An operation in a list with entries=false",
+      [
+        "transaction_id": string(), "status": word("", ["applied", "rejected"]), "code": string(),
+        "duplicate": boolean(), "sequence?": integer("Its event; absent in a dry run"),
+      ])
     return [
-      ("Operation", operation), ("Member", asked.described("A member of a group, or a step")),
+      ("BriefOperation", brief), ("Operation", operation),
+      ("Member", asked.described("A member of a group, or a step")),
       ("Hidden", hidden), ("Entry", entry), ("Hold", hold), ("EventPage", events),
       ("EntryPage", object("", ["entries": array(named("Entry")), "next_cursor": cursor])),
       ("HoldPage", object("", ["holds": array(named("Hold")), "next_cursor": cursor])),

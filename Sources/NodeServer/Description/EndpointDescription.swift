@@ -52,8 +52,8 @@ struct EndpointDescription {
   }
 
   private static func operation(_ line: String) -> Self? {
-    func outcomes(_ name: String) -> APISchema {
-      .array(.anyOf([.named("ItemProblem"), .named(name)]))
+    func outcomes(_ names: String...) -> APISchema {
+      .array(.anyOf((["ItemProblem"] + names).map(APISchema.named)))
     }
     var found: Self? =
       switch line {
@@ -64,7 +64,7 @@ struct EndpointDescription {
           "pay", body: .anyOf([.named("PaymentRequest"), list(of: "PlainPayment")]),
           .anyOf([.named("Operation"), outcomes("Outcome")]))
       case "POST /v1/operations":
-        Self("operate", body: list(of: "OperationItem"), outcomes("Operation"))
+        Self("operate", body: list(of: "OperationItem"), outcomes("Operation", "BriefOperation"))
       case "POST /v1/accounts": Self("open_account", making: OpenAccount.self)
       case "PATCH /v1/accounts/{account}": Self("change_account", making: ChangeAccount.self)
       case "POST /v1/currencies": Self("define_currency", making: DefineCurrency.self)

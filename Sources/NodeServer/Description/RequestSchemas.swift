@@ -199,6 +199,8 @@ extension APISchema {
         string("Only these types, with commas between them")
           .with("pattern", "^\(types)(,\(types))*$").example("payment,refund")
       case "wait": integer("Seconds to wait if there is no event", 0...Endpoint.feedWaitSecondsMax)
+      case "entries" where path == "/v1/operations":
+        boolean("False answers each operation with its id, outcome and sequence alone")
       case "entries": boolean("False leaves the entries out, and lists steps instead")
       default: nil
       }

@@ -42,7 +42,7 @@ struct FeedFilter: Sendable {
     if event.steps.contains(where: { covers($0.sender) || covers($0.receiver) }) { return true }
     // Only a group names further accounts than those of its steps.
     let operation = event.logged.operation
-    guard event.steps.isEmpty || event.expired == nil && operation.content is GroupOperation else {
+    guard event.steps.isEmpty || event.expired == nil && operation.isGroup else {
       return false
     }
     return operation.content.accounts.contains(where: covers)

@@ -84,7 +84,7 @@ struct FeedPage: Sendable {
       let settled = try await sums.settle(
         events, passing: passing, for: request.balances, feed.node)
       if !settled.isEmpty {
-        let marked = settled.compactMap(\.logged?.sequence).map {
+        let marked = settled.compactMap(\.sequence).map {
           EventPosition($0, mark: window.mark(of: $0))
         }
         positions += marked

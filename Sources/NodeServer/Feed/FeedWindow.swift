@@ -218,7 +218,7 @@ extension FeedEvent {
   /// An applied plain payment.
   fileprivate init(plain logged: LoggedOperation, byteCount: Int) {
     (self.logged, recordByteCount) = (logged, byteCount)
-    guard let payment = logged.operation.content as? PaymentOperation else { return }
+    guard let payment = logged.operation.content.asPayment else { return }
     let credit = Entry.credit(payment.minorUnits, at: logged.sequence)
     steps = [NamedEntry(credit, sender: payment.sender, receiver: payment.receiver)]
   }

@@ -39,7 +39,8 @@ struct RunningSums: Sendable {
       guard passes else { continue }
       settled.append(
         SettledOperation(
-          operation: event.logged.operation, logged: event.logged, rejection: event.rejection,
+          operation: event.logged.operation, sequence: event.logged.sequence,
+          place: event.logged.place, rejection: event.rejection,
           entries: entries, expired: event.expired))
     }
     return settled

@@ -38,6 +38,8 @@ struct PendingRecords {
     var results: [SubmissionResult?] = []
     /// Number of records without a result.
     var openCount: Int
+    /// Those so far; nil if the client wants no entries.
+    var decisions: [Decision]?
 
     /// The result of a record; nil if it is not known yet.
     func result(_ record: Int) -> SubmissionResult? { results.isEmpty ? nil : results[record] }
@@ -71,6 +73,8 @@ struct PendingRecords {
   private(set) var count = 0
   /// Number of submissions with such records.
   private(set) var submissionCount = 0
+  /// Number of those that want entries.
+  private var wantingCount = 0
   /// Payments whose clients were answered "in doubt", with the term of that answer: a leader may
   /// have logged them, so they may still be applied.
   private(set) var doubts: [TransactionID: Term] = [:]
@@ -145,8 +149,10 @@ struct PendingRecords {
         pending: Pending(
           identity: records.identity, stamp: stamp, records: stamped,
           count: records.count, tokens: [submission.token], takenTick: tick,
-          isNew: isNew, openCount: records.count)))
+          isNew: isNew, openCount: records.count,
+          decisions: submission.wantsEntries ? [] : nil)))
     count += records.count
+    if submission.wantsEntries { wantingCount += 1 }
     submissionCount += 1
   }
 
@@ -168,6 +174,19 @@ struct PendingRecords {
   /// Number of records in the submission of `place`, from that place on.
   func recordCount(from place: Place) -> Int {
     slots[place.number - firstNumber].count - place.record
+  }
+
+  /// The hybrid times of the records whose clients want entries, ascending.
+  var wantingEntries: [ClosedRange<HybridTimestamp>] {
+    guard wantingCount > 0 else { return [] }
+    return slots.compactMap {
+      $0.pending?.decisions == nil ? nil : $0.hybrid...$0.hybrid.advanced(by: $0.count - 1)
+    }
+  }
+
+  /// Keeps decisions for the answer to the submission of `place`.
+  mutating func add(_ decisions: some Sequence<Decision>, at place: Place) {
+    slots[place.number - firstNumber].pending?.decisions?.append(contentsOf: decisions)
   }
 
   /// Records the results of consecutive records, the first of which is at `place`. Returns the
@@ -199,6 +218,7 @@ struct PendingRecords {
     slots[index].pending = nil
     count -= pending.openCount
     submissionCount -= 1
+    if pending.decisions != nil { wantingCount -= 1 }
     if let id = pending.identity?.id { numbers.removeValue(forKey: id) }
     while let first = slots.first, first.pending == nil {
       slots.removeFirst()

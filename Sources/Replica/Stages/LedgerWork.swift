@@ -89,6 +89,8 @@ struct StampedResults: Sendable {
   /// The hybrid time of the first record.
   let first: HybridTimestamp
   let results: [SubmissionResult]
+  /// Of the records whose clients want entries.
+  let decisions: [Decision]
 }
 
 /// The ledger, with committed batches that it must apply or with the next batch to prepare.
@@ -103,6 +105,8 @@ package struct LedgerWork: Sendable {
   private var ahead: Batch?
   /// The node whose records' results are collected; nil if none of its records waits for one.
   private let node: NodeID?
+  /// The hybrid times of its records whose clients want entries, ascending.
+  private let wanted: [ClosedRange<HybridTimestamp>]
   /// The payments whose clients were answered "in doubt".
   private var doubts: [TransactionID: Term]
   /// On the event loop, which waits for no file: the steps that operations may still make there.
@@ -114,8 +118,9 @@ package struct LedgerWork: Sendable {
 
   init(
     _ ledger: LedgerBox, cluster: ClusterID, batches: [Batch], resultsOf node: NodeID?,
-    doubts: [TransactionID: Term] = [:]
+    entriesOf wanted: [ClosedRange<HybridTimestamp>] = [], doubts: [TransactionID: Term] = [:]
   ) {
+    self.wanted = wanted
     self.ledger = ledger
     self.cluster = cluster
     self.batches = batches
@@ -160,6 +165,7 @@ package struct LedgerWork: Sendable {
     let before = batch.header.startsSegment ? ledger.state.members : nil
     let changeBefore =
       batch.header.startsSegment ? ledger.state.ledger.cluster.membership : nil
+    ledger.state.ledger.listing = wantsEntries(of: batch) ? .all : .none
     let seal = try ledger.state.apply(batch, stepsLeft: stepsLeft)
     let checkpoint = ledger.state.checkpoint(of: cluster)
     return AppliedBatch(
@@ -176,6 +182,21 @@ package struct LedgerWork: Sendable {
       results: node.map { results(of: batch, from: $0) } ?? [], doubted: doubted(in: batch))
   }
 
+  /// Listing them slows the ledger down, so a batch of others' records does not.
+  private func wantsEntries(of batch: Batch) -> Bool {
+    guard !wanted.isEmpty else { return false }
+    let records = batch.records
+    return ((try? StampRun.all(in: records.span.bytes)) ?? []).contains { run in
+      run.first.node == node
+        && isWanted(run.first.hybrid, through: run.first.hybrid.advanced(by: run.places.count - 1))
+    }
+  }
+
+  private func isWanted(_ first: HybridTimestamp, through last: HybridTimestamp) -> Bool {
+    let place = partition(wanted.count) { wanted[$0].upperBound < first }
+    return place < wanted.count && wanted[place].lowerBound <= last
+  }
+
   private func doubted(in batch: Batch) -> [TransactionID] {
     guard !doubts.isEmpty else { return [] }
     let records = batch.records
@@ -189,15 +210,31 @@ package struct LedgerWork: Sendable {
       preconditionFailure("the ledger has read these records")
     }
     let (index, firstSequence) = (header.index, header.firstSequence.rawValue)
+    let listsEntries = ledger.state.ledger.listing == .all
     return runs.filter { $0.first.node == node }.map { run in
       let (first, places) = (run.first, run.places)
-      let results = places.map { place in
+      func stamp(_ place: Int) -> Stamp {
         let hybrid = first.hybrid.advanced(by: place - places.lowerBound)
-        return SubmissionResult(
-          outcomes[place], sequence: EventSequence(firstSequence + UInt64(place)), index: index,
-          stamp: Stamp(reading: first.reading, hybrid: hybrid, node: node))
+        return Stamp(reading: first.reading, hybrid: hybrid, node: node)
       }
-      return StampedResults(first: first.hybrid, results: results)
+      let results = places.map { place in
+        SubmissionResult(
+          outcomes[place], sequence: EventSequence(firstSequence + UInt64(place)), index: index,
+          stamp: stamp(place))
+      }
+      var decisions: [Decision] = []
+      for place in listsEntries ? places : 0..<0 {
+        let (outcome, stamp) = (outcomes[place], stamp(place))
+        guard outcome.code == .applied || outcome.rejection != nil,
+          isWanted(stamp.hybrid, through: stamp.hybrid)
+        else { continue }
+        let sequence = EventSequence(firstSequence + UInt64(place))
+        decisions.append(
+          Decision(
+            sequence: sequence, index: index, stamp: stamp, rejection: outcome.rejection,
+            entries: ledger.state.ledger.entries(of: sequence)))
+      }
+      return StampedResults(first: first.hybrid, results: results, decisions: decisions)
     }
   }
 }

@@ -1,6 +1,6 @@
 import CLZ4
 
-/// Number of bytes at the end of `byteCount` bytes of records that get a block of their own.
+/// Number of bytes at the end of a last block of `byteCount` bytes that get a block of their own.
 ///
 /// The `lz4` command 1.9.4 reads four bytes too many after a block with a checksum, if the block is
 /// longer than its buffer of 64 KiB. After a frame's last block, these are the next frame's magic
@@ -9,12 +9,12 @@ import CLZ4
 private func lastBlockByteCount(of byteCount: Int) -> Int { byteCount > 60 << 10 ? 16 : 0 }
 
 /// The LZ4 frame parameters of a batch: independent blocks with checksums, the content size, no
-/// content checksum, and the smallest block size that fits the records.
-private func framePreferences(byteCount: Int, level: Int) -> LZ4F_preferences_t {
+/// content checksum, and the smallest block size that fits the longest block.
+private func framePreferences(byteCount: Int, longest: Int, level: Int) -> LZ4F_preferences_t {
   var preferences = LZ4F_preferences_t()
   preferences.frameInfo.blockSizeID =
-    byteCount <= 64 << 10
-    ? LZ4F_max64KB : byteCount <= 256 << 10 ? LZ4F_max256KB : LZ4F_max1MB
+    longest <= 64 << 10
+    ? LZ4F_max64KB : longest <= 256 << 10 ? LZ4F_max256KB : LZ4F_max1MB
   preferences.frameInfo.blockMode = LZ4F_blockIndependent
   preferences.frameInfo.contentSize = UInt64(byteCount)
   // The chained hash covers uncompressed records, and two compressed forms can decode to the same
@@ -51,12 +51,19 @@ struct FrameCompressor: ~Copyable, @unchecked Sendable {
   /// Compresses one frame. The result is valid until the next call.
   mutating func compress(_ records: borrowing RawSpan) -> UnsafeRawBufferPointer {
     precondition((1...SegmentFormat.recordsByteCountMax).contains(records.byteCount))
-    var preferences = framePreferences(byteCount: records.byteCount, level: level)
-    let bound = records.byteCount + SegmentFormat.frameOverheadByteCountMax
+    var ends = BlockLayout.ends(of: records)
+    let lengths = zip([0] + ends, ends).map { $1 - $0 }
+    var preferences = framePreferences(
+      byteCount: records.byteCount, longest: lengths.max() ?? 0, level: level)
+    if case let tail = lastBlockByteCount(of: lengths[lengths.count - 1]), tail > 0 {
+      ends.insert(records.byteCount - tail, at: ends.count - 1)
+    }
+    let bound =
+      records.byteCount + SegmentFormat.frameOverheadByteCountMax
+      + ends.count * BlockLayout.overheadByteCount
     reserve(bound)
     let output = output
     let context = context
-    let split = records.byteCount - lastBlockByteCount(of: records.byteCount)
     var count = step(LZ4F_compressBegin(context, output.baseAddress, bound, &preferences))
     // With `autoFlush`, each update writes one block.
     func update(_ block: borrowing RawSpan, at offset: Int) -> Int {
@@ -67,9 +74,8 @@ struct FrameCompressor: ~Copyable, @unchecked Sendable {
             source.count, nil))
       }
     }
-    count += update(records.extracting(first: split), at: count)
-    if split < records.byteCount {
-      count += update(records.extracting(droppingFirst: split), at: count)
+    for (start, end) in zip([0] + ends, ends) {
+      count += update(records.extracting(start..<end), at: count)
     }
     count += step(
       LZ4F_compressEnd(context, output.baseAddress.map { $0 + count }, bound - count, nil))
@@ -136,5 +142,18 @@ package struct FrameDecompressor: ~Copyable, @unchecked Sendable {
     }
     count = byteCount
     return true
+  }
+
+  /// Decodes a frame's header and one of its blocks. Returns false if a checksum does not match.
+  mutating func decompress(headerAndBlock bytes: borrowing RawSpan) -> Bool {
+    var (produced, consumed) = (buffer.count, bytes.byteCount)
+    let (context, target) = (context, buffer.baseAddress)
+    let code = bytes.withUnsafeBytes {
+      LZ4F_decompress(context, target, &produced, $0.baseAddress, &consumed, nil)
+    }
+    LZ4F_resetDecompressionContext(context)
+    let isValid = LZ4F_isError(code) == 0 && consumed == bytes.byteCount
+    count = isValid ? produced : 0
+    return isValid
   }
 }

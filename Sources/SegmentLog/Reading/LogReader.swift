@@ -88,11 +88,11 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
   }
 
   /// The header of a batch, and where it was found.
-  private typealias FoundHeader = (
+  typealias FoundHeader = (
     header: BatchHeader, offset: UInt64, place: LogPositions.Place, window: ReadWindow<FS.File>
   )
 
-  private func search(
+  func search(
     _ sequence: EventSequence, stepByteCountMax: Int
   ) throws(LogError) -> FoundHeader? {
     guard sequence > .zero, case .place(let place) = try closest({ positions.lookup(sequence) })
@@ -264,7 +264,7 @@ struct ReadWindow<File: LogFile> {
   /// Offset up to which it reads more than is requested.
   let end: UInt64
   /// Bytes read in one step, unless more are requested.
-  let stepByteCount: Int
+  var stepByteCount: Int
   var start: UInt64 = 0
   var bytes: [UInt8] = []
 

@@ -151,7 +151,7 @@ extension NodeResources {
     // A rejected capture, void or refund has no accounts.
     let isOwn = !content.references.isEmpty && operation.principal == party.principal
     let isKnown = isOwn || content.accounts.contains { party.covers($0.name) }
-    guard !content.references.isEmpty || content is GroupOperation else {
+    guard !content.references.isEmpty || operation.isGroup else {
       guard isKnown else { throw unknown }
       return HiddenParts()
     }

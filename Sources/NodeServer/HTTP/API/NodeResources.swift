@@ -110,7 +110,7 @@ extension NodeResources {
 protocol PaymentResource: Sendable {
   /// Submits payments that a client sent together, and returns when each is applied, rejected,
   /// refused or in doubt.
-  func submit(_ records: SubmittedRecords) async -> [SubmissionResult]
+  func submit(_ records: SubmittedRecords, wantsEntries: Bool) async -> SubmissionAnswer
 
   /// Waits until the latest time that a stamp allows has certainly passed (commit wait; Corbett et
   /// al., "Spanner", OSDI 2012, §4.1.2). Later events then have certainly later times.
@@ -120,19 +120,24 @@ protocol PaymentResource: Sendable {
 }
 
 extension PaymentResource {
-  /// Submits the payments of one request. Returns the results of all in order.
+  /// Submits the payments of one request. Returns the results of all in order, and the decisions of
+  /// the first `wantingCount` submissions.
   ///
   /// One after the other: a payment may need the money of an earlier one.
-  func submit(_ submissions: [SubmittedRecords]) async -> [SubmissionResult] {
-    if submissions.count == 1 { return await submit(submissions[0]) }
-    var results: [SubmissionResult] = []
-    for records in submissions { results += await submit(records) }
-    return results
+  func submit(_ submissions: [SubmittedRecords], wantingCount: Int) async -> SubmissionAnswer {
+    var all = SubmissionAnswer(results: [])
+    for (place, records) in submissions.enumerated() {
+      let answer = await submit(records, wantsEntries: place < wantingCount)
+      if submissions.count == 1 { return answer }
+      all.results += answer.results
+      all.decisions += answer.decisions
+    }
+    return all
   }
 
   /// Submits one payment.
   func submit(_ draft: PaymentDraft) async -> SubmissionResult {
-    let results = await submit(draft.unstamped)
+    let results = await submit(draft.unstamped, wantsEntries: false).results
     guard let result = results.first else { preconditionFailure("every payment has a result") }
     return result
   }

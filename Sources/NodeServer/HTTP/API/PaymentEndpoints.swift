@@ -58,7 +58,7 @@ extension Endpoint {
     if packed.problems.contains(.accountNotAllowed), let renewed = await node.renewed(request) {
       return try await payPacked(renewed, node)
     }
-    let results = try await node.submit(packed.submissions)
+    let results = try await node.submit(packed.submissions).results
     var answer = HTTPAnswer(200, PackedAnswer.bytes(packed.problems, results))
     answer.contentType = BodyContent.packedPayments.mediaType
     return answer
@@ -85,7 +85,7 @@ extension Endpoint {
     {
       return try await payList(renewed, node)
     }
-    let results = try await node.submit(list.submissions)
+    let results = try await node.submit(list.submissions).results
     var answer = HTTPAnswer(200, list.answer(results, isLines: isLines, problem: node.problem))
     answer.contentType = request.content.mediaType
     return answer
@@ -133,14 +133,16 @@ extension Endpoint {
 
 extension NodeResources {
   /// Submits the records of one request. Throws if none was recorded, all for the same reason.
-  func submit(_ submissions: [SubmittedRecords]) async throws(HTTPProblem) -> [SubmissionResult] {
-    let results = await payments.submit(submissions)
-    if case .refused(.unavailable(let obstacle))? = results.first,
-      results.allSatisfy({ $0.isUnavailable })
+  func submit(
+    _ submissions: [SubmittedRecords], wantingCount: Int = 0
+  ) async throws(HTTPProblem) -> SubmissionAnswer {
+    let answer = await payments.submit(submissions, wantingCount: wantingCount)
+    if case .refused(.unavailable(let obstacle))? = answer.results.first,
+      answer.results.allSatisfy({ $0.isUnavailable })
     {
       throw HTTPProblem(notRecorded: status.explain(obstacle))
     }
-    return results
+    return answer
   }
 
   /// Why a payment was not made, or may not have been; nil if it was made.

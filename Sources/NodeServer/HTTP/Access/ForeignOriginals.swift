@@ -48,10 +48,10 @@ extension NodeResources {
     var results = results
     for (place, member) in foreign {
       let request = requests[requests.startIndex + place]
-      let isRefund = request.members[member] is RefundOperation
+      let isRefund = request.members[member].references.contains(where: \.mayBePayment)
       let rejection = Rejection(
         isRefund ? .paymentUnknown : .holdUnknown,
-        member: request.content is GroupOperation ? member : nil)
+        member: request.isGroup ? member : nil)
       // A rejection that says no more than this stays a repetition.
       guard (try? results[place].get())?.rejection != rejection else { continue }
       results[place] = .success(SettledOperation(operation: request, rejection: rejection))

@@ -24,7 +24,7 @@ struct HiddenParts: Sendable {
       let member = step.entry.step?.member
       if hides(step) { withHiddenSteps.insert(member) } else { seen.insert(member) }
     }
-    guard operation.content is GroupOperation else { return }
+    guard operation.isGroup else { return }
     for (place, member) in operation.members.enumerated() where !seen.contains(place) {
       // The accounts of a capture, a void or a refund that was not applied are not known.
       let isOwn =

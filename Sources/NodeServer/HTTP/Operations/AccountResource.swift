@@ -29,17 +29,19 @@ struct LoggedOperation: Sendable {
   let stamp: Stamp
   /// If the event is an expiry: its hold, which ``operation`` has made.
   var expired: StepID?
+
+  var place: LogPlace { LogPlace(index: index, stamp: stamp) }
 }
 
-/// Reads operations from the log. It keeps the last batch, so neighbours cost little.
+/// Reads operations from the log. It keeps the last block, so neighbours cost little.
 struct OperationReader {
-  /// Reads the batch that contains an event; nil if the log does not have it.
-  let batch: (EventSequence) throws -> Batch?
-  private var last: (header: BatchHeader, bytes: [UInt8], records: [Record])?
+  /// Reads records that include an event's; nil if the log does not have it.
+  private let read: (EventSequence) throws -> BatchPart?
+  private var last: BatchPart?
   /// The last result. A group has thousands of entries, which all ask for it.
   private var result: (logged: LoggedOperation, moment: PaymentMoment)?
 
-  init(batch: @escaping (EventSequence) throws -> Batch?) { self.batch = batch }
+  init(read: @escaping (EventSequence) throws -> BatchPart?) { self.read = read }
 
   /// The operation of an event, and when it was made; of an expiry, that of its hold. Throws if the
   /// event is neither.
@@ -47,18 +49,10 @@ struct OperationReader {
     at sequence: EventSequence
   ) throws -> (logged: LoggedOperation, moment: PaymentMoment) {
     if let result, result.logged.sequence == sequence { return result }
-    if last.map({ $0.header.firstSequence > sequence || $0.header.lastSequence < sequence }) ?? true
-    {
-      guard let batch = try batch(sequence) else { throw LogError.failed }
-      let bytes = batch.records
-      var (cursor, records) = (RecordCursor(bytes.span.bytes), [Record]())
-      records.reserveCapacity(batch.header.count)
-      while let record = try cursor.next(in: bytes.span.bytes) { records.append(record) }
-      last = (batch.header, bytes, records)
-    }
-    guard let (header, bytes, records) = last,
-      let record = records.dropFirst(Int(sequence.rawValue - header.firstSequence.rawValue)).first
-    else { throw LogError.failed }
+    if last?.events.contains(sequence) != true { last = try read(sequence) }
+    guard let last else { throw LogError.failed }
+    let (header, bytes) = (last.header, Array(last.records[last.range(of: sequence)]))
+    let record = try Record(firstOf: bytes.span.bytes)
     let (operation, stamp): (ClientOperation, Stamp)
     var expired: StepID?
     if let client = try ClientRecord(record, in: bytes.span.bytes) {

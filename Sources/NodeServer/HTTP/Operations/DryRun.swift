@@ -18,7 +18,7 @@ final class DryRun: Sendable {
     if case let references = plan.references, !references.isEmpty {
       let isLong = references.count > NodeResources.shortLookupCountMax
       let search = try await node.withLedger(isLong: isLong) {
-        $0.originalSearch(for: references, findsAll: true)
+        $0.originalSearch(for: references)
       }
       let complete = try await node.readFiles(isLong: isLong) { [plan] _ in
         var plan = plan
@@ -59,7 +59,7 @@ final class DryRun: Sendable {
       case .conflict: return .failure(.idReused)
       case .known:
         var settled = repeated.removeFirst()
-        settled.logged = nil
+        (settled.sequence, settled.place) = (nil, nil)
         return .success(settled)
       case .new:
         return .success(

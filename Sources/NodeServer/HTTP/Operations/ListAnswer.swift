@@ -80,11 +80,12 @@ final class ListAnswer: Sendable {
 
   private func text(of part: Part) async -> [UInt8] {
     var results = await run.results(part.operations)[...]
-    var json = JSONWriter(capacity: 1536 * part.elements.count)
+    var json = JSONWriter(capacity: (run.wantsEntries ? 1536 : 160) * part.elements.count)
     if !isLines { json.prefix(part.elements.lowerBound == 0 ? "[" : ",") }
     for (item, id) in elements[part.elements] {
       json.beginObject()
       switch item.flatMap({ _ in results.removeFirst() }) {
+      case .success(let settled) where !run.wantsEntries: json.briefMembers(of: settled)
       case .success(let settled): run.node.text.members(of: settled, for: reader, into: &json)
       case .failure(let problem): problem.writeItem(id: id, to: &json)
       }

@@ -12,7 +12,7 @@ extension Endpoint {
     Endpoint(
       "POST", "/v1/operations", for: [.pay, .accounts, .capture],
       "makes up to 8,192 operations of any type",
-      parameters: [dryRun], contents: [.json, .jsonLines], operateList),
+      parameters: [dryRun, "entries"], contents: [.json, .jsonLines], operateList),
     Endpoint(
       "GET", "/v1/operations/{id}", for: [.readEvents], "reports an operation with its entries",
       parameters: [ReadConsistency.parameter], lookUp),
@@ -82,6 +82,7 @@ extension Endpoint {
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let (isDry, isLines) = (try request.query.isDryRun, request.content == .jsonLines)
+    let wantsEntries = try request.query.choice("entries", ["true", "false"]) != "false"
     let items: [ListAnswer.Element] = try await node.parsing { items in
       items.contains {
         if case .failure(let why) = $0.item { why.isUnknownCurrency } else { false }
@@ -97,7 +98,8 @@ extension Endpoint {
       return try await operateList(renewed, node)
     }
     let run = try await node.operate(
-      items.compactMap { try? $0.item.get() }, isDry: isDry, for: request.party)
+      items.compactMap { try? $0.item.get() }, isDry: isDry, wantsEntries: wantsEntries,
+      for: request.party)
     var answer = await ListAnswer(items, run, for: request.party, isLines: isLines).beginning()
     answer.contentType = request.content.mediaType
     return answer
@@ -122,7 +124,9 @@ extension Endpoint {
             try fields.add("transaction_id", id, from: "the header Idempotency-Key")
           }
           // Later elements may use it. If the ledger has other decimals, it rejects them.
-          if let new = operation.content as? DefineCurrency {
+          if type(of: operation.content).kind == .defineCurrency,
+            let new = operation.content as? DefineCurrency
+          {
             rules.definedCurrencies.append(new.currency)
           }
           items.append((.success(operation), operation.id.bytes))
@@ -185,8 +189,8 @@ extension RequestParty {
     }
     for right in operation.content.rights { try require(right) }
     operation.principal = principal
-    if let referring = operation.members.first(where: { !$0.references.isEmpty }) {
-      operation.scope = try scope(mayCapture: !(referring is RefundOperation))
+    if let reference = operation.content.references.first {
+      operation.scope = try scope(mayCapture: !reference.mayBePayment)
     }
     return operation
   }

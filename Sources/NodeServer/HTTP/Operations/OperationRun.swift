@@ -10,15 +10,18 @@ final class OperationRun: Sendable {
 
   let node: NodeResources
   private let operations: [ClientOperation]
-  /// One for each operation; none in a dry run.
-  private let submitted: [SubmissionResult]
+  /// It has a result for each operation, unless this is a dry run.
+  private let submitted: SubmissionAnswer
   private let dry: DryRun?
+  /// Whether the client wants more than the outcome and the sequence of each operation.
+  let wantsEntries: Bool
 
   fileprivate init(
-    _ operations: [ClientOperation], submitted: [SubmissionResult] = [], dry: DryRun? = nil,
-    _ node: NodeResources
+    _ operations: [ClientOperation], submitted: SubmissionAnswer = SubmissionAnswer(results: []),
+    dry: DryRun? = nil, wantsEntries: Bool, _ node: NodeResources
   ) {
     (self.operations, self.submitted, self.dry, self.node) = (operations, submitted, dry, node)
+    self.wantsEntries = wantsEntries
   }
 
   /// Whether it is a dry run. Its results must be read in order, each once.
@@ -34,34 +37,52 @@ final class OperationRun: Sendable {
     } catch {
       guard !isDry else { return requests.map { _ in .failure(error) } }
       // They are in the log, so the client must not take this for a refusal.
-      return zip(requests, submitted[part]).map { operation, result in
-        decision(operation, result).flatMap { _ in .failure(.operationInDoubt(operation.id)) }
+      return part.map { place in
+        decided(at: place).flatMap { _ in .failure(.operationInDoubt(operations[place].id)) }
       }
     }
   }
 
+  /// Only repetitions are read from the log and its results, and what a very long list has made.
   private func settled(_ part: Range<Int>) async throws(HTTPProblem) -> [Outcome] {
-    let decided = zip(operations[part], submitted[part]).map(decision)
-    var found = try await node.settled(decided.compactMap { try? $0.get() })[...]
-    return decided.map { $0.map { _ in found.removeFirst() } }
+    var unread: [(place: Int, decided: DecidedOperation)] = []
+    var outcomes: [Outcome] = part.map { place in
+      decided(at: place).map { decided in
+        var settled = SettledOperation(operations[place], decided)
+        if let decision = decision(of: decided) {
+          settled.place = LogPlace(index: decision.index, stamp: decision.stamp)
+          (settled.rejection, settled.entries) = (decision.rejection, decision.entries)
+        } else if wantsEntries || decided.isDuplicate && operations[place].scope != nil {
+          unread.append((place - part.lowerBound, decided))
+        }
+        return settled
+      }
+    }
+    for (waiting, settled) in zip(unread, try await node.settled(unread.map(\.decided))) {
+      outcomes[waiting.place] = .success(settled)
+    }
+    return outcomes
   }
 
-  private func decision(
-    _ operation: ClientOperation, _ result: SubmissionResult
-  ) -> Result<DecidedOperation, HTTPProblem> {
-    switch result {
-    case .applied(let sequence, let index, let stamp):
-      let logged = LoggedOperation(
-        operation: operation, sequence: sequence, index: index, stamp: stamp)
-      return .success(DecidedOperation(sequence: sequence, code: .applied, logged: logged))
+  private func decision(of decided: DecidedOperation) -> Decision? {
+    let all = submitted.decisions
+    let place = partition(all.count) { all[$0].sequence < decided.sequence }
+    return !decided.isDuplicate && place < all.count && all[place].sequence == decided.sequence
+      ? all[place] : nil
+  }
+
+  private func decided(at place: Int) -> Result<DecidedOperation, HTTPProblem> {
+    switch submitted.results[place] {
+    case .applied(let sequence, _, _):
+      .success(DecidedOperation(sequence: sequence, code: .applied))
     case .duplicate(let sequence):
-      return .success(DecidedOperation(sequence: sequence, code: .applied, isDuplicate: true))
+      .success(DecidedOperation(sequence: sequence, code: .applied, isDuplicate: true))
     case .rejected(let code, let sequence, let isRepeated):
-      return .success(DecidedOperation(sequence: sequence, code: code, isDuplicate: isRepeated))
-    case .refused(.inDoubt): return .failure(.operationInDoubt(operation.id))
-    case .refused(.idReused): return .failure(.idReused)
+      .success(DecidedOperation(sequence: sequence, code: code, isDuplicate: isRepeated))
+    case .refused(.inDoubt): .failure(.operationInDoubt(operations[place].id))
+    case .refused(.idReused): .failure(.idReused)
     case .refused(.unavailable(let obstacle)):
-      return .failure(HTTPProblem(notRecorded: node.status.explain(obstacle)))
+      .failure(HTTPProblem(notRecorded: node.status.explain(obstacle)))
     }
   }
 }
@@ -69,21 +90,26 @@ final class OperationRun: Sendable {
 extension NodeResources {
   /// Most steps that the ledger makes for one submission while other clients' payments wait.
   private static let submittedStepCountMax = 8192
+  /// Most submissions of a request whose entries stay in memory until they are written.
+  private static let wantingCountMax = 4
   /// An original that is read from files counts as so many steps: its batch may have 1 MiB.
   private static let readStepCount = 128
 
   /// Applies operations in order, or (`isDry`) finds what that would do. Throws if none was
   /// recorded, all for the same reason.
   func operate(
-    _ operations: [ClientOperation], isDry: Bool, for party: RequestParty
+    _ operations: [ClientOperation], isDry: Bool, wantsEntries: Bool = true,
+    for party: RequestParty
   ) async throws(HTTPProblem) -> OperationRun {
     guard !isDry else {
       try await confirm(.linearizable)
       let dry = try await DryRun.begin(operations, checkedPrefixes: party.checkedPrefixes, self)
       try await requireRecordable(dry.newOperations(among: operations))
-      return OperationRun(operations, dry: dry, self)
+      return OperationRun(operations, dry: dry, wantsEntries: wantsEntries, self)
     }
-    return OperationRun(operations, submitted: try await submit(submissions(of: operations)), self)
+    let answer = try await submit(
+      submissions(of: operations), wantingCount: wantsEntries ? Self.wantingCountMax : 0)
+    return OperationRun(operations, submitted: answer, wantsEntries: wantsEntries, self)
   }
 
   /// Divides a list, so that other clients' payments are applied between its parts.

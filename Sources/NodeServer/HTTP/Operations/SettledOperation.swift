@@ -6,8 +6,10 @@ import Ledger
 /// An operation with its outcome: what every answer about it says.
 struct SettledOperation: Sendable {
   let operation: ClientOperation
-  /// Where it is in the log; nil in a dry run.
-  var logged: LoggedOperation?
+  /// Its event; nil in a dry run.
+  var sequence: EventSequence?
+  /// Nil in a dry run, and if the client wants no entries.
+  var place: LogPlace?
   /// Nil if it was applied.
   var rejection: Rejection?
   /// Of each step the sender's, then the receiver's.
@@ -23,32 +25,39 @@ struct SettledOperation: Sendable {
   var steps: [NamedEntry] { entries.filter { $0.entry.side == .credit } }
 }
 
+extension SettledOperation {
+  /// Without entries, and with no more than the code of a rejection.
+  init(_ operation: ClientOperation, _ decided: DecidedOperation) {
+    self.init(
+      operation: operation, sequence: decided.sequence,
+      rejection: decided.code == .applied ? nil : Rejection(decided.code),
+      isDuplicate: decided.isDuplicate)
+  }
+}
+
+/// The batch of an event, and its stamp.
+struct LogPlace: Sendable {
+  let index: LogIndex
+  let stamp: Stamp
+}
+
 /// An operation that the ledger has decided.
 struct DecidedOperation: Sendable {
   let sequence: EventSequence
   let code: OutcomeCode
   var isDuplicate = false
-  /// Its record, if that need not be read.
-  var logged: LoggedOperation?
 }
 
 extension NodeResources {
-  /// Adds their records, entries and rejections to decided operations. First answers, repetitions
-  /// and look-ups all come from here, so they are equal.
+  /// Reads the records, entries and rejections of decided operations, for repetitions and look-ups.
   func settled(_ decided: [DecidedOperation]) async throws(HTTPProblem) -> [SettledOperation] {
     guard !decided.isEmpty else { return [] }
     let order = decided.indices.sorted { decided[$0].sequence < decided[$1].sequence }
-    var records = decided.map(\.logged)
-    if records.contains(where: { $0 == nil }) {
-      records = try await readFiles(isLong: false) { [records] reader in
-        var all = records
-        for place in order where all[place] == nil {
-          all[place] = try reader.operation(at: decided[place].sequence).logged
-        }
-        return all
-      }
+    let logged = try await readFiles(isLong: false) { reader in
+      var all = [LoggedOperation?](repeating: nil, count: decided.count)
+      for place in order { all[place] = try reader.operation(at: decided[place].sequence).logged }
+      return all.compactMap(\.self)
     }
-    let logged = records.compactMap(\.self)
     let moves = try await moves(of: logged, applied: order.filter { decided[$0].code == .applied })
     var positions: [AccountKey: [EntryPosition]] = [:]
     for place in order {
@@ -67,11 +76,10 @@ extension NodeResources {
     }
     return try await readFiles(isLong: false) { _ in
       var (histories, rejections) = results
-      var all = zip(logged, decided).map {
-        SettledOperation(operation: $0.operation, logged: $0, isDuplicate: $1.isDuplicate)
-      }
+      var all = zip(logged, decided).map { SettledOperation($0.operation, $1) }
       for place in order.reversed() {
         let (sequence, code) = (decided[place].sequence, decided[place].code)
+        all[place].place = logged[place].place
         guard code == .applied else {
           all[place].rejection = try rejections?.rejection(at: sequence) ?? Rejection(code)
           continue
@@ -140,12 +148,7 @@ extension AnswerText {
     let operation = settled.operation
     json.key("type")
     json.string(settled.expired == nil ? operation.typeName : StepType.expiry.name)
-    json.key("status")
-    json.string(settled.rejection == nil ? "applied" : "rejected")
-    json.key("code")
-    json.string((settled.rejection?.code ?? .applied).name)
-    json.key("duplicate")
-    json.boolean(settled.isDuplicate)
+    json.outcome(of: settled)
     if let rejection = settled.rejection {
       json.key("error")
       let place = rejection.member.map { " at member \($0)" } ?? ""
@@ -169,15 +172,15 @@ extension AnswerText {
         to: &json, amounts: .text, steps: hidden.stated(settled.steps),
         hiddenMembers: hidden.members)
     }
-    if let logged = settled.logged {
+    if let sequence = settled.sequence, let place = settled.place {
       json.key("event")
       json.beginObject()
       json.key("sequence")
-      json.integer(logged.sequence.rawValue)
+      json.integer(sequence.rawValue)
       json.key("index")
-      json.integer(logged.index.rawValue)
+      json.integer(place.index.rawValue)
       json.key("stamp")
-      stamp(logged.stamp, into: &json)
+      stamp(place.stamp, into: &json)
       json.endObject()
     }
     if !settled.unchecked.isEmpty {
@@ -190,13 +193,32 @@ extension AnswerText {
     json.beginArray()
     let id = reader == nil ? [] : operation.id.bytes
     for entry in settled.entries where reader?.covers(entry.account.name) == true {
-      json.entry(entry, of: operation, id: id, stamp: settled.logged?.stamp)
+      json.entry(entry, of: operation, id: id, stamp: settled.place?.stamp)
     }
     json.endArray()
   }
 }
 
 extension JSONWriter {
+  /// Writes the members of an operation's answer in a list without entries.
+  mutating func briefMembers(of settled: SettledOperation) {
+    key("transaction_id")
+    string(utf8: settled.operation.id.bytes)
+    outcome(of: settled)
+    guard let sequence = settled.sequence else { return }
+    key("sequence")
+    integer(sequence.rawValue)
+  }
+
+  fileprivate mutating func outcome(of settled: SettledOperation) {
+    key("status")
+    string(settled.rejection == nil ? "applied" : "rejected")
+    key("code")
+    string((settled.rejection?.code ?? .applied).name)
+    key("duplicate")
+    boolean(settled.isDuplicate)
+  }
+
   /// Writes an entry that an operation made. Without a stamp it is that of a dry run. `id`: the
   /// text of the operation's id, if the caller has it.
   mutating func entry(

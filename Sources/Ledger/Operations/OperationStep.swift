@@ -1,0 +1,70 @@
+import Bytes
+
+/// What an operation, or a member of a group, asks of the ledger. It has a fixed size: its texts
+/// are ranges of the records that it was read from.
+package struct OperationStep: Sendable, BitwiseCopyable {
+  /// The rule that decides a step.
+  package enum Action: Sendable, BitwiseCopyable {
+    case pay, hold, capture, void, refund, openAccount, changeAccount, defineCurrency
+  }
+
+  /// Minor units of a payment or a hold. With balancing it is the most to move.
+  package var minorUnits: Int128 = 0
+  /// The amount of a capture or a refund; nil for all that remains.
+  package var part: DecimalAmount?
+  package let action: Action
+  package var balancing: Balancing?
+  /// Whether the client asked for `"all"`.
+  package var isAll = false
+  /// Whether a capture releases the rest.
+  package var isFinal = true
+  /// The position in its group; nil outside a group.
+  package var member: UInt8?
+  /// The position of the original in its group.
+  package var originalMember: UInt8?
+  /// Of a hold; 0 if it never expires.
+  package var timeoutSeconds: UInt32 = 0
+  /// The currency of the accounts that it names.
+  package var currency = Currency.usd
+  /// The names of its accounts, each empty if there is none. A single account is the sender.
+  package var sender = RecordRange(), receiver = RecordRange()
+  /// The text of its original's id; empty if it has none.
+  package var original = RecordRange()
+  /// Empty if there is none.
+  package var reference = RecordRange(), metadata = RecordRange()
+  /// Its whole part of the record, if it makes no entries.
+  package var content = RecordRange()
+
+  package init(_ action: Action) { self.action = action }
+
+  /// The step of an operation that makes no entries. Its rule decodes ``content`` again.
+  init<Content: OperationContent>(
+    _ action: Action, _ type: Content.Type, from reader: inout ByteReader,
+    in bytes: borrowing RawSpan
+  ) throws(DecodeError) {
+    self.action = action
+    var head = reader
+    let start = reader.offset
+    let accounts = try Content(from: &reader, in: bytes).accounts
+    content = RecordRange(start..<reader.offset)
+    guard !accounts.isEmpty else { return }
+    (currency, sender) = (try head.currency(in: bytes), try head.name(in: bytes))
+  }
+
+  /// Whether its original may be a payment of which the ledger has no facts.
+  package var mayNamePayment: Bool { action == .refund }
+
+  /// Most steps with entries that it can make. A refund may name a whole group.
+  package var countMax: Int {
+    action == .refund && originalMember == nil && part == nil ? GroupOperation.memberCountMax : 1
+  }
+
+  /// Decodes ``content``.
+  package func decoded<Content: OperationContent>(in bytes: borrowing RawSpan) -> Content {
+    var reader = ByteReader(content.range)
+    guard let decoded = try? Content(from: &reader, in: bytes) else {
+      preconditionFailure("the step was read from these bytes")
+    }
+    return decoded
+  }
+}

@@ -1,0 +1,91 @@
+package import Bytes
+package import HybridTime
+
+/// The checked record of an operation with an envelope, read in place. ``ClientOperation`` has the
+/// format.
+package struct OperationView: Sendable {
+  static let flagScope: UInt8 = 2
+
+  package let kind: EventKind
+  /// The node that accepted it, and when.
+  package let stamp: Stamp
+  /// The 128 bits of a compact id; zero if ``idText`` is not empty.
+  package private(set) var idHigh: UInt64 = 0, idLow: UInt64 = 0
+  package private(set) var idText = RecordRange()
+  /// The principal's name; empty if there is none.
+  package private(set) var principal = RecordRange()
+  /// The ``OperationScope``; empty if there is none.
+  package private(set) var scope = RecordRange()
+  /// What follows the envelope.
+  let content: RecordRange
+  /// Whether a step asks for `"all"`.
+  private var asksForAll = false
+
+  /// Reads a record's body, and gives each step to `take`. Precondition: `kind` has an envelope.
+  package init(
+    _ kind: EventKind, body: Range<Int>, in bytes: borrowing RawSpan,
+    _ take: (OperationStep) -> Void = { _ in }
+  ) throws(DecodeError) {
+    var reader = ByteReader(body)
+    let flags = try reader.integer(UInt8.self, in: bytes)
+    let stamp = try Stamp(from: &reader, in: bytes)
+    try self.init(kind, payload: reader, flags: flags, stamp, in: bytes, take)
+  }
+
+  /// Reads what follows the stamp, up to the reader's end.
+  init(
+    _ kind: EventKind, payload: ByteReader, flags: UInt8, _ stamp: Stamp,
+    in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void = { _ in }
+  ) throws(DecodeError) {
+    (self.kind, self.stamp) = (kind, stamp)
+    var reader = payload
+    guard let type = kind.operationType,
+      flags & ~(TransferView.flagTextID | Self.flagScope | TransferView.flagPrincipal) == 0
+    else { throw .invalidField("operation.flags", offset: reader.offset) }
+    if flags & TransferView.flagTextID == 0 {
+      idHigh = try reader.integer(UInt64.self, in: bytes).byteSwapped
+      idLow = try reader.integer(UInt64.self, in: bytes).byteSwapped
+    } else {
+      idText = RecordRange(try TransferView.textID(&reader, in: bytes))
+    }
+    if flags & TransferView.flagPrincipal != 0 {
+      var name = reader
+      try TransferView.skipPrincipal(&reader, in: bytes)
+      _ = try ClusterMember.textByteCount(from: &name, in: bytes)
+      principal = RecordRange(name.offset..<reader.offset)
+    }
+    if flags & Self.flagScope != 0 {
+      let start = reader.offset
+      try OperationScope.read(&reader, in: bytes) { _, _ in }
+      scope = RecordRange(start..<reader.offset)
+    }
+    content = RecordRange(reader.offset..<reader.end)
+    var (isAll, isPlain) = (false, false)
+    try type.readSteps(from: &reader, in: bytes) { step in
+      isAll = isAll || step.isAll
+      isPlain = kind == .detailedPayment && step.balancing == nil && step.metadata.isEmpty
+      take(step)
+    }
+    asksForAll = isAll
+    guard reader.isAtEnd, !isPlain else {
+      throw .invalidField("operation.end", offset: reader.offset)
+    }
+  }
+
+  /// The transaction id, copied out of the records.
+  package func id(in bytes: borrowing RawSpan) -> TransactionID {
+    idText.isEmpty
+      ? TransactionID(high: idHigh, low: idLow) : TransactionID(stored: idText.range, in: bytes)
+  }
+
+  /// The same as ``ClientOperation/fingerprint``.
+  package func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
+    guard !asksForAll else { return ClientOperation(self, in: bytes).fingerprint }
+    return ClientOperation.fingerprint(of: kind, content.range, in: bytes)
+  }
+
+  /// The lowest level of the log at which it may be logged.
+  package var featureLevel: Int64 {
+    max(kind.featureLevel, FeatureLevel.ofText(byteCount: principal.count))
+  }
+}

@@ -1,0 +1,117 @@
+import Bytes
+
+/// The rules of payments and refunds.
+extension Overlay {
+  mutating func pay(
+    _ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    let amount = balanced(step, between: parties)
+    try check(amount, between: parties, over: ledger)
+
+    open(parties.sender, over: ledger)
+    open(parties.receiver, over: ledger)
+    post(.payment, amount, between: parties)
+    // A refund finds the others in their records.
+    guard step.balancing != nil || member != nil else { return }
+    set(newFacts(.payment, amount, between: parties))
+  }
+
+  /// The minor units that a payment or a hold asks for, lowered by its balancing.
+  func balanced(_ step: OperationStep, between parties: Pair) -> Int128 {
+    guard let balancing = step.balancing else { return step.minorUnits }
+    var most = step.minorUnits
+    if balancing != .receiver {
+      let from = slots[parties.sender].state ?? AccountState()
+      let floor = from.terms.lowest(needsFunds: false) ?? 0
+      most = min(most, from.sums.available &- Int128(max(floor, 0)))
+    }
+    if balancing != .sender {
+      let to = slots[parties.receiver].state ?? AccountState()
+      most = min(most, Int128(to.terms.ceiling ?? 0) &- to.sums.balance &- to.sums.heldIn)
+    }
+    return max(most, 0)
+  }
+
+  /// Checks the rules of every payment, hold and refund, in their order.
+  mutating func check(
+    _ amount: Int128, between parties: Pair, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    let found = (slots[parties.sender].state, slots[parties.receiver].state)
+    let (from, to) = (found.0 ?? AccountState(), found.1 ?? AccountState())
+
+    guard parties.sender != parties.receiver else { throw Rejection(.sameAccount) }
+    try checkDecimals(of: slots[parties.sender].currency, over: ledger)
+    if !ledger.cluster.opensAccounts {
+      guard found.0 != nil else { throw Rejection(.unknownAccount, of: .sender) }
+      guard found.1 != nil else { throw Rejection(.unknownAccount, of: .receiver) }
+    }
+    try from.checkOpen(as: .sender)
+    try to.checkOpen(as: .receiver)
+    guard from.floorAllows(amount, needsFunds: ledger.cluster.needsFunds) else {
+      throw Rejection(.insufficientFunds)
+    }
+    guard !checksLimits(of: parties.receiver, over: ledger) || to.ceilingAllows(amount) else {
+      throw Rejection(.aboveCeiling)
+    }
+    try checkRoom(for: (found.0 == nil ? 1 : 0) + (found.1 == nil ? 1 : 0), over: ledger)
+  }
+
+  mutating func refund(
+    _ step: OperationStep, of original: Original?, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    guard let original else { throw Rejection(.paymentUnknown) }
+    let refunded = refundable(step, of: original, over: ledger)
+    let receivers = refunded.map { slot(number: $0.receiver, over: ledger) }
+    guard !refunded.isEmpty,
+      receivers.allSatisfy({ scope?.mayPay(from: name(of: $0, over: ledger)) ?? true })
+    else { throw Rejection(.paymentUnknown) }
+    let entryCount = entries.count
+    for var facts in refunded.reversed() {
+      let (receiver, sender) = parties(of: facts, over: ledger)
+      if ledger.canary.contains(.refundsAgain) { facts.usedUnits = 0 }
+      let units = try asked(step, of: facts, slots[sender].currency, else: .aboveRefundable)
+      guard units > 0 else { continue }
+      try check(units, between: (sender, receiver), over: ledger)
+
+      post(.refund, units, between: (sender, receiver))
+      facts.usedUnits += Int64(units)
+      set(facts)
+    }
+    guard entries.count > entryCount else { throw Rejection(.aboveRefundable) }
+  }
+
+  /// The steps that a refund names, in order.
+  private mutating func refundable(
+    _ step: OperationStep, of original: Original, over ledger: borrowing LedgerState
+  ) -> [StepFacts] {
+    let id = StepID(original.sequence, member: step.originalMember.map { Int($0) })
+    if let facts = facts(of: original, member: id.member, over: ledger) {
+      return facts.type == .hold ? [] : [facts]
+    }
+    guard id.member == nil else { return [] }
+    if let stated = original.payment {
+      let pair = (slot(stated.sender, over: ledger), slot(stated.receiver, over: ledger))
+      return [
+        StepFacts(
+          .payment, id: id, sender: number(of: pair.0), receiver: number(of: pair.1),
+          minorUnits: stated.minorUnits)
+      ]
+    }
+    guard step.part == nil else { return [] }
+    return (0..<GroupOperation.memberCountMax)
+      .compactMap { facts(of: original, member: $0, over: ledger) }
+      .filter { $0.type != .hold }
+  }
+
+  /// The minor units that a capture or a refund asks of its original. More than remains is
+  /// rejected with `code`.
+  func asked(
+    _ step: OperationStep, of original: StepFacts, _ currency: Currency, else code: OutcomeCode
+  ) throws(Rejection) -> Int128 {
+    let remaining = Int128(original.remainingUnits)
+    guard let part = step.part else { return remaining }
+    guard let units = part.minorUnits(of: currency) else { throw Rejection(.amountTooPrecise) }
+    guard units <= remaining else { throw Rejection(code) }
+    return units
+  }
+}

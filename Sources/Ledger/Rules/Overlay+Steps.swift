@@ -1,0 +1,63 @@
+import Bytes
+
+/// The one loop that applies every operation.
+///
+/// HAZARD: the order in which a rule checks decides the code of a rejection, and the order in which
+/// it asks for accounts and sets facts is part of the digest (``OutcomeAccumulator``).
+extension Overlay {
+  /// Applies the steps of an event with an id. After a rejection it must not be committed.
+  mutating func apply(
+    _ event: DecodedEvent, in records: borrowing RawSpan, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    guard event.isEnveloped else {
+      var payment = DecodedStep(OperationStep(.pay))
+      (payment.stated.minorUnits, payment.parties) = (Int128(event.amount), event.parties)
+      return try apply(payment, of: event.key, in: records, over: ledger)
+    }
+    let operation = ledger.operations[Int(event.amount)]
+    if !operation.scope.isEmpty { scope = OperationScope(operation.scope, in: records) }
+    for place in operation.steps {
+      let step = ledger.decodedSteps[place]
+      member = step.stated.member.map { Int($0) }
+      do throws(Rejection) { try apply(step, of: event.key, in: records, over: ledger) } catch {
+        if member ?? 0 > 0, ledger.canary.contains(.appliesPartOfGroup) { continue }
+        throw Rejection(error.code, of: error.party, member: member)
+      }
+    }
+  }
+
+  /// `key`: the id of the step's own operation.
+  private mutating func apply(
+    _ decoded: DecodedStep, of key: TransactionKey, in records: borrowing RawSpan,
+    over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    let step = decoded.stated
+    var original: Original?
+    if !step.original.isEmpty {
+      original =
+        decoded.original == key
+        ? Original(sequence: sequence) : ledger.original(of: decoded, in: records)
+    }
+    switch step.action {
+    case .pay: try pay(step, between: slots(of: decoded, in: records, over: ledger), over: ledger)
+    case .hold: try hold(step, between: slots(of: decoded, in: records, over: ledger), over: ledger)
+    case .capture: try capture(step, of: original, over: ledger)
+    case .void: release(try openHold(step, of: original, over: ledger), as: .voided, over: ledger)
+    case .refund: try refund(step, of: original, over: ledger)
+    case .openAccount: try open(step.decoded(in: records) as OpenAccount, over: ledger)
+    case .changeAccount: try change(step.decoded(in: records), over: ledger)
+    case .defineCurrency: try define(step.decoded(in: records), over: ledger)
+    }
+  }
+
+  /// The slots of the two accounts that a step names.
+  private mutating func slots(
+    of step: DecodedStep, in records: borrowing RawSpan, over ledger: borrowing LedgerState
+  ) -> Pair {
+    if let (sender, receiver) = step.parties.numbers {
+      return (slot(number: sender, over: ledger), slot(number: receiver, over: ledger))
+    }
+    let keys = ledger.names[step.parties.namesIndex].keys(in: records)
+    return (slot(keys.sender, over: ledger), slot(keys.receiver, over: ledger))
+  }
+}

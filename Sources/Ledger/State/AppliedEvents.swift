@@ -1,0 +1,118 @@
+package import Bytes
+package import HybridTime
+
+/// Which entries of a batch a ledger keeps for its readers.
+package enum EntryListing: Sendable {
+  case none
+  /// Those whose accounts and amounts their record may not state: all but those of payments outside
+  /// groups. That leaves plain payments as fast as they are without.
+  case stepped
+  case all
+}
+
+/// An event of the batch that a ledger has applied last.
+package struct AppliedEvent: Sendable {
+  package let record: Record
+  package let sequence: EventSequence
+  package let outcome: Outcome
+  /// Whether one of its listed entries is of a payment, a capture or a refund.
+  package fileprivate(set) var movesMoney = false
+  /// Its part of ``LedgerState/entries``.
+  fileprivate var places: Range<Int>
+
+  /// Whether it has listed entries.
+  package var hasEntries: Bool { !places.isEmpty }
+
+  /// The node that accepted or wrote it, and when.
+  package func stamp(in records: borrowing RawSpan) -> Stamp {
+    checked { try record.stamp(in: records) }
+  }
+
+  /// Its record, if a client sent it.
+  package func client(in records: borrowing RawSpan) -> ClientRecord? {
+    checked { try ClientRecord(record, in: records) }
+  }
+
+  /// What a client asked for; nil if none sent it.
+  package func operation(in records: borrowing RawSpan) -> ClientOperation? {
+    client(in: records)?.operation(in: records)
+  }
+
+  /// The hold that it names, if it is an expiry.
+  package func expiredHold(in records: borrowing RawSpan) -> StepID? {
+    record.kind == .expiry ? checked { try HoldExpiry(record.body, in: records).hold } : nil
+  }
+}
+
+private func checked<Value>(_ read: () throws -> Value) -> Value {
+  do { return try read() } catch { preconditionFailure("the ledger has read these records") }
+}
+
+/// Reads the events of the batch that a ledger has applied last, with their outcomes and entries.
+/// Every report, export and statement gets them here.
+package struct AppliedEvents {
+  private var cursor: RecordCursor
+  private let outcomes: [Outcome]
+  private var index = 0
+  private var place = 0
+
+  /// `outcomes`: one for each record.
+  package init(_ records: borrowing RawSpan, _ outcomes: [Outcome]) {
+    (cursor, self.outcomes) = (RecordCursor(records), outcomes)
+  }
+
+  /// The next event; nil after the last.
+  package mutating func next(
+    in records: borrowing RawSpan, of ledger: borrowing LedgerState
+  ) -> AppliedEvent? {
+    guard let record = try? cursor.next(in: records) else { return nil }
+    let sequence = EventSequence(ledger.lastSequence.rawValue - UInt64(outcomes.count - 1 - index))
+    var event = AppliedEvent(
+      record: record, sequence: sequence, outcome: outcomes[index], places: place..<place)
+    while place < ledger.entries.count, ledger.entries[place].entry.sequence == sequence {
+      event.movesMoney = event.movesMoney || ledger.entries[place].entry.type.movesMoney
+      place += 2
+    }
+    event.places = event.places.lowerBound..<place
+    index += 1
+    return event
+  }
+}
+
+extension LedgerState {
+  /// The listed entries of an event of the last batch: of each step the sender's, then the
+  /// receiver's. With `name`, only the steps of the accounts with that name.
+  package func entries(of event: AppliedEvent, concerning name: [UInt8]? = nil) -> [NamedEntry] {
+    entries(at: event.places, concerning: name)
+  }
+
+  /// The same for an event that is known by its sequence.
+  package func entries(of sequence: EventSequence) -> [NamedEntry] {
+    let first = partition(entries.count) { entries[$0].entry.sequence < sequence }
+    var end = first
+    while end < entries.count, entries[end].entry.sequence == sequence { end += 2 }
+    return entries(at: first..<end, concerning: nil)
+  }
+
+  /// The credits of an event's listed steps that moved money.
+  package func movements(of event: AppliedEvent) -> [NamedEntry] {
+    entries(of: event).filter { $0.entry.side == .credit && $0.entry.type.movesMoney }
+  }
+
+  private func entries(at places: Range<Int>, concerning name: [UInt8]?) -> [NamedEntry] {
+    var named: [NamedEntry] = []
+    for place in stride(from: places.lowerBound, to: places.upperBound, by: 2) {
+      let (debit, credit) = (entries[place], entries[place + 1])
+      if let name, !accounts.name(debit.account).elementsEqual(name),
+        !accounts.name(credit.account).elementsEqual(name)
+      {
+        continue
+      }
+      let (sender, receiver) = (accounts.key(debit.account), accounts.key(credit.account))
+      named.reserveCapacity(places.count)
+      named.append(NamedEntry(debit.entry, sender: sender, receiver: receiver))
+      named.append(NamedEntry(credit.entry, sender: sender, receiver: receiver))
+    }
+    return named
+  }
+}
