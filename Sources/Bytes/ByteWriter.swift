@@ -14,7 +14,7 @@ public struct ByteWriter: Sendable {
 
   /// Appends a fixed-width integer, little-endian.
   @inlinable public mutating func integer<T: FixedWidthInteger & BitwiseCopyable>(_ value: T) {
-    withUnsafeBytes(of: value.littleEndian) { bytes.append(contentsOf: $0) }
+    append(atMost: MemoryLayout<T>.size) { $0.integer(value) }
   }
 
   /// Appends an unsigned LEB128 integer in its shortest form.

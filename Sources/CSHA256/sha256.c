@@ -239,7 +239,7 @@ void syncpay_sha256_update_each(
 // MARK: - Many messages
 
 /// Most blocks of a message that is hashed beside others. Longer ones are hashed alone.
-#define STAGED_BLOCKS_MAX 4
+#define STAGED_BLOCKS_MAX 8
 #define STRIDE (STAGED_BLOCKS_MAX * BLOCK)
 
 /// Padded messages with the same number of blocks, which wait until all lanes are used.

@@ -52,30 +52,30 @@ package struct MerkleFrontier: Hashable, Sendable {
   @discardableResult
   package mutating func append(_ leaf: Digest256) -> Digest256? {
     var tile: Digest256?
-    append(leaf) { height, hash in if height == MerkleTile.height { tile = hash } }
-    return tile
-  }
-
-  /// Adds a leaf by its hash. `completed` gets the height and the hash of each inner node that is
-  /// complete with it, the lowest first.
-  package mutating func append(_ leaf: Digest256, completed: (Int, Digest256) -> Void) {
     var hash = leaf
     var level = 0
     while size >> UInt64(level) & 1 == 1, let left = hashes.popLast() {
       hash = MerkleHash.node(left, hash)
       level += 1
-      completed(level, hash)
+      if level == MerkleTile.height { tile = hash }
     }
     hashes.append(hash)
     size += 1
+    return tile
   }
 }
 
 extension MerkleFrontier {
   /// Adds leaves by their hashes. Appends the hashes of the tiles that they complete to `tiles`.
+  package mutating func append(_ leaves: [Digest256], tiles: inout [Digest256]) {
+    append(leaves) { height, nodes in if height == MerkleTile.height { tiles += nodes } }
+  }
+
+  /// Adds leaves by their hashes. `completed` gets the inner nodes that they complete, for each
+  /// height from 1 on.
   ///
   /// Hashes all nodes of one height together, which is faster than adding the leaves one by one.
-  package mutating func append(_ leaves: [Digest256], tiles: inout [Digest256]) {
+  package mutating func append(_ leaves: [Digest256], completed: (Int, [Digest256]) -> Void) {
     var nodes = leaves
     var height = 0
     // The new frontier's hashes up to the greatest new height, the smallest subtree first.
@@ -85,7 +85,7 @@ extension MerkleFrontier {
       if !nodes.count.isMultiple(of: 2) { edge.append(nodes.removeLast()) }
       MerkleHash.join(&nodes)
       height += 1
-      if height == MerkleTile.height { tiles.append(contentsOf: nodes) }
+      completed(height, nodes)
     }
     hashes.append(contentsOf: edge.reversed())
     size += UInt64(leaves.count)

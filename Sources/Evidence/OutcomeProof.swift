@@ -5,7 +5,7 @@ package import Bytes
 package struct OutcomeLeaf: Hashable, Sendable {
   /// Size of a leaf.
   package static let byteCount = 8 + Digest256.byteCount
-  private static let tag = Array("syncpay outcome 1".utf8)
+  fileprivate static let tag = Array("syncpay outcome 1".utf8)
 
   /// The record's number in the log, from 1.
   package let sequence: UInt64
@@ -21,6 +21,10 @@ package struct OutcomeLeaf: Hashable, Sendable {
     (self.sequence, digest) = (sequence, hasher.finalize())
   }
 
+  fileprivate init(sequence: UInt64, digest: Digest256) {
+    (self.sequence, self.digest) = (sequence, digest)
+  }
+
   /// Reads what ``encode(into:)`` wrote.
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
     sequence = try reader.integer(UInt64.self, in: bytes)
@@ -29,8 +33,10 @@ package struct OutcomeLeaf: Hashable, Sendable {
 
   /// Appends the sequence as a little-endian u64, and the digest.
   package func encode(into writer: inout ByteWriter) {
-    writer.integer(sequence)
-    digest.withBytes { writer.append(contentsOf: $0) }
+    writer.append(atMost: Self.byteCount) { output in
+      output.integer(sequence)
+      digest.withBytes { output.append($0) }
+    }
   }
 
   /// Its hash in the tree.
@@ -40,6 +46,50 @@ package struct OutcomeLeaf: Hashable, Sendable {
     withUnsafeBytes(of: sequence.littleEndian) { hasher.update($0) }
     hasher.update(digest)
     return hasher.finalize()
+  }
+}
+
+/// Leaves that wait to be hashed together, which is several times as fast as one by one.
+package struct PendingOutcomeLeaves: Sendable {
+  /// Of each leaf: the tag without its first byte, the record, and the statement.
+  private var messages = ByteWriter()
+  private var ends: [UInt32] = []
+  private var sequences: [UInt64] = []
+
+  package init() {}
+
+  /// Memory that they take, bytes; 0 if there are none.
+  package var byteCount: Int { messages.count }
+
+  /// The same arguments as those of an ``OutcomeLeaf``.
+  package mutating func add(
+    sequence: UInt64, record: borrowing RawSpan, statement: borrowing RawSpan
+  ) {
+    let tag = OutcomeLeaf.tag
+    messages.append(atMost: tag.count + record.byteCount + statement.byteCount) { output in
+      tag.withUnsafeBytes { output.append(UnsafeRawBufferPointer(rebasing: $0[1...])) }
+      record.withUnsafeBytes { output.append($0) }
+      statement.withUnsafeBytes { output.append($0) }
+    }
+    ends.append(UInt32(messages.count))
+    sequences.append(sequence)
+  }
+
+  /// Removes the leaves. Returns their encodings, one after the other, and their hashes.
+  package mutating func take() -> (encoded: [UInt8], hashes: [Digest256]) {
+    var list: Digest256Hasher?
+    let digests = [Digest256](
+      hashing: messages.bytes.span.bytes, ends: ends, prefix: OutcomeLeaf.tag[0], into: &list)
+    var encoded = ByteWriter(capacity: digests.count * OutcomeLeaf.byteCount)
+    for place in digests.indices {
+      OutcomeLeaf(sequence: sequences[place], digest: digests[place]).encode(into: &encoded)
+      ends[place] = UInt32(encoded.count)
+    }
+    let hashes = MerkleHash.leaves(encoded.bytes.span.bytes, ends: ends, &list)
+    messages.bytes.removeAll(keepingCapacity: true)
+    ends.removeAll(keepingCapacity: true)
+    sequences.removeAll(keepingCapacity: true)
+    return (encoded.bytes, hashes)
   }
 }
 

@@ -1,7 +1,7 @@
 extension LedgerClient {
   private typealias Outcome = Result<LedgerEvent, ClientError>
-  /// An operation's id, and its JSON.
-  private typealias Line = (id: String, json: String)
+  /// An operation's id, its type, and its JSON.
+  private typealias Line = (id: String, type: String, json: String)
 
   /// Most operations and bytes in one request. nginx takes 1 MiB by default.
   private static let listLimits = (count: 1000, byteCount: 1_000_000)
@@ -16,6 +16,14 @@ extension LedgerClient {
   /// unless a failure makes it send some of them again: use a group for those that need each other.
   /// The time limit holds for each request, of up to a thousand.
   public func send(_ operations: [LedgerOperation]) async -> [Result<LedgerEvent, ClientError>] {
+    await send(operations, entries: true)
+  }
+
+  /// The same. Without `entries` it is faster, and an event has only its id, type, code, sequence
+  /// and `isDuplicate`.
+  public func send(
+    _ operations: [LedgerOperation], entries: Bool
+  ) async -> [Result<LedgerEvent, ClientError>] {
     var results: [Outcome] = []
     while results.count < operations.count {
       var (list, byteCount) = ([Line](), 0)
@@ -23,9 +31,9 @@ extension LedgerClient {
         let json = operation.body.description
         byteCount += json.utf8.count + 1
         guard list.isEmpty || byteCount <= Self.listLimits.byteCount else { break }
-        list.append((operation.id, json))
+        list.append((operation.id, operation.body["type"]?.text ?? "", json))
       }
-      let (outcomes, failure) = await send(list, inDoubt: [])
+      let (outcomes, failure) = await send(list, entries: entries, inDoubt: [])
       results += outcomes
       // Later ones would fail in the same way, each after its own time.
       if let failure { results += operations[results.count...].map { _ in .failure(failure) } }
@@ -43,12 +51,12 @@ extension LedgerClient {
     _ operations: [LedgerOperation]
   ) async throws(ClientError) -> [Result<LedgerTrial, ClientError>] {
     guard !operations.isEmpty else { return [] }
-    let list = operations.map { Line($0.id, $0.body.description) }
+    let list = operations.map { Line($0.id, "", $0.body.description) }
     var trials: [Result<LedgerTrial, ClientError>] = []
     try await retry {
       Self.request(list, query: "?dry_run=true")
     } judge: { outcome throws(ClientError) in
-      guard let items = Self.items(outcome, about: list, LedgerTrial.init) else {
+      guard let items = Self.items(outcome, about: list, { item, _ in LedgerTrial(item) }) else {
         return try Self.cause(outcome)
       }
       trials = items
@@ -63,15 +71,18 @@ extension LedgerClient {
   /// The outcomes, and the failure that later operations would meet too. `inDoubt`: the ids that a
   /// try may have recorded.
   private func send(
-    _ list: [Line], inDoubt earlier: Set<String>
+    _ list: [Line], entries: Bool, inDoubt earlier: Set<String>
   ) async -> (outcomes: [Outcome], failure: ClientError?) {
     var results = [Outcome?](repeating: nil, count: list.count)
     var (open, inDoubt) = (Array(list.indices), earlier)
     do throws(ClientError) {
       try await retry {
-        Self.request(open.map { list[$0] })
+        Self.request(open.map { list[$0] }, query: entries ? "" : "?entries=false")
       } judge: { outcome throws(ClientError) in
-        guard let items = Self.items(outcome, about: open.map { list[$0] }, LedgerEvent.init) else {
+        let items = Self.items(outcome, about: open.map { list[$0] }) { item, line in
+          entries ? LedgerEvent(item) : LedgerEvent(brief: item, type: line.type)
+        }
+        guard let items else {
           if Self.mayHaveRecorded(outcome) { inDoubt.formUnion(open.map { list[$0].id }) }
           return try Self.cause(outcome)
         }
@@ -90,7 +101,7 @@ extension LedgerClient {
       if case .refused(let status, _, _) = error, [400, 413].contains(status) { failure = nil }
       let half = open.count / 2
       for part in [open[..<half], open[half...]] where half > 0 && failure == nil {
-        let sent = await send(part.map { list[$0] }, inDoubt: inDoubt)
+        let sent = await send(part.map { list[$0] }, entries: entries, inDoubt: inDoubt)
         for (place, outcome) in zip(part, sent.outcomes) { results[place] = outcome }
         failure = sent.failure
       }
@@ -129,7 +140,7 @@ extension LedgerClient {
 
   /// The answers about operations; nil unless all can be read, and are about exactly these.
   private static func items<Value>(
-    _ outcome: Result<Answer, NoAnswer>, about list: [Line], _ read: (JSONDocument) -> Value?
+    _ outcome: Result<Answer, NoAnswer>, about list: [Line], _ read: (JSONDocument, Line) -> Value?
   ) -> [Result<Value, ClientError>]? {
     guard case .success(let answer) = outcome, answer.isSuccess,
       let elements = answer.body?.elements, elements.count == list.count
@@ -137,7 +148,7 @@ extension LedgerClient {
     let items = zip(elements, list).compactMap { item, line -> Result<Value, ClientError>? in
       let named = item["transaction_id"]?.text
       guard let status = item["http_status"]?.integer else {
-        return named == line.id ? read(item).map { .success($0) } : nil
+        return named == line.id ? read(item, line).map { .success($0) } : nil
       }
       // A refusal need not repeat an id that is not valid.
       let isValid =

@@ -106,6 +106,15 @@ public struct LedgerEvent: Hashable, Sendable {
     self.entries = entries
   }
 
+  /// From an answer without entries, about an operation of this type.
+  init?(brief json: JSONDocument, type: String) {
+    guard let sequence = json["sequence"]?.text.flatMap({ UInt64($0) }),
+      let id = json["transaction_id"]?.text, let code = json["code"]?.text
+    else { return nil }
+    (document, self.sequence, transactionID) = (json, sequence, id)
+    (self.type, self.code, entries) = (type, code, [])
+  }
+
   /// Compares all fields.
   public static func == (left: Self, right: Self) -> Bool { left.document == right.document }
   /// Hashes all fields.

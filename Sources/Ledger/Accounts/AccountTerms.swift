@@ -66,8 +66,8 @@ package struct AccountTerms: Hashable, Sendable, BitwiseCopyable {
   }
 }
 
-extension ByteWriter {
-  /// Appends u8 0 (by the rule), 1 (unlimited), or 2 and a signed varint.
+extension ByteOutput {
+  /// Writes u8 0 (by the rule), 1 (unlimited), or 2 and a signed varint.
   mutating func floor(_ floor: AccountFloor) {
     switch floor {
     case .byRule: integer(UInt8(0))
@@ -78,14 +78,27 @@ extension ByteWriter {
     }
   }
 
+  /// Writes u8 0 (none), or 1 and a signed varint.
+  mutating func ceiling(_ ceiling: Int64?) {
+    integer(UInt8(ceiling == nil ? 0 : 1))
+    if let ceiling { signedVarint(ceiling) }
+  }
+}
+
+extension ByteWriter {
+  mutating func floor(_ floor: AccountFloor) {
+    append(atMost: 1 + ByteOutput.varintByteCountMax) { $0.floor(floor) }
+  }
+
   /// Appends u8 0, or 1 and what `write` writes.
   mutating func optional<Value>(_ value: Value?, _ write: (inout ByteWriter, Value) -> Void) {
     integer(UInt8(value == nil ? 0 : 1))
     if let value { write(&self, value) }
   }
 
-  /// Appends u8 0 (none), or 1 and a signed varint.
-  mutating func ceiling(_ ceiling: Int64?) { optional(ceiling) { $0.signedVarint($1) } }
+  mutating func ceiling(_ ceiling: Int64?) {
+    append(atMost: 1 + ByteOutput.varintByteCountMax) { $0.ceiling(ceiling) }
+  }
 }
 
 extension ByteReader {

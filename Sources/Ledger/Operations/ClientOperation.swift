@@ -41,7 +41,7 @@ public struct ClientOperation: Hashable, Sendable {
     _ fields: OperationFields, rules: PaymentRules, makeID: () -> TransactionID
   ) throws(OperationProblem) {
     content = try fields.content(
-      of: EventKind.operationTypes, besides: ["transaction_id"], rules: rules)
+      of: RequestType.operations, rules: rules)
     let text = try fields.text("transaction_id")
     let given: TransactionID?
     do { given = try PaymentDraft.id(text) } catch { throw .payment(error) }

@@ -53,12 +53,13 @@ extension GroupOperation: OperationContent {
     else { throw .invalid("operations", "an array of 1 to \(Self.memberCountMax) objects") }
     members = try objects.enumerated().map { place, member throws(OperationProblem) in
       do throws(OperationProblem) {
-        return try member.content(of: Self.memberTypes, besides: [], rules: rules)
+        return try member.content(of: RequestType.members, rules: rules)
       } catch { throw .member(place, error) }
     }
     reference = try fields.reference()
     metadata = try fields.metadata().flatMap { $0.isEmpty ? nil : $0 }
-    guard payload.count <= Self.byteCountMax else {
+    // A record is shorter than its JSON.
+    guard fields.byteCount <= Self.byteCountMax / 2 || payload.count <= Self.byteCountMax else {
       throw .field(
         "operations", fault: "too_large",
         sentence: "A group may take \(Self.byteCountMax) bytes in the log; shorten its texts")

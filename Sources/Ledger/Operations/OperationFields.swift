@@ -1,35 +1,11 @@
 import Bytes
-package import JSONText
+import JSONText
 import PlainText
 
-/// Why a request is not an operation. It is not logged.
-package enum OperationProblem: Error, Hashable, Sendable {
-  /// The text is not JSON.
-  case json(JSONError)
-  /// It is JSON, but this instead of an object.
-  case notObject(noun: String)
-  /// A field is wrong. The code is the field's name and `fault`.
-  case field(String, fault: String, sentence: String)
-  /// The operation has no field of this name.
-  case unknownField(String, sentence: String)
-  /// A field is wrong in a way that all routes for payments know.
-  case payment(PaymentProblem)
-  /// The member of a group at this position is wrong.
-  indirect case member(Int, OperationProblem)
-
-  static func invalid(_ field: String, _ expected: String) -> OperationProblem {
-    .field(field, fault: "invalid", sentence: "Field \(field) must be \(expected)")
-  }
-
-  static func missing(_ field: String) -> OperationProblem {
-    .field(field, fault: "missing", sentence: "Field \(field) is missing; add it to the request")
-  }
-}
-
 /// The members of a request's JSON object, not checked yet.
-package struct OperationFields: Hashable, Sendable {
+package struct OperationFields: Sendable {
   /// The value of a member.
-  enum Value: Hashable {
+  enum Value {
     case text([UInt8])
     case number([UInt8])
     case null
@@ -41,9 +17,18 @@ package struct OperationFields: Hashable, Sendable {
     case other
   }
 
-  private struct Member: Hashable {
-    let name: String
-    let value: Value
+  /// A member. Most values stay in ``json`` until they are asked for.
+  private struct Member {
+    enum Place {
+      case text(RecordRange), number(RecordRange)
+      /// Its index in ``values``.
+      case decoded(Int)
+    }
+
+    let name: FieldName
+    /// Nil if it was added.
+    let spelling: JSONString?
+    let place: Place
   }
 
   /// A name has at most 100 characters; longer strings are read so that the error names the field.
@@ -51,12 +36,16 @@ package struct OperationFields: Hashable, Sendable {
     depthMax: 16, stringByteCountMax: 4096, numberByteCountMax: 64)
   private static let memberCountMax = 64
 
+  /// The whole request.
+  private let json: [UInt8]
   private var members: [Member] = []
+  private var values: [Value] = []
 
-  private init() {}
+  private init(within json: [UInt8]) { self.json = json }
 
   /// Reads a JSON object.
   package init(json bytes: borrowing RawSpan) throws(OperationProblem) {
+    json = bytes.withUnsafeBytes { [UInt8]($0) }
     var scanner = JSONScanner(bytes, limits: Self.limits)
     let value: JSONValue
     do throws(JSONError) {
@@ -71,24 +60,39 @@ package struct OperationFields: Hashable, Sendable {
     guard value == .object else { throw .notObject(noun: value.noun) }
   }
 
+  /// Length of the whole request.
+  var byteCount: Int { json.count }
+
   private mutating func read(
     _ scanner: inout JSONScanner, _ bytes: borrowing RawSpan
   ) throws(JSONError) {
     members.reserveCapacity(8)
     while let key = try scanner.member(in: bytes) {
-      let (name, offset) = (key.text(in: bytes), key.range.lowerBound - 1)
-      guard self[name] == nil else { throw JSONError(.duplicateKey, at: offset) }
+      let name = key.hasEscapes ? FieldName(key.text(in: bytes)) : FieldName(key.range, in: bytes)
+      let offset = key.range.lowerBound - 1
+      for member in members
+      where member.name == name && member.spelling?.equals(key, in: bytes) == true {
+        throw JSONError(.duplicateKey, at: offset)
+      }
       guard members.count < Self.memberCountMax else {
         throw JSONError(.tooManyMembers(limit: Self.memberCountMax), at: offset)
       }
-      members.append(Member(name: name, value: try Self.value(&scanner, bytes)))
+      let place: Member.Place
+      switch try scanner.value(in: bytes) {
+      case .string(let text) where !text.hasEscapes: place = .text(RecordRange(text.range))
+      case .number(let number): place = .number(RecordRange(number.range))
+      case let other:
+        values.append(try decode(other, &scanner, bytes))
+        place = .decoded(values.count - 1)
+      }
+      members.append(Member(name: name, spelling: key, place: place))
     }
   }
 
-  private static func value(
-    _ scanner: inout JSONScanner, _ bytes: borrowing RawSpan
+  /// Reads the rest of a value that the scanner has begun.
+  private func decode(
+    _ value: JSONValue, _ scanner: inout JSONScanner, _ bytes: borrowing RawSpan
   ) throws(JSONError) -> Value {
-    let value = try scanner.value(in: bytes)
     switch value {
     case .string(let text): return .text(text.utf8(in: bytes))
     case .number(let number): return .number(number.text(in: bytes))
@@ -96,6 +100,7 @@ package struct OperationFields: Hashable, Sendable {
     case .boolean(let flag): return .boolean(flag)
     case .array:
       var objects: [OperationFields]? = []
+      objects?.reserveCapacity(4)
       while try scanner.element(in: bytes) {
         let element = try scanner.value(in: bytes)
         if element != .object { objects = nil }
@@ -103,7 +108,7 @@ package struct OperationFields: Hashable, Sendable {
           try scanner.skipRest(of: element, in: bytes)
           continue
         }
-        var fields = OperationFields()
+        var fields = OperationFields(within: json)
         try fields.read(&scanner, bytes)
         objects?.append(fields)
       }
@@ -111,7 +116,7 @@ package struct OperationFields: Hashable, Sendable {
     case .object:
       var pairs: [Metadata.Pair]? = []
       while let key = try scanner.member(in: bytes) {
-        guard case .text(let text) = try Self.value(&scanner, bytes) else {
+        guard case .text(let text) = try decode(scanner.value(in: bytes), &scanner, bytes) else {
           pairs = nil
           continue
         }
@@ -121,11 +126,31 @@ package struct OperationFields: Hashable, Sendable {
     }
   }
 
+  private func place(of name: String) -> Member.Place? {
+    let wanted = FieldName(name)
+    assert(wanted.isWhole)
+    for member in members where member.name == wanted { return member.place }
+    return nil
+  }
+
   /// The value of a member; nil if it is absent.
   subscript(name: String) -> Value? {
-    let count = name.utf8.count
-    return members.firstIndex { $0.name.utf8.count == count && $0.name == name }.map {
-      members[$0].value
+    switch place(of: name) {
+    case .text(let range): .text(range.array(in: json.span.bytes))
+    case .number(let range): .number(range.array(in: json.span.bytes))
+    case .decoded(let index): values[index]
+    case nil: nil
+    }
+  }
+
+  /// The start and the length of a member's string; nil if it has none.
+  func word(_ name: String) -> FieldName? {
+    switch place(of: name) {
+    case .text(let range): return FieldName(range.range, in: json.span.bytes)
+    case .decoded(let index):
+      guard case .text(let text) = values[index] else { return nil }
+      return FieldName(0..<text.count, in: text.span.bytes)
+    case .number, nil: return nil
     }
   }
 
@@ -141,33 +166,45 @@ package struct OperationFields: Hashable, Sendable {
   package mutating func add(
     _ name: String, _ text: [UInt8], from place: String
   ) throws(OperationProblem) {
-    guard given(name) ?? .text(text) == .text(text) else {
+    if let value = given(name) {
+      if case .text(text) = value { return }
       throw .field(
         name, fault: "differs", sentence: "Field \(name) differs from \(place); give only one")
     }
-    members.removeAll { $0.name == name }
-    members.append(Member(name: name, value: .text(text)))
+    let added = Member(name: FieldName(name), spelling: nil, place: .decoded(values.count))
+    members.removeAll { $0.name == added.name }
+    members.append(added)
+    values.append(.text(text))
   }
 
-  /// Checks the request for an operation of one of these types. `besides`: further fields that it
-  /// may have.
+  /// Checks the request for an operation of one of these types.
   func content(
-    of types: [any OperationContent.Type], besides: [String], rules: PaymentRules
+    of types: [RequestType], rules: PaymentRules
   ) throws(OperationProblem) -> any OperationContent {
-    guard let type = try choice("type", of: types, { $0.name }) else { throw .missing("type") }
-    try requireOnly(type.fieldNames + besides + ["type"], of: type.name)
-    return try type.init(self, rules: rules)
+    let word = word("type")
+    guard let place = types.indices.first(where: { types[$0].word == word }) else {
+      throw try text("type") == nil
+        ? .missing("type")
+        : .invalid("type", "one of " + types.map { $0.word.text }.joined(separator: ", "))
+    }
+    let type = types[place]
+    for member in members where !type.fields.contains(member.name) {
+      throw Self.unknown(
+        member.spelling?.text(in: json.span.bytes) ?? member.name.text, among: type.fieldNames,
+        of: type.type.name)
+    }
+    return try type.type.init(self, rules: rules)
   }
 
-  /// Throws if a member has none of these names.
-  private func requireOnly(_ names: [String], of type: String) throws(OperationProblem) {
-    guard let member = members.first(where: { !names.contains($0.name) }) else { return }
-    let name = String(member.name.prefix(100))
+  private static func unknown(_ given: String, among names: [String], of type: String)
+    -> OperationProblem
+  {
+    let name = String(given.prefix(100))
     let distances = names.map {
       Spelling.distance(PaymentField.simpleName(name), PaymentField.simpleName($0))
     }
     let nearest = distances.indices.min { distances[$0] < distances[$1] } ?? 0
-    throw .unknownField(
+    return .unknownField(
       name,
       sentence: "The operation \(type) has no field \(ReportText.safe(Array(name.utf8))); the "
         + "nearest is \(names[nearest]). It has " + names.joined(separator: ", "))
@@ -267,8 +304,8 @@ package struct OperationFields: Hashable, Sendable {
 
   /// The field `floor`; nil if it is absent.
   func floor(_ currency: Currency) throws(OperationProblem) -> AccountFloor? {
-    guard let value = self["floor"] else { return nil }
-    if value == .text(Array("unlimited".utf8)) { return .unlimited }
+    guard self["floor"] != nil else { return nil }
+    if word("floor") == FieldName("unlimited") { return .unlimited }
     return try limit("floor", currency, or: "\"unlimited\" or null").map(AccountFloor.amount)
       ?? .byRule
   }
@@ -302,7 +339,7 @@ package struct OperationFields: Hashable, Sendable {
   /// The field `metadata`; nil if it is absent, and empty if it is null.
   func metadata() throws(OperationProblem) -> Metadata? {
     guard let value = self["metadata"] else { return nil }
-    if value == .null { return Metadata() }
+    if case .null = value { return Metadata() }
     guard case .pairs(let pairs) = value, let metadata = Metadata(pairs) else {
       throw .invalid(
         "metadata",
@@ -319,6 +356,7 @@ extension OperationFields.Value {
     switch self {
     case .number(let digits): return digits
     case .text(let text):
+      guard text.first == UInt8(ascii: "-") || text.first == UInt8(ascii: "0") else { return text }
       let sign = text.prefix(text.first == UInt8(ascii: "-") ? 1 : 0)
       var rest = text.dropFirst(sign.count)
       while rest.first == 48, let next = rest.dropFirst().first, next &- 48 < 10 {

@@ -88,7 +88,7 @@ extension PaymentOperation: OperationContent {
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
     let balancing = try fields.choice("balancing", of: Balancing.allCases, \.name)
-    let isAll = fields["amount"] == .text(Array("all".utf8))
+    let isAll = fields.word("amount") == FieldName("all")
     guard balancing != nil || !isAll else {
       throw .invalid("amount", "a number; \"all\" needs the field balancing")
     }

@@ -21,7 +21,7 @@ package enum EntryPosition: Hashable, Sendable {
 /// Successive entries of one account in one segment, with the sums before them. Memory and files
 /// have the same rows (<doc:SegmentResults>).
 struct EntryRow: Sendable {
-  /// Most bytes of what ``RowOutput/head(_:)`` writes.
+  /// Most bytes of what ``ByteOutput/head(_:)`` writes.
   static let headByteCountMax = 100
   /// Most bytes of an entry.
   static let entryByteCountMax = 1 + EntryStep.byteCountMax + 20
@@ -71,7 +71,7 @@ struct EntryRow: Sendable {
   ) throws(DecodeError) -> Entry? {
     var (lead, step) = (try reader.varint(in: bytes), EntryStep?.none)
     guard lead > 0 else { return nil }
-    if lead == RowOutput.stepMark {
+    if lead == ByteOutput.stepMark {
       step = try EntryStep(from: &reader, in: bytes)
       lead = try reader.varint(in: bytes)
     }
@@ -93,11 +93,7 @@ struct EntryRow: Sendable {
 }
 
 /// Writes the parts of a row into memory that has room for them.
-struct RowOutput {
-  private(set) var next: UnsafeMutableRawPointer
-
-  @inline(__always) init(_ start: UnsafeMutableRawPointer) { next = start }
-
+extension ByteOutput {
   /// The integer before the ``EntryStep`` that precedes an entry.
   static var stepMark: UInt64 { 1 }
 
@@ -131,18 +127,6 @@ struct RowOutput {
     )
   }
 
-  @inline(__always)
-  mutating func varint(_ value: UInt64) {
-    var rest = value
-    while rest >= 0x80 {
-      next.storeBytes(of: UInt8(truncatingIfNeeded: rest) | 0x80, as: UInt8.self)
-      next += 1
-      rest >>= 7
-    }
-    next.storeBytes(of: UInt8(truncatingIfNeeded: rest), as: UInt8.self)
-    next += 1
-  }
-
   /// Writes the head of a row that begins with this entry.
   mutating func head(_ entry: Entry) {
     let before = entry.sumsBefore
@@ -154,11 +138,6 @@ struct RowOutput {
     guard hasHeld else { return }
     wideVarint(before.heldIn)
     wideVarint(before.heldOut)
-  }
-
-  private mutating func wideVarint(_ value: Int128) {
-    varint(UInt64(truncatingIfNeeded: value))
-    varint(UInt64(truncatingIfNeeded: value >> 64))
   }
 
   @inline(__always)

@@ -49,8 +49,8 @@ struct OpenRows: ~Copyable {
     _ side: EntrySide, _ minorUnits: Int64, at sequence: EventSequence, key: Int
   ) -> Bool {
     let tail = tails[key]
-    let lead = RowOutput.lead(sequence.rawValue &- tail.sequence.rawValue, side)
-    guard tail.room > 8, let short = RowOutput.shortEntry(lead: lead, minorUnits) else {
+    let lead = ByteOutput.lead(sequence.rawValue &- tail.sequence.rawValue, side)
+    guard tail.room > 8, let short = ByteOutput.shortEntry(lead: lead, minorUnits) else {
       return false
     }
     let target = UnsafeMutableRawPointer(mutating: bytes.start) + tail.next
@@ -62,12 +62,12 @@ struct OpenRows: ~Copyable {
   /// Adds any entry after all others with its key.
   mutating func add(_ entry: Entry, key: Int) {
     let tail = tails[key]
-    let lead = RowOutput.lead(entry.sequence.rawValue &- tail.sequence.rawValue, entry.side)
+    let lead = ByteOutput.lead(entry.sequence.rawValue &- tail.sequence.rawValue, entry.side)
     let needed =
-      entry.step == nil ? RowOutput.byteCount(lead: lead, entry) : EntryRow.entryByteCountMax
+      entry.step == nil ? ByteOutput.byteCount(lead: lead, entry) : EntryRow.entryByteCountMax
     guard needed < Int(tail.room) else { return beginRow(entry, key: key) }
     let target = UnsafeMutableRawPointer(mutating: bytes.start) + tail.next
-    var output = RowOutput(target)
+    var output = ByteOutput(target)
     output.entry(lead: lead, entry)
     advance(tail, by: output.next - target, to: entry.sequence, key: key)
   }
@@ -90,11 +90,11 @@ struct OpenRows: ~Copyable {
     let start = bytes.count
     bytes.append(RowPlace.size + EntryRow.headByteCountMax + Int(capacity)) { target in
       target.storeBytes(of: tail.place, as: RowPlace.self)
-      var output = RowOutput(target + RowPlace.size)
+      var output = ByteOutput(target + RowPlace.size)
       output.head(entry)
       let end = output.next + Int(capacity)
       output.next.initializeMemory(as: UInt8.self, repeating: 0, count: Int(capacity))
-      output.entry(lead: RowOutput.lead(0, entry.side), entry)
+      output.entry(lead: ByteOutput.lead(0, entry.side), entry)
       tail = Tail(
         row: start + RowPlace.size, next: start + (output.next - target), sequence: entry.sequence,
         room: Int32(end - output.next), capacity: capacity)

@@ -83,9 +83,13 @@ package struct OutcomeStatement: Hashable, Sendable {
     var writer = ByteWriter()
     writer.decision(decision)
     for step in steps {
-      writer.step(step.type, step.member, step.minorUnits, step.heldChange, step.sender.currency)
-      writer.party(step.sender.name)
-      writer.party(step.receiver.name)
+      step.sender.name.withUnsafeBufferPointer { sender in
+        step.receiver.name.withUnsafeBufferPointer { receiver in
+          writer.step(
+            step.type, step.member, step.minorUnits, step.heldChange, step.sender.currency, sender,
+            receiver)
+        }
+      }
     }
     return writer.bytes
   }
@@ -95,18 +99,20 @@ extension ByteWriter {
   fileprivate mutating func decision(_ decision: Rejection) { integer(UInt32(decision.word)) }
 
   fileprivate mutating func step(
-    _ type: StepType, _ member: Int?, _ moved: Int64, _ heldChange: Int64, _ currency: Currency
+    _ type: StepType, _ member: Int?, _ moved: Int64, _ heldChange: Int64, _ currency: Currency,
+    _ sender: UnsafeBufferPointer<UInt8>, _ receiver: UnsafeBufferPointer<UInt8>
   ) {
-    integer(type.rawValue)
-    integer(UInt8(member.map { $0 + 1 } ?? 0))
-    integer(moved)
-    integer(heldChange)
-    integer(currency.packed)
-  }
-
-  fileprivate mutating func party(_ name: some Collection<UInt8>) {
-    integer(UInt16(name.count))
-    append(contentsOf: name)
+    append(atMost: 26 + sender.count + receiver.count) { output in
+      output.integer(type.rawValue)
+      output.integer(UInt8(member.map { $0 + 1 } ?? 0))
+      output.integer(moved)
+      output.integer(heldChange)
+      output.integer(currency.packed)
+      output.integer(UInt16(sender.count))
+      output.append(UnsafeRawBufferPointer(sender))
+      output.integer(UInt16(receiver.count))
+      output.append(UnsafeRawBufferPointer(receiver))
+    }
   }
 }
 
@@ -123,9 +129,8 @@ extension LedgerState {
         let sender = entry.step?.sender ?? overlay.number(of: overlay.entries[0].slot)
         writer.step(
           entry.type, entry.step?.member, entry.minorUnits, entry.step?.heldChange ?? 0,
-          accounts.accounts[sender].currency)
-        writer.party(accounts.name(sender))
-        writer.party(accounts.name(overlay.number(of: slot)))
+          accounts.accounts[sender].currency, accounts.name(sender),
+          accounts.name(overlay.number(of: slot)))
       }
     }
     results.outcomes.add(

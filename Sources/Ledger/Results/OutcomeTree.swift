@@ -11,12 +11,17 @@ struct OutcomeTree: Sendable {
   /// Bytes of the stream in a page.
   static let pageByteCount = ResultsFile.checkOffset
 
+  /// Bytes of pending leaves from which they are hashed. They are still in the processor's cache.
+  private static let pendingByteCountMax = 64 << 10
+
   var frontier = MerkleFrontier.empty
   /// The open segment's full pages.
   private(set) var fullPages: [[UInt8]] = []
   /// Its part after these.
   private var tail = ByteWriter()
   private var spareWriter: ByteWriter? = ByteWriter()
+  /// Leaves of the current batch that are not in the tree yet.
+  private var pending = PendingOutcomeLeaves()
   /// A record of the current batch: its index and its offset.
   private var place = (index: 0, offset: 0)
 
@@ -49,18 +54,34 @@ struct OutcomeTree: Sendable {
     let start = cursor.offset
     _ = try? cursor.next(in: records)
     place = (index + 1, cursor.offset)
-    let leaf = OutcomeLeaf(
+    pending.add(
       sequence: sequence, record: records.extracting(start..<cursor.offset),
       statement: statement.bytes.span.bytes)
     spareWriter = statement
-    var tail = ByteWriter()
-    swap(&tail, &self.tail)
-    if isKept { leaf.encode(into: &tail) }
-    frontier.append(leaf.hash) { height, hash in
-      if isKept, height >= Self.storedHeight { hash.withBytes { tail.append(contentsOf: $0) } }
+    if pending.byteCount >= Self.pendingByteCountMax { hashPending(isKept: isKept) }
+  }
+
+  /// Takes the pending leaves into the tree. Call it at the end of each batch.
+  mutating func hashPending(isKept: Bool) {
+    guard pending.byteCount > 0 else { return }
+    let (leaves, hashes) = pending.take()
+    var (size, stored) = (frontier.size, [ArraySlice<Digest256>]())
+    frontier.append(hashes) { height, nodes in
+      if isKept, height >= Self.storedHeight { stored.append(nodes[...]) }
     }
-    swap(&tail, &self.tail)
-    endFullPage()
+    guard isKept else { return }
+    var start = 0
+    for end in stride(from: OutcomeLeaf.byteCount, through: leaves.count, by: OutcomeLeaf.byteCount)
+    {
+      size += 1
+      guard size.trailingZeroBitCount >= Self.storedHeight || end == leaves.count else { continue }
+      tail.append(contentsOf: leaves[start..<end])
+      start = end
+      for level in 0..<max(size.trailingZeroBitCount + 1 - Self.storedHeight, 0) {
+        stored[level].removeFirst().withBytes { tail.append(contentsOf: $0) }
+      }
+      endFullPage()
+    }
   }
 
   /// Adds a page of a snapshot.

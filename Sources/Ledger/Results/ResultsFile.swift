@@ -256,13 +256,13 @@ struct ResultsWriter: ~Copyable {
 
   @inline(__always)
   private mutating func add(_ entry: Entry, key: Int) {
-    var lead = RowOutput.lead(entry.sequence.rawValue &- lastSequence.rawValue, entry.side)
+    var lead = ByteOutput.lead(entry.sequence.rawValue &- lastSequence.rawValue, entry.side)
     if key != lastKey || used + Self.entryByteCountMax > ResultsFile.checkOffset {
       beginRow(entry, key: key)
-      lead = RowOutput.lead(0, entry.side)
+      lead = ByteOutput.lead(0, entry.side)
     }
     guard let start = page.baseAddress else { return }
-    var output = RowOutput(start + used)
+    var output = ByteOutput(start + used)
     output.entry(lead: lead, entry)
     (used, lastSequence) = (output.next - start, entry.sequence)
   }
@@ -274,11 +274,11 @@ struct ResultsWriter: ~Copyable {
     }
     if used + Self.rowByteCountMax > ResultsFile.checkOffset { finishPage() }
     guard let start = page.baseAddress else { return }
-    var output = RowOutput(start + used)
+    var output = ByteOutput(start + used)
     output.varint(UInt64(key - lastKey))
     used = output.next - start
     UnsafeMutableRawBufferPointer(rebasing: page[used...]).copyBytes(from: links.bytes)
-    output = RowOutput(start + used + links.count)
+    output = ByteOutput(start + used + links.count)
     output.head(entry)
     (used, lastKey) = (output.next - start, key)
   }

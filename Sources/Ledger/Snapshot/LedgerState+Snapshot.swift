@@ -127,20 +127,27 @@ extension AccountTable {
 }
 
 extension AccountState {
-  /// Appends all but the balance. HAZARD: the ledger's digest covers these bytes, so they must stay
-  /// as they are for the states that exist.
+  /// Most bytes that ``write(to:)`` writes: twelve varints and three bytes.
+  static var byteCountMax: Int { 12 * ByteOutput.varintByteCountMax + 3 }
+
   func encode(into writer: inout ByteWriter) {
-    writer.wideVarint(sums.received)
-    writer.varint(sums.entryCount)
-    writer.floor(terms.floor)
-    writer.ceiling(terms.ceiling)
-    writer.integer(terms.status.rawValue)
-    writer.varint(terms.version)
-    writer.varint(terms.metadataSequence.rawValue)
-    writer.varint(UInt64(openHoldCount))
+    writer.append(atMost: Self.byteCountMax) { write(to: &$0) }
+  }
+
+  /// Writes all but the balance. HAZARD: the ledger's digest covers these bytes, so they must stay
+  /// as they are for the states that exist.
+  func write(to output: inout ByteOutput) {
+    output.wideVarint(sums.received)
+    output.varint(sums.entryCount)
+    output.floor(terms.floor)
+    output.ceiling(terms.ceiling)
+    output.integer(terms.status.rawValue)
+    output.varint(terms.version)
+    output.varint(terms.metadataSequence.rawValue)
+    output.varint(UInt64(openHoldCount))
     guard openHoldCount > 0 else { return }
-    writer.wideVarint(sums.heldIn)
-    writer.wideVarint(sums.heldOut)
+    output.wideVarint(sums.heldIn)
+    output.wideVarint(sums.heldOut)
   }
 
   /// Reads what ``encode(into:)`` wrote.
@@ -157,14 +164,6 @@ extension AccountState {
     (sums.heldIn, sums.heldOut) = (
       try reader.wideVarint(in: bytes), try reader.wideVarint(in: bytes)
     )
-  }
-}
-
-extension ByteWriter {
-  /// Appends the lower and the upper 64 bits as varints.
-  mutating func wideVarint(_ value: Int128) {
-    varint(UInt64(truncatingIfNeeded: value))
-    varint(UInt64(truncatingIfNeeded: value >> 64))
   }
 }
 

@@ -69,6 +69,24 @@ extension LedgerState {
     }
   }
 
+  /// The same for the steps that follow those of an operation.
+  private mutating func prefetchSteps(of operation: Int) {
+    for place in operations[operation].steps
+    where place + Self.prefetchDistance < decodedSteps.count {
+      let (near, far) = (place + Self.prefetchDistance / 2, place + Self.prefetchDistance)
+      transactions.prefetch(decodedSteps[far].position)
+      if let (sender, receiver) = decodedSteps[far].parties.numbers {
+        accounts.prefetch(sender)
+        accounts.prefetch(receiver)
+        if results.isKept { results.rows.tails.prefetch(sender + 1) }
+      }
+      if results.isKept, let (sender, receiver) = decodedSteps[near].parties.numbers {
+        results.rows.prefetchEnd(key: sender + 1)
+        results.rows.prefetchEnd(key: receiver + 1)
+      }
+    }
+  }
+
   /// Makes an entry, and returns the new balance.
   @inline(__always)
   private mutating func post(
@@ -136,6 +154,7 @@ extension LedgerState {
     _ accumulator: inout OutcomeAccumulator
   ) -> Outcome {
     let (event, sequence) = (decoded[index], overlay.sequence)
+    if event.isEnveloped { prefetchSteps(of: Int(event.amount)) }
     let location = transactions.locate(event.key, at: event.position)
     let earlier = event.answer > 0 ? pastAnswers[Int(event.answer) - 1] : location.entry
     guard earlier.isEmpty || canary.contains(.appliesAgain) else {

@@ -236,6 +236,7 @@ package struct LedgerState: ~Copyable, Sendable {
       }
       if collector.isCollecting { collectNames(first..<end, in: records) }
     }
+    results.outcomes.hashPending(isKept: results.isKept)
     keepStatedPayments(outcomes[offset...], in: records)
     if collector.isCollecting {
       collector.endBatch(decoded.elements, from: firstSequence, in: records)

@@ -13,13 +13,12 @@ import Bytes
 /// - the facts that its rules set, in order, also those that they set twice: a capture sets those
 ///   of its hold before its own;
 /// - the numbers of accounts, and so the order in which they are opened;
-/// - the bytes of ``AccountState/encode(into:)`` and ``StepFacts/encode(into:)``.
+/// - the bytes of ``AccountState/write(to:)`` and ``StepFacts/write(to:)``.
 ///
 /// `PinnedDigestTests` has the digests of a release.
 struct OutcomeAccumulator {
   private var first: UInt64 = 0x243f_6a88_85a3_08d3
   private var second: UInt64 = 0x1319_8a2e_0370_7344
-  private var spareWriter: ByteWriter?
 
   @inline(__always)
   private mutating func mix(_ word: UInt64) {
@@ -51,20 +50,30 @@ struct OutcomeAccumulator {
   ) {
     mix(UInt64(OutcomeCode.applied.rawValue) | UInt64(kind.rawValue) << 24)
     for currency in overlay.currencies { mix(UInt64(currency.packed)) }
-    var writer = spareWriter.take() ?? ByteWriter(capacity: 128)
-    defer { spareWriter = writer }
     for slot in overlay.slots {
       guard let state = slot.state else { continue }
-      writer.bytes.removeAll(keepingCapacity: true)
-      writer.wideVarint(state.sums.balance)
-      state.encode(into: &writer)
-      mix(HashMixer.hash(0..<writer.count, in: writer.bytes.span.bytes, seed: 0))
+      mix(atMost: 2 * ByteOutput.varintByteCountMax + AccountState.byteCountMax) { output in
+        output.wideVarint(state.sums.balance)
+        state.write(to: &output)
+      }
     }
     for facts in overlay.steps {
-      writer.bytes.removeAll(keepingCapacity: true)
-      facts.renumbered { hidden.number($0) }.encode(into: &writer)
-      mix(HashMixer.hash(0..<writer.count, in: writer.bytes.span.bytes, seed: 0))
+      let own = facts.renumbered { hidden.number($0) }
+      mix(atMost: StepFacts.byteCountMax) { own.write(to: &$0) }
     }
+  }
+
+  /// Adds the hash of what `write` writes.
+  @inline(__always)
+  private mutating func mix(atMost byteCount: Int, _ write: (inout ByteOutput) -> Void) {
+    let hash = withUnsafeTemporaryAllocation(byteCount: byteCount, alignment: 8) { room in
+      guard let start = room.baseAddress else { preconditionFailure("the room is not empty") }
+      var output = ByteOutput(start)
+      write(&output)
+      let written = UnsafeRawBufferPointer(start: start, count: output.next - start)
+      return HashMixer.hash(0..<written.count, in: written.bytes, seed: 0)
+    }
+    mix(hash)
   }
 
   /// Adds the next event, which changed nothing: its outcome, and the earlier event with its id if

@@ -90,7 +90,7 @@ package struct EntryStep: Hashable, Sendable, BitwiseCopyable {
   }
 
   /// Writes five varints: type, 0 or 1 + member, sender, receiver, and the held change (zigzag).
-  func write(to output: inout RowOutput) {
+  func write(to output: inout ByteOutput) {
     output.varint(UInt64(type.rawValue))
     output.varint(UInt64(memberMark))
     output.varint(UInt64(sender))

@@ -77,26 +77,32 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
     deadline = Int64(clamping: Int128(latest) + Int128(timeoutSeconds) * 1_000_000_000)
   }
 
-  /// Appends all but ``segment`` and ``revision``. HAZARD: the ledger's digest covers these bytes.
-  func encode(into writer: inout ByteWriter) {
-    writer.integer(type.rawValue)
-    for word in [id.rawValue, UInt64(sender), UInt64(receiver), UInt64(minorUnits)] {
-      writer.varint(word)
-    }
-    writer.varint(UInt64(usedUnits))
+  /// Most bytes that ``write(to:)`` writes.
+  static var byteCountMax: Int { 5 * ByteOutput.varintByteCountMax + 22 }
+
+  /// Writes all but ``segment`` and ``revision``. HAZARD: the ledger's digest covers these bytes.
+  func write(to output: inout ByteOutput) {
+    output.integer(type.rawValue)
+    output.varint(id.rawValue)
+    output.varint(UInt64(sender))
+    output.varint(UInt64(receiver))
+    output.varint(UInt64(minorUnits))
+    output.varint(UInt64(usedUnits))
     guard type == .hold else { return }
-    writer.integer(state.rawValue)
-    writer.integer(timeoutSeconds)
-    writer.integer(madeNanoseconds)
-    writer.integer(deadline)
+    output.integer(state.rawValue)
+    output.integer(timeoutSeconds)
+    output.integer(madeNanoseconds)
+    output.integer(deadline)
   }
 
-  /// Appends it as in snapshots and results: u8 1, segment, revision, and ``encode(into:)``.
+  /// Appends it as in snapshots and results: u8 1, segment, revision, and ``write(to:)``.
   func store(into writer: inout ByteWriter) {
-    writer.integer(UInt8(1))
-    writer.varint(UInt64(segment))
-    writer.varint(UInt64(revision))
-    encode(into: &writer)
+    writer.append(atMost: 1 + 2 * ByteOutput.varintByteCountMax + Self.byteCountMax) { output in
+      output.integer(UInt8(1))
+      output.varint(UInt64(segment))
+      output.varint(UInt64(revision))
+      write(to: &output)
+    }
   }
 
   /// Reads what ``store(into:)`` wrote after its first byte, in a ledger with `accountCount`

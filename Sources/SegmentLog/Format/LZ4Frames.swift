@@ -48,10 +48,13 @@ struct FrameCompressor: ~Copyable, @unchecked Sendable {
     output.deallocate()
   }
 
-  /// Compresses one frame. The result is valid until the next call.
-  mutating func compress(_ records: borrowing RawSpan) -> UnsafeRawBufferPointer {
+  /// Compresses one frame, by default in the blocks of ``BlockLayout``.
+  /// The result is valid until the next call.
+  mutating func compress(_ records: borrowing RawSpan, blockEnds: [Int]? = nil)
+    -> UnsafeRawBufferPointer
+  {
     precondition((1...SegmentFormat.recordsByteCountMax).contains(records.byteCount))
-    var ends = BlockLayout.ends(of: records)
+    var ends = blockEnds ?? BlockLayout.ends(of: records)
     let lengths = zip([0] + ends, ends).map { $1 - $0 }
     var preferences = framePreferences(
       byteCount: records.byteCount, longest: lengths.max() ?? 0, level: level)

@@ -59,6 +59,23 @@ extension EndToEnd {
       }
     }
 
+    @Test func `a list without entries has the outcomes`() async throws {
+      try await withCluster(nodes: 1) { cluster in
+        try await LedgerClient.with(options(cluster.nodes[0])) { client in
+          let hold = LedgerOperation.hold(5, from: "a", to: "b")
+          let results = await client.send([hold, hold, .void("none")], entries: false)
+          let (first, again) = (try results[0].get(), try results[1].get())
+          #expect(first.type == "hold" && first.entries.isEmpty && !first.isDuplicate)
+          #expect(again.isDuplicate && again.sequence == first.sequence)
+          guard case .failure(.rejected(let event)) = results[2] else {
+            Issue.record("the void is not rejected")
+            return
+          }
+          #expect(event.type == "void" && event.code == "hold_unknown")
+        }
+      }
+    }
+
     @Test func `lists and the feed go on when their node is killed`() async throws {
       try await withCluster { cluster in
         let leader = try cluster.waitForLeader()

@@ -81,13 +81,16 @@ class Calls:
             raise outcome
         return outcome
 
-    def send_all(self, operations: Iterable[Operation]) -> Call[list[Event | SyncpayError]]:
+    def send_all(
+        self, operations: Iterable[Operation], *, entries: bool = True
+    ) -> Call[list[Event | SyncpayError]]:
         """Applies independent operations, and returns the outcome or the error of each.
 
         They are applied in order, unless a failure makes it send some of them again: use a group
         for those that need each other. The time limit holds for each request, of up to a thousand.
+        Without `entries` it is faster, and an event has no entries, amount or sentence.
         """
-        return sending.send_all(self._nodes, self._timeout, operations)
+        return sending.send_all(self._nodes, self._timeout, operations, entries)
 
     def dry_run(self, operation: Operation) -> Call[Trial]:
         """What `send` would do now. Nothing is logged, and a rejection is no error."""

@@ -19,7 +19,7 @@ class Rejected(SyncpayError):
     """The ledger has logged and rejected the operation. Its id stays rejected."""
 
     def __init__(self, event: Event) -> None:
-        super().__init__(f"{event.fields.get('error')} ({event.code})")
+        super().__init__(f"{event.fields.get('error', 'rejected')} ({event.code})")
         self.event = event
         self.code = event.code
 

@@ -33,9 +33,10 @@ def as_line(operation: Operation) -> Line:
     return operation.id, json.dumps(operation.fields | {"transaction_id": operation.id})
 
 
-def request_for(lines: Iterable[Line]) -> Fields:
+def request_for(lines: Iterable[Line], entries: bool = True) -> Fields:
     body = "[" + ",".join(text for _, text in lines) + "]"
-    return {"method": "POST", "path": "/v1/operations", "content": body}
+    query = "" if entries else "?entries=false"
+    return {"method": "POST", "path": "/v1/operations" + query, "content": body}
 
 
 def items_about(reply: Reply, ids: list[str], read: Callable[[Fields], T]) -> list[T | Refused]:
@@ -55,8 +56,12 @@ def items_about(reply: Reply, ids: list[str], read: Callable[[Fields], T]) -> li
     return []
 
 
-def send_all(nodes: Nodes, seconds: float, operations: Iterable[Operation]) -> Call[Outcomes]:
+def send_all(
+    nodes: Nodes, seconds: float, operations: Iterable[Operation], entries: bool = True
+) -> Call[Outcomes]:
+    operations = list(operations)
     lines = list(map(as_line, operations))
+    types = None if entries else {one.id: one.fields["type"] for one in reversed(operations)}
     outcomes: Outcomes = []
     while len(outcomes) < len(lines):
         part: list[Line] = []
@@ -66,7 +71,7 @@ def send_all(nodes: Nodes, seconds: float, operations: Iterable[Operation]) -> C
             if part and size > LIST_BYTES:
                 break
             part.append(line)
-        decided, failure = yield from _send(nodes, seconds, part, set())
+        decided, failure = yield from _send(nodes, seconds, part, types, set())
         outcomes += decided
         if failure:
             # Later ones would fail in the same way, each after its own time.
@@ -75,18 +80,30 @@ def send_all(nodes: Nodes, seconds: float, operations: Iterable[Operation]) -> C
 
 
 def _send(
-    nodes: Nodes, seconds: float, lines: list[Line], in_doubt: set[str]
+    nodes: Nodes, seconds: float, lines: list[Line], types: Fields | None, in_doubt: set[str]
 ) -> Call[tuple[Outcomes, SyncpayError | None]]:
     """The outcomes, and the failure that later operations would meet too.
 
+    `types` has the type for each id if no entries are wanted: the answers then lack it.
     `in_doubt` has the ids that a try may have recorded.
     """
     outcomes: dict[int, Event | SyncpayError] = {}
     open_lines = dict(enumerate(lines))
 
+    def read(item: Fields) -> Event:
+        if types is None:
+            return Event.read(item)
+        id = item["transaction_id"]
+        return Event(
+            item["sequence"], id, types[id], item["code"], item["duplicate"], None, (), item
+        )
+
+    def request() -> Fields:
+        return request_for(open_lines.values(), entries=types is None)
+
     def take(reply: Reply) -> bool:
         ids = [id for id, _ in open_lines.values()]
-        items = items_about(reply, ids, Event.read)
+        items = items_about(reply, ids, read)
         if reply.may_have_recorded:
             in_doubt.update(ids)
         for place, id, item in zip(list(open_lines), ids, items, strict=False):
@@ -107,7 +124,7 @@ def _send(
 
     failure: SyncpayError | None = None
     try:
-        yield from nodes.ask(seconds, lambda: request_for(open_lines.values()), take)
+        yield from nodes.ask(seconds, request, take)
     except (Refused, Unavailable) as error:
         # One operation may spoil a list's JSON, and a node or a proxy may take shorter ones.
         if not (isinstance(error, Refused) and error.status in (400, 413)):
@@ -116,7 +133,7 @@ def _send(
         for part in places[:half], places[half:]:
             if half and failure is None:
                 rest = [lines[place] for place in part]
-                decided, failure = yield from _send(nodes, seconds, rest, in_doubt)
+                decided, failure = yield from _send(nodes, seconds, rest, types, in_doubt)
                 outcomes.update(zip(part, decided, strict=True))
         cause = failure or error
         for place, (id, _) in open_lines.items():

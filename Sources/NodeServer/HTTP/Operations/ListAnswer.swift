@@ -5,8 +5,12 @@ import Synchronization
 /// The answer to a list of operations. It can be thousands of times as long as its request, so it
 /// is made part by part. The next piece is made only when the connection has taken the last one.
 final class ListAnswer: Sendable {
-  /// An element of the request, with its id if that can be read.
-  typealias Element = (item: Result<ClientOperation, HTTPProblem>, id: [UInt8]?)
+  /// An element of the request that is no operation, with its id if that can be read.
+  struct Refused {
+    let place: Int
+    let problem: HTTPProblem
+    let id: [UInt8]?
+  }
 
   /// An answer of up to so many bytes is sent whole, with its length: a full list of payments.
   private static let wholeByteCountMax = 16 << 20
@@ -20,25 +24,27 @@ final class ListAnswer: Sendable {
     var elements, operations: Range<Int>
   }
 
-  private let elements: [Element]
+  /// Ascending.
+  private let refused: [Refused]
+  private let elementCount: Int
   private let run: OperationRun
   private let reader: RequestParty?
   private let isLines: Bool
   private let rest: Mutex<ArraySlice<Part>>
 
-  /// Precondition: there are elements, and `run` has the valid ones.
-  init(_ elements: [Element], _ run: OperationRun, for party: RequestParty, isLines: Bool) {
-    (self.elements, self.run, self.isLines) = (elements, run, isLines)
-    reader = party.with(.readBalances)
-    var (parts, stepCount) = ([Part(elements: 0..<0, operations: 0..<0)], 0)
-    for (place, element) in elements.enumerated() {
-      let count = (try? element.item.get())?.content.stepCountMax
-      var last = parts.removeLast()
+  /// Precondition: there are elements. `run` has those that are not refused.
+  init(_ run: OperationRun, refused: [Refused], for party: RequestParty, isLines: Bool) {
+    (self.refused, self.run, self.isLines) = (refused, run, isLines)
+    (reader, elementCount) = (party.with(.readBalances), run.operations.count + refused.count)
+    var (parts, last, stepCount) = ([Part](), Part(elements: 0..<0, operations: 0..<0), 0)
+    for place in 0..<elementCount {
+      let next = last.operations.upperBound
+      let isRefused = refused.dropFirst(place - next).first?.place == place
+      let count = isRefused ? nil : run.operations[next].content.stepCountMax
       if last.elements.count == Self.partElementCountMax
         || stepCount + (count ?? 0) > Self.partStepCountMax
       {
         parts.append(last)
-        let next = last.operations.upperBound
         (last, stepCount) = (Part(elements: place..<place, operations: next..<next), 0)
       }
       last.elements = last.elements.lowerBound..<place + 1
@@ -46,9 +52,8 @@ final class ListAnswer: Sendable {
         last.operations = last.operations.lowerBound..<last.operations.endIndex + 1
       }
       stepCount += count ?? 0
-      parts.append(last)
     }
-    rest = Mutex(parts[...])
+    rest = Mutex((parts + [last])[...])
   }
 
   /// The whole answer, or its first bytes.
@@ -79,21 +84,35 @@ final class ListAnswer: Sendable {
   }
 
   private func text(of part: Part) async -> [UInt8] {
-    var results = await run.results(part.operations)[...]
+    let results = run.needsResults ? await run.results(part.operations) : nil
     var json = JSONWriter(capacity: (run.wantsEntries ? 1536 : 160) * part.elements.count)
     if !isLines { json.prefix(part.elements.lowerBound == 0 ? "[" : ",") }
-    for (item, id) in elements[part.elements] {
+    var next = part.operations.lowerBound
+    for place in part.elements {
       json.beginObject()
-      switch item.flatMap({ _ in results.removeFirst() }) {
-      case .success(let settled) where !run.wantsEntries: json.briefMembers(of: settled)
-      case .success(let settled): run.node.text.members(of: settled, for: reader, into: &json)
-      case .failure(let problem): problem.writeItem(id: id, to: &json)
+      if place - next < refused.count, refused[place - next].place == place {
+        refused[place - next].problem.writeItem(id: refused[place - next].id, to: &json)
+      } else {
+        write(next, results?[next - part.operations.lowerBound], to: &json)
+        next += 1
       }
       json.endObject()
       if isLines { json.endLine() }
     }
-    if !isLines, part.elements.upperBound == elements.count { json.endArray() }
+    if !isLines, part.elements.upperBound == elementCount { json.endArray() }
     return json.bytes
+  }
+
+  /// Writes the members of the operation at `place`. `result`: nil if the run needs none.
+  private func write(_ place: Int, _ result: OperationRun.Outcome?, to json: inout JSONWriter) {
+    if run.wantsEntries, case .success(let settled)? = result {
+      return run.node.text.members(of: settled, for: reader, into: &json)
+    }
+    let id = run.operations[place].id
+    switch result?.map(\.brief) ?? run.decided(at: place).map(\.brief) {
+    case .success(let outcome): json.members(of: outcome, id: id)
+    case .failure(let problem): problem.writeItem(id: id.bytes, to: &json)
+    }
   }
 }
 

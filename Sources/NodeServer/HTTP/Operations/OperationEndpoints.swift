@@ -83,40 +83,39 @@ extension Endpoint {
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let (isDry, isLines) = (try request.query.isDryRun, request.content == .jsonLines)
     let wantsEntries = try request.query.choice("entries", ["true", "false"]) != "false"
-    let items: [ListAnswer.Element] = try await node.parsing { items in
-      items.contains {
-        if case .failure(let why) = $0.item { why.isUnknownCurrency } else { false }
-      }
+    let list: OperationList = try await node.parsing {
+      $0.refused.contains(where: \.problem.isUnknownCurrency)
     } _: { rules throws(HTTPProblem) in
-      try self.items(of: request, rules: rules, node)
+      try self.list(of: request, rules: rules, node)
     }
-    guard !items.isEmpty else { throw .noPayments }
-    let isForbidden = items.contains {
-      if case .failure(let why) = $0.item { why.status == 403 } else { false }
-    }
-    if isForbidden, let renewed = await node.renewed(request) {
+    guard list.operations.count + list.refused.count > 0 else { throw .noPayments }
+    if list.refused.contains(where: { $0.problem.status == 403 }),
+      let renewed = await node.renewed(request)
+    {
       return try await operateList(renewed, node)
     }
     let run = try await node.operate(
-      items.compactMap { try? $0.item.get() }, isDry: isDry, wantsEntries: wantsEntries,
-      for: request.party)
-    var answer = await ListAnswer(items, run, for: request.party, isLines: isLines).beginning()
+      list.operations, isDry: isDry, wantsEntries: wantsEntries, for: request.party)
+    var answer = await ListAnswer(run, refused: list.refused, for: request.party, isLines: isLines)
+      .beginning()
     answer.contentType = request.content.mediaType
     return answer
   }
 
-  /// The elements of a list, each with its id if that can be read.
-  private static func items(
+  private typealias OperationList = (operations: [ClientOperation], refused: [ListAnswer.Refused])
+
+  private static func list(
     of request: EndpointRequest, rules known: PaymentRules, _ node: NodeResources
-  ) throws(HTTPProblem) -> [ListAnswer.Element] {
+  ) throws(HTTPProblem) -> OperationList {
     try request.read { body throws(HTTPProblem) in
-      var (rules, items) = (known, [ListAnswer.Element]())
+      var (rules, list) = (known, OperationList([], []))
       let ranges = try JSONList.elements(
         body, isLines: request.content == .jsonLines, countMax: node.identity.requestPaymentsMax)
-      for range in ranges {
+      list.operations.reserveCapacity(ranges.count)
+      for (place, range) in ranges.enumerated() {
         let element = body.extracting(range)
         do throws(HTTPProblem) {
-          let id = try request.idempotencyKey.id(position: items.count + 1)
+          let id = try request.idempotencyKey.id(position: place + 1)
           let operation = try request.party.operation(
             element, rules: rules, makeID: node.makeTransactionID
           ) { fields throws(OperationProblem) in
@@ -129,12 +128,13 @@ extension Endpoint {
           {
             rules.definedCurrencies.append(new.currency)
           }
-          items.append((.success(operation), operation.id.bytes))
+          list.operations.append(operation)
         } catch {
-          items.append((.failure(error), PaymentBody.transactionID(element)))
+          list.refused.append(
+            .init(place: place, problem: error, id: PaymentBody.transactionID(element)))
         }
       }
-      return items
+      return list
     }
   }
 
@@ -187,6 +187,8 @@ extension RequestParty {
     } catch {
       throw HTTPProblem(error)
     }
+    // Without a principal there are no rules.
+    guard principal != nil else { return operation }
     for right in operation.content.rights { try require(right) }
     operation.principal = principal
     if let reference = operation.content.references.first {

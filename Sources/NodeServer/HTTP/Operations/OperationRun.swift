@@ -9,12 +9,14 @@ final class OperationRun: Sendable {
   typealias Outcome = Result<SettledOperation, HTTPProblem>
 
   let node: NodeResources
-  private let operations: [ClientOperation]
+  let operations: [ClientOperation]
   /// It has a result for each operation, unless this is a dry run.
   private let submitted: SubmissionAnswer
   private let dry: DryRun?
   /// Whether the client wants more than the outcome and the sequence of each operation.
   let wantsEntries: Bool
+  /// False if ``decided(at:)`` says all that the client wants and may know.
+  let needsResults: Bool
 
   fileprivate init(
     _ operations: [ClientOperation], submitted: SubmissionAnswer = SubmissionAnswer(results: []),
@@ -22,6 +24,7 @@ final class OperationRun: Sendable {
   ) {
     (self.operations, self.submitted, self.dry, self.node) = (operations, submitted, dry, node)
     self.wantsEntries = wantsEntries
+    needsResults = wantsEntries || dry != nil || operations.contains { $0.scope != nil }
   }
 
   /// Whether it is a dry run. Its results must be read in order, each once.
@@ -71,7 +74,8 @@ final class OperationRun: Sendable {
       ? all[place] : nil
   }
 
-  private func decided(at place: Int) -> Result<DecidedOperation, HTTPProblem> {
+  /// What the submission says of an operation. Precondition: this is no dry run.
+  func decided(at place: Int) -> Result<DecidedOperation, HTTPProblem> {
     switch submitted.results[place] {
     case .applied(let sequence, _, _):
       .success(DecidedOperation(sequence: sequence, code: .applied))

@@ -21,6 +21,10 @@ struct SettledOperation: Sendable {
   /// In a dry run: the names of the accounts whose limits were not checked.
   var unchecked: [[UInt8]] = []
 
+  var brief: BriefOutcome {
+    BriefOutcome(sequence: sequence, code: rejection?.code ?? .applied, isDuplicate: isDuplicate)
+  }
+
   /// One entry of each step.
   var steps: [NamedEntry] { entries.filter { $0.entry.side == .credit } }
 }
@@ -46,6 +50,16 @@ struct DecidedOperation: Sendable {
   let sequence: EventSequence
   let code: OutcomeCode
   var isDuplicate = false
+
+  var brief: BriefOutcome { BriefOutcome(sequence: sequence, code: code, isDuplicate: isDuplicate) }
+}
+
+/// What a list without entries says of an operation.
+struct BriefOutcome {
+  /// Nil in a dry run.
+  let sequence: EventSequence?
+  let code: OutcomeCode
+  let isDuplicate: Bool
 }
 
 extension NodeResources {
@@ -148,7 +162,7 @@ extension AnswerText {
     let operation = settled.operation
     json.key("type")
     json.string(settled.expired == nil ? operation.typeName : StepType.expiry.name)
-    json.outcome(of: settled)
+    json.status(settled.brief)
     if let rejection = settled.rejection {
       json.key("error")
       let place = rejection.member.map { " at member \($0)" } ?? ""
@@ -201,22 +215,22 @@ extension AnswerText {
 
 extension JSONWriter {
   /// Writes the members of an operation's answer in a list without entries.
-  mutating func briefMembers(of settled: SettledOperation) {
+  mutating func members(of outcome: BriefOutcome, id: TransactionID) {
     key("transaction_id")
-    string(utf8: settled.operation.id.bytes)
-    outcome(of: settled)
-    guard let sequence = settled.sequence else { return }
+    string(utf8: id.bytes)
+    status(outcome)
+    guard let sequence = outcome.sequence else { return }
     key("sequence")
     integer(sequence.rawValue)
   }
 
-  fileprivate mutating func outcome(of settled: SettledOperation) {
+  fileprivate mutating func status(_ outcome: BriefOutcome) {
     key("status")
-    string(settled.rejection == nil ? "applied" : "rejected")
+    string(outcome.code == .applied ? "applied" : "rejected")
     key("code")
-    string((settled.rejection?.code ?? .applied).name)
+    string(outcome.code.name)
     key("duplicate")
-    boolean(settled.isDuplicate)
+    boolean(outcome.isDuplicate)
   }
 
   /// Writes an entry that an operation made. Without a stamp it is that of a dry run. `id`: the

@@ -1,0 +1,47 @@
+import Bytes
+
+/// The first 16 bytes and the length of a name in JSON. Those of the fields and types that exist
+/// are no longer, so they are compared without a loop.
+struct FieldName: Equatable, Sendable {
+  private let head: NameHead
+  private let byteCount: Int
+
+  @inline(__always) init(_ range: Range<Int>, in bytes: borrowing RawSpan) {
+    (head, byteCount) = (NameHead(range, in: bytes), range.count)
+  }
+
+  init(_ text: String) {
+    var text = text
+    self = text.withUTF8 { FieldName(0..<$0.count, in: UnsafeRawBufferPointer($0).bytes) }
+  }
+
+  /// Whether it has all bytes of the name.
+  var isWhole: Bool { byteCount <= NameHead.byteCount }
+
+  var text: String {
+    withUnsafeBytes(of: (head.first.littleEndian, head.second.littleEndian)) {
+      String(decoding: $0.prefix(byteCount), as: UTF8.self)
+    }
+  }
+}
+
+/// A type of operation with the fields that its requests may have.
+final class RequestType: Sendable {
+  /// The types of whole operations.
+  static let operations = EventKind.operationTypes.map { RequestType($0, ["transaction_id"]) }
+  /// The types of a group's members.
+  static let members = GroupOperation.memberTypes.map { RequestType($0, []) }
+
+  let type: any OperationContent.Type
+  /// Its `type` in requests.
+  let word: FieldName
+  let fieldNames: [String]
+  let fields: [FieldName]
+
+  private init(_ type: any OperationContent.Type, _ besides: [String]) {
+    (self.type, word) = (type, FieldName(type.name))
+    fieldNames = type.fieldNames + besides + ["type"]
+    fields = fieldNames.map(FieldName.init)
+    precondition((fields + [word]).allSatisfy(\.isWhole), "a name is too long for FieldName")
+  }
+}
