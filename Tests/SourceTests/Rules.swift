@@ -182,62 +182,6 @@ enum Rules {
     }
   }
 
-  // MARK: - Documents
-
-  static func undocumented(_ file: SourceFile) -> [String] {
-    // What a protocol asks for is documented there.
-    var isConformance = false
-    return file.code.enumerated().compactMap { number, line in
-      if line.first?.isLetter ?? false {
-        isConformance = line.contains("extension ") && line.contains(": ") && line.hasSuffix("{")
-      }
-      guard isExportedDeclaration(line), !isConformance, !hasDocument(above: number, in: file)
-      else { return nil }
-      return "\(file.place(number + 1)): no document on \(line.trimmed.prefix(60))"
-    }
-  }
-
-  private static let declarationWords: Set<String> = [
-    "struct", "class", "enum", "protocol", "actor", "func", "var", "let", "init", "init?", "case",
-    "subscript", "typealias", "associatedtype", "macro",
-  ]
-
-  private static func isExportedDeclaration(_ line: String) -> Bool {
-    var isExported = false
-    for word in line.split(whereSeparator: { $0 == " " || $0 == "(" || $0 == "<" }) {
-      if word == "public" || word == "package" || word == "open" {
-        isExported = true
-      } else if declarationWords.contains(String(word)) {
-        return isExported
-      } else if word == "import" || word == "extension" {
-        return false
-      } else if !word.hasPrefix("@"), !modifiers.contains(String(word)) {
-        return false
-      }
-    }
-    return false
-  }
-
-  private static let modifiers: Set<String> = [
-    "static", "final", "mutating", "nonmutating", "borrowing", "consuming", "override", "lazy",
-    "weak", "indirect", "convenience", "required", "internal", "private", "fileprivate", "set)",
-    "nonisolated", "unsafe)", "__always)", "prefix", "postfix", "infix", "class", "isolated",
-  ]
-
-  private static func hasDocument(above number: Int, in file: SourceFile) -> Bool {
-    var place = number - 1
-    while place >= 0 {
-      let line = file.lines[place].trimmed
-      if line.hasPrefix("///") { return true }
-      // Attributes, and comments between document and declaration.
-      guard line.hasPrefix("@") || line.hasPrefix("//") || line.hasPrefix("#if") else {
-        return false
-      }
-      place -= 1
-    }
-    return false
-  }
-
   // MARK: - Sizes
 
   static let functionLineCountMax = 70

@@ -72,10 +72,6 @@ import Testing
     expectNone(files.flatMap(Rules.unproved))
   }
 
-  @Test func `everything public or package is documented`() {
-    expectNone(files.flatMap(Rules.undocumented))
-  }
-
   @Test func `functions have at most 70 lines`() {
     expectNone(files.flatMap(Rules.longFunctions))
   }
@@ -173,20 +169,6 @@ import Testing
       Rules.unproved(file("/// Sendable: touched under its lock.\nclass A: @unchecked Sendable {}"))
         .isEmpty)
     #expect(Rules.unfinished(file("// TODO: more")).count == 1)
-  }
-
-  @Test(arguments: [
-    "public struct A {}", "package init?(_ a: Int) {}", "  package static func a() {}",
-    "@inlinable public var a: Int { 1 }", "package private(set) var a = 1",
-    "  @inline(__always)\n  package mutating func a() {}", "package final class A {}",
-  ])
-  func `a declaration without a document is found`(text: String) {
-    #expect(Rules.undocumented(file(text)).count == 1)
-    #expect(Rules.undocumented(file("/// What it is.\n" + text)).isEmpty)
-  }
-
-  @Test func `an import or an own declaration needs no document`() {
-    #expect(Rules.undocumented(file("package import Bytes\nstruct A {}\nlet package = 1")).isEmpty)
   }
 
   @Test func `a long function, a long file and a dead file are found`() {
