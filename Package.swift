@@ -129,11 +129,13 @@ let package = Package(
         "Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
         "OldPayments", "Trust", "Replica",
       ]),
+    library("Reports", ["Bytes", "HybridTime", "JSONText", "Ledger", "PlainText"]),
     library(
       "Audit",
       [
         "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "ClockSync", "Ledger",
         "SegmentLog", "OldPayments", "FormatOne", "Trust", "Timeline", "Books", "ArrowStream",
+        "Reports",
       ]),
     library(
       "SyncpayKit",
@@ -150,8 +152,8 @@ let package = Package(
     library(
       "CommandKit",
       [
-        "Bytes", "JSONText", "PlainText", "Audit", "HostFiles", "BuildInfo", "Ledger",
-        "SegmentLog", "SyncpayClient", "Books", "HybridTime", arguments, subprocess, systemPackage,
+        "Bytes", "JSONText", "PlainText", "Audit", "HostFiles", "BuildInfo", "Ledger", "SegmentLog",
+        "SyncpayClient", "Books", "HybridTime", "Reports", arguments, subprocess, systemPackage,
       ]),
     library("ClusterKit", ["CommandKit", "HostFiles", "JSONText", "PlainText", histogram]),
     library(
@@ -197,7 +199,7 @@ let package = Package(
       "syncpay-audit",
       [
         "Bytes", "HybridTime", "JSONText", "Ledger", "Audit", "HostFiles", "CommandKit", "Books",
-        "Evidence", "SegmentLog", "SharedLibrary", arguments,
+        "Evidence", "SegmentLog", "SharedLibrary", "Reports", arguments,
       ]),
     command(
       "syncpay-bench",
@@ -208,7 +210,10 @@ let package = Package(
       ]),
     command(
       "syncpay-sim",
-      ["Bytes", "PlainText", "Audit", "HostFiles", "Simulation", "CommandKit", arguments]),
+      [
+        "Bytes", "PlainText", "Audit", "HostFiles", "Simulation", "CommandKit", "Reports",
+        arguments,
+      ]),
     tests("BytesTests", ["Bytes", "CSHA256", crypto]),
     tests("HybridTimeTests", ["Bytes", "HybridTime"]),
     tests("EvidenceTests", ["Bytes", "Evidence"]),
@@ -239,7 +244,7 @@ let package = Package(
       "AuditTests",
       [
         "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "Ledger", "SegmentLog",
-        "OldPayments", "FormatOne", "HostFiles", "Timeline", "Audit",
+        "OldPayments", "FormatOne", "HostFiles", "Timeline", "Audit", "Reports",
       ]),
     tests(
       "SimulationTests",

@@ -1,6 +1,7 @@
 package import Bytes
 package import Evidence
 package import Ledger
+package import Reports
 package import SegmentLog
 
 /// Why an audit report could not be made. ``description`` is the message for the user.
@@ -149,6 +150,13 @@ func filing<T>(_ body: () throws(FileError) -> T) throws(AuditError) -> T {
 /// Runs an operation that writes output and wraps its error.
 func writing<T>(_ body: () throws(OutputError) -> T) throws(AuditError) -> T {
   do { return try body() } catch { throw .output(error) }
+}
+
+extension Report {
+  /// Like `render`, with the errors of an audit.
+  package func write(_ format: ReportFormat, to writer: BufferedOutput) throws(AuditError) {
+    try writing { () throws(OutputError) in try render(format, to: writer) }
+  }
 }
 
 /// Decodes records of the batch at `index` and wraps the error.

@@ -2,6 +2,7 @@ import ArgumentParser
 import Audit
 import CommandKit
 import HostFiles
+import Reports
 
 /// `syncpay-audit archive`.
 struct ArchiveCommand: ParsableCommand {

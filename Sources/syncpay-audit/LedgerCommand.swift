@@ -3,6 +3,7 @@ import Audit
 import Bytes
 import CommandKit
 import Ledger
+import Reports
 
 /// `syncpay-audit ledger`.
 struct LedgerCommand: ParsableCommand {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Audit
 import CommandKit
+import Reports
 
 /// `syncpay-audit skew`.
 struct SkewCommand: ParsableCommand {

@@ -2,6 +2,7 @@ import ArgumentParser
 import Audit
 import CommandKit
 import HostFiles
+import Reports
 import Synchronization
 
 /// Reads nodes' data directories and verifies what happened.

@@ -2,6 +2,7 @@ import Audit
 import CommandKit
 import Foundation
 import HostFiles
+import Reports
 import Simulation
 
 /// A directory that documents a failure: options, trace, every node's files, their timeline, and

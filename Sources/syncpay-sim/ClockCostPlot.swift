@@ -1,4 +1,4 @@
-import Audit
+import Reports
 
 /// Error and bound over datagrams per hour, one plot for each network.
 struct ClockCostPlot {

@@ -3,6 +3,7 @@ import Bytes
 import Evidence
 import HostFiles
 import Ledger
+import Reports
 import SegmentLog
 import Testing
 

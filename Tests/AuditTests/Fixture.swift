@@ -4,6 +4,7 @@ import Glibc
 import HostFiles
 import HybridTime
 import Ledger
+import Reports
 import SegmentLog
 
 /// A temporary directory for one test, removed at its end.

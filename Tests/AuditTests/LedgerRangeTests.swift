@@ -7,6 +7,7 @@ import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import Reports
 
 /// A time relative to ``TestCluster/start``.
 private func at(_ milliseconds: Int64) -> Int64 { TestCluster.start + milliseconds * 1_000_000 }

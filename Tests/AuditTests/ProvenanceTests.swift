@@ -7,6 +7,7 @@ import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import Reports
 
 @Suite struct ProvenanceTests {
   private func cluster() throws -> TestCluster {

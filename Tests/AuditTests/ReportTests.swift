@@ -5,6 +5,7 @@ import PlainText
 import Testing
 
 @testable import Audit
+@testable import Reports
 
 /// A report for these tests only, with a value of every kind.
 private struct Harvest: Report {

@@ -3,6 +3,7 @@ import Bytes
 import HostFiles
 import HybridTime
 import Ledger
+import Reports
 import SegmentLog
 import Testing
 

@@ -9,6 +9,7 @@ import Testing
 import Timeline
 
 @testable import Audit
+@testable import Reports
 
 @Suite struct SkewTests {
   private func cluster(

@@ -6,6 +6,7 @@ import Synchronization
 import Testing
 
 @testable import Audit
+@testable import Reports
 
 /// A log of three segments, whose first segment is changed in various ways.
 private struct TamperedLog {

@@ -17,6 +17,7 @@ enum Rules {
     "Certificates": 5,
     "NodeRuntime": 5, "Audit": 5, "NodeServer": 6, "Simulation": 6, "CommandKit": 6,
     "SyncpayKit": 6, "SyncpayClient": 6, "ClusterKit": 6,
+    "Reports": 4,
     "NodeCommand": 7,
     "syncpayd": 8, "syncpayd-wrong-clock": 8, "syncpay": 7,
     "syncpay-audit": 7, "syncpay-sim": 7, "syncpay-bench": 7, "Fuzzing": 7,

@@ -1,5 +1,6 @@
 package import JSONText
 import PlainText
+package import Reports
 package import SegmentLog
 import Trust
 

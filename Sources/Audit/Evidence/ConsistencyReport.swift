@@ -2,6 +2,7 @@ import Bytes
 import Evidence
 package import JSONText
 import PlainText
+package import Reports
 package import SegmentLog
 import Trust
 

@@ -5,6 +5,7 @@ import HybridTime
 package import JSONText
 package import Ledger
 import PlainText
+package import Reports
 package import SegmentLog
 package import Trust
 

@@ -3,6 +3,7 @@ import HybridTime
 import JSONText
 import Ledger
 import PlainText
+package import Reports
 import SegmentLog
 
 /// The result of writing a journal's measurements.

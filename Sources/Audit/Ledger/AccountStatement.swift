@@ -3,6 +3,7 @@ import HybridTime
 import JSONText
 import Ledger
 import PlainText
+import Reports
 import SegmentLog
 
 /// Writes the postings of one account while the log is read.

@@ -3,6 +3,7 @@ import HybridTime
 import JSONText
 import Ledger
 import PlainText
+import Reports
 import SegmentLog
 
 /// All balances and their sums.

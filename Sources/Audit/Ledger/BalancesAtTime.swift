@@ -3,6 +3,7 @@ import HybridTime
 import JSONText
 import Ledger
 import PlainText
+import Reports
 import SegmentLog
 
 /// The possible effect on one balance of payments that may or may not count, in minor units.

@@ -1,6 +1,7 @@
 package import Bytes
 import HybridTime
 import Ledger
+package import Reports
 import SegmentLog
 
 /// The moment for which a ledger is requested.

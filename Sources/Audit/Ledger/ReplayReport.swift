@@ -2,6 +2,7 @@ package import Bytes
 package import JSONText
 package import Ledger
 import PlainText
+package import Reports
 import SegmentLog
 
 /// The result of a replay.

@@ -3,6 +3,7 @@ import HybridTime
 import JSONText
 import Ledger
 import PlainText
+package import Reports
 package import SegmentLog
 
 /// The result of a search in one log's segments, and what was read for it.

@@ -3,6 +3,7 @@ package import Bytes
 import Evidence
 import JSONText
 import Ledger
+package import Reports
 package import SegmentLog
 
 /// What is wanted of one segment.

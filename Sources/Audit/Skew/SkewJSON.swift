@@ -2,6 +2,7 @@ import Bytes
 import HybridTime
 public import JSONText
 import Ledger
+import Reports
 import SegmentLog
 public import Timeline
 

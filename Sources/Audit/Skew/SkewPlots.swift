@@ -1,6 +1,7 @@
 import Bytes
 import HybridTime
 import JSONText
+import Reports
 import Timeline
 
 /// The plots of a skew report.

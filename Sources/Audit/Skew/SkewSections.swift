@@ -3,6 +3,7 @@ import HybridTime
 import JSONText
 import Ledger
 import PlainText
+package import Reports
 import SegmentLog
 import Timeline
 

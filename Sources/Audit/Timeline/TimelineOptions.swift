@@ -1,4 +1,5 @@
 package import Bytes
+package import Reports
 
 /// The time by which a timeline is ordered.
 package enum TimelineOrder: String, Sendable, CaseIterable {

@@ -2,6 +2,7 @@ import Bytes
 import HybridTime
 import JSONText
 import Ledger
+package import Reports
 import SegmentLog
 import Timeline
 

@@ -3,6 +3,7 @@ import Evidence
 import HybridTime
 package import JSONText
 import PlainText
+package import Reports
 import SegmentLog
 import Trust
 

@@ -1,6 +1,7 @@
 package import Audit
 import Glibc
 import HostFiles
+package import Reports
 import Synchronization
 
 extension Terminal {

@@ -72,7 +72,7 @@ package final class BufferedOutput {
   }
 
   /// Appends a row and its line break, like ``line(_:)``.
-  func row(_ line: TextLine) {
+  package func row(_ line: TextLine) {
     guard let width else { return text.append(contentsOf: line.bytes) }
     text.append(
       contentsOf: String(decoding: line.bytes.dropLast(), as: UTF8.self)

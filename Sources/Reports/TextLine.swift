@@ -1,28 +1,30 @@
-import Bytes
+package import Bytes
 import HybridTime
 import JSONText
-import Ledger
+package import Ledger
 import PlainText
 
 /// Builds one line of a table that is written row by row. Cells have a minimum width. No `String`
 /// is created.
-struct TextLine {
+package struct TextLine {
   private(set) var bytes: [UInt8] = []
 
-  mutating func removeAll(keepingCapacity: Bool) {
+  package init() {}
+
+  package mutating func removeAll(keepingCapacity: Bool) {
     bytes.removeAll(keepingCapacity: keepingCapacity)
   }
 
-  mutating func append(_ text: String) { bytes.append(contentsOf: text.utf8) }
+  package mutating func append(_ text: String) { bytes.append(contentsOf: text.utf8) }
 
   /// Appends a time with microseconds, and a column gap.
-  mutating func time(_ nanoseconds: Int64) {
+  package mutating func time(_ nanoseconds: Int64) {
     TimeText.append(nanoseconds: nanoseconds, decimals: 6, to: &bytes)
     spaces(2)
   }
 
   /// Appends what `fill` writes, padded to `width` characters, and a column gap.
-  mutating func cell(
+  package mutating func cell(
     width: Int, alignsRight: Bool = false, gap: Int = 2, _ fill: (inout [UInt8]) -> Void
   ) {
     let start = bytes.count
@@ -63,7 +65,7 @@ extension TextLine {
   /// Appends the content of a record. For a payment: the id, the amount, the currency and both
   /// accounts, padded to `partiesWidth`. With `partiesWidth` 0, no further cell may follow.
   /// `moved`: see ``Ledger/Outcome/movedMinorUnits``.
-  mutating func event(
+  package mutating func event(
     _ record: Record, in records: borrowing RawSpan, partiesWidth: Int, moved: Int64? = nil
   ) throws(DecodeError) {
     if record.kind == .payment {
@@ -85,7 +87,7 @@ extension TextLine {
   }
 
   /// Appends a payment in the same way.
-  mutating func event(_ draft: PaymentDraft, partiesWidth: Int) {
+  package mutating func event(_ draft: PaymentDraft, partiesWidth: Int) {
     cell(width: 30) { $0 += draft.id.bytes }
     payment(draft.amountMinorUnits, draft.currency, partiesWidth) {
       $0 += "\(ReportText.safe(draft.sender)) → \(ReportText.safe(draft.receiver))".utf8

@@ -2,12 +2,12 @@ import JSONText
 import PlainText
 
 /// Writes sections as text for a terminal, separated by empty lines.
-struct TextRenderer {
+package struct TextRenderer {
   /// Maximum number of rows and sentences shown of a long section.
   private static let shownMax = 40
   private let writer: BufferedOutput
 
-  init(_ writer: BufferedOutput) { self.writer = writer }
+  package init(_ writer: BufferedOutput) { self.writer = writer }
 
   func write(_ sections: [ReportSection]) throws(OutputError) {
     var isFirst = true
@@ -18,7 +18,7 @@ struct TextRenderer {
     }
   }
 
-  func write(_ section: ReportSection) throws(OutputError) {
+  package func write(_ section: ReportSection) throws(OutputError) {
     if let heading = section.heading { try writer.line(heading + ":") }
     let limit = section.isLong ? Self.shownMax : .max
     for sentence in section.sentences.prefix(limit) { try writer.line(sentence) }

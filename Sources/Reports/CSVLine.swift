@@ -1,35 +1,35 @@
-import Bytes
-import HybridTime
-import Ledger
+package import Bytes
+package import HybridTime
+package import Ledger
 import PlainText
 
 /// Builds one line of CSV (RFC 4180).
-struct CSVLine {
-  private(set) var bytes: [UInt8] = []
+package struct CSVLine {
+  package private(set) var bytes: [UInt8] = []
   private var isEmpty = true
   /// Whether texts are written as they are, also those that a spreadsheet takes for formulas.
   private let isTextRaw: Bool
 
   /// An empty line for an output.
-  init(for writer: BufferedOutput) { isTextRaw = writer.isTextRaw }
+  package init(for writer: BufferedOutput) { isTextRaw = writer.isTextRaw }
 
   /// A line of titles, with its end.
-  init(_ titles: [String]) {
+  package init(_ titles: [String]) {
     isTextRaw = true
     for title in titles { field(title) }
     end()
   }
 
-  mutating func removeAll() {
+  package mutating func removeAll() {
     bytes.removeAll(keepingCapacity: true)
     isEmpty = true
   }
 
   /// Appends a number, or a word of ours.
-  mutating func field(_ text: String) { field(text, guardsFormula: false) }
+  package mutating func field(_ text: String) { field(text, guardsFormula: false) }
 
   /// Appends a text that a client or an operator may have chosen.
-  mutating func field(text: String) { field(text, guardsFormula: !isTextRaw) }
+  package mutating func field(text: String) { field(text, guardsFormula: !isTextRaw) }
 
   private mutating func field(_ text: String, guardsFormula: Bool) {
     if !isEmpty { bytes.append(UInt8(ascii: ",")) }
@@ -37,32 +37,34 @@ struct CSVLine {
     Escaping.appendCSV(text, guardsFormula: guardsFormula, to: &bytes)
   }
 
-  mutating func field(_ value: some BinaryInteger) { field(String(value)) }
+  package mutating func field(_ value: some BinaryInteger) { field(String(value)) }
 
-  mutating func field(_ value: Bool) { field(value ? "true" : "false") }
+  package mutating func field(_ value: Bool) { field(value ? "true" : "false") }
 
   /// Appends a name from the log.
-  mutating func field(name: [UInt8]) { field(text: ReportText.safe(name)) }
+  package mutating func field(name: [UInt8]) { field(text: ReportText.safe(name)) }
 
   /// Appends a time with nine decimals; an empty field if it is unknown.
-  mutating func field(time nanoseconds: Int64?) { field(nanoseconds.map(TimeText.exact) ?? "") }
+  package mutating func field(time nanoseconds: Int64?) {
+    field(nanoseconds.map(TimeText.exact) ?? "")
+  }
 
-  mutating func end() { bytes.append(contentsOf: [0x0d, 0x0a]) }
+  package mutating func end() { bytes.append(contentsOf: [0x0d, 0x0a]) }
 }
 
 // MARK: - Events
 
 extension CSVLine {
   /// The columns of ``event(_:in:moved:)``.
-  static let eventColumns = [
+  package static let eventColumns = [
     "kind", "transaction_id", "sender", "receiver", "amount", "currency", "reference", "text",
   ]
   /// The columns of ``stamp(_:)``.
-  static let stampColumns = ["node", "bound_ns", "clock_status", "clock_reference"]
+  package static let stampColumns = ["node", "bound_ns", "clock_status", "clock_reference"]
 
   /// Appends the content of a record. The fields of a payment are empty for other events, which
   /// have a text instead.
-  mutating func event(
+  package mutating func event(
     _ record: Record, in records: borrowing RawSpan, moved: Int64? = nil
   ) throws(DecodeError) {
     let client = try ClientRecord(record, in: records)
@@ -77,7 +79,7 @@ extension CSVLine {
   }
 
   /// Appends a payment in the same way.
-  mutating func event(_ draft: PaymentDraft) {
+  package mutating func event(_ draft: PaymentDraft) {
     field("payment")
     field(text: draft.id.text)
     field(name: draft.sender)
@@ -89,7 +91,7 @@ extension CSVLine {
   }
 
   /// Appends the node and the state of its clock.
-  mutating func stamp(_ stamp: Stamp) {
+  package mutating func stamp(_ stamp: Stamp) {
     field(stamp.node.rawValue)
     field(stamp.reading.boundNanoseconds)
     field(stamp.reading.status.name)

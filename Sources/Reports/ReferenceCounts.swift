@@ -1,4 +1,4 @@
-import HybridTime
+package import HybridTime
 import PlainText
 
 /// Number of events by the reference of their error bounds.
@@ -8,12 +8,12 @@ package struct ReferenceCounts: Hashable, Sendable {
   /// No events.
   package init() {}
 
-  mutating func add(_ reference: ClockReference) { counts[Int(reference.rawValue)] += 1 }
+  package mutating func add(_ reference: ClockReference) { counts[Int(reference.rawValue)] += 1 }
 
   private subscript(_ reference: ClockReference) -> UInt64 { counts[Int(reference.rawValue)] }
 
   /// What the bounds say about true time; nil without events.
-  var sentence: String? {
+  package var sentence: String? {
     let total = counts.reduce(0, +)
     guard total > 0 else { return nil }
     if let only = ClockReference.allCases.first(where: { self[$0] == total }) {
@@ -28,7 +28,7 @@ package struct ReferenceCounts: Hashable, Sendable {
 
 extension ClockReference {
   /// The reference, and whether it was compared with true time.
-  var explanation: String {
+  package var explanation: String {
     switch self {
     case .local: "the node's own clock, which was not compared with any other"
     case .cluster:

@@ -2,6 +2,7 @@ package import Bytes
 import HybridTime
 package import JSONText
 import PlainText
+package import Reports
 package import SegmentLog
 
 /// The program version and the inputs of a report, so that it can be archived and reproduced.

@@ -1,7 +1,7 @@
 import HybridTime
 package import JSONText
-import Ledger
-import PlainText
+package import Ledger
+package import PlainText
 
 /// A report as a value. It does not depend on an output format, and the renderers do not depend on
 /// a particular report.
@@ -20,16 +20,14 @@ extension Report {
   package var page: String { HTMLRenderer.page(title, sections) }
 
   /// Writes the report.
-  package func write(_ format: ReportFormat, to writer: BufferedOutput) throws(AuditError) {
-    try writing { () throws(OutputError) in
-      switch format {
-      case .table: try TextRenderer(writer).write(sections)
-      case .json: try writer.line(json)
-      case .csv: try CSVRenderer(writer).write(sections)
-      case .html: try writer.write(page)
-      }
-      try writer.flush()
+  package func render(_ format: ReportFormat, to writer: BufferedOutput) throws(OutputError) {
+    switch format {
+    case .table: try TextRenderer(writer).write(sections)
+    case .json: try writer.line(json)
+    case .csv: try CSVRenderer(writer).write(sections)
+    case .html: try writer.write(page)
     }
+    try writer.flush()
   }
 }
 
@@ -51,7 +49,7 @@ package enum ReportFormat: String, Sendable, CaseIterable {
 /// A part of a report for people.
 package struct ReportSection: Sendable {
   /// The role of a section in the report.
-  enum Role: Sendable {
+  package enum Role: Sendable {
     case plain
     /// The result of the report. An HTML page begins with it.
     case verdict(Tone)
@@ -68,7 +66,7 @@ package struct ReportSection: Sendable {
   }
 
   /// The appearance of a verdict. The raw value is its CSS class.
-  enum Tone: String, Sendable {
+  package enum Tone: String, Sendable {
     case good = "verdict"
     case wrong = "verdict wrong"
     case unknown = "verdict unknown"
@@ -84,23 +82,35 @@ package struct ReportSection: Sendable {
   /// Whether the section may be long. A terminal and an HTML page then show only its first
   /// sentences and rows.
   var isLong = false
+
+  package init(
+    role: Role = .plain, heading: String? = nil, sentences: [String] = [],
+    table: ReportTable? = nil, closing: [String] = [], isLong: Bool = false
+  ) {
+    self.role = role
+    self.heading = heading
+    self.sentences = sentences
+    self.table = table
+    self.closing = closing
+    self.isLong = isLong
+  }
 }
 
 /// A table for people. Do not use it for data that grows with the log.
-struct ReportTable: Sendable {
+package struct ReportTable: Sendable {
   var columns: [(title: String, alignment: TextTable.Alignment)]
   /// Column names for programs, if the titles are not unique.
   var names: [String]?
   /// Each row has one cell for each column.
   var rows: [[ReportCell]] = []
   /// Columns with the same value in every row. Only CSV has them; for people a sentence says it.
-  var constants: [(name: String, value: ReportCell)] = []
+  package var constants: [(name: String, value: ReportCell)] = []
   /// Number of existing rows that are not in ``rows``.
-  var omittedCount: UInt64 = 0
+  package var omittedCount: UInt64 = 0
   /// Where to find the omitted rows.
-  var moreHint = "--format json has all"
+  package var moreHint = "--format json has all"
 
-  init(
+  package init(
     _ columns: [(String, TextTable.Alignment)], names: [String]? = nil, _ rows: [[ReportCell]] = []
   ) {
     self.columns = columns.map { ($0.0, $0.1) }
@@ -110,7 +120,7 @@ struct ReportTable: Sendable {
 }
 
 /// A value in a table: `1.250 ms` or `1,234` for people, 1250000 or 1234 for programs.
-enum ReportCell: Sendable, ExpressibleByStringInterpolation {
+package enum ReportCell: Sendable, ExpressibleByStringInterpolation {
   case text(String)
   case wholeNumber(Int128, isGrouped: Bool)
   /// Nanoseconds.
@@ -129,15 +139,15 @@ enum ReportCell: Sendable, ExpressibleByStringInterpolation {
   /// Unknown or not applicable.
   case absent
 
-  init(stringLiteral value: String) { self = .text(value) }
+  package init(stringLiteral value: String) { self = .text(value) }
 
   /// A quantity. People see it with grouped thousands.
-  static func count(_ value: some BinaryInteger) -> ReportCell {
+  package static func count(_ value: some BinaryInteger) -> ReportCell {
     .wholeNumber(Int128(value), isGrouped: true)
   }
 
   /// An identifying number, such as an index. It is not grouped.
-  static func number(_ value: some BinaryInteger) -> ReportCell {
+  package static func number(_ value: some BinaryInteger) -> ReportCell {
     .wholeNumber(Int128(value), isGrouped: false)
   }
 
