@@ -138,6 +138,12 @@ let package = Package(
         "Reports",
       ]),
     library(
+      "Backups",
+      [
+        "Audit", "Bytes", "Evidence", "FormatOne", "JSONText", "Ledger", "PlainText", "Reports",
+        "SegmentLog", "Trust",
+      ]),
+    library(
       "SyncpayKit",
       [
         "Bytes", "Audit", "Evidence", "HostFiles", "HybridTime", "Ledger", "PlainText",
@@ -191,15 +197,15 @@ let package = Package(
       "syncpay",
       [
         "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence", "Ledger",
-        "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit", x509,
-        "Diagnosis", "Books", "Trust", "ClusterKit", "Telemetry", arguments, crypto, nioCore,
-        nioPosix, nioHTTP1,
+        "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit",
+        "Diagnosis", "Books", "Trust", "ClusterKit", "Telemetry", "Backups", x509, arguments,
+        crypto, nioCore, nioPosix, nioHTTP1,
       ]),
     command(
       "syncpay-audit",
       [
         "Bytes", "HybridTime", "JSONText", "Ledger", "Audit", "HostFiles", "CommandKit", "Books",
-        "Evidence", "SegmentLog", "SharedLibrary", "Reports", arguments,
+        "Evidence", "SegmentLog", "SharedLibrary", "Reports", "Backups", arguments,
       ]),
     command(
       "syncpay-bench",
@@ -244,7 +250,7 @@ let package = Package(
       "AuditTests",
       [
         "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "Ledger", "SegmentLog",
-        "OldPayments", "FormatOne", "HostFiles", "Timeline", "Audit", "Reports",
+        "OldPayments", "FormatOne", "HostFiles", "Timeline", "Audit", "Reports", "Backups",
       ]),
     tests(
       "SimulationTests",

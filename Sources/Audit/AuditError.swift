@@ -143,7 +143,7 @@ extension AuditError {
 }
 
 /// Runs a file operation and wraps its error.
-func filing<T>(_ body: () throws(FileError) -> T) throws(AuditError) -> T {
+package func filing<T>(_ body: () throws(FileError) -> T) throws(AuditError) -> T {
   do { return try body() } catch { throw .file(error) }
 }
 

@@ -24,7 +24,7 @@ package final class ProgressMeter: Sendable {
   package init(_ show: @escaping @Sendable (Progress) -> Void = { _ in }) { self.show = show }
 
   /// Starts to count again, for an operation on `total` bytes; nil if that is not known.
-  func begin(total: UInt64?, isEstimated: Bool = false, verb: String? = nil) {
+  package func begin(total: UInt64?, isEstimated: Bool = false, verb: String? = nil) {
     progress.withLock { progress in
       progress = Progress()
       (progress.total, progress.isEstimated, progress.verb) = (total, isEstimated, verb)

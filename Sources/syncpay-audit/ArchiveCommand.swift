@@ -1,5 +1,6 @@
 import ArgumentParser
 import Audit
+import Backups
 import CommandKit
 import HostFiles
 import Reports

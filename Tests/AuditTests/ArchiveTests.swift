@@ -1,4 +1,5 @@
 import Audit
+import Backups
 import Bytes
 import HostFiles
 import SegmentLog

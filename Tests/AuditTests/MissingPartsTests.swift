@@ -8,6 +8,7 @@ import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import Backups
 @testable import Reports
 
 /// Logs with missing parts: which parts other logs supply, and what every report says if none does.

@@ -7,6 +7,7 @@ import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import Backups
 @testable import Reports
 
 /// The tables of `Outputs.md`.

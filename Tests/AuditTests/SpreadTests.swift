@@ -5,6 +5,7 @@ import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import Backups
 @testable import Ledger
 
 /// A log of 12 segments with their claims. The last one has no footer, so only the joins can show

@@ -6,6 +6,7 @@ import Synchronization
 import Testing
 
 @testable import Audit
+@testable import Backups
 
 /// Files that the release c65e216 wrote, from an archive in `data/format-1`.
 final class OldData {

@@ -6,6 +6,7 @@ import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import Backups
 
 @Suite struct UpgradeTests {
   private let files = PosixFileSystem()

@@ -18,6 +18,7 @@ enum Rules {
     "NodeRuntime": 5, "Audit": 5, "NodeServer": 6, "Simulation": 6, "CommandKit": 6,
     "SyncpayKit": 6, "SyncpayClient": 6, "ClusterKit": 6,
     "Reports": 4,
+    "Backups": 5,
     "NodeCommand": 7,
     "syncpayd": 8, "syncpayd-wrong-clock": 8, "syncpay": 7,
     "syncpay-audit": 7, "syncpay-sim": 7, "syncpay-bench": 7, "Fuzzing": 7,
@@ -27,7 +28,7 @@ enum Rules {
   /// the launcher of clusters is a part of commands.
   static let arrowsWithinLevel: Set<String> = [
     "ClockSync→HybridTime", "PlainText→JSONText", "SyncpayClient→SyncpayKit",
-    "CommandKit→SyncpayClient", "ClusterKit→CommandKit",
+    "CommandKit→SyncpayClient", "ClusterKit→CommandKit", "Backups→Audit",
   ]
 
   private static let levelRuntime = 5

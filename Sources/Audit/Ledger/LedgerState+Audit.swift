@@ -1,7 +1,7 @@
-import Bytes
+package import Bytes
 import Ledger
-import OldPayments
-import SegmentLog
+package import OldPayments
+package import SegmentLog
 import Synchronization
 
 extension LedgerState {
@@ -36,7 +36,7 @@ extension LedgerState {
   /// again. If there are no such files, all stay in memory. `isPartial`: the report may need only a
   /// part of the log, so memory is not reserved for all of it. `besides`: bytes that the report
   /// holds meanwhile.
-  init(
+  package init(
     for eventCount: UInt64, of past: SealedTransactions, in files: some LogFileSystem,
     holding heldCount: Int? = nil, isPartial: Bool = false, besides byteCount: Int = 0
   ) {
@@ -69,7 +69,7 @@ extension SealedTransactions {
   }
 
   /// Reads the payments in `directory` up to `end`, the last event of a sealed segment.
-  convenience init(
+  package convenience init(
     directory: String, in files: some LogFileSystem, _ ids: [SegmentID],
     through end: @escaping @Sendable () -> EventSequence
   ) {

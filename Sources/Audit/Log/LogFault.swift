@@ -1,5 +1,5 @@
 package import Bytes
-import SegmentLog
+package import SegmentLog
 
 /// A position in a node's files at which something is wrong.
 package struct LogFault: Hashable, Sendable {
@@ -19,7 +19,7 @@ package struct LogFault: Hashable, Sendable {
     "\(path) at offset \(offset), index \(index.rawValue): \(reason)"
   }
 
-  init(path: String, offset: UInt64, index: LogIndex, reason: String, isCut: Bool = false) {
+  package init(path: String, offset: UInt64, index: LogIndex, reason: String, isCut: Bool = false) {
     self.isCut = isCut
     self.path = path
     self.offset = offset
@@ -42,7 +42,7 @@ package struct LogFault: Hashable, Sendable {
 
 extension AuditError {
   /// Converts an error of a read-only log into an audit error.
-  init(_ error: LogError, directory: String) {
+  package init(_ error: LogError, directory: String) {
     if case .file(let error) = error {
       self = .file(error)
     } else if let newer = error.newerVersion(in: directory) {

@@ -42,12 +42,12 @@ package struct LogSource: Hashable, Sendable {
   }
 
   /// The node's data directory, which contains the hard state.
-  var data: String {
+  package var data: String {
     log == label && label.hasSuffix("/log") ? Self.parent(of: label) : label
   }
 
   /// Throws if another version wrote the hard state. Reports read it only after the log.
-  func requireKnownHardState(in files: some LogFileSystem) throws(AuditError) {
+  package func requireKnownHardState(in files: some LogFileSystem) throws(AuditError) {
     if let version = OtherVersion(hardStateIn: data, files) { throw .otherVersion(version) }
   }
 
@@ -75,12 +75,12 @@ package struct LogSource: Hashable, Sendable {
   }
 
   /// The directory that contains `path`.
-  static func parent(of path: String) -> String {
+  package static func parent(of path: String) -> String {
     guard let slash = path.lastIndex(of: "/") else { return "." }
     return slash == path.startIndex ? "/" : String(path[..<slash])
   }
 
-  static func withoutTrailingSlashes(_ path: String) -> String {
+  package static func withoutTrailingSlashes(_ path: String) -> String {
     var path = path[...]
     while path.utf8.count > 1 && path.hasSuffix("/") { path = path.dropLast() }
     return String(path)

@@ -154,7 +154,7 @@ extension Provenance {
   }
 
   /// ``lines`` as the last section of a report.
-  var section: ReportSection { ReportSection(role: .footer, sentences: lines) }
+  package var section: ReportSection { ReportSection(role: .footer, sentences: lines) }
 
   /// Writes the last block of a table, or the last JSON line: an object with the given members and
   /// the member `provenance`.

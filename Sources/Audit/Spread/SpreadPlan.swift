@@ -1,5 +1,5 @@
 /// Where a log's claims are, and how many threads replay segments from them.
-struct SpreadPlan {
+package struct SpreadPlan {
   /// With fewer threads, the stages of ``VerificationPipeline`` are faster.
   private static let threadCountMin = 4
   /// Most bytes of segments that are replayed at once. A ledger takes about three times as many.

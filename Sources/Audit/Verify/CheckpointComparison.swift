@@ -1,6 +1,6 @@
 import Bytes
 import Evidence
-import SegmentLog
+package import SegmentLog
 
 /// What a log is compared with.
 struct LogExpectation {
@@ -89,7 +89,7 @@ extension LogVerification {
   }
 
   /// Whether the log matches a checkpoint; nil if the log does not have that batch.
-  func agrees(with checkpoint: LogCheckpoint) -> Bool? {
+  package func agrees(with checkpoint: LogCheckpoint) -> Bool? {
     marks[checkpoint.index].map { difference(checkpoint, $0, nil) == nil }
   }
 

@@ -104,7 +104,7 @@ package struct LogVerification: Sendable {
   /// - `recentIDCount`: number of the newest transaction ids with which the ledger begins.
   /// - `claims`: the directory for the claims of the segments that are replayed.
   /// - `spreading`: how to use claims that exist; nil if they are not used.
-  init(
+  package init(
     directory: String, isLedger: Bool, marking: Set<LogIndex> = [], since: LogIndex? = nil,
     in files: some LogFileSystem, meter: ProgressMeter,
     recentIDCount: Int = LedgerState.recentIDCountDefault, claims: String? = nil,

@@ -1,4 +1,4 @@
-import Audit
+import Backups
 import Bytes
 import CommandKit
 import Evidence

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Audit
+import Backups
 import Bytes
 import CommandKit
 import FoundationEssentials

@@ -129,7 +129,7 @@ struct OriginalsCheck: Sendable {
 
 extension LogFault {
   /// The fault of a log of format 1 whose first segment does not begin with batch 1.
-  static func missingStart(of first: OriginalLog.Segment) -> LogFault {
+  package static func missingStart(of first: OriginalLog.Segment) -> LogFault {
     LogFault(
       path: first.path, offset: 0, index: LogIndex(1),
       reason: "the batches before this file are missing", isCut: true)

@@ -1,17 +1,17 @@
-import Bytes
-import SegmentLog
+package import Bytes
+package import SegmentLog
 
 /// The list of a backup's files with their SHA-256 (`SHA256SUMS`).
-struct BackupManifest {
+package struct BackupManifest {
   /// Maximum size of the list, in bytes.
   private static let byteCountMax: UInt64 = 16 << 20
 
   /// The files' names, relative to the backup.
-  let names: [String]
+  package let names: [String]
 
   /// Reads the list of the backup at `backup` and compares every file with it. Throws if the backup
   /// is incomplete, or if a file is missing, changed or not listed.
-  init(_ backup: String, in files: some LogFileSystem) throws(BackupProblem) {
+  package init(_ backup: String, in files: some LogFileSystem) throws(BackupProblem) {
     var names: [String] = []
     for (name, digest) in try Self.entries(of: backup, in: files) {
       let found: Digest256
@@ -32,7 +32,7 @@ struct BackupManifest {
   }
 
   /// The lines of a backup's list. Throws if the backup is incomplete.
-  static func entries(
+  package static func entries(
     of backup: String, in files: some LogFileSystem
   ) throws(BackupProblem) -> [(name: String, digest: Digest256)] {
     let path = "\(backup)/\(BackupLayout.listName)"

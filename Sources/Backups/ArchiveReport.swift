@@ -1,3 +1,4 @@
+package import Audit
 package import JSONText
 import PlainText
 package import Reports

@@ -1,41 +1,15 @@
-package import Bytes
+import Audit
+import Bytes
 import Evidence
-package import SegmentLog
+import SegmentLog
 
 extension LogFileSystem {
-  /// Replaces the file at `path` by one with these bytes, and syncs it. Not atomic: the old file is
-  /// removed first.
-  func replace(_ path: String, _ bytes: [UInt8]) throws(FileError) {
-    try? remove(path)
-    let file = try open(path, .create)
-    try file.write(bytes.span.bytes, at: 0)
-    try file.sync()
-  }
-
-  /// Throws if one of these files exists and cannot be opened. A fault of the disk passes: readers
-  /// report it as damage.
-  func requireAccess(_ paths: [String]) throws(FileError) {
-    for path in paths {
-      do { _ = try openIfPresent(path) } catch { if !error.isUnreadable { throw error } }
-    }
-  }
-
   /// Removes a file, or a directory with its content, as far as possible. Follows no link.
-  func removeTree(_ path: String) {
+  package func removeTree(_ path: String) {
     if (try? linkTarget(path)) == nil {
       for name in (try? list(path)) ?? [] { removeTree("\(path)/\(name)") }
     }
     try? remove(path)
-  }
-
-  /// SHA-256 of a file.
-  package func digest(_ path: String) throws(FileError) -> Digest256 {
-    var hasher = Digest256Hasher()
-    try forEachPiece(of: path) { piece, _ in
-      hasher.update(piece.span.bytes)
-      return true
-    }
-    return hasher.finalize()
   }
 
   /// Truncates a log after the batch at `index`: removes later segments, and in that batch's own
@@ -107,11 +81,6 @@ extension LogFileSystem {
     if let rejection = confirmed.rejection { throw .unproven(rejection.sentence) }
     return verified
   }
-}
-
-/// Runs file operations and wraps their error.
-func backing<T>(_ body: () throws(FileError) -> T) throws(BackupProblem) -> T {
-  do { return try body() } catch { throw .audit(.file(error)) }
 }
 
 /// Runs an operation that reads a log and wraps its error.

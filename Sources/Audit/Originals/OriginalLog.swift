@@ -1,29 +1,29 @@
-import Bytes
+package import Bytes
 import FormatOne
 import PlainText
-import SegmentLog
+package import SegmentLog
 
 /// The result of reading every byte of a log or a journal of format 1.
-struct OriginalLog: Sendable {
+package struct OriginalLog: Sendable {
   /// A segment and the path of its file.
-  typealias Segment = (id: SegmentID, path: String)
+  package typealias Segment = (id: SegmentID, path: String)
 
   /// The log's cluster; nil if no file header is whole.
   private(set) var cluster: ClusterID?
   /// The last whole batch; zero if there is none.
-  private(set) var lastIndex = LogIndex.zero
+  package private(set) var lastIndex = LogIndex.zero
   /// Number of events.
-  private(set) var eventCount: UInt64 = 0
+  package private(set) var eventCount: UInt64 = 0
   /// Greatest commit index in a batch header.
   private(set) var commit = LogIndex.zero
   /// What the footers state.
-  private(set) var seals: [FormatOneStatement] = []
+  package private(set) var seals: [FormatOneStatement] = []
   /// Remarks about the bytes of interrupted writes.
-  private(set) var notes: [String] = []
+  package private(set) var notes: [String] = []
 
   /// Reads the segments in order, and passes each converted batch to `visit`. `level`: the LZ4
   /// level of these batches.
-  init(
+  package init(
     _ segments: [Segment], level: Int = 0, in files: some LogFileSystem, meter: ProgressMeter,
     _ visit: (Segment, ClusterID, Batch) throws(UpgradeProblem) -> Void
   ) throws(UpgradeProblem) {
@@ -56,7 +56,8 @@ struct OriginalLog: Sendable {
   }
 
   /// The segments in a directory, in order; none if it does not exist.
-  static func segments(in directory: String, _ files: some LogFileSystem) throws(UpgradeProblem)
+  package static func segments(in directory: String, _ files: some LogFileSystem)
+    throws(UpgradeProblem)
     -> [Segment]
   {
     try upgrading { () throws(FileError) in try files.listIfPresent(directory) ?? [] }.compactMap {
@@ -67,8 +68,8 @@ struct OriginalLog: Sendable {
 }
 
 /// What a footer or a signed checkpoint states about a log of format 1.
-struct FormatOneStatement: Sendable {
-  let checkpoint: LogCheckpoint
+package struct FormatOneStatement: Sendable {
+  package let checkpoint: LogCheckpoint
   /// The file that states it.
   let path: String
 
@@ -78,7 +79,7 @@ struct FormatOneStatement: Sendable {
   }
 
   /// The fault if a replay of the converted log gives something else.
-  var mismatch: LogFault {
+  package var mismatch: LogFault {
     LogFault(
       path: path, offset: 0, index: checkpoint.index,
       reason: "the log does not have the hash, the Merkle root and the ledger digest that this "

@@ -76,6 +76,6 @@ package enum UpgradeProblem: Error, Sendable {
 }
 
 /// Runs file operations and wraps their error.
-func upgrading<T>(_ body: () throws(FileError) -> T) throws(UpgradeProblem) -> T {
+package func upgrading<T>(_ body: () throws(FileError) -> T) throws(UpgradeProblem) -> T {
   do { return try body() } catch { throw .audit(.file(error)) }
 }

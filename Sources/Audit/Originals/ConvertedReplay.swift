@@ -1,16 +1,16 @@
-import Bytes
+package import Bytes
 import Evidence
 import FormatOne
 import Ledger
 import OldPayments
-import SegmentLog
+package import SegmentLog
 import Synchronization
 
 /// Replays a converted log from its first batch, and computes its checkpoints in both formats.
-struct ConvertedReplay<Files: LogFileSystem>: ~Copyable {
+package struct ConvertedReplay<Files: LogFileSystem>: ~Copyable {
   /// For each wanted batch that was reached: its checkpoint of format 1, and the checkpoint of the
   /// converted log that says the same.
-  private(set) var translations: [LogCheckpoint: LogCheckpoint] = [:]
+  package private(set) var translations: [LogCheckpoint: LogCheckpoint] = [:]
 
   private let directory: String
   private let files: Files
@@ -30,7 +30,7 @@ struct ConvertedReplay<Files: LogFileSystem>: ~Copyable {
 
   /// Prepares the replay of the log in `directory`, up to the last of the `wanted` batches.
   /// `heldCount`: number of payments that stay in memory; nil: as many as fit.
-  init(
+  package init(
     _ directory: String, wanted: Set<LogIndex>, in files: Files, holding heldCount: Int? = nil
   ) {
     let scanner = SegmentScanner(files, directory: directory)
@@ -49,7 +49,7 @@ struct ConvertedReplay<Files: LogFileSystem>: ~Copyable {
 
   /// Applies the batches. Stops early at a batch that was not converted from format 1. Writes the
   /// footers of the segments that end with one of the batches `sealing`.
-  mutating func run(sealing: Set<LogIndex> = [], meter: ProgressMeter) throws(AuditError) {
+  package mutating func run(sealing: Set<LogIndex> = [], meter: ProgressMeter) throws(AuditError) {
     guard ids.first?.firstIndex == LogIndex(1) else { return }
     let scanner = SegmentScanner(files, directory: directory)
     meter.begin(total: scanner.byteCount(of: ids), verb: "replayed")

@@ -1,30 +1,32 @@
-import SegmentLog
+package import SegmentLog
 
 /// The places of the files while a directory is converted.
 ///
 /// Everything new is first written to `upgrade.partial`, which has `new/` with the converted files
 /// and `format-1/` for the originals. Until it is renamed to `upgrade.ready`, no original has
 /// changed. After that, files are only renamed (``UpgradeExchange``).
-enum UpgradeLayout {
-  static let partial = "upgrade.partial"
-  static let ready = OtherVersion.unfinishedName
-  static let converted = "new"
-  static let originals = OtherVersion.originalsName
+package enum UpgradeLayout {
+  package static let partial = "upgrade.partial"
+  package static let ready = OtherVersion.unfinishedName
+  package static let converted = "new"
+  package static let originals = OtherVersion.originalsName
 
-  static let log = BackupLayout.logName
-  static let journal = "journal"
+  package static let log = BackupLayout.logName
+  package static let journal = "journal"
   static let evidence = "evidence"
   static let snapshots = "snapshots"
-  static let hardState = "hardstate"
-  static let lock = "lock"
+  package static let hardState = "hardstate"
+  package static let lock = "lock"
   /// The subdirectories whose files are originals.
-  static let folders = [log, journal, evidence, snapshots]
+  package static let folders = [log, journal, evidence, snapshots]
   /// Files that are valid in both formats. They stay, and the originals get a copy.
-  static let shared = ["\(evidence)/policy", BackupLayout.checkpointName, BackupLayout.policyName]
+  package static let shared = [
+    "\(evidence)/policy", BackupLayout.checkpointName, BackupLayout.policyName,
+  ]
 
   /// Whether this entry of one of the ``folders`` moves to the originals. The private key stays,
   /// and so does what no node wrote, such as `lost+found`.
-  static func isOriginal(_ name: String) -> Bool {
+  package static func isOriginal(_ name: String) -> Bool {
     name.utf8.prefix { (0x30...0x39).contains($0) }.count == 20
       || name.hasPrefix(OriginalEvidence.newestName)
   }
@@ -34,7 +36,7 @@ enum UpgradeLayout {
 ///
 /// The converted segment takes its place, and the original moves to `format-1/` beside it. So a
 /// node that shares the archive finds the original also after another node was converted.
-struct ArchiveLink {
+package struct ArchiveLink {
   private static let stagedMark = ".upgrade-"
   /// Leads to the log's directory from `new/log` in the staging directory.
   private static let fromStaging = "../../../\(UpgradeLayout.log)/"
@@ -42,18 +44,18 @@ struct ArchiveLink {
   private static let fromOriginals = "../../\(UpgradeLayout.log)/"
 
   /// The link's content: an absolute path, or one relative to the log's directory.
-  let target: String
+  package let target: String
   private let log: String
 
   /// The link `name` in the directory `log`; nil if that is a file.
-  init?(_ name: String, in log: String, _ files: some LogFileSystem) throws(FileError) {
+  package init?(_ name: String, in log: String, _ files: some LogFileSystem) throws(FileError) {
     guard SegmentID(fileName: name) != nil, let target = try files.linkTarget("\(log)/\(name)")
     else { return nil }
     (self.target, self.log) = (target, log)
   }
 
   /// The link for which ``stagedTarget(_:)`` gave `staged`, and the staged file's path.
-  static func staged(_ staged: String, log: String) -> (link: ArchiveLink, path: String) {
+  package static func staged(_ staged: String, log: String) -> (link: ArchiveLink, path: String) {
     let own = staged.hasPrefix("/") ? staged[...] : staged.dropFirst(fromStaging.count)
     let end = own.ranges(of: stagedMark).last?.lowerBound ?? own.endIndex
     let link = ArchiveLink(target: String(own[..<end]), log: log)
@@ -63,24 +65,24 @@ struct ArchiveLink {
   private init(target: String, log: String) { (self.target, self.log) = (target, log) }
 
   /// The archive's file.
-  var path: String { resolved(target) }
+  package var path: String { resolved(target) }
   /// The archive's directory.
-  var directory: String { LogSource.parent(of: path) }
+  package var directory: String { LogSource.parent(of: path) }
   /// Where the original is kept.
-  var keptPath: String { resolved(kept) }
+  package var keptPath: String { resolved(kept) }
   /// The content of the link among the originals.
-  var keptTarget: String { target.hasPrefix("/") ? kept : Self.fromOriginals + kept }
+  package var keptTarget: String { target.hasPrefix("/") ? kept : Self.fromOriginals + kept }
 
   /// Where the converted segment is written. `owner` tells nodes apart that share the archive.
-  func stagedPath(_ owner: UInt64) -> String { "\(path)\(Self.stagedMark)\(owner)" }
+  package func stagedPath(_ owner: UInt64) -> String { "\(path)\(Self.stagedMark)\(owner)" }
 
   /// The content of the link in the staging directory.
-  func stagedTarget(_ owner: UInt64) -> String {
+  package func stagedTarget(_ owner: UInt64) -> String {
     "\(target.hasPrefix("/") ? "" : Self.fromStaging)\(target)\(Self.stagedMark)\(owner)"
   }
 
   /// Whether the archive's file is still the original, and not a converted one or missing.
-  func holdsOriginal(_ files: some LogFileSystem) throws(FileError) -> Bool {
+  package func holdsOriginal(_ files: some LogFileSystem) throws(FileError) -> Bool {
     // An error of reading is thrown here: `OtherVersion` would say nil.
     _ = try files.openIfPresent(path)?.read(at: 0, count: SegmentHeader.byteCount)
     guard case .older? = OtherVersion(segment: path, of: directory, files) else { return false }
@@ -88,7 +90,7 @@ struct ArchiveLink {
   }
 
   /// The path of the original: where it is kept, if another node has moved it there.
-  func originalPath(_ files: some LogFileSystem) throws(FileError) -> String {
+  package func originalPath(_ files: some LogFileSystem) throws(FileError) -> String {
     guard try !holdsOriginal(files), try files.openIfPresent(keptPath) != nil else { return path }
     return keptPath
   }

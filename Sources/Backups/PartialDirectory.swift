@@ -1,3 +1,4 @@
+import Audit
 import SegmentLog
 
 /// A directory that is filled under a temporary name and gets its final name when all its content

@@ -1,3 +1,4 @@
+package import Audit
 import Bytes
 import Evidence
 import Ledger

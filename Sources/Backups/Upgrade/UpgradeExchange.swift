@@ -1,3 +1,4 @@
+import Audit
 import SegmentLog
 
 /// Puts the converted files of `upgrade.ready` in the place of the originals.

@@ -1,21 +1,21 @@
 import Bytes
 import Evidence
-import FormatOne
-import SegmentLog
+package import FormatOne
+package import SegmentLog
 
 /// The hard state and the signed checkpoints beside a log of format 1.
-struct OriginalEvidence {
+package struct OriginalEvidence {
   /// A node did not sync this file, so a crash can leave it empty or incomplete.
-  static let newestName = "newest.checkpoint"
+  package static let newestName = "newest.checkpoint"
 
   /// The hard state; nil if the directory has none.
-  private(set) var hardState: FormatOneHardState?
+  package private(set) var hardState: FormatOneHardState?
   /// The checkpoints, with their signatures checked by the policy beside them.
-  let signed: SignedCheckpoints
+  package let signed: SignedCheckpoints
   private let hardStatePath: String
 
   /// Reads the files in `directory`. Throws if one of them was changed.
-  init(in directory: String, _ files: some LogFileSystem) throws(UpgradeProblem) {
+  package init(in directory: String, _ files: some LogFileSystem) throws(UpgradeProblem) {
     let path = "\(directory)/\(UpgradeLayout.hardState)"
     hardStatePath = path
     do { signed = try SignedCheckpoints(beside: [directory], policyPath: nil, in: files) } catch {
@@ -39,7 +39,7 @@ struct OriginalEvidence {
 
   /// What the checkpoints state about `log`. Throws if the log ends before a batch that these files
   /// know to be committed.
-  func statements(about log: OriginalLog, at directory: String) throws(UpgradeProblem)
+  package func statements(about log: OriginalLog, at directory: String) throws(UpgradeProblem)
     -> [FormatOneStatement]
   {
     if let cluster = log.cluster, let hardState, hardState.cluster != cluster {

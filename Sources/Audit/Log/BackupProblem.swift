@@ -1,0 +1,72 @@
+package import SegmentLog
+
+/// Why a backup could not be made or cannot be used.
+package enum BackupProblem: Error, Sendable {
+  /// The target directory (of a backup or a restore) already exists and is not empty.
+  case taken(String)
+  /// The target path is a file or a dangling symbolic link.
+  case notADirectory(String)
+  /// The given directory name is empty.
+  case unnamed
+  /// The file is not a node's private key, or is the key of another node than the one with this
+  /// number.
+  case notTheKey(String, UInt16)
+  /// The backup was interrupted: its list of files is missing.
+  case unfinished(String)
+  /// The content of a file differs from its entry in the list.
+  case changed(String)
+  /// The list names a file that is missing.
+  case missing(String)
+  /// The log does not match its signed checkpoint. The string gives the reason.
+  case unproven(String)
+  /// A newer version wrote a part of the log. The string says which.
+  case newerVersion(String)
+  /// The log names no member with this number.
+  case notAMember(UInt16)
+  /// A file operation failed, or the log or the evidence is invalid.
+  case audit(AuditError)
+  /// The hard state could not be written.
+  case log(LogError)
+
+  /// What went wrong and what to do about it.
+  package var sentence: String {
+    switch self {
+    case .taken(let path): "\(path) already exists and is not empty: give another directory."
+    case .notADirectory(let path):
+      "\(path) exists and is not a directory. It was not changed. Give another name."
+    case .unnamed: "the name of the directory is empty."
+    case .notTheKey(let path, let number):
+      "\(path) is not the private key of node \(number) (evidence/key in its data directory)."
+    case .unfinished(let path):
+      "\(path) is not a complete backup (\(BackupLayout.listName) is missing): it was interrupted "
+        + "and must not be used. Make it again."
+    case .changed(let path): "\(path) was changed after the backup was made."
+    case .missing(let path): "\(path) is missing, although \(BackupLayout.listName) lists it."
+    case .unproven(let reason): "the log does not match its signed checkpoint: \(reason)"
+    case .newerVersion(let sentence): sentence
+    case .notAMember(let number):
+      "the log names no member \(number). Add a node with a new number to the running cluster; it "
+        + "then gets the log from the cluster."
+    case .audit(let error): error.description
+    case .log(let error): error.sentence
+    }
+  }
+
+  /// Whether other bytes of the segments may end it. A full disk would only fill again.
+  package var mayBeOfCopy: Bool {
+    if case .audit(.file(let error)) = self { return error.isAbsent || error.isUnreadable }
+    if case .audit = self { return !isOfNewerVersion }
+    return if case .unproven = self { true } else { false }
+  }
+
+  /// Whether a newer version wrote the log or its evidence.
+  package var isOfNewerVersion: Bool {
+    if case .audit(let error) = self { return error.status == .newerVersion }
+    return if case .newerVersion = self { true } else { false }
+  }
+}
+
+/// Runs file operations and wraps their error.
+package func backing<T>(_ body: () throws(FileError) -> T) throws(BackupProblem) -> T {
+  do { return try body() } catch { throw .audit(.file(error)) }
+}
