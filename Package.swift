@@ -133,15 +133,20 @@ let package = Package(
     library(
       "Audit",
       [
-        "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "ClockSync", "Ledger",
-        "SegmentLog", "OldPayments", "FormatOne", "Trust", "Timeline", "Books", "ArrowStream",
-        "Reports",
+        "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "Ledger", "SegmentLog",
+        "OldPayments", "FormatOne", "Trust", "Books", "ArrowStream", "Reports",
       ]),
     library(
       "Backups",
       [
         "Audit", "Bytes", "Evidence", "FormatOne", "JSONText", "Ledger", "PlainText", "Reports",
         "SegmentLog", "Trust",
+      ]),
+    library(
+      "ClockAudit",
+      [
+        "ArrowStream", "Audit", "Bytes", "ClockSync", "HybridTime", "JSONText", "Ledger",
+        "PlainText", "Reports", "SegmentLog", "Timeline",
       ]),
     library(
       "SyncpayKit",
@@ -205,20 +210,20 @@ let package = Package(
       "syncpay-audit",
       [
         "Bytes", "HybridTime", "JSONText", "Ledger", "Audit", "HostFiles", "CommandKit", "Books",
-        "Evidence", "SegmentLog", "SharedLibrary", "Reports", "Backups", arguments,
+        "Evidence", "SegmentLog", "SharedLibrary", "Reports", "Backups", "ClockAudit", arguments,
       ]),
     command(
       "syncpay-bench",
       [
         "CLZ4", "Bytes", "JSONText", "PlainText", "CommandKit", "Evidence", "HybridTime", "Ledger",
-        "SegmentLog", "HostFiles", "Timeline", "Certificates",
-        "Audit", "ClusterKit", arguments, histogram, nioCore, nioPosix, nioSSL,
+        "SegmentLog", "HostFiles", "Timeline", "Certificates", "Audit", "ClusterKit", "ClockAudit",
+        arguments, histogram, nioCore, nioPosix, nioSSL,
       ]),
     command(
       "syncpay-sim",
       [
         "Bytes", "PlainText", "Audit", "HostFiles", "Simulation", "CommandKit", "Reports",
-        arguments,
+        "ClockAudit", arguments,
       ]),
     tests("BytesTests", ["Bytes", "CSHA256", crypto]),
     tests("HybridTimeTests", ["Bytes", "HybridTime"]),
@@ -251,6 +256,7 @@ let package = Package(
       [
         "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "Ledger", "SegmentLog",
         "OldPayments", "FormatOne", "HostFiles", "Timeline", "Audit", "Reports", "Backups",
+        "ClockAudit",
       ]),
     tests(
       "SimulationTests",

@@ -148,7 +148,7 @@ package func filing<T>(_ body: () throws(FileError) -> T) throws(AuditError) -> 
 }
 
 /// Runs an operation that writes output and wraps its error.
-func writing<T>(_ body: () throws(OutputError) -> T) throws(AuditError) -> T {
+package func writing<T>(_ body: () throws(OutputError) -> T) throws(AuditError) -> T {
   do { return try body() } catch { throw .output(error) }
 }
 
@@ -160,7 +160,7 @@ extension Report {
 }
 
 /// Decodes records of the batch at `index` and wraps the error.
-func decoding<T>(
+package func decoding<T>(
   _ index: LogIndex, _ body: () throws(DecodeError) -> T
 ) throws(AuditError) -> T {
   do { return try body() } catch { throw .record(index: index, error) }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Audit
 import Bytes
+import ClockAudit
 import CommandKit
 import Glibc
 import HostFiles
@@ -73,7 +74,8 @@ struct SegmentCommand: ParsableCommand {
     request.claimsPath = claims ?? Self.claims(of: id, near: directory)
     request.tables = Set(table.isEmpty ? [.accounts, .steps, .ids, .clocks, .summary] : table)
     (request.successor, request.through) = (successor.map { LogIndex($0) }, LogIndex(through))
-    (request.marking, request.tolerance) = (Set(mark.map { LogIndex($0) }), tolerance ?? profile)
+    request.marking = Set(mark.map { LogIndex($0) })
+    request.clocks = { [tolerance = tolerance ?? profile] in SegmentClocks(tolerance: tolerance) }
     request.times = (from ?? .min)...max(from ?? .min, to ?? .max)
     let (status, reason) = try syncpay_audit.run { () throws(AuditError) in
       try SegmentAudit(id, in: directory, request, files: hostFiles, to: Terminal.writer()).run()

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Audit
+import ClockAudit
 import CommandKit
 import Reports
 

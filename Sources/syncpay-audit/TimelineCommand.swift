@@ -1,6 +1,7 @@
 import ArgumentParser
 import Audit
 import Bytes
+import ClockAudit
 import CommandKit
 import HybridTime
 import Ledger

@@ -1,4 +1,5 @@
 import Audit
+import ClockAudit
 import CommandKit
 import Foundation
 import HostFiles

@@ -7,6 +7,7 @@ import Testing
 import Timeline
 
 @testable import Audit
+@testable import ClockAudit
 @testable import Reports
 
 /// Clocks whose errors are as their bounds say, and optionally one outside of its bound.

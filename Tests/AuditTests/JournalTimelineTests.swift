@@ -6,6 +6,7 @@ import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import ClockAudit
 @testable import Reports
 
 /// Journals as sources of the timeline: complete, out of order, idle, empty, damaged, duplicate.

@@ -9,6 +9,7 @@ import Testing
 
 @testable import Audit
 @testable import Backups
+@testable import ClockAudit
 @testable import Reports
 
 /// Logs with missing parts: which parts other logs supply, and what every report says if none does.

@@ -6,6 +6,7 @@ import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import ClockAudit
 @testable import Ledger
 
 @Suite struct OldPaymentTests {

@@ -8,6 +8,7 @@ import Testing
 
 @testable import Audit
 @testable import Backups
+@testable import ClockAudit
 @testable import Reports
 
 /// The tables of `Outputs.md`.

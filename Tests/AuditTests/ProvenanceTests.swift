@@ -7,6 +7,7 @@ import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import ClockAudit
 @testable import Reports
 
 @Suite struct ProvenanceTests {

@@ -9,6 +9,7 @@ import Testing
 import Timeline
 
 @testable import Audit
+@testable import ClockAudit
 @testable import Reports
 
 @Suite struct SkewTests {

@@ -8,6 +8,7 @@ import Testing
 import Timeline
 
 @testable import Audit
+@testable import ClockAudit
 @testable import Reports
 
 /// Clocks within their bounds. Each system clock is within its bound of true time.

@@ -4,6 +4,7 @@ import Synchronization
 import Testing
 
 @testable import Audit
+@testable import ClockAudit
 
 /// Data that does not fit into memory.
 @Suite struct SpillTests {

@@ -6,6 +6,7 @@ import Testing
 
 @testable import Audit
 @testable import Backups
+@testable import ClockAudit
 @testable import Ledger
 
 /// A log of 12 segments with their claims. The last one has no footer, so only the joins can show

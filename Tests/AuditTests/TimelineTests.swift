@@ -7,6 +7,7 @@ import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import ClockAudit
 @testable import Reports
 
 /// The sequence numbers in a JSON timeline, in its order.

@@ -7,6 +7,7 @@ import Testing
 
 @testable import Audit
 @testable import Backups
+@testable import ClockAudit
 
 /// Files that the release c65e216 wrote, from an archive in `data/format-1`.
 final class OldData {

@@ -19,6 +19,7 @@ enum Rules {
     "SyncpayKit": 6, "SyncpayClient": 6, "ClusterKit": 6,
     "Reports": 4,
     "Backups": 5,
+    "ClockAudit": 5,
     "NodeCommand": 7,
     "syncpayd": 8, "syncpayd-wrong-clock": 8, "syncpay": 7,
     "syncpay-audit": 7, "syncpay-sim": 7, "syncpay-bench": 7, "Fuzzing": 7,
@@ -28,7 +29,7 @@ enum Rules {
   /// the launcher of clusters is a part of commands.
   static let arrowsWithinLevel: Set<String> = [
     "ClockSync→HybridTime", "PlainText→JSONText", "SyncpayClient→SyncpayKit",
-    "CommandKit→SyncpayClient", "ClusterKit→CommandKit", "Backups→Audit",
+    "CommandKit→SyncpayClient", "ClusterKit→CommandKit", "Backups→Audit", "ClockAudit→Audit",
   ]
 
   private static let levelRuntime = 5

@@ -1,9 +1,9 @@
-import Bytes
+package import Bytes
 import HybridTime
 import PlainText
 
 /// Why a report shows no payment of the requested account. Every command uses the same sentences.
-enum AccountAbsence: Hashable, Sendable {
+package enum AccountAbsence: Hashable, Sendable {
   /// No payment of the log names the account.
   case unknown
   /// No payment that could be read names it.
@@ -18,7 +18,7 @@ enum AccountAbsence: Hashable, Sendable {
   case notRequested(UInt64)
 
   /// The sentence for the report.
-  func sentence(_ account: [UInt8]) -> String {
+  package func sentence(_ account: [UInt8]) -> String {
     let name = "'\(ReportText.safe(account))'"
     return switch self {
     case .unknown: "Account \(name) is in no payment of this log."
@@ -41,7 +41,7 @@ enum AccountAbsence: Hashable, Sendable {
 
 extension CommittedStatement {
   /// Why the part of the log that was read has no payment of an account.
-  var absence: AccountAbsence {
+  package var absence: AccountAbsence {
     guard let pending else { return .unknown }
     if !isPendingShown, pending.concerningCount > 0 { return .pending(pending.concerningCount) }
     return pending.unreadFrom == nil ? .unknown : .unread

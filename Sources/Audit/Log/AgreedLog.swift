@@ -18,10 +18,10 @@ package enum VisitAction {
 /// Batches after ``committed`` are pending: they may still be replaced.
 package final class AgreedLog<Files: LogFileSystem> {
   /// The logs as they are in the files, in the order of the directories.
-  let surveys: [LogSurvey]
+  package let surveys: [LogSurvey]
   /// The same logs, each completed with batches of the other logs.
   let logs: [LogSurvey]
-  let base: LogSurvey
+  package let base: LogSurvey
   /// The error if the log certainly continued after the last batch found here; nil if there is no
   /// evidence of that.
   private let shortfall: AuditError?
@@ -34,7 +34,7 @@ package final class AgreedLog<Files: LogFileSystem> {
   private(set) var leftOut: [String] = []
   /// Damaged or too long journals, with the position from which they were not read. One sentence
   /// each.
-  private(set) var unreadJournals: [String] = []
+  package private(set) var unreadJournals: [String] = []
   /// Membership changes by which a node made itself the only voter, in the log's order.
   package private(set) var forcedChanges: [ForcedChange] = []
   /// For each directory the first batch whose records were found damaged while reading.
@@ -46,7 +46,7 @@ package final class AgreedLog<Files: LogFileSystem> {
   package var meter = ProgressMeter()
   /// Number of the newest transaction ids with which a replay begins.
   var recentIDCount = LedgerState.recentIDCountDefault
-  let files: Files
+  package let files: Files
   private var opener = BatchOpener()
   private var records: [UInt8] = []
 
@@ -129,7 +129,7 @@ package final class AgreedLog<Files: LogFileSystem> {
   package func requireEnd() throws(AuditError) { if let shortfall { throw shortfall } }
 
   /// Throws if the log does not begin with its first batch.
-  func requireBeginning() throws(AuditError) {
+  package func requireBeginning() throws(AuditError) {
     guard base.firstIndex == LogIndex(1), base.firstSequence == EventSequence(1) else {
       throw .incomplete(first: base.firstIndex)
     }
@@ -209,13 +209,13 @@ package final class AgreedLog<Files: LogFileSystem> {
   }
 
   /// Records a journal that could not be read to its end.
-  func noteUnread(_ sentence: String) { unreadJournals.append(sentence) }
+  package func noteUnread(_ sentence: String) { unreadJournals.append(sentence) }
 
   /// Adds a sentence to ``notes``.
-  func note(_ sentence: String) { notes.append(sentence) }
+  package func note(_ sentence: String) { notes.append(sentence) }
 
   /// Calls `body` with the verified header and records of one batch.
-  func withBatch<R>(
+  package func withBatch<R>(
     _ index: LogIndex, _ body: (BatchHeader, borrowing RawSpan) throws(AuditError) -> R
   ) throws(AuditError) -> R {
     let header = try load(index)

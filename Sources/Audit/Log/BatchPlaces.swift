@@ -1,11 +1,11 @@
-import Bytes
+package import Bytes
 import SegmentLog
 import Synchronization
 
 /// The position of a batch in a node's files, with the fields that identify it.
-struct BatchPlace: Hashable, Sendable {
-  let hash: Digest256
-  let term: Term
+package struct BatchPlace: Hashable, Sendable {
+  package let hash: Digest256
+  package let term: Term
   let firstSequence: EventSequence
   /// Index into ``LogSurvey/segments``.
   let segment: Int

@@ -1,9 +1,9 @@
 import Bytes
-import SegmentLog
+package import SegmentLog
 import Synchronization
 
 /// Handles items in order on another thread, while the caller makes the next ones.
-final class HandledBehind<Item: Sendable> {
+package final class HandledBehind<Item: Sendable> {
   private final class Queue: Sendable {
     struct Items {
       var waiting: [Item] = []
@@ -42,7 +42,7 @@ final class HandledBehind<Item: Sendable> {
   private var wait: @Sendable () -> Void = {}
 
   /// `handle` runs on another thread if `files` has one.
-  init(in files: some LogFileSystem, _ handle: @escaping @Sendable (Item) -> Void) {
+  package init(in files: some LogFileSystem, _ handle: @escaping @Sendable (Item) -> Void) {
     beside = files.beside
     queue = Queue(handle)
   }
@@ -50,7 +50,7 @@ final class HandledBehind<Item: Sendable> {
   deinit { wait() }
 
   /// Hands over the next item. If too many wait, waits first.
-  func add(_ item: Item) {
+  package func add(_ item: Item) {
     while queue.items.withLock({ $0.waiting.count }) >= Self.waitingCountMax { queue.news.wait() }
     let isDue = queue.items.withLock { items in
       defer { items.isHandling = true }
@@ -63,7 +63,7 @@ final class HandledBehind<Item: Sendable> {
   }
 
   /// Waits until all items are handled.
-  func finish() {
+  package func finish() {
     wait()
     wait = {}
   }

@@ -1,8 +1,8 @@
-import Bytes
+package import Bytes
 import SegmentLog
 
 /// Consecutive whole batches of one log.
-struct LogStretch: Sendable {
+package struct LogStretch: Sendable {
   /// Index of the first batch.
   let firstIndex: LogIndex
   /// The previous hash in the first batch's header.
@@ -47,13 +47,13 @@ struct LogStretch: Sendable {
 /// The batch headers of one node's replicated log, as far as they are whole and chained.
 ///
 /// Reads only headers, not records, so it is cheap enough for every given node.
-struct LogSurvey: Sendable {
-  let source: LogSource
+package struct LogSurvey: Sendable {
+  package let source: LogSource
   private(set) var segments: [ScannedSegment] = []
   /// Index of the first batch in ``places``.
-  private(set) var firstIndex = LogIndex(1)
+  package private(set) var firstIndex = LogIndex(1)
   /// Sequence number of the first event.
-  private(set) var firstSequence = EventSequence(1)
+  package private(set) var firstSequence = EventSequence(1)
   /// One position for each batch, contiguous from ``firstIndex``.
   private(set) var places = BatchPlaces()
   /// Sequence number of the last event.
@@ -67,13 +67,13 @@ struct LogSurvey: Sendable {
   /// Length of the last segment file, in bytes.
   private(set) var lastFileByteCount: UInt64 = 0
   /// The first fault; nil if the log is whole to its end.
-  private(set) var fault: LogFault?
+  package private(set) var fault: LogFault?
   /// Whether the fault is at the end of the last file, where a running or killed node leaves an
   /// incomplete write.
-  private(set) var isTornTail = false
+  package private(set) var isTornTail = false
   /// Whole batches after the fault, in order. With batches of other logs they can be connected
   /// again (``LogSurvey/completed(by:)``).
-  private(set) var later: [LogStretch] = []
+  package private(set) var later: [LogStretch] = []
   /// Directories of the segments that belong to other logs, by their position in ``segments``.
   private var directories: [Int: String] = [:]
   private var part = ReadPart()
@@ -175,7 +175,7 @@ struct LogSurvey: Sendable {
   }
 
   /// The position of the batch at `index`; nil if this log does not have it.
-  func place(_ index: LogIndex) -> BatchPlace? {
+  package func place(_ index: LogIndex) -> BatchPlace? {
     guard index >= firstIndex, index.rawValue - firstIndex.rawValue < UInt64(places.count) else {
       return nil
     }

@@ -18,8 +18,8 @@ package struct SegmentRequest: Sendable {
   package var marking: Set<LogIndex> = []
   /// The tables that are written.
   package var tables: Set<SegmentTable> = []
-  /// For the clock figures.
-  package var tolerance: ClockTolerance?
+  /// Makes the table `clocks`; nil leaves it empty.
+  package var clocks: (@Sendable () -> any SegmentClockFigures)?
   /// A sealed segment without a corrected time in this range is not read.
   package var times = Int64.min...Int64.max
 
@@ -39,7 +39,7 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
   private let output: BufferedOutput
   private let tables: [SegmentTable: ArrowTable]
   private var streams = ArrowStreams()
-  private var clocks: SegmentClocks
+  private var clocks: (any SegmentClockFigures)?
   private var ledger: LedgerCheck?
   /// The last batch that was replayed.
   private var replayed: BatchHeader?
@@ -53,7 +53,7 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
     (self.id, self.directory, self.request) = (id, directory, request)
     (self.files, self.output) = (files, output)
     tables = Dictionary(uniqueKeysWithValues: request.tables.map { ($0, $0.empty) })
-    clocks = SegmentClocks(tolerance: request.tolerance)
+    clocks = request.clocks?()
   }
 
   /// Writes the tables, `summary` last. Returns the exit status, and its reason.
@@ -69,7 +69,7 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
     }
     if let segment, times?.overlaps(request.times) ?? true { result = try read(segment) }
     summary.take(LogVerification(of: result, in: directory, scanner), result)
-    if let table = tables[.clocks] {
+    if let table = tables[.clocks], let clocks {
       clocks.fill(table)
       summary.clocks = clocks.json
     }
@@ -126,7 +126,7 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
       guard tables[.clocks] != nil else { continue }
       // The ledger reports a record that cannot be decoded.
       let records = batch.records
-      try? clocks.take(batch.header, records.span.bytes)
+      try? clocks?.take(batch.header, records.span.bytes)
     }
     let check = checker.check
     guard var ledger = ledger.take() else { return .read(check, nil) }

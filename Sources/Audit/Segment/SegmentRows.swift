@@ -45,7 +45,8 @@ package enum SegmentTable: String, CaseIterable, Sendable {
       ]
     case .steps: parts = [[("sequence", .integer)], Self.chained]
     case .ids: parts = [IDRow.columns.map { ($0, .integer) }]
-    case .clocks: return SegmentClocks.table()
+    case .clocks:
+      parts = [[("node", .integer), ("figure", .text), ("value", .integer), ("stamps", .integer)]]
     case .summary: parts = [[("json", .text)]]
     }
     return ArrowTable(rawValue, parts.flatMap(\.self))

@@ -77,8 +77,12 @@ final class NoveltyBuckets: Sendable {
   ) throws(AuditError) -> NoveltyBuckets? {
     let count = min(Self.countMax, claims.count / heldCountMax + 1)
     let parts = NoveltyBuckets(files, seed: seed, count: count, holding: heldCountMax)
-    var reader = claims.reader()
-    try parts.add { add throws(AuditError) in while let claim = try reader.next() { add(claim) } }
+    try parts.add { add throws(AuditError) in
+      let step = SpilledArray<IDNovelty>.pieceCount
+      for first in stride(from: 0, to: claims.count, by: step) {
+        for claim in try claims.elements(first..<min(first + step, claims.count)) { add(claim) }
+      }
+    }
     return parts.buckets.allSatisfy { $0.claims.withLock(\.count) < claims.count } ? parts : nil
   }
 }

@@ -1,5 +1,6 @@
 import Audit
 import Bytes
+import ClockAudit
 import CommandKit
 import HostFiles
 import Ledger

@@ -1,3 +1,4 @@
+import Audit
 package import Bytes
 package import Timeline
 

@@ -1,3 +1,4 @@
+import Audit
 import HybridTime
 import Timeline
 

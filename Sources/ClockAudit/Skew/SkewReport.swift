@@ -1,3 +1,4 @@
+package import Audit
 package import Bytes
 package import HybridTime
 package import Ledger

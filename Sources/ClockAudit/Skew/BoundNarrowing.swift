@@ -1,3 +1,4 @@
+import Audit
 import HybridTime
 
 /// Limits of the reference time (true time or cluster time) at a stamp, relative to its corrected

@@ -1,3 +1,4 @@
+package import Audit
 import Bytes
 import HybridTime
 import JSONText

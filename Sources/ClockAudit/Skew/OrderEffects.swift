@@ -1,3 +1,4 @@
+package import Audit
 package import Bytes
 import HybridTime
 package import Ledger

@@ -1,12 +1,13 @@
-import ArrowStream
-import Bytes
+package import ArrowStream
+import Audit
+package import Bytes
 import HybridTime
-import JSONText
+package import JSONText
 import Ledger
-import SegmentLog
+package import SegmentLog
 
 /// What the stamps of one segment say about each node's clock.
-struct SegmentClocks {
+package struct SegmentClocks: SegmentClockFigures {
   private final class Node {
     /// By value, how many stamps have it.
     var offsets: [Int64: Int64] = [:]
@@ -25,10 +26,12 @@ struct SegmentClocks {
   private let tolerance: ClockTolerance?
   private var nodes: [NodeID: Node] = [:]
 
-  init(tolerance: ClockTolerance?) { self.tolerance = tolerance }
+  package init(tolerance: ClockTolerance?) { self.tolerance = tolerance }
 
   /// Takes the stamps of a batch.
-  mutating func take(_ header: BatchHeader, _ records: borrowing RawSpan) throws(DecodeError) {
+  package mutating func take(_ header: BatchHeader, _ records: borrowing RawSpan)
+    throws(DecodeError)
+  {
     var (cursor, sequence) = (RecordCursor(records), header.firstSequence)
     // Most records have the reading of the one before.
     var run: (stamp: Stamp, node: Node, count: Int64)?
@@ -64,13 +67,8 @@ struct SegmentClocks {
     node.epochs.insert(stamp.reading.epoch)
   }
 
-  /// The table `clocks`: how many stamps of a node have an offset, or a bound.
-  static func table() -> ArrowTable {
-    ArrowTable(
-      "clocks", [("node", .integer), ("figure", .text), ("value", .integer), ("stamps", .integer)])
-  }
-
-  func fill(_ table: ArrowTable) {
+  /// How many stamps of a node have an offset, or a bound.
+  package func fill(_ table: ArrowTable) {
     for (id, node) in nodes.sorted(by: { $0.key < $1.key }) {
       for (figure, counts) in [("offset_ns", node.offsets), ("bound_ns", node.bounds)] {
         for (value, count) in counts.sorted(by: { $0.key < $1.key }) {
@@ -84,7 +82,7 @@ struct SegmentClocks {
   }
 
   /// The other figures, for each node.
-  var json: [JSONMembers] {
+  package var json: [JSONMembers] {
     nodes.sorted { $0.key < $1.key }.map { id, node in
       let statuses = ClockStatus.allCases.compactMap { status in
         node.statuses[status].map { ["status": status.name, "stamps": $0] as JSONMembers }
