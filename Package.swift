@@ -168,14 +168,19 @@ let package = Package(
       ]),
     library("ClusterKit", ["CommandKit", "HostFiles", "JSONText", "PlainText", histogram]),
     library(
+      "NodeAPI",
+      [
+        "Books", "Bytes", "Certificates", "ClockSync", "Console", "Diagnosis", "Evidence",
+        "HostFiles", "HybridTime", "JSONText", "Ledger", "NodeRuntime", "PlainText", "Raft",
+        "Replica", "SegmentLog", "Telemetry", "Trust", jwt, logging, nioCore, nioPosix, lifecycle,
+      ]),
+    library(
       "NodeServer",
       [
         "CHost", "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger",
-        "SegmentLog", "Trust", "Telemetry", "Certificates", "PlainText", "Console", "Diagnosis",
-        "Books",
-        "HostFiles", "OldPayments", "Replica", "NodeRuntime", nioCore, nioPosix, nioHTTP1, nioSSL,
-        x509, jwt, hummingbird, httpClient, lifecycle,
-        logging, configuration,
+        "SegmentLog", "Trust", "Telemetry", "Certificates", "PlainText", "Diagnosis", "HostFiles",
+        "OldPayments", "Replica", "NodeRuntime", "NodeAPI", nioCore, nioPosix, nioHTTP1, nioSSL,
+        x509, hummingbird, httpClient, lifecycle, logging, configuration,
       ]),
     library(
       "Simulation",
@@ -187,7 +192,7 @@ let package = Package(
       "Fuzzing",
       [
         "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
-        "FormatOne", "PaymentFiles", "Replica", "NodeServer",
+        "FormatOne", "PaymentFiles", "Replica", "NodeServer", "NodeAPI",
       ]),
     library(
       "NodeCommand",
@@ -269,7 +274,8 @@ let package = Package(
       [
         "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
         "Trust", "Telemetry", "Certificates", "HostFiles", "Replica", "NodeRuntime", "NodeServer",
-        "Audit", "CommandKit", "CHost", nioCore, nioPosix, x509, crypto, lifecycle, logging,
+        "Audit", "CommandKit", "CHost", "NodeAPI", nioCore, nioPosix, x509, crypto, lifecycle,
+        logging,
       ]),
     tests("FuzzingTests", ["Bytes", "Fuzzing"]),
     tests("SyncpayKitTests", ["SyncpayKit", "SyncpayClient"]),

@@ -2,7 +2,7 @@ import Bytes
 import HybridTime
 import JSONText
 import Ledger
-import NodeServer
+import NodeAPI
 import Replica
 import SegmentLog
 

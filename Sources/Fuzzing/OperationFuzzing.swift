@@ -1,7 +1,7 @@
 import Bytes
 import JSONText
 import Ledger
-import NodeServer
+import NodeAPI
 
 /// Fuzzing of operations in JSON, alone and in lists.
 enum OperationFuzzing {

@@ -3,6 +3,7 @@ import Glibc
 import HostFiles
 import Ledger
 import NIOCore
+package import NodeAPI
 import Replica
 package import SegmentLog
 
@@ -117,4 +118,11 @@ package enum StartProblem: Error, CustomStringConvertible {
 /// Reason why a listener failed, as text.
 func bindReason(_ error: any Error) -> String {
   (error as? IOError).map { systemErrorText($0.errnoCode) } ?? "\(error)"
+}
+
+extension TokenVerifier {
+  /// Like `make`, with the errors of a start.
+  static func reading(_ settings: TokenSettings?) async throws(StartProblem) -> TokenVerifier? {
+    do { return try await make(settings) } catch { throw .tokenKeys(error) }
+  }
 }

@@ -6,6 +6,7 @@ import Synchronization
 import Telemetry
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 @Suite struct AuthenticatorTests {

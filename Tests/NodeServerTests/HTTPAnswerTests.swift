@@ -10,6 +10,7 @@ import Trust
 
 @testable import ClockSync
 @testable import Ledger
+@testable import NodeAPI
 @testable import NodeServer
 
 func text(_ answer: HTTPAnswer) -> String { String(decoding: answer.body, as: UTF8.self) }

@@ -3,6 +3,7 @@ import Ledger
 import Replica
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 private func get(_ target: String, _ node: ScriptedNode = ScriptedNode()) async -> HTTPAnswer {

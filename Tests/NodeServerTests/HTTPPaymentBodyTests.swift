@@ -2,6 +2,7 @@ import Bytes
 import Ledger
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 let testMadeID = TransactionID(high: 1, low: 2)

@@ -3,6 +3,7 @@ import Foundation
 import HybridTime
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 private func parsed(_ query: String, _ path: String) throws(HTTPProblem) -> QueryText {

@@ -11,6 +11,7 @@ import ServiceLifecycle
 import Testing
 import Trust
 
+@testable import NodeAPI
 @testable import NodeServer
 
 /// Holds payments until the test releases them.

@@ -7,6 +7,7 @@ import SegmentLog
 import Testing
 import Trust
 
+@testable import NodeAPI
 @testable import NodeServer
 
 /// Compares the HTTP API byte for byte with a transcript.

@@ -5,6 +5,7 @@ import Ledger
 import SegmentLog
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 /// The journal's files: their size limit, the restart, and the splitting into records within the

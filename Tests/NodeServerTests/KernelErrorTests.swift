@@ -3,6 +3,7 @@ import Foundation
 import Testing
 
 @testable import HostFiles
+@testable import NodeAPI
 @testable import NodeServer
 
 @Suite struct `The kernel's estimate` {

@@ -3,6 +3,7 @@ import Ledger
 import Replica
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 @Suite struct KnownResultsTests {

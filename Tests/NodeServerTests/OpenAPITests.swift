@@ -3,6 +3,7 @@ import Foundation
 import Ledger
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 @Suite struct OpenAPITests {

@@ -12,6 +12,7 @@ import Synchronization
 import Testing
 import Trust
 
+@testable import NodeAPI
 @testable import NodeServer
 
 /// A member's number belongs to one data directory (``Replica/admission(of:_:)``), even if the log

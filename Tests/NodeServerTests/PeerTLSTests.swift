@@ -10,6 +10,7 @@ import Telemetry
 import Testing
 import X509
 
+@testable import NodeAPI
 @testable import NodeServer
 
 /// Collects log lines.

@@ -2,6 +2,7 @@ import Dispatch
 import NIOPosix
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 /// Readers cannot pile up work, or keep the ledger from payments.

@@ -3,6 +3,7 @@ import HybridTime
 import Ledger
 import SegmentLog
 
+@testable import NodeAPI
 @testable import NodeServer
 
 /// The scripted node has an empty ledger, and a log in which every event is its one payment.

@@ -9,6 +9,7 @@ import Trust
 
 @testable import ClockSync
 @testable import Ledger
+@testable import NodeAPI
 @testable import NodeServer
 
 private let reading = ClockReading(

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 @Suite struct `Variables of the environment` {

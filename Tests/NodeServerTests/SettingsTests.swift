@@ -6,6 +6,7 @@ import Raft
 import Replica
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 @Suite struct SettingsTests {

@@ -12,6 +12,7 @@ import Synchronization
 import Testing
 import Trust
 
+@testable import NodeAPI
 @testable import NodeServer
 
 let quiet = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })

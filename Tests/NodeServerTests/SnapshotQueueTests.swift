@@ -12,6 +12,7 @@ import SegmentLog
 import Synchronization
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 @Suite struct SnapshotQueueTests {

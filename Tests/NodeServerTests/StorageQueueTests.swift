@@ -10,6 +10,7 @@ import Replica
 import SegmentLog
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 @Suite struct StorageQueueTests {

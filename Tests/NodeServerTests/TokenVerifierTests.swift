@@ -2,6 +2,7 @@ import Crypto
 import Foundation
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 /// Tokens are made here by hand, from RFC 7515 and RFC 8037, and not with the library that verifies

@@ -7,6 +7,7 @@ import Ledger
 import SegmentLog
 import Testing
 
+@testable import NodeAPI
 @testable import NodeServer
 
 @Suite struct TransactionScanTests {

@@ -20,6 +20,7 @@ enum Rules {
     "Reports": 4,
     "Backups": 5,
     "ClockAudit": 5,
+    "NodeAPI": 6,
     "NodeCommand": 7,
     "syncpayd": 8, "syncpayd-wrong-clock": 8, "syncpay": 7,
     "syncpay-audit": 7, "syncpay-sim": 7, "syncpay-bench": 7, "Fuzzing": 7,
@@ -30,6 +31,7 @@ enum Rules {
   static let arrowsWithinLevel: Set<String> = [
     "ClockSync→HybridTime", "PlainText→JSONText", "SyncpayClient→SyncpayKit",
     "CommandKit→SyncpayClient", "ClusterKit→CommandKit", "Backups→Audit", "ClockAudit→Audit",
+    "NodeServer→NodeAPI",
   ]
 
   private static let levelRuntime = 5

@@ -1,6 +1,7 @@
 import Logging
 import NIOCore
 import NIOPosix
+import NodeAPI
 import NodeRuntime
 
 /// Sends requests to NTP servers over UDP (RFC 5905). Each server has its own connected socket, so

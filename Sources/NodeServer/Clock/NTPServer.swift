@@ -3,6 +3,7 @@ import HybridTime
 import Logging
 import NIOCore
 import NIOPosix
+import NodeAPI
 
 /// Answers NTP requests over UDP with this node's corrected time (RFC 5905 §9.2, mode 3 to mode 4).
 ///

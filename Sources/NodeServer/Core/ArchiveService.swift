@@ -4,6 +4,7 @@ import Ledger
 import Logging
 import NIOCore
 import NIOPosix
+import NodeAPI
 import NodeRuntime
 import SegmentLog
 import Synchronization

@@ -1,4 +1,5 @@
 import Ledger
+import NodeAPI
 
 extension BalancePage {
   /// Reads a page of balances from the ledger, sorted by account name.

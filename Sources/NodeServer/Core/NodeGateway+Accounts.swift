@@ -2,6 +2,7 @@ import Bytes
 import Ledger
 import Logging
 import NIOPosix
+import NodeAPI
 import SegmentLog
 
 extension NodeGateway: AccountResource {

@@ -2,6 +2,7 @@ import Bytes
 import Evidence
 import HostFiles
 import NIOPosix
+import NodeAPI
 import SegmentLog
 import Trust
 

@@ -4,6 +4,7 @@ import HybridTime
 import Ledger
 import NIOCore
 import NIOPosix
+import NodeAPI
 import NodeRuntime
 import Raft
 import Replica

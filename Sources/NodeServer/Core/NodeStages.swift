@@ -2,6 +2,7 @@ import HostFiles
 import Ledger
 import NIOCore
 import NIOPosix
+import NodeAPI
 import Replica
 import SegmentLog
 import Synchronization

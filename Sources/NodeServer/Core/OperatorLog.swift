@@ -3,6 +3,7 @@ import ClockSync
 import Evidence
 import HybridTime
 import Logging
+import NodeAPI
 import NodeRuntime
 import Raft
 import Replica

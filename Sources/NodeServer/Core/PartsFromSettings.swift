@@ -6,6 +6,7 @@ import Ledger
 import Logging
 import NIOCore
 import NIOPosix
+import NodeAPI
 import NodeRuntime
 import Replica
 import SegmentLog

@@ -4,22 +4,13 @@ import HostFiles
 import Ledger
 import Logging
 import NIOPosix
+import NodeAPI
 import NodeRuntime
 import Raft
 import Replica
 import SegmentLog
 import Synchronization
 import Trust
-
-/// Why a proof is not available.
-enum EvidenceRefusal: Error {
-  /// No checkpoint signed by a majority covers the event yet.
-  case unsigned
-  /// The log cannot be read.
-  case unreadable(LogError)
-  /// The node is stopping.
-  case stopping
-}
 
 /// Stores signed evidence (checkpoints, trust policy, changes of members), and proves events with
 /// it.

@@ -3,6 +3,7 @@ import HostFiles
 import Ledger
 import Logging
 import NIOCore
+import NodeAPI
 import NodeRuntime
 import Raft
 import Replica

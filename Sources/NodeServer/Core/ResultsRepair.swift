@@ -5,6 +5,7 @@ import Ledger
 import Logging
 import NIOCore
 import NIOPosix
+import NodeAPI
 import NodeRuntime
 import OldPayments
 import Replica

@@ -1,6 +1,7 @@
 import HostFiles
 import NIOCore
 import NIOPosix
+import NodeAPI
 import NodeRuntime
 import Replica
 import SegmentLog

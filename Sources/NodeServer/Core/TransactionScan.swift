@@ -1,6 +1,7 @@
 import Bytes
 import HybridTime
 import Ledger
+import NodeAPI
 import SegmentLog
 
 /// Reads one page of payments. It reads the log window by window, in the requested order, until the

@@ -1,5 +1,6 @@
 import Bytes
 import HybridTime
+import NodeAPI
 import Raft
 import Replica
 

@@ -1,5 +1,6 @@
 import HybridTime
 import Ledger
+import NodeAPI
 import NodeRuntime
 import Synchronization
 import Telemetry

@@ -3,6 +3,7 @@ import ClockSync
 import HybridTime
 import JSONText
 import Ledger
+import NodeAPI
 import NodeRuntime
 import Raft
 import Replica

@@ -2,6 +2,7 @@ import Glibc
 import HostFiles
 import NIOCore
 import NIOPosix
+import NodeAPI
 import Synchronization
 
 /// Resolves the names of peers and time servers, so that a slow name server delays nothing else.

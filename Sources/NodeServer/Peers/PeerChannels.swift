@@ -1,5 +1,6 @@
 import NIOCore
 import NIOPosix
+import NodeAPI
 
 /// Creates all network channels between nodes: listeners, outgoing connections and connection
 /// tests. It also adds TLS to them.

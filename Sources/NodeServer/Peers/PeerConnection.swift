@@ -3,6 +3,7 @@ import HostFiles
 import NIOCore
 import NIOPosix
 import NIOSSL
+import NodeAPI
 import NodeRuntime
 import Raft
 import Replica

@@ -3,6 +3,7 @@ import Ledger
 import Logging
 import NIOCore
 import NIOPosix
+import NodeAPI
 import NodeRuntime
 import Raft
 import Replica

@@ -1,5 +1,6 @@
 import Bytes
 import Certificates
+import NodeAPI
 
 extension NodeSettings {
   /// Reads the certificates and keys that the settings name, as a start would.

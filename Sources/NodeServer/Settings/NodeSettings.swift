@@ -2,6 +2,7 @@ package import Bytes
 import ClockSync
 import Ledger
 package import Logging
+package import NodeAPI
 import NodeRuntime
 import Raft
 import Replica

@@ -1,6 +1,7 @@
 import Bytes
 import JSONText
 import Logging
+import NodeAPI
 
 extension NodeSettings {
   /// Answer to `GET /config`: all current settings in the form of a settings file. No setting is

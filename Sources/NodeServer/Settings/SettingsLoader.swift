@@ -2,6 +2,7 @@ import Bytes
 import Configuration
 import Ledger
 import Logging
+import NodeAPI
 
 /// Reads a node's settings. Precedence: flags, environment variables, file, defaults.
 package struct SettingsLoader: Sendable {

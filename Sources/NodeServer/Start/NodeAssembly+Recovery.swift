@@ -5,6 +5,7 @@ import HybridTime
 import Ledger
 import Logging
 import NIOCore
+import NodeAPI
 import NodeRuntime
 import Raft
 import Replica

@@ -2,6 +2,7 @@ import Bytes
 import HostFiles
 import Ledger
 import Logging
+import NodeAPI
 import NodeRuntime
 import OldPayments
 import Raft

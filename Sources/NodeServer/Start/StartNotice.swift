@@ -1,5 +1,6 @@
 import Bytes
 import NIOCore
+import NodeAPI
 import Replica
 import Synchronization
 

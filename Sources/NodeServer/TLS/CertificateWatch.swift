@@ -2,6 +2,7 @@ import Certificates
 import Logging
 import NIOCore
 import NIOPosix
+import NodeAPI
 import Synchronization
 import X509
 
@@ -110,12 +111,4 @@ final class CertificateWatch: @unchecked Sendable {
         metadata: ["certificate": "\(path)", "days left": "\(days)"])
     }
   }
-}
-
-/// A listener with a certificate, as metrics name it.
-enum TLSListener: String, CaseIterable {
-  /// For the other nodes.
-  case peer
-  /// For clients.
-  case http
 }

@@ -1,6 +1,7 @@
 import Certificates
 import NIOCore
 import NIOSSL
+import NodeAPI
 import NodeRuntime
 import Synchronization
 import Telemetry
@@ -12,7 +13,7 @@ import X509
 /// expires, or whose authority is not trusted any more, is refused on open connections too, and the
 /// client receives the reason as an answer.
 final class ClientCertificates: Sendable {
-  typealias Verdict = Result<CertificateParty, CertificateRefusal>
+  typealias Verdict = CertificateVerdict
 
   /// A certificate with its last verdict.
   private final class Presented: Sendable {

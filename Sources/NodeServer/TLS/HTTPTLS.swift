@@ -1,6 +1,7 @@
 import Logging
 import NIOCore
 import NIOSSL
+import NodeAPI
 import Telemetry
 
 /// TLS 1.3 for the connections of clients (RFC 8446).

@@ -3,22 +3,12 @@ import Certificates
 import Logging
 import NIOCore
 import NIOSSL
+import NodeAPI
 import NodeRuntime
 import Raft
 import Replica
 import Synchronization
 import X509
-
-/// How the connections between nodes are protected.
-package enum PeerProtection: String, Sendable {
-  /// They are not encrypted. Nodes prove their keys to each other, but others can read and change
-  /// what they send.
-  case none
-  /// With TLS if both nodes have a certificate, otherwise without.
-  case optional
-  /// Only with TLS and a certificate on both sides.
-  case required
-}
 
 /// TLS 1.3 for the connections between nodes, with a certificate on both sides (RFC 8446).
 ///

@@ -1,5 +1,6 @@
 import Bytes
 import Logging
+import NodeAPI
 import Telemetry
 
 /// Counts and logs failures of TLS between nodes, each kind once for a minute.

@@ -1,0 +1,88 @@
+package import Certificates
+import Ledger
+
+/// Which requests a listener serves, and to whom.
+package struct ListenerAccess: Sendable {
+  /// Whether requests that change the cluster are served. If not, an administration socket serves
+  /// them.
+  var servesAdministration = true
+  /// Whether payments are accepted. The administration socket accepts none.
+  var servesPayments = true
+  /// Whether clients must present a certificate, or an API key that an ``Authenticator`` checks.
+  /// Endpoints for everybody are an exception, because load balancers have neither.
+  var needsCertificate = false
+  /// Whether it is an administration socket.
+  package var isLocal = false
+  /// The addresses that the listener binds and announces.
+  package var addresses: [HostPort] = []
+
+  package init(
+    servesAdministration: Bool = true, servesPayments: Bool = true, needsCertificate: Bool = false,
+    isLocal: Bool = false, addresses: [HostPort] = []
+  ) {
+    self.servesAdministration = servesAdministration
+    self.servesPayments = servesPayments
+    self.needsCertificate = needsCertificate
+    self.isLocal = isLocal
+    self.addresses = addresses
+  }
+
+  package init() {}
+
+  /// Why a request without a key from a page with this `Origin` is refused; nil if it is served.
+  ///
+  /// Browsers let no page of another origin send JSON. But a page can make its own name lead to the
+  /// node (DNS rebinding). That needs plain HTTP, the node's port, and a name that is not the
+  /// node's.
+  package func refusal(origin: String) -> HTTPProblem? {
+    guard origin.hasPrefix("http://"),
+      let page = HostPort(String(origin.dropFirst(7)), defaultPort: 80),
+      addresses.contains(where: { $0.port == page.port }),
+      !addresses.contains(where: { $0.host.lowercased() == page.host }), page.host != "localhost",
+      !page.host.contains(":"), !page.host.allSatisfy({ $0 == "." || $0.isNumber })
+    else { return nil }
+    return HTTPProblem(
+      403, "origin_unknown",
+      "A page of \(page.host.prefix(100)) needs a key; or use the node's address, or set "
+        + "http.advertise to this name")
+  }
+
+  /// Why a request is refused; nil if it is served. `client`: whom the client's certificate
+  /// identifies, or why it is refused; nil without a certificate. `hasKey`: whether an
+  /// authenticator checks the request's API key.
+  package func refusal(
+    _ endpoint: Endpoint, _ client: Result<CertificateParty, CertificateRefusal>?,
+    hasKey: Bool = false
+  ) -> HTTPProblem? {
+    if !servesAdministration, endpoint.changesCluster { return .administrationElsewhere }
+    if !servesPayments, endpoint.roles == [.pay] { return .paymentsElsewhere }
+    guard needsCertificate, !hasKey, !endpoint.roles.isEmpty else { return nil }
+    return switch client {
+    case .success: nil
+    case .failure(let refusal): .certificateRefused(refusal)
+    case nil: .certificateMissing
+    }
+  }
+}
+
+extension HTTPProblem {
+  fileprivate static var administrationElsewhere: HTTPProblem {
+    HTTPProblem(
+      403, "administration_elsewhere",
+      "The cluster is changed only through a node's administration socket (admin.socket)")
+  }
+
+  fileprivate static var paymentsElsewhere: HTTPProblem {
+    HTTPProblem(
+      403, "payments_elsewhere", "Payments are accepted only by the HTTP listener, not here")
+  }
+
+  fileprivate static var certificateMissing: HTTPProblem {
+    HTTPProblem(
+      403, "certificate_required", "Clients of this node must present a certificate")
+  }
+
+  static func certificateRefused(_ refusal: CertificateRefusal) -> HTTPProblem {
+    HTTPProblem(403, "certificate_refused", "The client is not accepted: \(refusal)")
+  }
+}

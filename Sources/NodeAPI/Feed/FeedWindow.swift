@@ -1,0 +1,243 @@
+package import Bytes
+import HybridTime
+import Ledger
+package import SegmentLog
+
+/// How far a node has applied the log.
+package struct AppliedEnd: Hashable, Sendable {
+  package var index = LogIndex.zero
+  package var sequence = EventSequence.zero
+
+  package init(index: LogIndex = .zero, sequence: EventSequence = .zero) {
+    self.index = index
+    self.sequence = sequence
+  }
+}
+
+/// Reads the log and the ledger for the feed.
+package protocol FeedResource: AccountResource {
+  /// The end as it was last published. Cheap, and never waits.
+  func publishedEnd() -> AppliedEnd
+
+  /// An end that includes everything which was confirmed before the call.
+  func appliedEnd() async throws(ReadProblem) -> AppliedEnd
+
+  /// ``ClusterFacts/markedIDsAfter``, as it was last published.
+  func markedIDsAfter() -> EventSequence?
+
+  /// The hash of the batch with an event; nil if the log's files do not have that. Reads files.
+  func hash(containing sequence: EventSequence) throws -> Digest256?
+
+  /// Reads about `byteCount` bytes of batches up to `end`. They begin with the last one that lies
+  /// wholly at or before the event `after`, if there is one. Reads files.
+  func batches(after: EventSequence, through end: AppliedEnd, byteCount: Int) throws -> [Batch]
+}
+
+/// An operation that the ledger has decided, or an expiry that took effect.
+struct FeedEvent: Sendable {
+  /// Of an expiry: the operation that made the hold.
+  let logged: LoggedOperation
+  /// Length of its record; 0 for an expiry.
+  var recordByteCount = 0
+  var rejection: Rejection?
+  /// The hold that an expiry ended.
+  var expired: StepID?
+  /// The credit of each step, with sums that mean nothing.
+  var steps: [NamedEntry] = []
+
+  var typeName: String { expired == nil ? logged.operation.typeName : StepType.expiry.name }
+
+  /// About the most bytes that its text can have. An escape takes six bytes for one of the record,
+  /// and two for one of a name or a reference.
+  func textByteCountMax(hasEntries: Bool) -> Int {
+    let operation = logged.operation
+    let own = 512 + 6 * recordByteCount + 64 * operation.members.count
+    return steps.reduce(own) { sum, step in
+      let reference = operation.reference(member: step.entry.step?.member)?.count ?? 0
+      let texts = 2 * (step.sender.name.count + step.receiver.name.count + reference)
+      return sum + (hasEntries ? 2 * (400 + texts) : 128 + texts)
+    }
+  }
+}
+
+/// Where a reader of the feed is.
+struct FeedPosition: Sendable {
+  /// The last event that it has passed.
+  var next: EventSequence
+  /// The `closed` time of the last batch that lies wholly at or before ``next``; zero if unknown.
+  var watermark = HybridTimestamp.zero
+  /// The ``EventPosition/mark`` of ``next``; nil at the start, and beyond this node's log.
+  var mark: UInt64?
+
+  var marked: EventPosition { EventPosition(next, mark: mark) }
+}
+
+/// The feed's events in a range of the log, for all readers.
+struct FeedWindow: Sendable {
+  /// Bytes of the log in a window, compressed: about 3,000 payments.
+  private static let byteCount = 128 << 10
+  /// Groups and refunds compress well. So a window also ends, even within a batch, after so many
+  /// steps or bytes of records.
+  private static let stepCountMax = 16_384
+  private static let recordByteCountMax = 2 << 20
+
+  /// The event before its first one.
+  let after: EventSequence
+  private(set) var events: [FeedEvent] = []
+  /// The position at the end of each batch, ascending. Only a batch with events has a mark.
+  private var ends: [FeedPosition] = []
+  /// The first event of the first batch.
+  private var first = EventSequence.zero
+  /// The last batch that was read for it, and its last event.
+  private(set) var end: AppliedEnd
+
+  /// The events after one, up to another.
+  func events(after sequence: EventSequence, through last: EventSequence) -> ArraySlice<FeedEvent> {
+    let first = partition(events.count) { events[$0].logged.sequence <= sequence }
+    return events[
+      first..<max(first, partition(events.count) { events[$0].logged.sequence <= last })]
+  }
+
+  /// Moves a reader to an event of this window, or to the one before it.
+  func move(_ position: inout FeedPosition, to sequence: EventSequence) {
+    let count = partition(ends.count) { ends[$0].next <= sequence }
+    position = FeedPosition(
+      next: sequence, watermark: count > 0 ? ends[count - 1].watermark : .zero,
+      mark: sequence == position.next ? position.mark : mark(of: sequence))
+  }
+
+  /// The mark of an event; nil if it is in none of the batches that were read.
+  func mark(of sequence: EventSequence) -> UInt64? {
+    let place = partition(ends.count) { ends[$0].next < sequence }
+    return sequence >= first && place < ends.count ? ends[place].mark : nil
+  }
+
+  /// Reads the window that follows an event. It is empty if the log's files have nothing more.
+  init(
+    after: EventSequence, through last: AppliedEnd, from node: some FeedResource
+  ) async throws(ReadProblem) {
+    (self.after, end) = (after, AppliedEnd(index: .zero, sequence: after))
+    let read = try await node.readFiles(isLong: true) { _ in
+      let batches = try node.batches(after: after, through: last, byteCount: Self.byteCount)
+      return (batches.map(\.header), try Self.records(of: batches, after: after))
+    }
+    ends = read.0.map {
+      FeedPosition(
+        next: $0.lastSequence, watermark: $0.closed,
+        mark: $0.count > 0 ? EventPosition.mark(of: $0.hash) : nil)
+    }
+    guard let header = read.0.last else { return }
+    first = read.0[0].firstSequence
+    let (records, cut) = read.1
+    end = AppliedEnd(index: header.index, sequence: cut ?? max(header.lastSequence, after))
+    guard let start = records.first?.sequence else { return }
+    events = try await Self.decide(records, in: start...end.sequence, node)
+  }
+
+  /// A record that may be an event of the feed.
+  fileprivate enum Candidate {
+    case operation(LoggedOperation, isPlain: Bool, byteCount: Int)
+    case expiry(HoldExpiry, EventSequence, LogIndex)
+
+    var sequence: EventSequence {
+      switch self {
+      case .operation(let logged, _, _): logged.sequence
+      case .expiry(_, let sequence, _): sequence
+      }
+    }
+  }
+
+  /// The records after an event. `cut`: the last one's event, if the window ends early.
+  private static func records(of batches: [Batch], after: EventSequence) throws -> (
+    records: [Candidate], cut: EventSequence?
+  ) {
+    var (found, stepCount, byteCount) = ([Candidate](), 0, 0)
+    found.reserveCapacity(min(batches.dropFirst().reduce(0) { $0 + $1.header.count }, stepCountMax))
+    for batch in batches where batch.header.lastSequence > after {
+      let (bytes, index) = (batch.records, batch.header.index)
+      let span = bytes.span.bytes
+      var (cursor, sequence) = (RecordCursor(span), batch.header.firstSequence)
+      while let record = try cursor.next(in: span) {
+        defer { sequence = sequence.next }
+        guard sequence > after else { continue }
+        if let client = try ClientRecord(record, in: span) {
+          let logged = LoggedOperation(
+            operation: client.operation(in: span), sequence: sequence, index: index,
+            stamp: client.stamp)
+          found.append(
+            .operation(logged, isPlain: record.kind == .payment, byteCount: record.body.count))
+          stepCount += logged.operation.content.stepCountMax
+          byteCount += record.body.count
+          guard stepCount < stepCountMax, byteCount < recordByteCountMax else {
+            return (found, sequence)
+          }
+        } else if record.kind == .expiry, case .expiry(let expiry) = try LogEvent(record, in: span)
+        {
+          found.append(.expiry(expiry, sequence, index))
+        }
+      }
+    }
+    return (found, nil)
+  }
+
+  /// Adds their outcomes to records, and leaves out repetitions and expiries without effect.
+  private static func decide(
+    _ records: [Candidate], in range: ClosedRange<EventSequence>, _ node: some FeedResource
+  ) async throws(ReadProblem) -> [FeedEvent] {
+    let sequences = records.map(\.sequence)
+    let (applied, history) = try await node.withLedger(isLong: sequences.count > 64) { ledger in
+      (sequences.map { ledger.wasApplied($0) }, ledger.rejections(at: sequences))
+    }
+    let decisions = try await node.readFiles(isLong: true) { _ in
+      var history = history
+      return try history?.decisions(in: range) ?? []
+    }
+    let stepCount = decisions.reduce(0) { $0 + $1.steps.count }
+    let steps =
+      stepCount == 0
+      ? decisions.map { _ in [NamedEntry]() }
+      : try await node.withLedger(isLong: stepCount > 64) { ledger in
+        decisions.map { $0.steps.compactMap { ledger.named($0) } }
+      }
+    return try await node.readFiles(isLong: true) { reader in
+      var (events, place) = ([FeedEvent](), 0)
+      events.reserveCapacity(records.count)
+      for (record, isApplied) in zip(records, applied) {
+        guard place < decisions.count, decisions[place].sequence == record.sequence else {
+          if case .operation(let logged, isPlain: true, let byteCount) = record, isApplied {
+            events.append(FeedEvent(plain: logged, byteCount: byteCount))
+          }
+          continue
+        }
+        var event = try FeedEvent(record, &reader)
+        (event.rejection, event.steps) = (decisions[place].rejection, steps[place])
+        events.append(event)
+        place += 1
+      }
+      return events
+    }
+  }
+}
+
+extension FeedEvent {
+  /// An applied plain payment.
+  fileprivate init(plain logged: LoggedOperation, byteCount: Int) {
+    (self.logged, recordByteCount) = (logged, byteCount)
+    guard let payment = logged.operation.content.asPayment else { return }
+    let credit = Entry.credit(payment.minorUnits, at: logged.sequence)
+    steps = [NamedEntry(credit, sender: payment.sender, receiver: payment.receiver)]
+  }
+
+  /// An event without its outcome.
+  fileprivate init(_ record: FeedWindow.Candidate, _ reader: inout OperationReader) throws {
+    switch record {
+    case .operation(let logged, _, let byteCount):
+      (self.logged, recordByteCount) = (logged, byteCount)
+    case .expiry(let expiry, let sequence, let index):
+      let hold = try reader.operation(at: expiry.hold.sequence).logged.operation
+      logged = LoggedOperation(
+        operation: hold, sequence: sequence, index: index, stamp: expiry.stamp)
+      expired = expiry.hold
+    }
+  }
+}

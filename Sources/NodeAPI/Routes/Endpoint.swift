@@ -1,0 +1,111 @@
+import Bytes
+import Ledger
+import NIOCore
+
+/// One method of one resource of the HTTP API.
+///
+/// Routing, 405 answers, the table in the API's documentation and the roles are derived from these
+/// values: see ``EndpointTable``.
+package final class Endpoint: Sendable {
+  typealias Answer =
+    @Sendable (EndpointRequest, NodeResources) async throws(HTTPProblem) -> HTTPAnswer
+
+  /// GET, POST, PUT or PATCH. GET also covers HEAD (RFC 9110 §9.3.2).
+  package let method: String
+  /// The path. One part may be a variable: `/transactions/{id}`.
+  package let path: String
+  /// The roles that may use it, each of them alone. Empty: everybody, also load balancers and
+  /// monitors.
+  let roles: [AccessRole]
+  /// Purpose, for the documentation. It begins in lower case and has no full stop.
+  let summary: String
+  /// Names of the query parameters. If there are none, the query is ignored.
+  let parameters: [String]
+  /// Whether its request has a body.
+  package let hasBody: Bool
+  /// The forms of the body, any of them.
+  package let contents: [BodyContent]
+  let answer: Answer
+
+  init(
+    _ method: String, _ path: String, for roles: [AccessRole], _ summary: String,
+    parameters: [String] = [], contents: [BodyContent] = [.json], _ answer: @escaping Answer
+  ) {
+    self.method = method
+    self.path = path
+    self.roles = roles
+    self.summary = summary
+    self.parameters = parameters
+    self.contents = contents
+    self.answer = answer
+    hasBody = method != "GET"
+  }
+
+  /// Whether its requests may have many payments: larger ones are allowed, and fewer of them at a
+  /// time.
+  package var takesMany: Bool { contents.contains(.jsonLines) }
+
+  /// Whether its answers take so little time that they are made on the event loop of their
+  /// connection.
+  var isShort: Bool { roles == [.pay] && !takesMany }
+
+  /// The roles for the documentation.
+  var rolesText: String {
+    roles == AccessRole.allCases
+      ? "any" : roles.isEmpty ? "–" : roles.map { "`\($0.name)`" }.joined(separator: " ")
+  }
+
+  /// Whether a request changes the cluster.
+  package var changesCluster: Bool {
+    hasBody && !Set(roles).isDisjoint(with: [.operate, .member, .policy, .access])
+  }
+
+  /// Methods for the field `Allow`.
+  var methods: [String] { method == "GET" ? ["GET", "HEAD"] : [method] }
+}
+
+/// The header fields that endpoints read.
+package struct RequestHeaders: Sendable {
+  package static let eventsType = "text/event-stream"
+
+  /// Whether `Accept` names server-sent events.
+  package var acceptsEvents = false
+  package var lastEventID: String?
+  /// The ``LedgerIdentity`` that the client expects.
+  package var ledger: String?
+
+  package init() {}
+}
+
+/// A request after routing.
+package struct EndpointRequest: Sendable {
+  /// Value of the variable in the path; empty if the endpoint has none.
+  var name = ""
+  /// The endpoint's query parameters.
+  var query = QueryText()
+  /// Who sent the request.
+  var party = RequestParty.anyone
+  /// The body, at most the configured limit; empty if the endpoint has none.
+  var body = ByteBuffer()
+  /// The form of the body.
+  var content = BodyContent.json
+  /// The id of payments that have none.
+  var idempotencyKey = IdempotencyKey()
+  var headers = RequestHeaders()
+  /// The party with its present rights; nil if they cannot change.
+  var admitAgain: Admission?
+
+  package typealias Admission = @Sendable () async throws(HTTPProblem) -> RequestParty
+
+  /// Parses the body with `read`.
+  func read<Value>(
+    _ read: (borrowing RawSpan) throws(HTTPProblem) -> Value
+  ) throws(HTTPProblem) -> Value {
+    let result: Result<Value, HTTPProblem> = body.withUnsafeReadableBytes { raw in
+      do throws(HTTPProblem) { return .success(try read(raw.bytes)) } catch {
+        return .failure(error)
+      }
+    }
+    return try result.get()
+  }
+}

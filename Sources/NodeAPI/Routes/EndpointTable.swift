@@ -1,0 +1,92 @@
+/// Endpoint, path variable and query of a request line.
+package struct EndpointTarget: Sendable {
+  package let endpoint: Endpoint
+  /// Decoded value of the variable in the path; empty if the endpoint has none.
+  let name: String
+  /// The query, not decoded.
+  package let query: Substring
+}
+
+/// All endpoints of the HTTP API, and the router.
+package enum EndpointTable {
+  /// Maximum length of a path with its query, bytes.
+  static let targetByteCountMax = 8192
+
+  /// Every endpoint, in the order of the API's documentation.
+  static let all: [Endpoint] =
+    [
+      Endpoint.payments, Endpoint.accounts, Endpoint.operations, Endpoint.holds, Endpoint.feed,
+      Endpoint.lists,
+      Endpoint.states,
+      Endpoint.metrics, Endpoint.evidence, Endpoint.log, Endpoint.administration,
+      Endpoint.descriptions, Endpoint.console,
+    ].flatMap(\.self)
+
+  /// Endpoints without a variable in their path, by path.
+  private static let fixed: [Substring: [Endpoint]] = Dictionary(
+    grouping: all.filter { !$0.path.contains("{") }, by: { $0.path[...] })
+
+  /// Endpoints with a variable in their path, with the text before and after it.
+  private static let named: [(prefix: Substring, suffix: Substring, endpoints: [Endpoint])] =
+    paths.filter { $0.contains("{") }.map { path in
+      let parts = path.split(omittingEmptySubsequences: false) { $0 == "{" || $0 == "}" }
+      return (parts[0], parts[2], all.filter { $0.path == path })
+    }
+
+  /// Every path once, in the order of ``all``.
+  package static let paths: [String] = all.reduce(into: []) { paths, endpoint in
+    if !paths.contains(endpoint.path) { paths.append(endpoint.path) }
+  }
+
+  /// Finds the endpoint for a method and a target (RFC 9112 §3.2.1). Does not parse the query.
+  package static func find(
+    method: String, target: String
+  ) throws(HTTPProblem) -> EndpointTarget {
+    let bytes = target.utf8
+    guard bytes.count <= targetByteCountMax else { throw .targetTooLong }
+    let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.endIndex
+    let path = target[..<mark]
+    let query = mark == bytes.endIndex ? "" : target[bytes.index(after: mark)...]
+    var name = ""
+    var endpoints = fixed[path] ?? []
+    if endpoints.isEmpty, let found = try find(path) { (endpoints, name) = found }
+    guard !endpoints.isEmpty else { throw .unknownPath(String(path)) }
+    let wanted = method == "HEAD" ? "GET" : method
+    guard let endpoint = endpoints.first(where: { $0.method == wanted }) else {
+      let allow = endpoints.flatMap(\.methods).joined(separator: ", ")
+      throw .wrongMethod(allow: allow, path: String(path))
+    }
+    return EndpointTarget(endpoint: endpoint, name: name, query: query)
+  }
+
+  /// The endpoints whose path has a variable and matches `path`, with the variable's decoded value.
+  private static func find(
+    _ path: Substring
+  ) throws(HTTPProblem) -> (endpoints: [Endpoint], name: String)? {
+    for (prefix, suffix, endpoints) in named
+    where path.hasPrefix(prefix) && path.hasSuffix(suffix)
+      && path.utf8.count > prefix.utf8.count + suffix.utf8.count
+    {
+      let escaped = path.dropFirst(prefix.count).dropLast(suffix.count)
+      guard let name = QueryText.decoded(escaped, plusIsSpace: false) else {
+        throw HTTPProblem(
+          400, "path_malformed", "A % in the path must be followed by two hexadecimal digits")
+      }
+      guard let text = String(validating: name, as: UTF8.self) else { throw .pathNotUTF8 }
+      return (endpoints, text)
+    }
+    return nil
+  }
+
+  /// The table of endpoints in Markdown. A test compares it with the API's documentation.
+  static var markdownTable: String {
+    let rows = all.map { endpoint in
+      let parameters = endpoint.parameters.map { "`\($0)`" }.joined(separator: " ")
+      return
+        "| `\(endpoint.method) \(endpoint.path)` | \(endpoint.rolesText) | \(parameters) | "
+        + "\(endpoint.summary) |"
+    }
+    return (["| request | role | parameters | purpose |", "| --- | --- | --- | --- |"] + rows)
+      .joined(separator: "\n")
+  }
+}

@@ -1,0 +1,241 @@
+package import Bytes
+package import Evidence
+package import HybridTime
+package import Ledger
+package import NIOCore
+package import Replica
+package import SegmentLog
+import Synchronization
+package import Trust
+
+/// The node's functions that the HTTP API uses, grouped by resource.
+///
+/// Many tasks may call them at the same time. No call may block a thread, and each must end within
+/// a bounded time.
+package final class NodeResources: Sendable {
+  /// Most pages of payments or balances that are being read or written. Each is kept in memory.
+  static let pageCountMax = 256
+
+  /// Identity of this node.
+  package let identity: NodeIdentity
+  let payments: any PaymentResource
+  let ledger: any LedgerResource
+  let accounts: any AccountResource
+  let feed: Feed
+  let ledgerIdentity: LedgerIdentity
+  package let status: any StatusResource
+  package let administration: any AdministrationResource
+  let evidence: any EvidenceResource
+  let log: any LogResource
+  let metrics: any MetricsResource
+  /// Counts answers for the metrics.
+  package let counters: NodeCounters
+  /// System clock, nanoseconds since 1970. Used for the Date field and for new transaction ids.
+  package let wallNanoseconds: @Sendable () -> Int64
+  /// Limits the pages of all listeners to ``pageCountMax``.
+  let pages = RequestLimit(pageCountMax)
+  /// The ledger's currencies, as of the last request with an unknown one.
+  let currencies = Mutex<[Currency]>([])
+
+  /// Takes all resources from `node`, except `payments`.
+  package init(
+    _ node: some LedgerResource & FeedResource & StatusResource & AdministrationResource
+      & EvidenceResource
+      & LogResource & MetricsResource, payments: any PaymentResource, identity: NodeIdentity,
+    counters: NodeCounters, wallNanoseconds: @escaping @Sendable () -> Int64
+  ) {
+    self.identity = identity
+    self.payments = payments
+    ledger = node
+    accounts = node
+    feed = Feed(node, readerCountMax: identity.feedReadersMax)
+    ledgerIdentity = LedgerIdentity(feed)
+    status = node
+    administration = node
+    evidence = node
+    log = node
+    metrics = node
+    self.counters = counters
+    self.wallNanoseconds = wallNanoseconds
+  }
+
+  /// Writes answers with this node's identity.
+  var text: AnswerText { AnswerText(identity: identity) }
+
+  /// Creates an id for a payment whose client sent none.
+  func makeTransactionID() -> TransactionID {
+    var random = SystemRandomNumberGenerator()
+    return TransactionID(
+      unixMilliseconds: UInt64(max(wallNanoseconds() / 1_000_000, 0)) & (1 << 48 - 1),
+      randomHigh: random.next(), randomLow: random.next())
+  }
+}
+
+extension NodeResources {
+  /// Answers a request after its body was read.
+  package func answer(
+    _ target: EndpointTarget, from party: RequestParty = .anyone, body: ByteBuffer = ByteBuffer(),
+    content: BodyContent = .json, key: IdempotencyKey = IdempotencyKey(),
+    headers: RequestHeaders = RequestHeaders(), admitAgain: EndpointRequest.Admission? = nil
+  ) async -> HTTPAnswer {
+    let request = EndpointRequest(
+      name: target.name, party: party, body: body, content: content, idempotencyKey: key,
+      headers: headers, admitAgain: admitAgain)
+    guard target.endpoint.isShort else {
+      return await withTaskExecutorPreference(globalConcurrentExecutor) {
+        await answer(request, at: target)
+      }
+    }
+    return await answer(request, at: target)
+  }
+
+  private func answer(_ given: EndpointRequest, at target: EndpointTarget) async -> HTTPAnswer {
+    var request = given
+    let endpoint = target.endpoint
+    do throws(HTTPProblem) {
+      if let wanted = request.headers.ledger { try await ledgerIdentity.require(wanted) }
+      // Reads without parameters ignore them; a request to change something must be understood.
+      let isIgnored = endpoint.parameters.isEmpty && !endpoint.hasBody
+      if !isIgnored, !target.query.isEmpty {
+        request.query = try QueryText(target.query, known: endpoint.parameters)
+      }
+      return try await answerWithPresentRights(request, at: endpoint)
+    } catch {
+      return HTTPAnswer(error)
+    }
+  }
+}
+
+/// Accepts payments.
+package protocol PaymentResource: Sendable {
+  /// Submits payments that a client sent together, and returns when each is applied, rejected,
+  /// refused or in doubt.
+  func submit(_ records: SubmittedRecords, wantsEntries: Bool) async -> SubmissionAnswer
+
+  /// Waits until the latest time that a stamp allows has certainly passed (commit wait; Corbett et
+  /// al., "Spanner", OSDI 2012, §4.1.2). Later events then have certainly later times.
+  ///
+  /// Returns false if this node's clock cannot confirm it, or not in time.
+  func awaitPassed(_ stamp: Stamp) async -> Bool
+}
+
+extension PaymentResource {
+  /// Submits the payments of one request. Returns the results of all in order, and the decisions of
+  /// the first `wantingCount` submissions.
+  ///
+  /// One after the other: a payment may need the money of an earlier one.
+  func submit(_ submissions: [SubmittedRecords], wantingCount: Int) async -> SubmissionAnswer {
+    var all = SubmissionAnswer(results: [])
+    for (place, records) in submissions.enumerated() {
+      let answer = await submit(records, wantsEntries: place < wantingCount)
+      if submissions.count == 1 { return answer }
+      all.results += answer.results
+      all.decisions += answer.decisions
+    }
+    return all
+  }
+
+  /// Submits one payment.
+  func submit(_ draft: PaymentDraft) async -> SubmissionResult {
+    let results = await submit(draft.unstamped, wantsEntries: false).results
+    guard let result = results.first else { preconditionFailure("every payment has a result") }
+    return result
+  }
+}
+
+/// Reads payments and balances.
+package protocol LedgerResource: Sendable {
+  /// Waits until this node's ledger is at least as new as it was anywhere when the call was made.
+  /// Throws if no leader confirms this in time.
+  func confirmReads() async throws(ReadProblem)
+
+  /// Looks up an id in the ledger and among the payments that wait on this node, both at the same
+  /// instant. Nil if the node cannot look it up. Throws if too many look-ups wait for files.
+  func lookup(
+    _ id: TransactionID
+  ) async throws(ReadProblem) -> (known: TransactionLookup, isPending: Bool)?
+
+  /// The payment with this sequence; nil if the log cannot be read, or if the event is not a
+  /// payment.
+  func record(at sequence: EventSequence) async -> PaymentRecord?
+
+  /// A page of applied payments, in ascending or descending order of their sequence.
+  func transactions(_ query: TransactionQuery) async throws(ReadProblem) -> TransactionPage
+
+  /// A page of balances, sorted by account name (byte order), then currency.
+  func balances(_ query: BalanceQuery) async throws(ReadProblem) -> BalancePage
+
+  /// Writes a long answer on a thread whose priority is below that of payments.
+  func belowPayments(
+    _ write: @escaping @Sendable () -> [UInt8]
+  ) async throws(ReadProblem) -> [UInt8]
+}
+
+/// Reports the state of the node.
+package protocol StatusResource: Sendable {
+  /// The last published state. Cheap, and never waits.
+  func status() -> NodeStatus
+
+  /// The current state. It includes everything that was confirmed or carried out before the call.
+  func freshStatus() async -> NodeStatus
+
+  /// What principals may do, as of the last published state. Cheap, and never waits.
+  func access() -> AccessState
+
+  /// Converts an obstacle into the reason that clients receive.
+  func explain(_ obstacle: PaymentObstacle) -> Unavailability
+}
+
+/// Changes the cluster.
+package protocol AdministrationResource: Sendable {
+  /// Sends an operator's request to the leader, on whichever node it arrived, and returns its
+  /// result.
+  func administer(_ request: OperatorRequest) async -> OperatorResult
+
+  /// Records in the journal that a request to change the cluster was refused. `text`: the request
+  /// and the reason. `client`: its address.
+  func noteRefused(_ text: String, of client: String)
+
+  /// Records that a backup has just been completed.
+  func noteBackup() async
+
+  /// Time after which a request that found no leader may succeed, seconds.
+  var retryAfterSeconds: Int { get }
+}
+
+/// Provides proofs about the log.
+package protocol EvidenceResource: Sendable {
+  /// The proof that an event is in the log, under a signed checkpoint. Waits for a checkpoint that
+  /// covers the event.
+  func receipt(_ sequence: EventSequence) async throws(EvidenceRefusal) -> ProofFile
+
+  /// The newest checkpoint that a majority has signed; nil if there is none.
+  func checkpoint() -> SignedNote?
+
+  /// The public keys whose signatures count; nil while the keys of fewer than a majority are known.
+  func trustPolicy() -> TrustPolicy?
+
+  /// The signed changes of members that this node keeps. They lead from an old trust policy to the
+  /// present members.
+  func succession() -> SuccessionFile
+
+  /// The proof that the log with `oldSize` events is a prefix of the signed log with `size` events.
+  ///
+  /// Precondition: `oldSize` <= `size`.
+  func consistency(
+    from oldSize: UInt64, to size: UInt64
+  ) async throws(EvidenceRefusal) -> [Digest256]
+}
+
+/// Reads the log's segment files.
+package protocol LogResource: Sendable {
+  /// The current segments of the log, in order.
+  func segments() async throws(ReadProblem) -> [SegmentExtent]
+
+  /// Part of a segment's file, starting at `offset`. Empty at the end of the file, nil if there is
+  /// no such segment.
+  func bytes(of segment: SegmentID, from offset: UInt64) async throws(ReadProblem) -> [UInt8]?
+
+  /// Checks a sealed segment soon, and repairs it if it is damaged.
+  func check(_ segment: SegmentID)
+}

@@ -1,0 +1,146 @@
+import Glibc
+import HummingbirdCore
+import Logging
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import NodeAPI
+import ServiceLifecycle
+
+/// Creates the HTTP server. `run()` listens until graceful shutdown, which answers the requests in
+/// flight and closes every connection.
+///
+/// - Parameters:
+///   - configuration: Address and limits.
+///   - tls: TLS for the connections; nil for plain HTTP.
+///   - authenticator: Finds out who sent a request; nil if clients need no authentication.
+///   - node: The node that answers.
+///   - eventLoopGroup: Threads that read, answer and write.
+///   - logger: For the server's own events, and for ``RequestLog``.
+///   - onRunning: Called with the port when the server listens.
+func makeHTTPServer(
+  configuration: HTTPServerConfiguration, tls: HTTPTLS? = nil,
+  authenticator: Authenticator? = nil, node: NodeResources,
+  eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton, logger: Logger,
+  onRunning: @escaping @Sendable (_ port: Int) async -> Void = { _ in }
+) throws -> some Service {
+  let responder = HTTPResponder(
+    node: node, configuration: configuration, authenticator: authenticator,
+    certificates: tls?.clients, logger: logger)
+  let connectionsMax = configuration.connectionsMaxWithinDescriptors(descriptorLimit())
+  if connectionsMax < configuration.connectionsMax {
+    logger.warning(
+      "fewer HTTP connections than configured: the limit of open files is low",
+      metadata: ["connections_max": "\(connectionsMax)"])
+  }
+  let registry = ConnectionRegistry(connectionsMax: connectionsMax)
+  let connections = HTTPConnections(
+    responder: responder, registry: registry, tls: tls, configuration: configuration)
+  return Server(
+    childChannelSetup: connections,
+    configuration: ServerConfiguration(
+      address: configuration.socketPath.map { .unixDomainSocket(path: $0) }
+        ?? .hostname(configuration.host, port: configuration.port),
+      backlog: configuration.backlog),
+    onServerRunning: { channel in
+      try? await channel.pipeline.addHandler(AcceptErrorHandler(logger: logger), position: .first)
+        .get()
+      // Members of the node's group may connect, and others may not.
+      if let path = configuration.socketPath { chmod(path, 0o660) }
+      await onRunning(channel.localAddress?.port ?? configuration.port)
+    },
+    eventLoopGroup: eventLoopGroup, logger: logger)
+}
+
+/// Sets up the connections of an HTTP server, and waits for their end.
+private struct HTTPConnections: ServerChildChannel {
+  struct Connection: ServerChildChannelValue {
+    let channel: any Channel
+    let handler: NIOLoopBound<RequestHandler>
+  }
+
+  let responder: HTTPResponder
+  let registry: ConnectionRegistry
+  let tls: HTTPTLS?
+  let configuration: HTTPServerConfiguration
+
+  func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Connection> {
+    channel.eventLoop.makeCompletedFuture {
+      let pipeline = channel.pipeline.syncOperations
+      var limits = NIOHTTPDecoderLimitConfiguration()
+      limits.maxHeaderFieldSize = configuration.headerByteCountMax
+      limits.maxHeaderListSize = configuration.headerByteCountMax
+      limits.maxHeaderFieldCount = configuration.headerCountMax
+      // The encoder would write chunks also for HTTP/1.0 and after HEAD.
+      var encoding = HTTPResponseEncoder.Configuration()
+      encoding.automaticallySetFramingHeaders = false
+      try pipeline.configureHTTPServerPipeline(
+        withPipeliningAssistance: false, withErrorHandling: false,
+        withOutboundHeaderValidation: false,
+        withEncoderConfiguration: encoding, withDecoderLimitConfiguration: limits)
+      let limit = TimeAmount.nanoseconds(configuration.requestNanosecondsMax)
+      let handler = RequestHandler(responder, registry, on: channel.eventLoop)
+      try pipeline.addHandlers([
+        RequestDeadlineHandler(limit: limit),
+        ConnectionHandler(
+          registry, tls, stallLimit: limit,
+          idleLimit: .nanoseconds(configuration.idleNanosecondsMax)
+        ), handler,
+      ])
+      return Connection(
+        channel: channel, handler: NIOLoopBound(handler, eventLoop: channel.eventLoop))
+    }
+  }
+
+  /// Returns when the connection is closed and no task works for it any more.
+  func handle(value connection: Connection, logger: Logger) async {
+    let channel = connection.channel
+    await withTaskCancellationHandler {
+      try? await channel.closeFuture.get()
+    } onCancel: {
+      channel.close(promise: nil)
+    }
+    while let task = try? await channel.eventLoop.submit({ connection.handler.value.task }).get() {
+      await task.value
+    }
+  }
+}
+
+extension HTTPServerConfiguration {
+  /// The configured number of connections, reduced so that the reserve of file descriptors stays
+  /// free. At least 16.
+  func connectionsMaxWithinDescriptors(_ limit: Int) -> Int {
+    max(16, min(connectionsMax, limit - Self.descriptorReserve))
+  }
+}
+
+/// Raises this process's limit of open files to the system's maximum. Every connection is an open
+/// file.
+package func raiseDescriptorLimit() {
+  let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
+  var limits = rlimit()
+  guard getrlimit(resource, &limits) == 0, limits.rlim_cur < limits.rlim_max else { return }
+  limits.rlim_cur = limits.rlim_max
+  _ = setrlimit(resource, &limits)
+}
+
+/// Number of open files that a node needs in addition to its clients' connections: for its log, its
+/// peers and its readers.
+private let ownDescriptorCount = 256
+
+/// Error message if the limit of open files is too low for a node; nil if it is sufficient. A node
+/// without free file descriptors would fail while it runs.
+package var descriptorProblem: String? {
+  let limit = descriptorLimit()
+  guard limit < ownDescriptorCount else { return nil }
+  return
+    "the limit of open files is \(limit), and a node needs \(ownDescriptorCount) in addition to its"
+    + " clients' connections: raise it (ulimit -n, or LimitNOFILE= of its unit)"
+}
+
+/// This process's limit of open files.
+func descriptorLimit() -> Int {
+  var limits = rlimit()
+  guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limits) == 0 else { return 1024 }
+  return Int(min(limits.rlim_cur, rlim_t(Int32.max)))
+}

@@ -1,0 +1,174 @@
+import NIOHTTP1
+import NodeAPI
+
+/// Values from a request's header, collected in one pass over its fields.
+struct RequestFacts: Sendable {
+  var target: Result<EndpointTarget, HTTPProblem>
+  /// What the client asked for, even if it may not use it.
+  private let endpoint: Endpoint?
+  private(set) var authorization: String?
+  private(set) var idempotencyKey = IdempotencyKey()
+  private(set) var headers = RequestHeaders()
+  private(set) var requestID: String?
+  /// Where a browser is sent that asks for `/`; nil for other requests.
+  private(set) var wayToConsole: String?
+  private var origin: String?
+  private(set) var expectsContinue = false
+  /// The method, as a label for metrics.
+  let method: String
+  /// Whether the connection is used again after the answer (RFC 9112 §9.3).
+  private(set) var isKeptAlive: Bool
+  /// Whether the request asks for another protocol. None is offered, but the parser reads nothing
+  /// after such a request, so its connection is closed.
+  private(set) var leavesHTTP: Bool
+  /// Whether the client speaks HTTP/1.0, and so expects a close unless the answer says otherwise.
+  let isOldVersion: Bool
+  private var contentType: String?
+  private var contentEncoding: String?
+  private var contentLength: Int?
+  private var isChunked = false
+
+  init(_ head: HTTPRequestHead) {
+    method = head.method.rawValue
+    leavesHTTP = head.method == .CONNECT
+    isKeptAlive = head.isKeepAlive
+    isOldVersion = head.version.minor == 0
+    // Earlier versions have no `Host` field. Some load balancers probe with HTTP/1.0.
+    var hostCount = 0
+    defer {
+      if isOldVersion ? hostCount > 1 : hostCount != 1 { target = .failure(.hostsWrong(hostCount)) }
+      // HTTP/1.0 has no chunks, so the end of such a body is in doubt (RFC 9112 §6.1).
+      if leavesHTTP || (isOldVersion && isChunked) { isKeptAlive = false }
+    }
+    do throws(HTTPProblem) {
+      let found = try EndpointTable.find(method: method, target: Self.originForm(head.uri))
+      (target, endpoint) = (.success(found), found.endpoint)
+    } catch {
+      (target, endpoint) = (.failure(error), nil)
+    }
+    for (name, value) in head.headers {
+      switch Name(name) {
+      case .host: hostCount += 1
+      case .authorization:
+        if authorization != nil { target = .failure(.authorizationTwice) }
+        authorization = value
+      case .contentType: contentType = value
+      case .contentEncoding: contentEncoding = value
+      case .contentLength: contentLength = Int(value)
+      case .transferEncoding: isChunked = true
+      // A client of HTTP/1.0 would take the interim answer for the final one (RFC 9110 §10.1.1).
+      case .expect: expectsContinue = !isOldVersion && value.lowercased() == "100-continue"
+      case .idempotencyKey: idempotencyKey.values.append(value)
+      case .accept:
+        if endpoint === Endpoint.feed[0], value.lowercased().contains(RequestHeaders.eventsType) {
+          headers.acceptsEvents = true
+        } else if endpoint == nil, head.method == .GET, value.hasPrefix("text/html") {
+          wayToConsole = ["/": "console", "/console/": "../console"][head.uri]
+        }
+      case .origin: origin = value
+      case .lastEventID: headers.lastEventID = value
+      case .ledger: headers.ledger = value
+      case .requestID: requestID = value
+      case .upgrade: leavesHTTP = true
+      case nil: break
+      }
+    }
+  }
+
+  /// The fields that matter here.
+  private enum Name: String, CaseIterable {
+    case host, authorization, expect, upgrade, accept, origin
+    case lastEventID = "last-event-id"
+    case requestID = "x-request-id"
+    case ledger = "syncpay-ledger"
+    case contentType = "content-type"
+    case contentEncoding = "content-encoding"
+    case contentLength = "content-length"
+    case idempotencyKey = "idempotency-key"
+    case transferEncoding = "transfer-encoding"
+
+    private static let byLength: [[Name]] = (0...17).map { length in
+      allCases.filter { $0.rawValue.utf8.count == length }
+    }
+
+    /// Finds a name in any case (RFC 9110 §5.1); nil for other fields.
+    init?(_ text: String) {
+      guard text.utf8.count < Self.byLength.count else { return nil }
+      let found = Self.byLength[text.utf8.count].first { name in
+        zip(name.rawValue.utf8, text.utf8).allSatisfy { $0 == ($1 < 0x41 ? $1 : $1 | 0x20) }
+      }
+      guard let found else { return nil }
+      self = found
+    }
+  }
+
+  /// The path and query of a request target. Clients of proxies send them after the scheme and the
+  /// authority (RFC 9112 §3.2.2).
+  private static func originForm(_ target: String) -> String {
+    guard target.utf8.first != UInt8(ascii: "/"),
+      let scheme = target.firstRange(of: "://"), scheme.lowerBound != target.startIndex
+    else { return target }
+    let rest = target[scheme.upperBound...]
+    guard let start = rest.firstIndex(where: { $0 == "/" || $0 == "?" }) else { return "/" }
+    return (rest[start] == "?" ? "/" : "") + rest[start...]
+  }
+
+  /// Replaces the target by a problem if the client may not use it.
+  mutating func check(
+    _ access: ListenerAccess, _ client: ClientCertificates.Verdict?, isKeyChecked: Bool
+  ) {
+    guard case .success(let found) = target else { return }
+    let hasKey = isKeyChecked && authorization != nil
+    if let refusal = access.refusal(found.endpoint, client, hasKey: hasKey) {
+      target = .failure(refusal)
+    } else if !hasKey, let origin, let refusal = access.refusal(origin: origin) {
+      target = .failure(refusal)
+    }
+  }
+
+  /// Whether the answer may wait for new events.
+  var mayWait: Bool {
+    guard case .success(let target) = target, endpoint === Endpoint.feed[0] else { return false }
+    return headers.acceptsEvents || target.query.contains("wait=")
+  }
+
+  /// The endpoint's path, as a label for metrics.
+  var route: String {
+    if case .success(let target) = target { target.endpoint.path } else { NodeCounters.noRoute }
+  }
+
+  /// The request and the reason, if it would have changed the cluster and its client was refused.
+  func refusedAdministration(_ status: Int) -> String? {
+    guard let endpoint, endpoint.changesCluster, [401, 403, 429].contains(status) else {
+      return nil
+    }
+    let reason = if case .failure(let problem) = target { problem.code } else { "\(status)" }
+    return "\(endpoint.method) \(endpoint.path): \(reason)"
+  }
+
+  /// Whether the body has more than `limit` bytes, or an unknown length.
+  func hasLongBody(over limit: Int) -> Bool { isChunked || contentLength ?? 0 > limit }
+
+  /// Whether the body is of no use, because of a problem or because the endpoint reads none.
+  /// `limit`: maximum length that an endpoint reads, bytes.
+  func ignoresBody(limit: (Endpoint) -> Int) -> Bool {
+    guard case .success(let target) = target, target.endpoint.hasBody,
+      case .success = content(limit: limit(target.endpoint))
+    else { return true }
+    return false
+  }
+
+  /// The form of the body; a problem if the header fields that describe it are not valid.
+  func content(limit: Int) -> Result<BodyContent, HTTPProblem> {
+    guard contentLength ?? 0 <= limit else { return .failure(.bodyTooLarge(limit: limit)) }
+    if let contentEncoding, contentEncoding.lowercased() != "identity" {
+      return .failure(.contentEncoded(contentEncoding))
+    }
+    let wanted = endpoint?.contents ?? []
+    guard let contentType else { return .failure(.contentTypeMissing(wanted)) }
+    guard let content = wanted.first(where: { $0.isNamed(by: contentType) }) else {
+      return .failure(.contentTypeWrong(contentType, wanted))
+    }
+    return .success(content)
+  }
+}

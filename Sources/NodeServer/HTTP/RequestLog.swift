@@ -1,0 +1,44 @@
+import Bytes
+import Logging
+import NodeAPI
+import Synchronization
+
+/// Gives each request an id, which its answer and its line in the log have.
+final class RequestLog: Sendable {
+  /// Most bytes of a client's own id.
+  private static let idByteCountMax = 128
+
+  private let logger: Logger
+  /// Distinguishes the nodes, their listeners and their runs.
+  private let prefix: String
+  private let count = Atomic<UInt64>(0)
+  private let failures = Mutex(LogRateLimit(countMax: 10, spanNanoseconds: 1_000_000_000))
+
+  init(_ node: NodeResources, isLocal: Bool, logger: Logger) {
+    self.logger = logger
+    let start = String(node.wallNanoseconds() / 1_000_000_000, radix: 36)
+    prefix = "\(node.identity.id.rawValue)\(isLocal ? "s" : "")-\(start)-"
+  }
+
+  /// The id of a request: its own `X-Request-Id` if that is visible ASCII, or a new one.
+  func id(given: String?) -> String {
+    if let given, (1...Self.idByteCountMax).contains(given.utf8.count),
+      given.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
+    {
+      return given
+    }
+    return prefix + String(count.add(1, ordering: .relaxed).newValue, radix: 36)
+  }
+
+  /// Logs an answer: an error as information, ten a second at most, and all others for debugging.
+  /// Paths are left out, because they have names and ids. `end`: monotonic nanoseconds.
+  func answered(_ id: String, _ facts: RequestFacts, status: Int, nanoseconds: Int64, end: Int64) {
+    let isNoted = status >= 400 && failures.withLock { $0.take(end) } != nil
+    logger.log(
+      level: isNoted ? .info : .debug, "answered",
+      metadata: [
+        "request_id": "\(id)", "method": "\(facts.method)", "route": "\(facts.route)",
+        "status": "\(status)", "microseconds": "\(nanoseconds / 1000)",
+      ])
+  }
+}
