@@ -106,17 +106,21 @@ let package = Package(
     library("ClockSync", ["Bytes", "HybridTime"]),
     library("Raft", ["Bytes"]),
     library("Telemetry"),
-    library("Ledger", ["CCacheLine", "Bytes", "Evidence", "HybridTime", "JSONText", "PlainText"]),
+    library("LedgerRecords", ["Bytes", "CCacheLine", "HybridTime", "JSONText", "PlainText"]),
+    library("Ledger", ["CCacheLine", "Bytes", "Evidence", "HybridTime", "LedgerRecords"]),
     library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
     library("SharedLibrary"),
     library(
       "PaymentFiles",
-      ["Bytes", "HybridTime", "JSONText", "PlainText", "Ledger", "SegmentLog", "SharedLibrary"]),
+      [
+        "Bytes", "HybridTime", "JSONText", "PlainText", "SegmentLog", "SharedLibrary",
+        "LedgerRecords",
+      ]),
     library("Books", ["Bytes", "HybridTime", "JSONText", "PlainText", "Ledger"]),
     library("LedgerModel", ["Bytes", "HybridTime", "Ledger"]),
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
     library("FormatOne", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
-    library("Trust", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
+    library("Trust", ["Bytes", "Evidence", "Ledger", "LedgerRecords", "SegmentLog"]),
     library("Certificates", ["Bytes", crypto, cryptoExtras, x509, asn1]),
     library("Timeline", ["Bytes", "HybridTime", heap]),
     library(
@@ -129,7 +133,7 @@ let package = Package(
         "Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
         "OldPayments", "Trust", "Replica",
       ]),
-    library("Reports", ["Bytes", "HybridTime", "JSONText", "Ledger", "PlainText"]),
+    library("Reports", ["Bytes", "HybridTime", "JSONText", "PlainText", "LedgerRecords"]),
     library(
       "Audit",
       [
@@ -139,8 +143,8 @@ let package = Package(
     library(
       "Backups",
       [
-        "Audit", "Bytes", "Evidence", "FormatOne", "JSONText", "Ledger", "PlainText", "Reports",
-        "SegmentLog", "Trust",
+        "Audit", "Bytes", "Evidence", "FormatOne", "JSONText", "PlainText", "Reports", "SegmentLog",
+        "Trust", "LedgerRecords",
       ]),
     library(
       "ClockAudit",
@@ -163,8 +167,8 @@ let package = Package(
     library(
       "CommandKit",
       [
-        "Bytes", "JSONText", "PlainText", "Audit", "HostFiles", "BuildInfo", "Ledger", "SegmentLog",
-        "SyncpayClient", "Books", "HybridTime", "Reports", arguments, subprocess, systemPackage,
+        "Bytes", "PlainText", "Audit", "HostFiles", "BuildInfo", "SegmentLog", "SyncpayClient",
+        "Books", "HybridTime", "Reports", "LedgerRecords", arguments, subprocess, systemPackage,
       ]),
     library("ClusterKit", ["CommandKit", "HostFiles", "JSONText", "PlainText", histogram]),
     library(
@@ -206,16 +210,17 @@ let package = Package(
     command(
       "syncpay",
       [
-        "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence", "Ledger",
+        "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence",
         "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit",
-        "Diagnosis", "Books", "Trust", "ClusterKit", "Telemetry", "Backups", x509, arguments,
-        crypto, nioCore, nioPosix, nioHTTP1,
+        "Diagnosis", "Books", "Trust", "ClusterKit", "Telemetry", "Backups", "LedgerRecords", x509,
+        arguments, crypto, nioCore, nioPosix, nioHTTP1,
       ]),
     command(
       "syncpay-audit",
       [
-        "Bytes", "HybridTime", "JSONText", "Ledger", "Audit", "HostFiles", "CommandKit", "Books",
-        "Evidence", "SegmentLog", "SharedLibrary", "Reports", "Backups", "ClockAudit", arguments,
+        "Bytes", "HybridTime", "JSONText", "Audit", "HostFiles", "CommandKit", "Books", "Evidence",
+        "SegmentLog", "SharedLibrary", "Reports", "Backups", "ClockAudit", "LedgerRecords",
+        arguments,
       ]),
     command(
       "syncpay-bench",
@@ -237,7 +242,9 @@ let package = Package(
     tests("TelemetryTests", ["Telemetry"]),
     tests("ClockSyncTests", ["Bytes", "HybridTime", "ClockSync"]),
     tests("RaftTests", ["Bytes", "Raft"]),
-    tests("LedgerTests", ["Bytes", "Evidence", "HybridTime", "JSONText", "Ledger", "LedgerModel"]),
+    tests(
+      "LedgerTests",
+      ["Bytes", "Evidence", "HybridTime", "JSONText", "Ledger", "LedgerModel", "LedgerRecords"]),
     tests("SegmentLogTests", ["Bytes", "Evidence", "HybridTime", "SegmentLog", "HostFiles"]),
     tests(
       "PaymentFilesTests",

@@ -1,7 +1,7 @@
 package import Audit
 package import Bytes
 package import Evidence
-import Ledger
+import LedgerRecords
 package import SegmentLog
 
 /// A copy of a log up to a signed checkpoint. It holds `log/` with the segments, `checkpoint`,

@@ -1,7 +1,7 @@
 package import Audit
 import Bytes
 import Evidence
-import Ledger
+import LedgerRecords
 package import SegmentLog
 import Trust
 

@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 import PlainText
 
 /// Turns the cells of a row into a payment.

@@ -1,4 +1,4 @@
-package import Ledger
+package import LedgerRecords
 package import SegmentLog
 
 /// Reads the payments of a file: CSV, JSON or pain.001, as people and their programs save them.

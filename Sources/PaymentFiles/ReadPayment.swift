@@ -1,5 +1,5 @@
 import JSONText
-package import Ledger
+package import LedgerRecords
 import PlainText
 
 /// A payment of a file, in the form that nodes take. They may still refuse it.

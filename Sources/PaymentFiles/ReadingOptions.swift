@@ -1,4 +1,4 @@
-package import Ledger
+package import LedgerRecords
 
 /// What a person says about a file that the file cannot say itself.
 package struct ReadingOptions: Sendable {

@@ -1,6 +1,6 @@
 package import Bytes
 package import HybridTime
-package import Ledger
+package import LedgerRecords
 import PlainText
 
 /// Builds one line of CSV (RFC 4180).

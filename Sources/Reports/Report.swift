@@ -1,6 +1,6 @@
 import HybridTime
 package import JSONText
-package import Ledger
+package import LedgerRecords
 package import PlainText
 
 /// A report as a value. It does not depend on an output format, and the renderers do not depend on

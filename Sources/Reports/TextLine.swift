@@ -1,7 +1,7 @@
 package import Bytes
 import HybridTime
 import JSONText
-package import Ledger
+package import LedgerRecords
 import PlainText
 
 /// Builds one line of a table that is written row by row. Cells have a minimum width. No `String`

@@ -1,6 +1,6 @@
 package import Bytes
 package import Evidence
-package import Ledger
+package import LedgerRecords
 package import SegmentLog
 
 /// The signatures that count for a cluster's log over time: a trust policy, and the later voters to

@@ -3,7 +3,7 @@ import Audit
 import Bytes
 import CommandKit
 import HostFiles
-import Ledger
+import LedgerRecords
 
 /// `syncpay-audit find`.
 struct FindCommand: ParsableCommand {

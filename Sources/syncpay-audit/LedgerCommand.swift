@@ -2,7 +2,7 @@ import ArgumentParser
 import Audit
 import Bytes
 import CommandKit
-import Ledger
+import LedgerRecords
 import Reports
 
 /// `syncpay-audit ledger`.

@@ -3,7 +3,7 @@ import Audit
 import Books
 import CommandKit
 import HybridTime
-import Ledger
+import LedgerRecords
 import SegmentLog
 
 /// `syncpay-audit statement`.

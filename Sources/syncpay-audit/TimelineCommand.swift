@@ -4,7 +4,7 @@ import Bytes
 import ClockAudit
 import CommandKit
 import HybridTime
-import Ledger
+import LedgerRecords
 
 /// `syncpay-audit timeline`.
 struct TimelineCommand: ParsableCommand {

@@ -90,7 +90,7 @@ def test_a_receipt_proves_the_outcome_and_cannot_hide_a_rejection(start):
 
 
 def test_the_client_and_the_console_know_the_ledgers_codes():
-    source = (ROOT / "Sources/Ledger/State/Outcome.swift").read_text()
+    source = (ROOT / "Sources/LedgerRecords/Operations/OutcomeCode.swift").read_text()
     names = dict(re.findall(r'case \.(\w+): "(\w+)"', source))
     numbers = re.findall(r"case (\w+) = (\d+)", source)
     assert CODES == {int(number): names[case] for case, number in numbers if case != "noted"}

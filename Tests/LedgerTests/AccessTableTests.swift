@@ -2,6 +2,7 @@ import Bytes
 import Testing
 
 @testable import Ledger
+@testable import LedgerRecords
 
 @Suite struct AccessTableTests {
   private static func key(_ id: UInt64, for principal: String) -> AccessAction {

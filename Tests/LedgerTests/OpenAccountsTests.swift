@@ -3,6 +3,7 @@ import LedgerModel
 import Testing
 
 @testable import Ledger
+@testable import LedgerRecords
 
 /// Payments between accounts that were open before their batch are applied and indexed by account
 /// numbers, all others by names. Nothing may depend on it.

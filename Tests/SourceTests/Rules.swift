@@ -17,10 +17,7 @@ enum Rules {
     "Certificates": 5,
     "NodeRuntime": 5, "Audit": 5, "NodeServer": 6, "Simulation": 6, "CommandKit": 6,
     "SyncpayKit": 6, "SyncpayClient": 6, "ClusterKit": 6,
-    "Reports": 4,
-    "Backups": 5,
-    "ClockAudit": 5,
-    "NodeAPI": 6,
+    "LedgerRecords": 3, "Reports": 4, "Backups": 5, "ClockAudit": 5, "NodeAPI": 6,
     "NodeCommand": 7,
     "syncpayd": 8, "syncpayd-wrong-clock": 8, "syncpay": 7,
     "syncpay-audit": 7, "syncpay-sim": 7, "syncpay-bench": 7, "Fuzzing": 7,
@@ -31,7 +28,7 @@ enum Rules {
   static let arrowsWithinLevel: Set<String> = [
     "ClockSync→HybridTime", "PlainText→JSONText", "SyncpayClient→SyncpayKit",
     "CommandKit→SyncpayClient", "ClusterKit→CommandKit", "Backups→Audit", "ClockAudit→Audit",
-    "NodeServer→NodeAPI",
+    "NodeServer→NodeAPI", "Ledger→LedgerRecords",
   ]
 
   private static let levelRuntime = 5

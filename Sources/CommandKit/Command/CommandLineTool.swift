@@ -2,7 +2,7 @@ package import ArgumentParser
 import BuildInfo
 import Bytes
 import Glibc
-import Ledger
+import LedgerRecords
 import PlainText
 import SegmentLog
 

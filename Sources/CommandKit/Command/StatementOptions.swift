@@ -2,7 +2,7 @@ import ArgumentParser
 package import Books
 import Glibc
 import HybridTime
-import Ledger
+import LedgerRecords
 
 /// What both commands for statements are asked.
 package struct StatementOptions: ParsableArguments {

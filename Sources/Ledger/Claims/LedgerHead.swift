@@ -47,7 +47,7 @@ extension LedgerHead {
     var numbers: [UInt64] = []
     for _ in 0..<9 { numbers.append(try reader.integer(UInt64.self, in: bytes)) }
     guard numbers.allSatisfy({ $0 <= LedgerState.sequenceMax.rawValue }),
-      numbers[6] <= UInt64(AccountTable.countMax),
+      numbers[6] <= UInt64(AccountKey.countMax),
       zip(currencies, currencies.dropFirst()).allSatisfy({ $0.codeIndex < $1.codeIndex })
     else { throw .invalidField("claims.counts", offset: parts[3].lowerBound) }
     lastSequence = EventSequence(numbers[0])

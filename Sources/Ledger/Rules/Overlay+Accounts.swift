@@ -55,7 +55,7 @@ extension Overlay {
 
   /// Rejects `count` new accounts if the ledger has no room for them.
   func checkRoom(for count: Int, over ledger: borrowing LedgerState) throws(Rejection) {
-    guard accountCount(over: ledger) + count <= AccountTable.countMax else {
+    guard accountCount(over: ledger) + count <= AccountKey.countMax else {
       throw Rejection(.accountsFull)
     }
   }

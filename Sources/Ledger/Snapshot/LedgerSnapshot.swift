@@ -119,7 +119,7 @@ extension LedgerSnapshotHead {
         .allSatisfy({ $0 <= counts.events }),
       counts.applied + counts.duplicates + counts.rejected + counts.noted == counts.events
     else { throw .invalidField("ledger.counts", offset: 56) }
-    guard accountCount <= UInt64(AccountTable.countMax),
+    guard accountCount <= UInt64(AccountKey.countMax),
       accountCount <= byteCount / UInt64(LedgerSnapshot.accountByteCountMin)
     else { throw .invalidField("ledger.accountCount", offset: 96) }
     guard transactionCount / UInt64(1 + StepArchive.keyCountMax) <= counts.events,

@@ -3,9 +3,6 @@ import Bytes
 /// All accounts. A name and a currency together identify an account. An account keeps its number
 /// forever, also when it is closed.
 struct AccountTable: ~Copyable {
-  /// Most accounts a ledger can hold.
-  static let countMax = 1 << 30
-
   /// One account without its held sums: two cache lines. What finding it reads comes first.
   struct Account: BitwiseCopyable {
     var nameHead: NameHead
@@ -152,7 +149,7 @@ struct AccountTable: ~Copyable {
     let bytes = text.span.bytes
     let name = hasher.name(0..<bytes.byteCount, in: bytes, key.currency)
     let place = locate(name, in: bytes, key.currency)
-    precondition(place.number == nil && count < Self.countMax)
+    precondition(place.number == nil && count < AccountKey.countMax)
     append(name.range, in: bytes, key.currency, AccountState())
     positions[place.slot] = UInt64(name.hash) << 32 | UInt64(accounts.count)
     if isCrowded(positions.count) { doublePlaces() }

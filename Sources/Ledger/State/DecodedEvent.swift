@@ -99,39 +99,6 @@ struct PartyNames: BitwiseCopyable {
   }
 }
 
-/// The first 16 bytes of a name as little-endian words, with zeros after a shorter one.
-///
-/// So they and the length determine most names, which are hashed and compared without a loop.
-struct NameHead: BitwiseCopyable, Equatable {
-  static let byteCount = 16
-
-  let first, second: UInt64
-
-  /// Precondition: `count` is from 0 to 16, and 16 bytes can be read at `start`.
-  @inline(__always) init(at start: UnsafeRawPointer, count: Int) {
-    first = UInt64(littleEndian: syncpay_word_within(start, Int64(count)))
-    second = UInt64(littleEndian: syncpay_word_within(start + 8, Int64(count &- 8)))
-  }
-
-  /// The head of the name at `range`.
-  @inline(__always) init(_ range: Range<Int>, in bytes: borrowing RawSpan) {
-    let count = min(range.count, Self.byteCount)
-    self = bytes.extracting(droppingFirst: range.lowerBound).withUnsafeBytes { rest in
-      guard rest.count >= Self.byteCount, let start = rest.baseAddress else {
-        return NameHead(copying: rest.prefix(count))
-      }
-      return NameHead(at: start, count: count)
-    }
-  }
-
-  @inline(never)
-  private init(copying name: Slice<UnsafeRawBufferPointer>) {
-    var words: (UInt64, UInt64) = (0, 0)
-    withUnsafeMutableBytes(of: &words) { $0.copyBytes(from: name) }
-    (first, second) = (UInt64(littleEndian: words.0), UInt64(littleEndian: words.1))
-  }
-}
-
 /// An account's name in a batch's records, with what the account table needs to find it.
 struct AccountName: BitwiseCopyable {
   let head: NameHead

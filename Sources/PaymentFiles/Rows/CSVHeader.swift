@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// The separator and the columns of a CSV file.
 struct CSVHeader {

@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// The payments of a CSV file.
 struct CSVRows: RowSource {

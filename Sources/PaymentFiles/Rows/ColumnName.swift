@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 import PlainText
 
 /// What the name of a column, or a key of JSON, means.

@@ -1,5 +1,5 @@
 import Bytes
-import Ledger
+import LedgerRecords
 import PlainText
 
 /// What a pain.001 says of a payment besides its fields.

@@ -1,5 +1,5 @@
 import HybridTime
-import Ledger
+import LedgerRecords
 import PlainText
 
 /// The payments of a customer credit transfer initiation (ISO 20022 pain.001).

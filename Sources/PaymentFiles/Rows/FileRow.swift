@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// A cell of CSV, or a value of JSON.
 struct Cell: Sendable {

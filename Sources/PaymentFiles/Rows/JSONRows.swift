@@ -1,5 +1,5 @@
 import JSONText
-import Ledger
+import LedgerRecords
 
 /// The payments of a file with JSON objects: in an array, one in each line, or indented.
 struct JSONRows: RowSource {

@@ -1,4 +1,4 @@
-package import Ledger
+package import LedgerRecords
 
 /// What a file asks for, as far as it has been read.
 package struct FileSurvey: Sendable {

@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 import SegmentLog
 
 /// Finds keys that occur more than once in a file, with bounded memory.

@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// Finds the row with the sum of a table. With `--from`, it would pay an account "Total".
 struct TotalRows {

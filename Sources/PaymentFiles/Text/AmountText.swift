@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// What stands between the units and the decimals of an amount.
 package enum DecimalMark: String, CaseIterable, Sendable {

@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// What a name such as `Amount (EUR)` says of the amounts under it.
 struct AmountUnit {

@@ -3,7 +3,7 @@ import Books
 import CommandKit
 import Glibc
 import HybridTime
-import Ledger
+import LedgerRecords
 import PlainText
 
 /// `syncpay statement`.

@@ -1,5 +1,5 @@
 import CommandKit
-import Ledger
+import LedgerRecords
 import PaymentFiles
 import PlainText
 

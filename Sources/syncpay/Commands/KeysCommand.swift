@@ -3,7 +3,7 @@ import Bytes
 import CommandKit
 import Glibc
 import HybridTime
-import Ledger
+import LedgerRecords
 import PlainText
 
 /// `syncpay keys`: API keys.

@@ -1,6 +1,6 @@
 import ArgumentParser
 import CommandKit
-import Ledger
+import LedgerRecords
 import PlainText
 
 /// `syncpay members`: shows and changes the members of the cluster.

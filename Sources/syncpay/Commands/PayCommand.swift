@@ -1,6 +1,6 @@
 import ArgumentParser
 import CommandKit
-import Ledger
+import LedgerRecords
 import PaymentFiles
 import PlainText
 

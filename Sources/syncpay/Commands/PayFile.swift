@@ -2,7 +2,7 @@ import ArgumentParser
 import CommandKit
 import Glibc
 import HostFiles
-import Ledger
+import LedgerRecords
 import PaymentFiles
 import PlainText
 

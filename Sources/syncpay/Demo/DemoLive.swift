@@ -2,7 +2,7 @@ import ArgumentParser
 import ClusterKit
 import CommandKit
 import Glibc
-import Ledger
+import LedgerRecords
 import PlainText
 import Synchronization
 

@@ -1,6 +1,6 @@
 import ClusterKit
 import CommandKit
-import Ledger
+import LedgerRecords
 import PlainText
 
 /// A demo's load: a fixed number of payments, each sent until it has a definite answer.

@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterKit
 import CommandKit
-import Ledger
+import LedgerRecords
 import PlainText
 
 /// `syncpay demo payment`.

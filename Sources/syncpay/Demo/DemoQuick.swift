@@ -4,7 +4,7 @@ import CommandKit
 import Dispatch
 import FoundationEssentials
 import Glibc
-import Ledger
+import LedgerRecords
 import PlainText
 import Synchronization
 

@@ -1,6 +1,6 @@
 import ClusterKit
 import CommandKit
-import Ledger
+import LedgerRecords
 import PlainText
 
 extension DemoStage {

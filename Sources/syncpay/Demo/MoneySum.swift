@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// An exact sum of amounts in one currency. Digits are read as the ledger reads them, never as
 /// binary floating-point numbers.

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Bytes
 import CommandKit
-import Ledger
+import LedgerRecords
 import PlainText
 
 /// Which events a command reads.

@@ -1,6 +1,6 @@
 import Bytes
 import CommandKit
-import Ledger
+import LedgerRecords
 
 /// Writes events to PostgreSQL: each page with the position in one transaction.
 final class PostgresTarget: RelayTarget {

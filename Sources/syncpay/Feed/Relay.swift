@@ -1,6 +1,6 @@
 import Bytes
 import CommandKit
-import Ledger
+import LedgerRecords
 import PlainText
 
 /// Reads pages of the feed, and hands them to a target until that or the cluster refuses for good.

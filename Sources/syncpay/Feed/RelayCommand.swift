@@ -1,6 +1,6 @@
 import ArgumentParser
 import CommandKit
-import Ledger
+import LedgerRecords
 
 /// `syncpay relay`: delivers the feed to a webhook or to PostgreSQL.
 struct RelayCommand: OperatorCommand {

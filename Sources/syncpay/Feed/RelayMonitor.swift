@@ -1,7 +1,7 @@
 import Bytes
 import CommandKit
 import Glibc
-import Ledger
+import LedgerRecords
 import Synchronization
 import Telemetry
 

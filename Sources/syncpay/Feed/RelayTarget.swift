@@ -1,6 +1,6 @@
 import Bytes
 import CommandKit
-import Ledger
+import LedgerRecords
 
 /// Where a relay delivers events. It also keeps the relay's position.
 protocol RelayTarget: AnyObject {

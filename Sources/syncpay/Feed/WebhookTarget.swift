@@ -4,7 +4,7 @@ import Crypto
 import Glibc
 import HybridTime
 import JSONText
-import Ledger
+import LedgerRecords
 
 /// Posts each event as a CloudEvent (1.0, structured mode) with a Standard Webhooks signature.
 final class WebhookTarget: RelayTarget {

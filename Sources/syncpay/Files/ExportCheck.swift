@@ -1,5 +1,5 @@
 import CommandKit
-import Ledger
+import LedgerRecords
 import PaymentFiles
 
 /// Finds the rows of an export that this cluster has made as steps of its operations. The export

@@ -1,5 +1,5 @@
 import Bytes
-import Ledger
+import LedgerRecords
 
 /// The ids in an export. An operation may have several rows: `ID/1` is its second step.
 struct ExportIDs {

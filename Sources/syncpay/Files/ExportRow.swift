@@ -1,6 +1,6 @@
 import CommandKit
 import JSONText
-import Ledger
+import LedgerRecords
 import PaymentFiles
 import PlainText
 

@@ -2,7 +2,7 @@ import ArgumentParser
 import CommandKit
 import Glibc
 import HybridTime
-import Ledger
+import LedgerRecords
 import PaymentFiles
 
 /// The options of `syncpay pay` that concern a `--file` only.

@@ -1,5 +1,5 @@
 import CommandKit
-import Ledger
+import LedgerRecords
 import PaymentFiles
 
 /// Sends the parts of a file, without the payments that the cluster has made under other ids or in

@@ -1,5 +1,5 @@
 import CommandKit
-import Ledger
+import LedgerRecords
 import PaymentFiles
 
 /// Asks the cluster about the ids that a prefix is about to give.

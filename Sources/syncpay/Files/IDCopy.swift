@@ -1,6 +1,6 @@
 import CommandKit
 import Glibc
-import Ledger
+import LedgerRecords
 import PaymentFiles
 
 /// `--ids`: writes a copy of a file, in which every payment has an id, beside it.

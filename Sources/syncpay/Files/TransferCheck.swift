@@ -1,6 +1,6 @@
 import CommandKit
 import HybridTime
-import Ledger
+import LedgerRecords
 import PaymentFiles
 
 /// Asks the cluster about the ids of a pain.001 before anything is paid.

@@ -4,7 +4,7 @@ import JSONText
 /// An amount without a currency: digits × 10^scale. Equal amounts have equal parts.
 ///
 /// In a record: the digits as a varint, the scale as a zigzag varint.
-package struct DecimalAmount: Hashable, Sendable, BitwiseCopyable {
+@usableFromInline package struct DecimalAmount: Hashable, Sendable, BitwiseCopyable {
   static let scales = -18...18
 
   /// Invariant: no multiple of ten.
@@ -43,7 +43,7 @@ package struct DecimalAmount: Hashable, Sendable, BitwiseCopyable {
   }
 
   /// The minor units in a currency, or 2^63 if they are more; nil if it has too few decimals.
-  func minorUnits(of currency: Currency) -> Int128? {
+  package func minorUnits(of currency: Currency) -> Int128? {
     guard scale + currency.exponent >= 0 else { return nil }
     return (0..<scale + currency.exponent).reduce(Int128(digits)) { units, _ in
       min(units * 10, 1 << 63)

@@ -172,7 +172,7 @@ public struct ClientOperation: Hashable, Sendable {
   package static let unnamedAccounts: [UInt8] = [0]
 
   /// The names under which a segment's index has it.
-  var indexedNames: [[UInt8]] {
+  package var indexedNames: [[UInt8]] {
     content.accounts.map(\.name) + (content.references.isEmpty ? [] : [Self.unnamedAccounts])
   }
 

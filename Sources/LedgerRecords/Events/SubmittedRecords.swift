@@ -148,7 +148,7 @@ extension SubmittedRecords {
   }
 
   /// The keys and times of the IDs, in order.
-  var keys: [(key: TransactionKey, time: IDTime?)] {
+  package var keys: [(key: TransactionKey, time: IDTime?)] {
     map(plain: TransactionKey.timed) { view, bytes in
       let id = view.id(in: bytes)
       return (TransactionKey(id), IDTime(id))
@@ -213,7 +213,7 @@ extension SubmittedRecords {
 
 extension Stamp {
   /// Any stamp, to read payments that have none yet.
-  static let unset = Stamp(
+  package static let unset = Stamp(
     reading: ClockReading(
       rawNanoseconds: 0, correctionNanoseconds: 0, boundNanoseconds: 0, epoch: 0,
       status: .unsynchronized, reference: .local), hybrid: .zero, node: NodeID(0))

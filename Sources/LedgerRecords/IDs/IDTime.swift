@@ -1,18 +1,18 @@
 /// The time with which an id begins. It is a function of the id alone, so ids with different times
 /// are different, whether or not they are true.
-struct IDTime {
+@usableFromInline package struct IDTime: Sendable {
   /// Milliseconds since 1970 in the top 48 bits.
-  let value: UInt64
-  let isText: Bool
+  @usableFromInline package let value: UInt64
+  @usableFromInline package let isText: Bool
 
   /// The times that count in a text: from 2004 to 2109. Few random texts have one.
-  static var millisecondsPlausible: Range<UInt64> { 1 << 40..<1 << 42 }
+  package static var millisecondsPlausible: Range<UInt64> { 1 << 40..<1 << 42 }
 
   /// Of the compact id with this upper half.
-  @inline(__always)
-  init(compact high: UInt64) { (value, isText) = (high, false) }
+  @inlinable @inline(__always)
+  package init(compact high: UInt64) { (value, isText) = (high, false) }
 
-  init?(_ id: TransactionID) {
+  package init?(_ id: TransactionID) {
     switch id.form {
     case .compact(let high, _): self.init(compact: high)
     case .text(let text): self.init(text: text.span.bytes)
@@ -22,7 +22,7 @@ struct IDTime {
   /// Of a text that ends with a UUID of version 7 (RFC 9562 §5.7), with or without hyphens, or with
   /// a ULID; in either case of letters. Nil for other texts.
   @inline(__always)
-  init?(text: borrowing RawSpan) {
+  package init?(text: borrowing RawSpan) {
     let end = text.byteCount
     func byte(_ offset: Int) -> UInt8 { text.unsafeLoad(fromByteOffset: offset, as: UInt8.self) }
     func beginsWord(_ offset: Int) -> Bool {

@@ -12,7 +12,7 @@ public struct Record: Hashable, Sendable {
   /// Most bytes of a record, including its header.
   public static let byteCountMax = 256 << 10
   /// Bytes before the body: length and kind.
-  public static let headerByteCount = 4
+  @inlinable public static var headerByteCount: Int { 4 }
 
   /// The kind's number; may be unknown to this version.
   public let kindNumber: UInt8
@@ -66,7 +66,7 @@ public struct RecordCursor: Sendable {
   @inlinable public init(_ records: borrowing RawSpan) { reader = ByteReader(records) }
 
   /// A cursor at the record that begins at `offset`.
-  init(_ records: borrowing RawSpan, from offset: Int) {
+  @inlinable package init(_ records: borrowing RawSpan, from offset: Int) {
     reader = ByteReader(offset..<records.byteCount)
   }
 

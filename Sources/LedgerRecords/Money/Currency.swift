@@ -5,11 +5,11 @@
 /// payment.
 public struct Currency: Hashable, Comparable, Sendable, BitwiseCopyable {
   /// Most decimals a minor unit can have; ISO 4217 has no more than 4.
-  public static let exponentMax = 4
+  @inlinable public static var exponentMax: Int { 4 }
   /// Length of the code in bytes.
   public static let codeByteCount = 3
   /// Number of possible codes: 26³.
-  static let codeCount = 26 * 26 * 26
+  package static let codeCount = 26 * 26 * 26
 
   /// The code's three letters in bits 31–8, the first letter highest; the exponent in bits 7–0.
   public let packed: UInt32
@@ -27,10 +27,10 @@ public struct Currency: Hashable, Comparable, Sendable, BitwiseCopyable {
   @inlinable static func isLetter(_ byte: UInt8) -> Bool { byte &- 65 < 26 }
 
   /// The currency with this ``packed`` value, which must be valid.
-  @inline(__always) init(valid packed: UInt32) { self.packed = packed }
+  @inlinable @inline(__always) package init(valid packed: UInt32) { self.packed = packed }
 
   /// The currency with this ``packed`` value; nil if the value is invalid.
-  init?(packed: UInt32) {
+  package init?(packed: UInt32) {
     let given = Currency(valid: packed)
     self.init(letters: given.letters, exponent: given.exponent)
   }
@@ -52,13 +52,13 @@ public struct Currency: Hashable, Comparable, Sendable, BitwiseCopyable {
   }
 
   /// The currency with this ``codeIndex``; nil if the exponent is invalid.
-  init?(codeIndex index: Int, exponent: Int) {
+  package init?(codeIndex index: Int, exponent: Int) {
     func letter(_ place: Int) -> UInt8 { UInt8(65 + place % 26) }
     self.init(letters: (letter(index / 676), letter(index / 26), letter(index)), exponent: exponent)
   }
 
   /// The code's index among all possible codes, 0 ..< 26³.
-  @inline(__always) var codeIndex: Int {
+  @inlinable @inline(__always) package var codeIndex: Int {
     (Int(letters.0 &- 65) * 26 + Int(letters.1 &- 65)) * 26 + Int(letters.2 &- 65)
   }
 

@@ -1,14 +1,14 @@
 import Bytes
 
 /// A transaction id as a table key: 128 bits and the id's form.
-struct TransactionKey: Hashable, BitwiseCopyable {
-  var high: UInt64
-  var low: UInt64
+@usableFromInline package struct TransactionKey: Hashable, Sendable, BitwiseCopyable {
+  @usableFromInline package var high: UInt64
+  @usableFromInline package var low: UInt64
   /// True if the bits stand for a text id (``init(text:)``); false if they are a compact id.
-  var isText: Bool
+  @usableFromInline package var isText: Bool
 
-  @inline(__always)
-  init(_ view: borrowing TransferView, in bytes: borrowing RawSpan) {
+  @inlinable @inline(__always)
+  package init(_ view: borrowing TransferView, in bytes: borrowing RawSpan) {
     if view.idText.isEmpty {
       self.init(high: view.idHigh, low: view.idLow, isText: false)
     } else {
@@ -34,15 +34,15 @@ struct TransactionKey: Hashable, BitwiseCopyable {
     return (TransactionKey(high: high, low: low, isText: false), IDTime(compact: high))
   }
 
-  init(_ id: TransactionID) {
+  package init(_ id: TransactionID) {
     switch id.form {
     case .compact(let high, let low): self.init(high: high, low: low, isText: false)
     case .text(let text): self.init(text: text.span.bytes)
     }
   }
 
-  @inline(__always)
-  init(high: UInt64, low: UInt64, isText: Bool) {
+  @inlinable @inline(__always)
+  package init(high: UInt64, low: UInt64, isText: Bool) {
     self.high = high
     self.low = low
     self.isText = isText
@@ -52,7 +52,7 @@ struct TransactionKey: Hashable, BitwiseCopyable {
   private static var uuidBit: UInt64 { 8 }
 
   /// The key of a text: the digits of a UUID in lower case, or else 127 bits of its SHA-256.
-  init(text: borrowing RawSpan) {
+  @usableFromInline package init(text: borrowing RawSpan) {
     isText = true
     if let digits = Self.uuidDigits(text) {
       (high, low) = digits
@@ -94,8 +94,8 @@ struct TransactionKey: Hashable, BitwiseCopyable {
   }
 
   /// The key's position in tables with this seed: a 64-bit hash.
-  @inline(__always)
-  func position(seed: UInt64) -> UInt64 {
+  @inlinable @inline(__always)
+  package func position(seed: UInt64) -> UInt64 {
     let domain: UInt64 = isText ? HashMixer.multiplier2 : 0
     let first = HashMixer.fold(high ^ seed, HashMixer.multiplier1 ^ domain) &+ high
     return HashMixer.fold(first ^ low, HashMixer.multiplier0 ^ seed) &+ low &* HashMixer.multiplier1

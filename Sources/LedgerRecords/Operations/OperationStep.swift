@@ -2,17 +2,17 @@ import Bytes
 
 /// What an operation, or a member of a group, asks of the ledger. It has a fixed size: its texts
 /// are ranges of the records that it was read from.
-package struct OperationStep: Sendable, BitwiseCopyable {
+@usableFromInline package struct OperationStep: Sendable, BitwiseCopyable {
   /// The rule that decides a step.
-  package enum Action: Sendable, BitwiseCopyable {
+  @usableFromInline package enum Action: Sendable, BitwiseCopyable {
     case pay, hold, capture, void, refund, openAccount, changeAccount, defineCurrency
   }
 
   /// Minor units of a payment or a hold. With balancing it is the most to move.
   package var minorUnits: Int128 = 0
   /// The amount of a capture or a refund; nil for all that remains.
-  package var part: DecimalAmount?
-  package let action: Action
+  @usableFromInline package var part: DecimalAmount?
+  @usableFromInline package let action: Action
   package var balancing: Balancing?
   /// Whether the client asked for `"all"`.
   package var isAll = false
@@ -21,7 +21,7 @@ package struct OperationStep: Sendable, BitwiseCopyable {
   /// The position in its group; nil outside a group.
   package var member: UInt8?
   /// The position of the original in its group.
-  package var originalMember: UInt8?
+  @usableFromInline package var originalMember: UInt8?
   /// Of a hold; 0 if it never expires.
   package var timeoutSeconds: UInt32 = 0
   /// The currency of the accounts that it names.
@@ -52,7 +52,7 @@ package struct OperationStep: Sendable, BitwiseCopyable {
   }
 
   /// Whether its original may be a payment of which the ledger has no facts.
-  package var mayNamePayment: Bool { action == .refund }
+  @inlinable package var mayNamePayment: Bool { action == .refund }
 
   /// Most steps with entries that it can make. A refund may name a whole group.
   package var countMax: Int {

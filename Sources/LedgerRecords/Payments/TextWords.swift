@@ -1,19 +1,19 @@
 import Bytes
-import CCacheLine
+public import CCacheLine
 
 /// The first and the last eight bytes of a text, as little-endian words. They overlap if the text
 /// has fewer than 16 bytes; a text of fewer than eight is in both, with zeros above it.
 ///
 /// So the words and the length determine a text of at most 16 bytes, as most names are. Such texts
 /// are checked, hashed and compared without a loop.
-struct TextWords: BitwiseCopyable, Equatable {
+@usableFromInline struct TextWords: BitwiseCopyable, Equatable {
   /// The longest text that its words determine.
-  static let byteCountMax = 16
+  @inlinable static var byteCountMax: Int { 16 }
 
-  let first, last: UInt64
+  @usableFromInline let first, last: UInt64
 
   /// The words of the text at `range`.
-  @inline(__always)
+  @inlinable @inline(__always)
   init(_ range: Range<Int>, in bytes: borrowing RawSpan) {
     guard range.upperBound >= 8 else {
       self.init(nearStart: range, in: bytes)
@@ -24,7 +24,7 @@ struct TextWords: BitwiseCopyable, Equatable {
 
   /// The same from a function that reads the word at an offset. Precondition: `range` does not end
   /// before offset 8.
-  @inline(__always)
+  @inlinable @inline(__always)
   init(_ range: Range<Int>, _ word: (Int) -> UInt64) {
     let count = range.upperBound &- range.lowerBound
     let last = word(range.upperBound &- 8)
@@ -37,14 +37,14 @@ struct TextWords: BitwiseCopyable, Equatable {
     }
   }
 
-  @inline(__always)
-  private init(first: UInt64, last: UInt64) {
+  @inlinable @inline(__always)
+  init(first: UInt64, last: UInt64) {
     self.first = first
     self.last = last
   }
 
-  @inline(never)
-  private init(nearStart range: Range<Int>, in bytes: borrowing RawSpan) {
+  @usableFromInline @inline(never)
+  init(nearStart range: Range<Int>, in bytes: borrowing RawSpan) {
     var word: UInt64 = 0
     for offset in range.reversed() {
       word = word << 8 | UInt64(bytes.unsafeLoad(fromByteOffset: offset, as: UInt8.self))
@@ -70,7 +70,7 @@ struct TextWords: BitwiseCopyable, Equatable {
   }
 
   /// The eight bytes from `offset` as a little-endian word.
-  @inline(__always)
+  @inlinable @inline(__always)
   static func word(at offset: Int, in bytes: borrowing RawSpan) -> UInt64 {
     UInt64(littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self))
   }
@@ -109,5 +109,38 @@ extension RawSpan {
     }
     // The last word may overlap the one before.
     return isEqual(at: left.count - 8)
+  }
+}
+
+/// The first 16 bytes of a name as little-endian words, with zeros after a shorter one.
+///
+/// So they and the length determine most names, which are hashed and compared without a loop.
+@usableFromInline package struct NameHead: BitwiseCopyable, Equatable, Sendable {
+  @inlinable package static var byteCount: Int { 16 }
+
+  @usableFromInline package let first, second: UInt64
+
+  /// Precondition: `count` is from 0 to 16, and 16 bytes can be read at `start`.
+  @inlinable @inline(__always) package init(at start: UnsafeRawPointer, count: Int) {
+    first = UInt64(littleEndian: syncpay_word_within(start, Int64(count)))
+    second = UInt64(littleEndian: syncpay_word_within(start + 8, Int64(count &- 8)))
+  }
+
+  /// The head of the name at `range`.
+  @inlinable @inline(__always) package init(_ range: Range<Int>, in bytes: borrowing RawSpan) {
+    let count = min(range.count, Self.byteCount)
+    self = bytes.extracting(droppingFirst: range.lowerBound).withUnsafeBytes { rest in
+      guard rest.count >= Self.byteCount, let start = rest.baseAddress else {
+        return NameHead(copying: rest.prefix(count))
+      }
+      return NameHead(at: start, count: count)
+    }
+  }
+
+  @usableFromInline @inline(never)
+  init(copying name: Slice<UnsafeRawBufferPointer>) {
+    var words: (UInt64, UInt64) = (0, 0)
+    withUnsafeMutableBytes(of: &words) { $0.copyBytes(from: name) }
+    (first, second) = (UInt64(littleEndian: words.0), UInt64(littleEndian: words.1))
   }
 }

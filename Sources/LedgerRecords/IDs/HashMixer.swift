@@ -1,20 +1,21 @@
 /// Deterministic, non-cryptographic hashing for table positions, payload fingerprints and the
 /// digest's accumulator. Data that must resist forgery is hashed with SHA-256 instead.
-enum HashMixer {
-  static let multiplier0: UInt64 = 0x9e37_79b9_7f4a_7c15
-  static let multiplier1: UInt64 = 0xd6e8_feb8_6659_fd93
-  static let multiplier2: UInt64 = 0xa076_1d64_78bd_642f
+@usableFromInline package enum HashMixer {
+  @inlinable package static var multiplier0: UInt64 { 0x9e37_79b9_7f4a_7c15 }
+  @inlinable package static var multiplier1: UInt64 { 0xd6e8_feb8_6659_fd93 }
+  @inlinable package static var multiplier2: UInt64 { 0xa076_1d64_78bd_642f }
 
   /// XOR of both halves of the 128-bit product: every input bit affects every output bit.
-  @inline(__always)
-  static func fold(_ left: UInt64, _ right: UInt64) -> UInt64 {
+  @inlinable @inline(__always)
+  package static func fold(_ left: UInt64, _ right: UInt64) -> UInt64 {
     let (high, low) = left.multipliedFullWidth(by: right)
     return high ^ low
   }
 
   /// 64-bit hash of a range of bytes, read as little-endian words on every platform.
-  @inline(__always)
-  static func hash(_ range: Range<Int>, in bytes: borrowing RawSpan, seed: UInt64) -> UInt64 {
+  @inlinable @inline(__always)
+  package static func hash(_ range: Range<Int>, in bytes: borrowing RawSpan, seed: UInt64) -> UInt64
+  {
     guard range.upperBound >= 8 else {
       return hash(seed ^ (UInt64(range.count) &* multiplier0), TextWords(range, in: bytes))
     }
@@ -23,8 +24,8 @@ enum HashMixer {
 
   /// The same from a function that reads the word at an offset. Precondition: `range` does not end
   /// before offset 8.
-  @inline(__always)
-  static func hash(_ range: Range<Int>, seed: UInt64, _ word: (Int) -> UInt64) -> UInt64 {
+  @inlinable @inline(__always)
+  package static func hash(_ range: Range<Int>, seed: UInt64, _ word: (Int) -> UInt64) -> UInt64 {
     var offset = range.lowerBound
     var state = seed ^ (UInt64(truncatingIfNeeded: range.upperBound &- offset) &* multiplier0)
     while range.upperBound &- offset > TextWords.byteCountMax {
@@ -34,14 +35,14 @@ enum HashMixer {
     return hash(state, TextWords(Range(uncheckedBounds: (offset, range.upperBound)), word))
   }
 
-  @inline(__always)
-  private static func hash(_ state: UInt64, _ last: TextWords) -> UInt64 {
+  @inlinable @inline(__always)
+  static func hash(_ state: UInt64, _ last: TextWords) -> UInt64 {
     fold(mix(state, last.first, last.last) ^ multiplier2, multiplier0)
   }
 
   /// If the product is zero, the state would lose the words; adding them back prevents that.
-  @inline(__always)
-  private static func mix(_ state: UInt64, _ first: UInt64, _ second: UInt64) -> UInt64 {
+  @inlinable @inline(__always)
+  static func mix(_ state: UInt64, _ first: UInt64, _ second: UInt64) -> UInt64 {
     fold(state ^ first, multiplier1 ^ second) &+ (first ^ (second << 32 | second >> 32))
   }
 
@@ -59,8 +60,8 @@ enum HashMixer {
   }
 
   /// The seed with which a fingerprint hashes the texts.
-  @inline(__always)
-  static func fingerprintSeed(amount: Int64, currency: Currency) -> UInt64 {
+  @inlinable @inline(__always)
+  package static func fingerprintSeed(amount: Int64, currency: Currency) -> UInt64 {
     fold(UInt64(bitPattern: amount) ^ multiplier2, UInt64(currency.packed) ^ multiplier1)
       &+ UInt64(bitPattern: amount)
   }

@@ -22,9 +22,9 @@ package struct ClusterFacts: Hashable, Sendable {
   /// What clients may do.
   package private(set) var access = AccessTable()
   /// Whether the policy lets payments open accounts.
-  private(set) var opensAccounts = true
+  package private(set) var opensAccounts = true
   /// Whether the policy forbids overdrafts.
-  private(set) var needsFunds = false
+  package private(set) var needsFunds = false
 
   /// Whether the policy restricts payments.
   package var hasAccountRules: Bool { needsFunds || !opensAccounts }

@@ -26,10 +26,10 @@ public struct TransferView: Hashable, Sendable {
   /// Range of sender, receiver and reference with their lengths: all text of the payload.
   let texts: Range<Int>
 
-  static let flagTextID: UInt8 = 1
-  static let flagReference: UInt8 = 2
-  static let flagPrincipal: UInt8 = 0x20
-  static let exponentShift: UInt8 = 2
+  @inlinable package static var flagTextID: UInt8 { 1 }
+  @inlinable package static var flagReference: UInt8 { 2 }
+  package static let flagPrincipal: UInt8 = 0x20
+  @inlinable package static var exponentShift: UInt8 { 2 }
 
   /// Reads a record. Throws if it is of another kind.
   @inline(__always)
@@ -200,7 +200,7 @@ public struct TransferView: Hashable, Sendable {
   /// 64-bit fingerprint of the payload. Two transfers with one id are the same payment only if
   /// their fingerprints are equal.
   @inline(__always)
-  func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
+  package func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
     HashMixer.fingerprint(amount: amountMinorUnits, currency: currency, texts: texts, in: bytes)
   }
 

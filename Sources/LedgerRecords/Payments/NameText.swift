@@ -17,7 +17,7 @@ public enum NameProblem: Error, Hashable, Sendable {
 /// instead of taken from the standard library, so that results do not change with the toolchain.
 public enum NameText {
   /// Most Unicode scalars in an account name.
-  public static let nameScalarCountMax = 100
+  @inlinable public static var nameScalarCountMax: Int { 100 }
   /// Most UTF-8 bytes in an account name: four per scalar.
   public static let nameByteCountMax = nameScalarCountMax * 4
   /// Most Unicode scalars in a reference.

@@ -133,5 +133,10 @@ package struct OperationReference: Hashable, Sendable {
   /// Whether it may be a payment of which the ledger has no facts. Then its record is read.
   package let mayBePayment: Bool
 
+  package init(name: StepName, mayBePayment: Bool) {
+    self.name = name
+    self.mayBePayment = mayBePayment
+  }
+
   package var id: TransactionID { name.id }
 }

@@ -42,7 +42,7 @@ package struct PaymentOperation {
   /// Never empty.
   package var metadata: Metadata?
 
-  init(sender: AccountKey, receiver: AccountKey, minorUnits: Int64) {
+  package init(sender: AccountKey, receiver: AccountKey, minorUnits: Int64) {
     self.sender = sender
     self.receiver = receiver
     self.minorUnits = minorUnits

@@ -14,18 +14,18 @@ public enum TransactionIDProblem: Error, Hashable, Sendable {
 /// ids. Ids are case-sensitive: `txn_01h…` and `txn_01H…` are different ids.
 public struct TransactionID: Hashable, Sendable {
   /// Most bytes of an id's text.
-  public static let textByteCountMax = 100
+  @inlinable public static var textByteCountMax: Int { 100 }
   /// Bytes of a compact id's text: `txn_` and 26 digits.
-  public static let compactTextByteCount = 30
+  @inlinable public static var compactTextByteCount: Int { 30 }
 
   /// How an id is stored.
-  enum Form: Hashable, Sendable {
+  @usableFromInline package enum Form: Hashable, Sendable {
     case compact(high: UInt64, low: UInt64)
     /// Invariant: 1–100 bytes of visible ASCII that are not a compact id's text.
     case text([UInt8])
   }
 
-  let form: Form
+  package let form: Form
 
   /// The compact id with these 128 bits.
   public init(high: UInt64, low: UInt64) { self.init(form: .compact(high: high, low: low)) }
@@ -49,7 +49,7 @@ public struct TransactionID: Hashable, Sendable {
   private init(form: Form) { self.form = form }
 
   /// The text id at `range` of a record that has been checked.
-  init(stored range: Range<Int>, in records: borrowing RawSpan) {
+  package init(stored range: Range<Int>, in records: borrowing RawSpan) {
     self.init(form: .text(records.extracting(range).withUnsafeBytes { [UInt8]($0) }))
   }
 
@@ -93,7 +93,7 @@ public struct TransactionID: Hashable, Sendable {
   }
 
   /// The 128 bits of a compact id's text; nil if the bytes do not have that form.
-  static func compactBits(
+  package static func compactBits(
     _ range: Range<Int>, in bytes: borrowing RawSpan
   ) -> (high: UInt64, low: UInt64)? {
     guard range.count == compactTextByteCount else { return nil }

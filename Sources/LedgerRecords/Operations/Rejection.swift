@@ -21,14 +21,14 @@ package struct Rejection: Error, Hashable, Sendable {
   }
 
   /// Reads ``word``; nil if it has no code.
-  init?(word: Int64) {
+  package init?(word: Int64) {
     guard let code = OutcomeCode(rawValue: UInt8(truncatingIfNeeded: word)) else { return nil }
     let party = PaymentParty(rawValue: UInt8(truncatingIfNeeded: word >> 8))
     self.init(code, of: party, member: word >> 16 == 0 ? nil : Int(word >> 16) - 1)
   }
 
   /// From the lowest byte on: the code, the party or 0, and 1 + the member or 0.
-  var word: Int64 {
+  package var word: Int64 {
     Int64(code.rawValue) | Int64(party?.rawValue ?? 0) << 8 | Int64(member.map { $0 + 1 } ?? 0)
       << 16
   }

@@ -56,7 +56,7 @@ package struct ClientRecord: Sendable {
   }
 
   /// Two records with one id ask for the same only if their fingerprints are equal.
-  func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
+  package func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
     switch form {
     case .plain(let payment): payment.fingerprint(in: bytes)
     case .enveloped(let view): view.fingerprint(in: bytes)

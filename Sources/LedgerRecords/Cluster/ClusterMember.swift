@@ -6,7 +6,7 @@ public struct ClusterMember: Hashable, Sendable {
   /// a scheme and a port, and for the longest subject of a token with its prefix.
   public static let addressByteCountMax = 300
   /// Most bytes of such a text below feature level 4, and of the name that a node announces.
-  package static let shortTextByteCountMax = 64
+  @inlinable package static var shortTextByteCountMax: Int { 64 }
 
   /// The member's number, never reused for another node.
   public var id: NodeID

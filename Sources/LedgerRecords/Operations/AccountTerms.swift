@@ -30,22 +30,24 @@ package enum AccountStatus: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 }
 
 /// What `open_account` and `change_account` set. An account that a payment opened has the defaults.
-package struct AccountTerms: Hashable, Sendable, BitwiseCopyable {
+@usableFromInline package struct AccountTerms: Hashable, Sendable, BitwiseCopyable {
   // The limits are stored in parts, so that an account fits two cache lines.
-  private var floorUnits: Int64 = 0
-  private var ceilingUnits: Int64 = 0
+  @usableFromInline var floorUnits: Int64 = 0
+  @usableFromInline var ceilingUnits: Int64 = 0
   /// 1 after opening; each applied change adds 1.
-  package internal(set) var version: UInt64 = 1
+  package var version: UInt64 = 1
   /// The event whose record has the account's metadata; zero if it has none.
-  package internal(set) var metadataSequence = EventSequence.zero
+  package var metadataSequence = EventSequence.zero
   /// Whether it takes part in payments.
-  package internal(set) var status = AccountStatus.open
-  private var hasFloor = false
-  private var isUnlimited = false
-  private var hasCeiling = false
+  package var status = AccountStatus.open
+  @usableFromInline var hasFloor = false
+  @usableFromInline var isUnlimited = false
+  @usableFromInline var hasCeiling = false
+
+  @inlinable package init() {}
 
   /// The lower limit.
-  package internal(set) var floor: AccountFloor {
+  package var floor: AccountFloor {
     get { hasFloor ? .amount(floorUnits) : isUnlimited ? .unlimited : .byRule }
     set {
       (floorUnits, hasFloor, isUnlimited) = (0, false, newValue == .unlimited)
@@ -54,21 +56,21 @@ package struct AccountTerms: Hashable, Sendable, BitwiseCopyable {
   }
 
   /// The upper limit in minor units; nil if there is none.
-  package internal(set) var ceiling: Int64? {
+  @inlinable package var ceiling: Int64? {
     @inline(__always) get { hasCeiling ? ceilingUnits : nil }
     set { (ceilingUnits, hasCeiling) = (newValue ?? 0, newValue != nil) }
   }
 
   /// The floor in minor units under the rule of the cluster; nil if there is no limit.
-  @inline(__always)
-  func lowest(needsFunds: Bool) -> Int64? {
+  @inlinable @inline(__always)
+  package func lowest(needsFunds: Bool) -> Int64? {
     hasFloor || needsFunds && !isUnlimited ? floorUnits : nil
   }
 }
 
 extension ByteOutput {
   /// Writes u8 0 (by the rule), 1 (unlimited), or 2 and a signed varint.
-  mutating func floor(_ floor: AccountFloor) {
+  package mutating func floor(_ floor: AccountFloor) {
     switch floor {
     case .byRule: integer(UInt8(0))
     case .unlimited: integer(UInt8(1))
@@ -79,7 +81,7 @@ extension ByteOutput {
   }
 
   /// Writes u8 0 (none), or 1 and a signed varint.
-  mutating func ceiling(_ ceiling: Int64?) {
+  package mutating func ceiling(_ ceiling: Int64?) {
     integer(UInt8(ceiling == nil ? 0 : 1))
     if let ceiling { signedVarint(ceiling) }
   }
@@ -103,18 +105,20 @@ extension ByteWriter {
 
 extension ByteReader {
   /// Reads a u8 that is at most `most`.
-  mutating func choice(upTo most: UInt8, in bytes: borrowing RawSpan) throws(DecodeError) -> UInt8 {
+  package mutating func choice(upTo most: UInt8, in bytes: borrowing RawSpan) throws(DecodeError)
+    -> UInt8
+  {
     let value = try integer(UInt8.self, in: bytes)
     guard value <= most else { throw .invalidField("operation.choice", offset: offset - 1) }
     return value
   }
 
   /// Reads whether an optional value follows.
-  mutating func isPresent(in bytes: borrowing RawSpan) throws(DecodeError) -> Bool {
+  package mutating func isPresent(in bytes: borrowing RawSpan) throws(DecodeError) -> Bool {
     try choice(upTo: 1, in: bytes) == 1
   }
 
-  mutating func floor(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountFloor {
+  package mutating func floor(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountFloor {
     switch try choice(upTo: 2, in: bytes) {
     case 0: .byRule
     case 1: .unlimited
@@ -122,11 +126,11 @@ extension ByteReader {
     }
   }
 
-  mutating func ceiling(in bytes: borrowing RawSpan) throws(DecodeError) -> Int64? {
+  package mutating func ceiling(in bytes: borrowing RawSpan) throws(DecodeError) -> Int64? {
     try isPresent(in: bytes) ? try signedVarint(in: bytes) : nil
   }
 
-  mutating func status(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountStatus {
+  package mutating func status(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountStatus {
     let all = AccountStatus.allCases
     return all[Int(try choice(upTo: UInt8(all.count - 1), in: bytes))]
   }
