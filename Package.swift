@@ -227,7 +227,7 @@ let package = Package(
       [
         "CLZ4", "Bytes", "JSONText", "PlainText", "CommandKit", "Evidence", "HybridTime", "Ledger",
         "SegmentLog", "HostFiles", "Timeline", "Certificates", "Audit", "ClusterKit", "ClockAudit",
-        arguments, histogram, nioCore, nioPosix, nioSSL,
+        "LedgerRecords", arguments, histogram, nioCore, nioPosix, nioSSL,
       ]),
     command(
       "syncpay-sim",

@@ -20,6 +20,7 @@ struct SyncpayBench: AsyncParsableCommand {
       account is opened.
 
       Examples:
+        syncpay-bench checkouts --no-entries
         syncpay-bench http --connections 1,64,1000
         syncpay-bench http --node http://10.0.0.1:5001 --node http://10.0.0.2:5001
         syncpay-bench batches --replicas 3 --format json
@@ -36,6 +37,7 @@ struct SyncpayBench: AsyncParsableCommand {
       """,
     version: CommandLineTool.version(of: "syncpay-bench"),
     subcommands: [
+      CheckoutsCommand.self,
       HTTPCommand.self, BatchesCommand.self, OperationsCommand.self, HistoryCommand.self,
       StatementsCommand.self, FeedCommand.self,
       ReadsCommand.self, FailoverCommand.self, RedundancyCommand.self, RestartCommand.self,

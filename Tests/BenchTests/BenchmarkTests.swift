@@ -43,6 +43,17 @@ import Testing
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
+  func `checkouts are timed in lists and singly, with and without entries`() async throws {
+    for wantsEntries in [true, false] {
+      var settings = CheckoutsSettings.toy
+      (settings.daemon, settings.wantsEntries) = (Self.daemon, wantsEntries)
+      let json = try await printed(try await CheckoutsBenchmark(settings).run())
+      #expect(json.results.compactMap { $0["work"] as? String } == ["lists", "pages", "singles"])
+      for row in json.results.dropLast() { #expect(try row.number("per_second") > 0) }
+    }
+  }
+
+  @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `reads of the past are timed for a quiet and a busy account`() async throws {
     var settings = StatementsSettings.toy
     settings.daemon = Self.daemon
@@ -85,7 +96,7 @@ import Testing
     let scratch = try ScratchDirectory()
     defer { scratch.remove() }
     let script = Process()
-    script.executableURL = URL(filePath: repository + "/tools/instructions.sh")
+    script.executableURL = URL(filePath: repository + "/tools/checks/instructions.sh")
     script.arguments = ["--toy", scratch.path + "/counts"]
     script.environment = ProcessInfo.processInfo.environment
       .merging(["SYNCPAY_BIN": Files.ownDirectory]) { $1 }

@@ -26,9 +26,6 @@ package struct ClusterFacts: Hashable, Sendable {
   /// Whether the policy forbids overdrafts.
   package private(set) var needsFunds = false
 
-  /// Whether the policy restricts payments.
-  package var hasAccountRules: Bool { needsFunds || !opensAccounts }
-
   /// The facts before the first event.
   package init() {}
 

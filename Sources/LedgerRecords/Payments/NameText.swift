@@ -22,8 +22,6 @@ public enum NameText {
   public static let nameByteCountMax = nameScalarCountMax * 4
   /// Most Unicode scalars in a reference.
   public static let referenceScalarCountMax = 200
-  /// Most UTF-8 bytes in a reference: four per scalar.
-  public static let referenceByteCountMax = referenceScalarCountMax * 4
 
   /// An account name: `bytes` without White_Space at both ends; 1–100 scalars, none forbidden.
   public static func accountName(_ bytes: [UInt8]) throws(NameProblem) -> [UInt8] {

@@ -24,7 +24,6 @@ final class DriverLoop: @unchecked Sendable {
   private var isPumpScheduled = false
   private var tickTask: RepeatedTask?
   private var checkTask: RepeatedTask?
-  private var pumpsSinceSnapshot = 0
   private let submissionQueue = Mutex<[QueuedSubmission]>([])
 
   /// A client's records that wait for the loop.

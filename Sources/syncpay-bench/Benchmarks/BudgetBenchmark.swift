@@ -96,7 +96,7 @@ struct BudgetBenchmark: Sendable {
 /// Takes payments through all stages, batch by batch.
 ///
 /// Each stage is a method that is not inlined, so that a profiler can tell them apart
-/// (`tools/instructions.sh`).
+/// (`tools/checks/instructions.sh`).
 private struct BudgetPass: ~Copyable {
   private let settings: ReplaySettings
   private var requests: BatchRequests

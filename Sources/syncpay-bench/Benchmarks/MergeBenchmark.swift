@@ -133,7 +133,7 @@ struct MergeCase {
   var heldMax: Int { merge.heldCountMax }
 
   /// Merges everything; throws where not every event comes out once and in order. Not inlined, so
-  /// that a profiler can find it (`tools/instructions.sh`).
+  /// that a profiler can find it (`tools/checks/instructions.sh`).
   @inline(never)
   mutating func run() throws(CommandFailure) {
     var count = 0

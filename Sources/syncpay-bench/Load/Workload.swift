@@ -12,6 +12,8 @@ struct Workload: Sendable {
   var hasFloors: Bool
   /// The clients' API key.
   var key: APIKeyText?
+  /// What the key may do with the accounts.
+  var roles = ["pay", "read:balance"]
 
   /// `accounts`: nil for the load's usual number.
   init(_ load: PaymentLoad, accounts: Int?, seed: UInt64) {
@@ -51,7 +53,7 @@ struct Workload: Sendable {
   /// Makes the key known to all nodes, and opens the accounts that have floors.
   func prepare(_ nodes: BenchCluster, on group: any EventLoopGroup) async throws {
     if let key {
-      try await nodes.admit(key, rules: ["pay=customers/", "read:balance=customers/"])
+      try await nodes.admit(key, rules: roles.map { $0 + "=customers/" })
     }
     for (position, address) in nodes.addresses.enumerated() {
       let connection = try await RequestConnection.open(address, on: group.next())

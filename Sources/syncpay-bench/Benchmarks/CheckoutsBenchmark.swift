@@ -1,0 +1,155 @@
+import Bytes
+import ClusterKit
+import CommandKit
+import LedgerRecords
+import NIOCore
+import NIOPosix
+import PlainText
+
+/// Settings of the benchmark `checkouts`.
+struct CheckoutsSettings: Sendable {
+  var replicas = 3
+  var rounds = 25
+  /// Checkouts in a list.
+  var listCount = 4000
+  var accounts = 20_000
+  var wantsEntries = true
+  var pageCount = 500
+  var connections = 64
+  var seconds = 4.0
+  var daemon: String?
+  var overrides: [String] = []
+  var seed: UInt64 = 1
+
+  static var toy: CheckoutsSettings {
+    CheckoutsSettings(
+      replicas: 1, rounds: 2, listCount: 20, accounts: 10, pageCount: 3, connections: 2,
+      seconds: 0.2)
+  }
+}
+
+/// Measures checkouts in lists, then pages of customers' entries, then single checkouts.
+struct CheckoutsBenchmark: Sendable {
+  private let settings: CheckoutsSettings
+  private var workload: Workload
+
+  init(_ settings: CheckoutsSettings) {
+    self.settings = settings
+    workload = Workload(.real, accounts: settings.accounts, seed: settings.seed)
+    workload.roles += ["capture", "read:events"]
+  }
+
+  func run() async throws -> BenchSection {
+    let plan = BenchCluster.Plan(
+      count: settings.replicas, daemon: settings.daemon, overrides: settings.overrides)
+    var section = BenchSection(
+      name: "checkouts",
+      settings: workload.fields + [
+        .count("replicas", settings.replicas), .count("rounds", settings.rounds),
+        .count("checkouts_in_a_list", settings.listCount), .flag("entries", settings.wantsEntries),
+        .count("connections", settings.connections),
+      ])
+    section.results = try await withEventLoops(1) { group in
+      try await BenchCluster.running(workload.completing(plan), on: group) { nodes in
+        try await workload.prepare(nodes, on: group)
+        let leader = nodes.addresses[try await nodes.leader(on: group)]
+        return try await listsAndPages(at: leader, on: group)
+          + [try await singles(at: nodes.addresses, on: group)]
+      }
+    }
+    section.notes.append(
+      "Rates count checkouts, or pages. The time of a checkout is that of its two requests.")
+    return section
+  }
+
+  private func listsAndPages(
+    at node: NodeAddress, on group: any EventLoopGroup
+  ) async throws -> [[Field]] {
+    let connection = try await RequestConnection.open(node, on: group.next())
+    defer { connection.close() }
+    var random = SeededGenerator(seed: settings.seed)
+    let lists = (0..<settings.rounds).map { _ in
+      (0..<settings.listCount).map { _ in Checkout(accounts: settings.accounts, &random) }
+    }
+    let requests = lists.map { self.requests(for: $0, to: node) }
+    let paying = LoadGenerator(clients: 1, requests: lists.count)
+    _ = try await paying.run {
+      try await $0.loop { try await send(requests[$0], settings.listCount, over: connection) }
+    }
+    let paid = paying.takeFigures()
+    let reading = LoadGenerator(clients: 1, requests: settings.pageCount)
+    _ = try await reading.run {
+      try await $0.loop { number in
+        let name = lists[number % lists.count][number % settings.listCount].customer
+        let line = "GET /v1/accounts/\(name.queryEncoded)/entries?order=desc&limit=50"
+        let head = BatchRequests.head(line, to: node, key: workload.key?.text)
+        let page = try await connection.ask(ByteBuffer(string: head + "\r\n"), within: .seconds(60))
+        guard BatchRequests.count(of: #""other_account""#, in: page.body) >= 2 else {
+          throw CommandFailure(.refused, "\(line) gave no entries (\(page.status)).")
+        }
+        return 1
+      }
+    }
+    return [row("lists", paid), row("pages", reading.takeFigures())]
+  }
+
+  private func singles(
+    at nodes: [NodeAddress], on group: any EventLoopGroup
+  ) async throws -> [Field] {
+    let warmup = Duration.seconds(settings.seconds / 4)
+    let load = LoadGenerator(
+      clients: settings.connections, for: warmup + .seconds(settings.seconds))
+    async let done: [Void] = load.run { client in
+      let node = nodes[client.number % nodes.count]
+      let connection = try await RequestConnection.open(node, on: group.next())
+      defer { connection.close() }
+      return try await onThread(of: connection.loop) { () -> Result<Void, any Error> in
+        var random = SeededGenerator(seed: ~settings.seed &- UInt64(client.number) << 32)
+        do {
+          try await client.loop { _ in
+            let checkout = Checkout(accounts: settings.accounts, &random)
+            return try await send(requests(for: [checkout], to: node), 1, over: connection)
+          }
+        } catch { return .failure(error) }
+        return .success(())
+      }.get()
+    }
+    try await Task.sleep(for: warmup)
+    _ = load.takeFigures()
+    _ = try await done
+    return row("singles", load.takeFigures())
+  }
+
+  /// One request with the holds, and one with the captures.
+  private func requests(for checkouts: [Checkout], to node: NodeAddress) -> [ByteBuffer] {
+    let isList = checkouts.count > 1
+    let line = "POST /v1/operations" + (isList && !settings.wantsEntries ? "?entries=false" : "")
+    return [checkouts.map(\.hold), checkouts.map(\.capture)].map { lines in
+      let body = lines.joined(separator: "\n")
+      return ByteBuffer(
+        string: BatchRequests.head(line, to: node, key: workload.key?.text)
+          + "Content-Type: application/\(isList ? "x-ndjson" : "json")\r\n"
+          + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
+    }
+  }
+
+  /// Returns `count` if each request has applied so many operations.
+  private func send(
+    _ requests: [ByteBuffer], _ count: Int, over connection: RequestConnection
+  ) async throws -> Int {
+    for request in requests {
+      let answer = try await connection.ask(request, within: .seconds(60))
+      guard BatchRequests.count(of: #"status":"applied""#, in: answer.body) == count else {
+        throw CommandFailure(.refused, "not all operations were applied (\(answer.status)).")
+      }
+    }
+    return count
+  }
+
+  private func row(_ work: String, _ figures: LoadFigures) -> [Field] {
+    [.text("work", work), .real("per_second", figures.rate)]
+      + [50, 99].map {
+        .real("p\($0)_ms", figures.latency(percentile: Double($0)).seconds * 1000, decimals: 2)
+      }
+  }
+}
