@@ -17,7 +17,7 @@ import time
 import uuid
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from threading import local
 
@@ -47,43 +47,36 @@ def post(port: int, path: str, body: object) -> None:
         raise SystemExit(f"capacity: {text.decode()}")
 
 
-def is_ready(port: int) -> bool:
-    with suppress(OSError), closing(http.client.HTTPConnection("127.0.0.1", port)) as node:
-        node.request("GET", "/readyz")
-        return node.getresponse().status == 200
-    return False
-
-
 @contextmanager
-def cluster(daemon: Path, count: int, *settings: str) -> Iterator[tuple[list[int], Path]]:
+def cluster(programs: Path, count: int, **settings: object) -> Iterator[tuple[list[int], Path]]:
     """The HTTP ports of new nodes, and the first one's directory."""
     with ExitStack() as held:
         listeners = [
             held.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(2 * count)
         ]
         ports = [listener.getsockname()[1] for listener in listeners]
-    members = ",".join(f"{n + 1}=127.0.0.1:{port}" for n, port in enumerate(ports[count:]))
-    with tempfile.TemporaryDirectory() as home, ExitStack() as nodes:
+    members = [f"{n + 1}=127.0.0.1:{port}" for n, port in enumerate(ports[count:])]
+    with tempfile.TemporaryDirectory() as home:
         for n in range(count):
-            own = f"node.id={n + 1}", f"node.data_directory={home}/{n}", f"http.port={ports[n]}"
-            words = [f"--set={one}" for one in (*own, f"cluster.members={members}", *settings)]
-            node = nodes.enter_context(subprocess.Popen([daemon, *words, "--set=log.level=error"]))
-            nodes.callback(node.kill)
-        deadline = time.monotonic() + 60
-        while not all(map(is_ready, ports[:count])):
-            if time.monotonic() > deadline:
-                raise SystemExit("capacity: the nodes did not start")
-            time.sleep(0.1)
-        yield ports[:count], Path(home, "0")
+            node = {"id": n + 1, "data_directory": f"{home}/{n}"}
+            own = {"node": node, "http": {"port": ports[n]}, "cluster": {"members": members}}
+            Path(home, f"node{n + 1}.json").write_text(json.dumps(own | settings))
+        command = [str(programs / "syncpay"), "cluster"]
+        places = ["--configs", home, "--directory", home]
+        try:
+            subprocess.run([*command, "start", *places], check=True, stdout=subprocess.DEVNULL)
+            yield ports[:count], Path(home, "0")
+        finally:
+            subprocess.run([*command, "stop", *places], check=False, stdout=subprocess.DEVNULL)
 
 
 def size(folder: Path) -> int:
     return sum(path.stat().st_size for path in folder.glob("*"))
 
 
-def paced(daemon: Path, rate: float, seconds: float) -> tuple[float, float]:
+def paced(programs: Path, rate: float, seconds: float) -> tuple[float, float]:
     """The rate that was reached, and the bytes of log for each payment."""
-    with cluster(daemon, 3) as (ports, data), ThreadPoolExecutor(64) as clients:
+    with cluster(programs, 3) as (ports, data), ThreadPoolExecutor(64) as clients:
         before = size(data / "log")
         start = due = time.monotonic()
         sent = []
@@ -94,11 +87,11 @@ def paced(daemon: Path, rate: float, seconds: float) -> tuple[float, float]:
         return count / (time.monotonic() - start), (size(data / "log") - before) / count
 
 
-def derived(daemon: Path, per_segment: int) -> tuple[float, float, float]:
+def derived(programs: Path, per_segment: int) -> tuple[float, float, float]:
     """Bytes of the segments' index, of ids and of results, for each payment."""
     # A payment in a list takes about 85 bytes of log.
-    settings = f"segment.bytes_max={max(85 * per_segment, 65536)}", "ledger.payments_in_memory=1000"
-    with cluster(daemon, 1, *settings) as (ports, data):
+    segment = {"bytes_max": max(85 * per_segment, 65536)}
+    with cluster(programs, 1, segment=segment, ledger={"payments_in_memory": 1000}) as (ports, data):
         while len(files := sorted(data.glob("results/*.results"))) < 2 or not list(
             data.glob("ids/*.ids")
         ):
@@ -126,8 +119,8 @@ def main() -> None:
     print("| a second | log, bytes each | index | ids | results | GB a day | TB a year |")
     print("| ---: " * 7 + "|")
     for wanted in options.rates:
-        rate, log = paced(options.bin / "syncpayd", wanted, options.seconds)
-        parts = [log, *derived(options.bin / "syncpayd", int(options.segment_bytes / log))]
+        rate, log = paced(options.bin, wanted, options.seconds)
+        parts = [log, *derived(options.bin, int(options.segment_bytes / log))]
         year = sum(parts) * wanted * YEAR_SECONDS
         cells = [f"{wanted:,.0f} ({rate:,.0f} reached)", *(f"{part:.0f}" for part in parts)]
         print(

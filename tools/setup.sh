@@ -106,7 +106,7 @@ check_lz4() {
 
 # skip REASON: reports a check that cannot run here. With CI=true this fails, unless
 # .ci/allowed-skips has the reason.
-skip() { printf 'skipped: %s\n' "$*" | tools/check_skips.sh >&2; }
+skip() { printf 'skipped: %s\n' "$*" | tools/checks/check_skips.sh >&2; }
 
 # show_progress TITLE: reads the output of a build. On a terminal it shows the newest step, in a log
 # file or a pipe one step every 20 seconds.

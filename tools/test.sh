@@ -67,7 +67,7 @@ fi
 say "Building ${only[*]:-everything with its tests}. Log: .build/build.log"
 building=tests
 build "${options[@]}" "${wanted[@]}"
-tests=(tools/watch_tests.sh "$(swift build "${options[@]}" --show-bin-path)/syncpayPackageTests.xctest"
+tests=(tools/checks/watch_tests.sh "$(swift build "${options[@]}" --show-bin-path)/syncpayPackageTests.xctest"
   --testing-library swift-testing)
 export NO_COLOR=1
 scratch=$(mktemp -d)
@@ -124,7 +124,7 @@ awk '/^(◇|✔|✘|➜) / { left = 0 }
   /^✘ .*recorded an issue/ { left = 41 }
   left > 0 || /^✘ .*Test run|^(Fatal error|error:)/ { print substr($0, 1, 400); left-- }' \
   "$output" >&2
-tools/check_skips.sh <"$output" >&2 || status=1
+tools/checks/check_skips.sh <"$output" >&2 || status=1
 awk '/ Test run with / { next } /^✔ Test / { passed++ } /^✘ Test .* failed after / { failed++ }
   /^➜ / { skipped++ }
   END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped }' "$output"

@@ -6,7 +6,7 @@
 #     chaos     10 minutes of faults on real nodes; needs root
 #     fuzz      one minute for each decoder
 #     upgrade   a rolling upgrade from each of the releases f1c1077d, d0bd516b and 484cbf6a
-#     applications   the tests of tools/test_applications.sh that are marked as slow
+#     applications   the tests of tools/checks/test_applications.sh that are marked as slow
 #     clients   payments by real HTTP clients, directly and through nginx
 #     install   a fresh clone: installation, the demo, a package that uses SyncpayKit
 #     deployment   the package, the image, and clusters from them; needs root
@@ -34,14 +34,14 @@ for check in "$@"; do
       "$BIN/syncpay-sim" --seeds "$first..$((first + 1999))"
       "$BIN/syncpay-sim" clocks --seeds 1..1000
       ;;
-    chaos) tools/chaos.sh --minutes 10 ;;
-    fuzz) tools/fuzz.sh all 60 ;;
+    chaos) tools/checks/chaos.sh --minutes 10 ;;
+    fuzz) tools/checks/fuzz.sh all 60 ;;
     upgrade) for release in f1c1077d d0bd516b 484cbf6a; do tools/upgrade_test.sh "$release"; done ;;
-    applications) tools/test_applications.sh -m slow ;;
-    clients) tools/test_clients.sh ;;
-    install) tools/test_install.sh ;;
-    deployment) tools/test_deployment.sh --slow ;;
-    spark) tools/test_segments.sh --spark ;;
+    applications) tools/checks/test_applications.sh -m slow ;;
+    clients) tools/checks/test_clients.sh ;;
+    install) tools/checks/test_install.sh ;;
+    deployment) tools/checks/test_deployment.sh --slow ;;
+    spark) tools/checks/test_segments.sh --spark ;;
     figures) tools/evaluate.sh --quick ;;
   esac
   say "test_slow: $check passed after $SECONDS s."

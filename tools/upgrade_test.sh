@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # upgrade_test.sh COMMIT [--clients N]: upgrades a cluster under load from that commit to the working
-# tree, on this machine. tools/upgrade_test.py describes the steps and the checks.
+# tree, on this machine. tools/checks/upgrade_test.py describes the steps and the checks.
 #
 # The programs of COMMIT are built once and kept in .build/upgrade. SYNCPAY_OLD_BIN and
 # SYNCPAY_NEW_BIN may name directories with programs that are built already.
@@ -47,7 +47,7 @@ shift
 
 directory=$(mktemp -d "${TMPDIR:-/tmp}/syncpay-upgrade.XXXXXX")
 status=0
-python3 -B "$tools/upgrade_test.py" --old "$old" --new "$new" --directory "$directory" "$@" ||
+python3 -B "$tools/checks/upgrade_test.py" --old "$old" --new "$new" --directory "$directory" "$@" ||
   status=$?
 if [ "$status" -eq 0 ] || [ -z "$(ls -A "$directory")" ]; then
   rm -rf "$directory"

@@ -1,4 +1,4 @@
-// The functions that libFuzzer calls. tools/fuzz.sh links them with it.
+// The functions that libFuzzer calls. tools/checks/fuzz.sh links them with it.
 
 import Glibc
 

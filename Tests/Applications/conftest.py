@@ -1,4 +1,4 @@
-"""Real nodes on loopback, for the tests that tools/test_applications.sh runs."""
+"""Real nodes on loopback, for the tests that tools/checks/test_applications.sh runs."""
 
 import asyncio
 import base64

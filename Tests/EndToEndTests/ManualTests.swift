@@ -39,11 +39,12 @@ extension EndToEnd {
       }
     }
 
-    @Test(arguments: ["chaos.py", "manual.py", "read_segment.py", "verify_evidence.py"])
+    @Test(arguments: ["checks/chaos.py", "manual.py", "read_segment.py", "verify_evidence.py"])
     func `a Python tool has help, and ends quietly when its output is closed`(name: String) throws {
       let tool = "\(Self.tools)/\(name)"
       let help = try bash(#""$1" --help"#, [tool])
-      #expect(help.status == 0 && help.output.hasPrefix("usage: \(name)"), "\(help)")
+      let usage = "usage: " + name.replacing("checks/", with: "")
+      #expect(help.status == 0 && help.output.hasPrefix(usage), "\(help)")
       // The reader of the pipe has ended before the tool starts.
       let closed = try bash(#"exec 3> >(:); wait $!; "$1" --help >&3"#, [tool])
       #expect(closed.status == 128 + SIGPIPE && closed.errors.isEmpty, "\(closed)")

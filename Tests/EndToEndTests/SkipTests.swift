@@ -2,10 +2,10 @@ import Foundation
 import Testing
 
 extension EndToEnd {
-  /// `tools/check_skips.sh`, which keeps CI from passing without a check.
+  /// `tools/checks/check_skips.sh`, which keeps CI from passing without a check.
   @Suite struct Skips {
     private func status(of line: String, isCI: Bool) throws -> Int32 {
-      let script = SecondReader.repository + "/tools/check_skips.sh"
+      let script = SecondReader.repository + "/tools/checks/check_skips.sh"
       return try run(
         "/usr/bin/env", ["CI=\(isCI)", "bash", "-c", #""$1" <<<"$2""#, "bash", script, line]
       ).status

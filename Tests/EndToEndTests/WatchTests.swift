@@ -4,10 +4,10 @@ import Testing
 import struct CommandKit.ProcessState
 
 extension EndToEnd {
-  /// `tools/watch_tests.sh`, which ends a run that hangs.
+  /// `tools/checks/watch_tests.sh`, which ends a run that hangs.
   @Suite struct Watch {
     private func watch(_ script: String, silence: Int) throws -> CommandResult {
-      let watcher = SecondReader.repository + "/tools/watch_tests.sh"
+      let watcher = SecondReader.repository + "/tools/checks/watch_tests.sh"
       return try run(
         "/usr/bin/env", ["SYNCPAY_TEST_SILENCE=\(silence)", watcher, "bash", "-c", script])
     }

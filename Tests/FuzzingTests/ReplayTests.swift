@@ -2,8 +2,8 @@ import Foundation
 import Fuzzing
 import Testing
 
-/// Replays the corpus of `tools/fuzz.sh`: a minimal set of inputs that covers all code the fuzzer
-/// has reached.
+/// Replays the corpus of `tools/checks/fuzz.sh`: a minimal set of inputs that covers all code the
+/// fuzzer has reached.
 @Suite struct ReplayTests {
   /// Root directory of the package, derived from the path of this file.
   static let root: String = {

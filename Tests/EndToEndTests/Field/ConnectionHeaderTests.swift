@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 extension EndToEnd {
-  /// Header fields that change the state of a connection. See also `tools/test_clients.sh`.
+  /// Header fields that change the state of a connection. See also `tools/checks/test_clients.sh`.
   @Suite struct ConnectionHeaders {
     @Test(arguments: [
       (

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # slow_disk.sh [--reads N]: measures new payments beside repeated old ones on a slow disk.
-# tools/slow_disk.py describes how. Needs root.
+# tools/checks/slow_disk.py describes how. Needs root.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 build_release syncpayd syncpay-bench
 exec python3 "$(dirname "${BASH_SOURCE[0]}")/slow_disk.py" --bin "$BIN" "$@"

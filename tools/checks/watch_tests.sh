@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a program of swift-testing and prints its output:
-#   tools/watch_tests.sh COMMAND...
+#   tools/checks/watch_tests.sh COMMAND...
 # If it prints nothing for SYNCPAY_TEST_SILENCE seconds (600), it is killed with the processes that it
 # started, the tests that have not ended are named, and the exit status is 124.
 set -euo pipefail

@@ -4,7 +4,7 @@
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 
 if ! command -v qemu-aarch64 aarch64-linux-gnu-gcc python3 | wc -l | grep -qx 3; then
   install_packages qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross python3 || {
@@ -16,7 +16,7 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 clang --target=aarch64-linux-gnu -fuse-ld=lld -O2 -static -I Sources/CSHA256/include \
   -I Sources/CSipHash/include -I Sources/CCacheLine \
-  tools/test_arm.c Sources/CSHA256/*.c Sources/CSipHash/*.c -o "$scratch/test"
+  tools/checks/test_arm.c Sources/CSHA256/*.c Sources/CSipHash/*.c -o "$scratch/test"
 qemu-aarch64 -cpu max "$scratch/test" >"$scratch/hashes"
 python3 - "$scratch/hashes" <<'PYTHON'
 import hashlib, sys

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Tests the audit segment by segment: claims, joins, and Parquet with DuckDB. Installs what it needs.
-#   tools/test_segments.sh [--spark] [ARGUMENT FOR PYTEST]...
+#   tools/checks/test_segments.sh [--spark] [ARGUMENT FOR PYTEST]...
 # --spark runs the jobs on a Spark with two executors instead, also from minio. SYNCPAY_OPERATIONS
 # then sets the size of the log, such as 20000000. SYNCPAY_BIN may name built programs.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 [ -n "${SYNCPAY_BIN:-}" ] || build_release syncpayd syncpay syncpay-audit
 BIN=$(realpath "${SYNCPAY_BIN:-$BIN}")
 

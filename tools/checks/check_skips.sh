@@ -3,7 +3,7 @@
 # the exit status is 1 if one of them has none of the reasons in .ci/allowed-skips.
 set -euo pipefail
 
-allowed=$(grep -v -e '^#' -e '^$' "$(dirname "${BASH_SOURCE[0]}")/../.ci/allowed-skips")
+allowed=$(grep -v -e '^#' -e '^$' "$(dirname "${BASH_SOURCE[0]}")/../../.ci/allowed-skips")
 status=0
 while IFS= read -r line; do
   if [ "${CI:-}" = true ] && ! grep -qE -e "$allowed" <<<"$line"; then

@@ -16,6 +16,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from chaos_operations import Customer
+
 # chaos.py has no types.
 chaos: Any = importlib.import_module("chaos")
 
@@ -52,7 +54,7 @@ class Node(chaos.Node):  # type: ignore[misc]
         self.chaos, self.n = cluster, number
         self.name = f"node{number}"
         self.url = f"http://{cluster.network.address(number)}:{chaos.HTTP}"
-        self.data = f"{cluster.directory}/{self.name}"
+        self.home = self.data = f"{cluster.directory}/{self.name}"
         self.log = f"{self.data}.log"
         self.programs = cluster.old
         self.process: subprocess.Popen[bytes] | None = None
@@ -63,8 +65,8 @@ class Node(chaos.Node):  # type: ignore[misc]
         """Where a node of this cluster listens for its peers."""
         return f"{self.chaos.network.address(number)}:{chaos.PEER}"
 
-    def start(self) -> None:
-        """Starts the node. Small limits make it write every kind of file during the test."""
+    def configure(self) -> None:
+        """Small limits make the node write every kind of file during the test."""
         members = [f"{m}={self.peer_address(m)}" for m in sorted({*FOUNDERS, self.n})]
         settings = {
             "node": {"id": self.n, "data_directory": self.data},
@@ -75,11 +77,11 @@ class Node(chaos.Node):  # type: ignore[misc]
             "segment": {"bytes_max": 65_536},
             "ledger": {"payments_in_memory": 1000},
         }
-        configuration = Path(f"{self.data}.json")
-        configuration.write_text(json.dumps(settings))
-        command = [f"{self.programs}/syncpayd", "--config", str(configuration)]
-        with Path(self.log).open("ab") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=log)
+        Path(f"{self.home}.json").write_text(json.dumps(settings))
+
+    def program(self) -> tuple[list[str], None]:
+        """The node runs in the network and the environment of the test."""
+        return [f"{self.programs}/syncpayd"], None
 
     def read(self, path: str) -> Any:
         """The JSON answer to a GET request; an empty object if there is none."""
@@ -112,6 +114,7 @@ class Cluster(chaos.Chaos):  # type: ignore[misc]
         self.lastAnswer, self.longestSilence = time.monotonic(), 0.0
         self.isPaying = True
         self.clients: list[threading.Thread] = []
+        self.customers: list[Customer] = []
         self.network = Loopback()
         self.certificates = chaos.Certificates(f"{old}/syncpay", directory)
         self.nodes = {number: Node(self, number) for number in FOUNDERS}
@@ -141,6 +144,21 @@ class Cluster(chaos.Chaos):  # type: ignore[misc]
         ]
         for client in self.clients:
             client.start()
+
+    def new_customer(self) -> Customer:
+        """A client that makes every type of operation, and checks each answer."""
+        customer = Customer(
+            len(self.customers), lambda: (self.network.address(random.choice(FOUNDERS)), chaos.HTTP)
+        )
+        self.customers.append(customer)
+        return customer
+
+    def start_operations(self) -> None:
+        """Lets such a client buy until the load ends."""
+        work = (lambda: self.isPaying, self.fail)
+        client = threading.Thread(target=self.new_customer().run, args=work, daemon=True)
+        self.clients.append(client)
+        client.start()
 
     def stop_load(self) -> None:
         """Ends the clients."""

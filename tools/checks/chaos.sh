@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # chaos.sh [--minutes N] [--seed S]: runs a cluster under load with many kinds of faults on this
 # machine, then audits it. N is 20 by default. Exit status 3 means that the machine lacks the
-# required privileges. tools/chaos.py describes the faults and the checks.
+# required privileges. tools/checks/chaos.py describes the faults and the checks.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 if [ "$(id -u)" -ne 0 ]; then
   say "chaos.sh needs root for network namespaces, mounts and separate clocks. Nothing was run."
   exit 3

@@ -229,20 +229,24 @@ class Node:
         with open(f"{self.home}.json", "w") as file:
             json.dump(settings, file)
 
-    def start(self, *flags):
-        self.configure()
+    def program(self):
+        """The words that run the node, and their environment."""
         environment = dict(
             os.environ, LD_PRELOAD=self.chaos.faketime, FAKETIME_TIMESTAMP_FILE=self.clock, FAKETIME_CACHE_DURATION="1",
             FAKETIME_DONT_FAKE_MONOTONIC="1", DONT_FAKE_MONOTONIC="1")
         environment.pop("FAKETIME", None)
-        log = open(self.log, "ab")
         space = self.chaos.network.space(self.n)
         # HAZARD: Swift finds its arguments by their position before the environment, and a
         # preloaded library moves the environment. `env` runs in between, so that the library moves
         # it before the daemon starts.
-        self.process = subprocess.Popen(
-            ["ip", "netns", "exec", space, "/usr/bin/env", f"{self.chaos.bin}/syncpayd", "--config", f"{self.home}.json", *flags],
-            stdout=log, stderr=log, env=environment)
+        return ["ip", "netns", "exec", space, "/usr/bin/env", f"{self.chaos.bin}/syncpayd"], environment
+
+    def start(self, *flags):
+        self.configure()
+        words, environment = self.program()
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen(
+                [*words, "--config", f"{self.home}.json", *flags], stdout=log, stderr=log, env=environment)
 
     def send(self, number):
         if self.process and self.process.poll() is None:

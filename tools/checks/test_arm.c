@@ -1,4 +1,4 @@
-// For tools/test_arm.sh: prints hashes with their messages, and checks the other C code.
+// For tools/checks/test_arm.sh: prints hashes with their messages, and checks the other C code.
 
 #include "CSHA256.h"
 #include "CSipHash.h"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fuzzes the decoders of external input with libFuzzer: tools/fuzz.sh [TARGET] [SECONDS]
+# Fuzzes the decoders of external input with libFuzzer: tools/checks/fuzz.sh [TARGET] [SECONDS]
 #
 # TARGET is segment, records, peer-frame, http-body, evidence, format-1, payment-file, results,
 # claims, or all. Each target runs for SECONDS (default 600).
@@ -13,7 +13,7 @@ export SWIFT_BACKTRACE=enable=no
 export ASAN_OPTIONS=quarantine_size_mb=16:malloc_context_size=8
 
 # shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 
 all=(segment records peer-frame http-body evidence format-1 payment-file results claims)
 wanted=("${1:-all}")

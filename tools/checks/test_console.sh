@@ -4,7 +4,7 @@
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 [ -n "${SYNCPAY_BIN:-}" ] || build_release syncpayd syncpay syncpayd-wrong-clock
 BIN=$(realpath "${SYNCPAY_BIN:-$BIN}")
 

@@ -5,7 +5,7 @@
 # Formats.md, update the transcripts and review their differences:
 #   SYNCPAY_WRITE_TRANSCRIPTS=1 swift test --filter Transcripts
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 bin=${SYNCPAY_BIN:-$(swift build --show-bin-path)}
 work=$(mktemp -d)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Counts the instructions of each step that a payment takes: tools/instructions.sh [--toy] [FILE]
+# Counts the instructions of each step that a payment takes: tools/checks/instructions.sh [--toy] [FILE]
 #
 # Unlike times, counts hardly change from run to run, so they show small changes of the code.
 # Needs valgrind, whose processor has AVX2 but no SHA instructions: steps that hash take
@@ -8,7 +8,7 @@
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 
 events=65536
 batch=8192

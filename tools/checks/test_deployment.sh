@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Tests the units, the alerts, the dashboard, the compose file and the chart. Installs what it needs.
-#   tools/test_deployment.sh [--slow] [ARGUMENT OF PYTEST]...
+#   tools/checks/test_deployment.sh [--slow] [ARGUMENT OF PYTEST]...
 # --slow needs root: it also runs the package, the image and their clusters in Debian root file systems.
 # SYNCPAY_BIN may name built programs.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 [ -n "${SYNCPAY_BIN:-}" ] || build_release syncpayd syncpay syncpay-audit
 BIN=$(realpath "${SYNCPAY_BIN:-$BIN}")
 home=$PWD/.build/deployment

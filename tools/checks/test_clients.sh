@@ -5,7 +5,7 @@
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 if [ -n "${SYNCPAY_BIN:-}" ]; then BIN=$(realpath "$SYNCPAY_BIN"); else build_release syncpayd; fi
 
 missing=()

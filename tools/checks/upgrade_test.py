@@ -17,6 +17,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
+from chaos_operations import StoryError
 from upgrade_cluster import BrokenPromiseError, Cluster, Node, has_programs, require
 
 Check = Callable[[Cluster], None]
@@ -91,6 +92,17 @@ def a_floor_holds(cluster: Cluster) -> None:
         require(done.returncode == 1 and is_refused, f"pay at {node.name}: {done}")
 
 
+def every_type_is_applied(cluster: Cluster) -> None:
+    """Accounts, currencies, holds, captures, voids, groups and refunds work under this leader."""
+    if not cluster.customers:
+        return
+    customer = cluster.new_customer()
+    customer.open()
+    while not (customer.outcomes["void applied"] and customer.outcomes["group applied"]):
+        customer.buy()
+    customer.check_totals()
+
+
 def checkpoints_cover_no_outcomes(cluster: Cluster) -> None:
     """New nodes sign the same text as old ones."""
     if cluster.first_level < 5:
@@ -137,6 +149,7 @@ WHILE_MIXED: list[Check] = [
     finalize_names_an_old_member,
     a_long_address_is_refused,
     an_account_is_refused,
+    every_type_is_applied,
     checkpoints_cover_no_outcomes,
     the_level_stays,
 ]
@@ -168,6 +181,8 @@ def start_old(cluster: Cluster, clients: int) -> None:
     cluster.start_load(clients)
     cluster.require_progress()
     cluster.first_level, cluster.old_level = cluster.nodes[1].levels()
+    if cluster.first_level >= 4:
+        cluster.start_operations()
 
 
 def upgrade_all(cluster: Cluster) -> None:
@@ -246,7 +261,7 @@ def main() -> int:
         take_back(cluster, cluster.nodes[1])
         finalize(cluster)
         judge(cluster)
-    except BrokenPromiseError as error:
+    except (BrokenPromiseError, StoryError) as error:
         cluster.fail(str(error))
     finally:
         cluster.clean()
