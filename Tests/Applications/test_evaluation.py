@@ -69,6 +69,26 @@ def test_postgresql_does_the_work_of_a_ledger():
             peer.query("select pay('big', wallet(1), wallet(2), 1e15::bigint, '')")
 
 
+def test_postgresql_does_the_work_of_checkouts():
+    with postgres(accounts=100) as peer:
+        assert all(row["rate"] > 0 for row in peer.checkouts(3, 50, clients=4, seconds=1))
+        count = int(peer.query("select count(*) from holds"))
+        assert count > 150 and peer.query("select count(*) from holds where is_open") == "0"
+        assert peer.query("select balance from accounts where name = wallet(0)") == f"{120 * count}"
+        sums = "select sum(balance), sum(abs(held)), sum(entries) from accounts"
+        assert peer.query(sums) == f"0|0|{6 * count}"
+        wrong = """
+            select count(*) from (
+              select *, sum(change) over so_far as total, count(*) over so_far as place
+              from entries window so_far as (partition by account order by number)
+            ) as running where balance <> total or number <> place"""
+        assert peer.query(wrong) == "0"
+        with pytest.raises(Failed, match="no rows"):
+            peer.query("select capture(id, 1) from holds limit 1")
+        with pytest.raises(Failed, match="check constraint"):
+            peer.query("select hold(('big', wallet(9), wallet(2), 1e15, ''))")
+
+
 def test_the_capacity_is_measured():
     words = "--bin", BIN, "--rates=50", "--seconds=1", "--segment-bytes=1000000"
     row = run(sys.executable, ROOT / "tools/capacity.py", *words).splitlines()[-1].split("|")

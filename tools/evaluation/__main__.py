@@ -14,12 +14,13 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from . import baseline, clocks, failures, payments, readers
+from . import baseline, checkouts, clocks, failures, payments, readers
 from .lab import ROOT, Failed, Lab, Row, run
 from .page import Table, figure, with_tables
 
 PAGE = "Sources/Manual/Benchmarks.md"
 SECTIONS: dict[str, Callable[[Lab], list[Table]]] = {
+    "Checkouts": checkouts.checkouts,
     "Single payments": payments.single_payments,
     "Batches": payments.batches,
     "Copies": payments.copies,
@@ -54,6 +55,8 @@ def machine(lab: Lab) -> Table:
 
 def headlines(lab: Lab) -> Table:
     """The README's table, from figures that have been measured."""
+    lab.section = "Checkouts"
+    own, _, peer = checkouts.figures(lab).values()
     lab.section = "Single payments"
     one, many = (
         {name: figure(rows[place]["rate"]) for name, rows in payments.singles(lab).items()}
@@ -70,6 +73,10 @@ def headlines(lab: Lab) -> Table:
     others = "etcd {etcd} writes, PostgreSQL {PostgreSQL}".format_map
     even = f"{many['PostgreSQL, no busy account']} if no account is busy"
     rows = [
+        *(
+            [f"{work}, a second", figure(mine["rate"]), f"PostgreSQL {figure(other['rate'])}"]
+            for work, mine, other in zip(checkouts.WORKS, own, peer, strict=True)
+        ),
         ["payments a second in batches", full["syncpay"], f"PostgreSQL {full['PostgreSQL']}"],
         ["the same with ids of 16 bytes, short names and nothing else", compact, ""],
         ["single payments a second, 64 clients", many["syncpay"], f"{others(many)} ({even})"],

@@ -3,6 +3,7 @@
 from functools import partial
 from pathlib import Path
 
+from .checkouts import WORKS, on_syncpay
 from .lab import Lab, Row
 from .page import Table
 
@@ -14,6 +15,10 @@ def compare(lab: Lab, other: Path) -> list[Table]:
         rows = lab.batches(*options.split(), "--daemon", programs / "syncpayd")
         return [rows[0] | {"work": f"batches {options}"}]
 
+    def buy(programs: Path) -> list[Row]:
+        rows = on_syncpay(lab, "--daemon", programs / "syncpayd")
+        return [row | {"work": work} for work, row in zip(WORKS, rows, strict=True)]
+
     def audit(programs: Path) -> list[Row]:
         events = lab.size(10_000_000, 10_000)
         rows = lab.bench(
@@ -23,10 +28,11 @@ def compare(lab: Lab, other: Path) -> list[Table]:
         return [{"work": row["report"], "rate": events / max(row["seconds"], 0.01)} for row in rows]
 
     loads = ["--form packed", "--form ndjson", "--form operations", "--load compact"]
-    works = {options: partial(pay, options) for options in loads} | {"audit": partial(audit)}
+    works = {"checkouts": partial(buy)} | {options: partial(pay, options) for options in loads}
+    works["audit"] = partial(audit)
     body = []
     for name, work in works.items():
         cases = {f"{name}, other": partial(work, other), name: partial(work, lab.programs)}
         for old, new in zip(*lab.in_turn(cases).values(), strict=True):
             body.append([f"`{new['work']}`", old["rate"], new["rate"], new["rate"] / old["rate"]])
-    return [Table(["payments a second", "other build", "this build", "ratio"], body)]
+    return [Table(["a second", "other build", "this build", "ratio"], body)]

@@ -22,6 +22,18 @@ SINGLE_PAYMENT = r"""
 \set receiver :one + :two - :sender
 select pay(gen_random_uuid()::text, wallet(:sender), wallet(:receiver), 150, 'Order 2026-10000000')
 """
+CHECKOUTS = r"""
+select hold_all(array_agg(h)) as ids from some_holds({size}, {accounts}) h \gset
+select capture_all(:ids, 120)
+"""
+SINGLE_CHECKOUT = r"""
+select hold(h) as id from some_holds(1, {accounts}) h \gset
+select capture(:id, 120)
+"""
+PAGE = r"""
+\set customer random({accounts} / 20 + 1, {accounts} - 1)
+select * from entries where account = wallet(:customer) order by number desc limit 50
+"""
 
 
 def summary(microseconds: list[int], seconds: float, size: int = 1) -> Row:
@@ -182,22 +194,45 @@ class Postgres:
 
     def load(self, clients: int, seconds: int, size: int = 1, is_even: bool = False) -> Row:
         """`is_even`: single payments have no busy account."""
-        (self.directory / "pay.sql").write_text(
+        script = (
             SINGLE_PAYMENT.format(least=int(is_even), last=self.accounts - 1)
             if size == 1
             else f"select pay_all(array_agg(p)) from some_payments({size}, {self.accounts}) p"
         )
-        options = ["-n", "-M", "prepared", "-f", "pay.sql", "-c", str(clients)]
+        return self.for_seconds(script, clients, seconds, size)
+
+    def checkouts(self, rounds: int, size: int, clients: int, seconds: int) -> list[Row]:
+        """Lists, pages and single checkouts, as `syncpay-bench checkouts` makes them."""
+        self.query(Path(__file__).with_name("checkouts.sql").read_text())
+        lists, page, single = (
+            script.format(size=size, accounts=self.accounts)
+            for script in (CHECKOUTS, PAGE, SINGLE_CHECKOUT)
+        )
+
+        def counted(script: str, count: int, size: int) -> Row:
+            times = [took for _, took in self.pgbench(script, "-t", count)]
+            return summary(times, sum(times) / 1e6, size)
+
+        paid = counted(lists, rounds, size)
+        self.query("analyze")
+        return [paid, counted(page, 500, 1), self.for_seconds(single, clients, seconds, 1)]
+
+    def for_seconds(self, script: str, clients: int, seconds: int, size: int) -> Row:
         # Each connection is a new process, whose first payments are slow. They do not count.
-        warmup = 1 + clients // 50
-        self.client("pgbench", *options, "-T", warmup + seconds, "--log", "--log-prefix=load")
-        (log,) = self.directory.glob("load.*")
-        rows = [line.split() for line in log.read_text().splitlines()]
-        log.unlink()
-        ends = [(int(row[4]) + int(row[5]) / 1e6, int(row[2])) for row in rows]
+        ends = self.pgbench(script, "-c", clients, "-T", 1 + clients // 50 + seconds)
         last = ends[-1][0]
         start = max((end for end, _ in ends if end <= last - seconds), default=ends[0][0])
         return summary([took for end, took in ends if end > start], last - start, size)
+
+    def pgbench(self, script: str, *options: object) -> list[tuple[float, int]]:
+        """When each run of the script has ended, and how many microseconds it took."""
+        (self.directory / "pay.sql").write_text(script)
+        usual = ["-n", "-M", "prepared", "-f", "pay.sql", "--log", "--log-prefix=load"]
+        self.client("pgbench", *usual, *options)
+        (log,) = self.directory.glob("load.*")
+        rows = [line.split() for line in log.read_text().splitlines()]
+        log.unlink()
+        return [(int(row[4]) + int(row[5]) / 1e6, int(row[2])) for row in rows]
 
 
 @contextmanager
