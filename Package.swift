@@ -161,7 +161,8 @@ let package = Package(
     library(
       "SyncpayClient",
       [
-        "Bytes", "JSONText", "PlainText", "HybridTime", "Ledger", "SyncpayKit", httpClient, nioCore,
+        "Bytes", "JSONText", "PlainText", "HybridTime", "LedgerRecords", "SyncpayKit", httpClient,
+        nioCore,
         nioHTTP1, nioSSL,
       ]),
     library(

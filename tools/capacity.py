@@ -90,8 +90,8 @@ def paced(programs: Path, rate: float, seconds: float) -> tuple[float, float]:
 def derived(programs: Path, per_segment: int) -> tuple[float, float, float]:
     """Bytes of the segments' index, of ids and of results, for each payment."""
     # A payment in a list takes about 85 bytes of log.
-    segment = {"bytes_max": max(85 * per_segment, 65536)}
-    with cluster(programs, 1, segment=segment, ledger={"payments_in_memory": 1000}) as (ports, data):
+    segment, ledger = {"bytes_max": max(85 * per_segment, 65536)}, {"payments_in_memory": 1000}
+    with cluster(programs, 1, segment=segment, ledger=ledger) as (ports, data):
         while len(files := sorted(data.glob("results/*.results"))) < 2 or not list(
             data.glob("ids/*.ids")
         ):

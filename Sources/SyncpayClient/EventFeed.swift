@@ -1,5 +1,5 @@
 import Bytes
-package import Ledger
+package import LedgerRecords
 
 /// The events of the log in order, each once, whichever nodes fail meanwhile. To go on after an
 /// error or a restart, keep the ``LedgerEvent/position`` of the last event.

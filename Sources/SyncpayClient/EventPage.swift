@@ -1,6 +1,6 @@
 package import Bytes
 import JSONText
-package import Ledger
+package import LedgerRecords
 
 /// A page of the feed, with the text of each event.
 package struct EventPage: Sendable {

@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// One thing to ask of the ledger. It has its id from its creation on, so sending the same value
 /// again is always safe. A currency is USD if it is nil.

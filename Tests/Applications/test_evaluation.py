@@ -85,8 +85,11 @@ def test_postgresql_does_the_work_of_checkouts():
         assert peer.query(wrong) == "0"
         with pytest.raises(Failed, match="no rows"):
             peer.query("select capture(id, 1) from holds limit 1")
-        with pytest.raises(Failed, match="check constraint"):
-            peer.query("select hold(('big', wallet(9), wallet(2), 1e15, ''))")
+        peer.query("""
+            do $$ begin
+              perform hold(('big', wallet(9), wallet(2), 1e15::bigint, ''));
+              raise 'the floor has not stopped the hold';
+            exception when check_violation then null; end $$""")
 
 
 def test_the_capacity_is_measured():

@@ -2,7 +2,9 @@ import Bytes
 
 /// The rules of accounts and currencies.
 extension Overlay {
-  mutating func open(_ opening: OpenAccount, over ledger: borrowing LedgerState) throws(Rejection) {
+  mutating func openAccount(_ opening: OpenAccount, over ledger: borrowing LedgerState)
+    throws(Rejection)
+  {
     let slot = slot(opening.account, over: ledger)
     try checkDecimals(of: opening.account.currency, over: ledger)
     guard slots[slot].state == nil else { throw Rejection(.accountExists) }
@@ -11,7 +13,7 @@ extension Overlay {
     var terms = AccountTerms()
     (terms.floor, terms.ceiling) = (opening.floor, opening.ceiling)
     if opening.metadata != nil { terms.metadataSequence = sequence }
-    open(slot, over: ledger)
+    openIfNew(slot, over: ledger)
     set(terms, of: slot)
   }
 

@@ -11,8 +11,8 @@ extension Overlay {
       throw Rejection(.holdsFull)
     }
 
-    open(parties.sender, over: ledger)
-    open(parties.receiver, over: ledger)
+    openIfNew(parties.sender, over: ledger)
+    openIfNew(parties.receiver, over: ledger)
     post(.hold, 0, between: parties, heldChange: amount, holdCount: 1)
     var hold = newFacts(.hold, amount, between: parties)
     (hold.madeNanoseconds, hold.timeoutSeconds) = (ledger.batchTime.corrected, step.timeoutSeconds)

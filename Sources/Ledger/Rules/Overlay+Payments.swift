@@ -8,8 +8,8 @@ extension Overlay {
     let amount = balanced(step, between: parties)
     try check(amount, between: parties, over: ledger)
 
-    open(parties.sender, over: ledger)
-    open(parties.receiver, over: ledger)
+    openIfNew(parties.sender, over: ledger)
+    openIfNew(parties.receiver, over: ledger)
     post(.payment, amount, between: parties)
     // A refund finds the others in their records.
     guard step.balancing != nil || member != nil else { return }

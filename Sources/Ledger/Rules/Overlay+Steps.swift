@@ -44,7 +44,7 @@ extension Overlay {
     case .capture: try capture(step, of: original, over: ledger)
     case .void: release(try openHold(step, of: original, over: ledger), as: .voided, over: ledger)
     case .refund: try refund(step, of: original, over: ledger)
-    case .openAccount: try open(step.decoded(in: records) as OpenAccount, over: ledger)
+    case .openAccount: try openAccount(step.decoded(in: records), over: ledger)
     case .changeAccount: try change(step.decoded(in: records), over: ledger)
     case .defineCurrency: try define(step.decoded(in: records), over: ledger)
     }

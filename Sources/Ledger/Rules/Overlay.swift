@@ -160,8 +160,7 @@ struct Overlay: Sendable {
     if fixed(currency, over: ledger) == nil { currencies.append(currency) }
   }
 
-  /// Opens an account, unless it exists.
-  mutating func open(_ slot: Int, over ledger: borrowing LedgerState) {
+  mutating func openIfNew(_ slot: Int, over ledger: borrowing LedgerState) {
     guard slots[slot].state == nil else { return }
     (slots[slot].state, slots[slot].number) = (AccountState(), ledger.accounts.count + opened.count)
     opened.append(slot)

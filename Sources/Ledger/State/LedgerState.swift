@@ -1,5 +1,7 @@
 package import Bytes
 package import HybridTime
+// Whoever uses the ledger also uses its records.
+@_exported public import LedgerRecords
 
 /// The deterministic ledger: double entry over 128-bit balances; each transaction id is applied
 /// once.
@@ -31,8 +33,8 @@ package struct LedgerState: ~Copyable, Sendable {
     var isIdle: Bool { if case .idle = self { true } else { false } }
   }
 
-  /// With a field of this type, the compiler passes a ledger only by its address. Otherwise it copies
-  /// all fields for a call, and takes seconds to check each function that borrows a ledger.
+  /// With a field of this type, the compiler passes a ledger only by its address. Otherwise it
+  /// copies all fields for a call, and takes seconds to check each function that borrows a ledger.
   private let staysInMemory: (any Sendable)? = nil
   var transactions: TransactionTable
   /// The transactions that are no longer in ``transactions``.

@@ -32,7 +32,10 @@ struct StepTable: Sendable {
       }
     }
 
-    func place(of id: StepID) -> Int { partition(facts.count) { facts[$0].id < id } }
+    func place(of id: StepID) -> Int {
+      guard let last = facts.last?.id, id <= last else { return facts.count }
+      return partition(facts.count) { facts[$0].id < id }
+    }
   }
 
   /// Ascending. None is empty.
@@ -60,7 +63,9 @@ struct StepTable: Sendable {
 
   /// The chunk for the facts of an event; 0 also if there is none.
   private func chunkPlace(_ sequence: EventSequence) -> Int {
-    max(partition(chunks.count) { chunks[$0].first <= sequence } - 1, 0)
+    // New facts belong to the last one.
+    if let first = chunks.last?.first, first <= sequence { return chunks.count - 1 }
+    return max(partition(chunks.count) { chunks[$0].first <= sequence } - 1, 0)
   }
 
   /// The first facts from `id` on, if they are in its chunk.
@@ -121,6 +126,7 @@ struct StepTable: Sendable {
     else { return place }
     if last < sequence, place == chunks.count - 1 {
       chunks.append(Chunk([], from: sequence))
+      chunks[place + 1].facts.reserveCapacity(Self.fullCount)
       return place + 1
     }
     let full = chunks[place]
@@ -139,6 +145,9 @@ struct StepTable: Sendable {
     if inner < chunks[place].facts.count, chunks[place].facts[inner].id == facts.id {
       old = chunks[place].facts[inner]
       chunks[place].facts[inner] = facts
+    } else if inner == chunks[place].facts.count {
+      chunks[place].facts.append(facts)
+      count += 1
     } else {
       chunks[place].facts.insert(facts, at: inner)
       count += 1

@@ -1,4 +1,4 @@
-package import Bytes
+public import Bytes
 
 /// The least that an account must keep available.
 package enum AccountFloor: Hashable, Sendable {
@@ -37,14 +37,14 @@ package enum AccountStatus: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   /// 1 after opening; each applied change adds 1.
   package var version: UInt64 = 1
   /// The event whose record has the account's metadata; zero if it has none.
-  package var metadataSequence = EventSequence.zero
+  @usableFromInline package var metadataSequence: EventSequence
   /// Whether it takes part in payments.
   package var status = AccountStatus.open
   @usableFromInline var hasFloor = false
   @usableFromInline var isUnlimited = false
   @usableFromInline var hasCeiling = false
 
-  @inlinable package init() {}
+  @inlinable package init() { metadataSequence = .zero }
 
   /// The lower limit.
   package var floor: AccountFloor {

@@ -91,7 +91,9 @@ extension JSONWriter {
   fileprivate mutating func entries(_ list: [LoggedEntry]) {
     key("entries")
     beginArray()
-    for item in list { entry(item.named, of: item.logged.operation, stamp: item.logged.stamp) }
+    for item in list {
+      entry(item.named, of: item.logged.operation, time: item.logged.stamp.entryTime)
+    }
     endArray()
   }
 }

@@ -58,15 +58,12 @@ package final class ListAnswer: Sendable {
 
   /// The whole answer, or its first bytes.
   func beginning() async -> HTTPAnswer {
-    var pieces = [await next()]
-    var byteCount = pieces[0].count
-    while !isOver, byteCount <= Self.wholeByteCountMax {
-      pieces.append(await next())
-      byteCount += pieces[pieces.count - 1].count
+    var pieces = await nextParts()
+    while !isOver, pieces.reduce(0, { $0 + $1.count }) <= Self.wholeByteCountMax {
+      pieces += await nextParts()
     }
     var answer = HTTPAnswer(200, pieces.removeFirst())
-    answer.body.reserveCapacity(byteCount)
-    for piece in pieces { answer.body += piece }
+    answer.pieces = pieces
     if !isOver { answer.stream = .list(self) }
     return answer
   }
@@ -74,13 +71,16 @@ package final class ListAnswer: Sendable {
   /// Whether the last piece was made.
   package var isOver: Bool { rest.withLock { $0.isEmpty } }
 
-  /// The next piece: two parts that are made side by side, or one of a dry run.
-  package func next() async -> [UInt8] {
+  /// The next piece of a stream.
+  package func next() async -> [UInt8] { await nextParts().reduce(into: []) { $0 += $1 } }
+
+  /// Two parts that are made side by side, or one of a dry run.
+  private func nextParts() async -> [[UInt8]] {
     let (first, second) = rest.withLock { ($0.popFirst(), run.isDry ? nil : $0.popFirst()) }
     guard let first else { return [] }
-    guard let second else { return await text(of: first) }
+    guard let second else { return [await text(of: first)] }
     async let later = text(of: second)
-    return await text(of: first) + later
+    return await [text(of: first), later]
   }
 
   private func text(of part: Part) async -> [UInt8] {

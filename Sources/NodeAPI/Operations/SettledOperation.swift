@@ -206,8 +206,9 @@ extension AnswerText {
     json.key("entries")
     json.beginArray()
     let id = reader == nil ? [] : operation.id.bytes
+    let time = reader == nil ? nil : settled.place?.stamp.entryTime
     for entry in settled.entries where reader?.covers(entry.account.name) == true {
-      json.entry(entry, of: operation, id: id, stamp: settled.place?.stamp)
+      json.entry(entry, of: operation, id: id, time: time)
     }
     json.endArray()
   }
@@ -233,17 +234,17 @@ extension JSONWriter {
     boolean(outcome.isDuplicate)
   }
 
-  /// Writes an entry that an operation made. Without a stamp it is that of a dry run. `id`: the
-  /// text of the operation's id, if the caller has it.
+  /// Writes an entry that an operation made. `id`: the text of the operation's id, if the caller
+  /// has it. `time`: nil in a dry run.
   mutating func entry(
-    _ named: NamedEntry, of operation: ClientOperation, id: [UInt8]? = nil, stamp: Stamp?
+    _ named: NamedEntry, of operation: ClientOperation, id: [UInt8]? = nil, time: [UInt8]?
   ) {
     let (entry, account, other) = (named.entry, named.account, named.otherAccount)
     beginObject()
     members(of: account)
     key("number")
     integer(entry.number)
-    if stamp != nil {
+    if time != nil {
       key("sequence")
       integer(entry.sequence.rawValue)
     }
@@ -260,9 +261,9 @@ extension JSONWriter {
     member("amount", entry.change, account.currency)
     members(of: entry.sums, account.currency)
     member(reference: operation.reference(member: entry.step?.member))
-    if let stamp {
+    if let time {
       key("time")
-      string { TimeText.append(nanoseconds: stamp.correctedNanoseconds, decimals: 6, to: &$0) }
+      string(utf8: time)
     }
     endObject()
   }
@@ -280,5 +281,15 @@ extension JSONWriter {
     member("sent", sums.sent, currency)
     member("held_in", sums.heldIn, currency)
     member("held_out", sums.heldOut, currency)
+  }
+}
+
+extension Stamp {
+  /// The `time` of an entry.
+  var entryTime: [UInt8] {
+    var text: [UInt8] = []
+    text.reserveCapacity(32)
+    TimeText.append(nanoseconds: correctedNanoseconds, decimals: 6, to: &text)
+    return text
   }
 }

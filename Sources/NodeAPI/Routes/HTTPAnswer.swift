@@ -6,6 +6,8 @@ package struct HTTPAnswer: Hashable {
   package var status: Int
   /// JSON, text or binary content.
   package var body: [UInt8]
+  /// The rest of a long body, in the pieces in which it was made. Joining them would take time.
+  package var pieces: [[UInt8]] = []
   /// Value of `Content-Type`.
   package var contentType = "application/json"
   /// Value of `Retry-After`, seconds.

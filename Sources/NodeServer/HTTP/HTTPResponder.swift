@@ -123,7 +123,8 @@ final class HTTPResponder: Sendable {
     fields.append(("Content-Type", answer.contentType))
     fields.append(
       answer.stream == nil
-        ? ("Content-Length", String(answer.body.count)) : ("Cache-Control", "no-store"))
+        ? ("Content-Length", String(answer.pieces.reduce(answer.body.count) { $0 + $1.count }))
+        : ("Cache-Control", "no-store"))
     fields.append(("Date", dates.text(unixSeconds: node.wallNanoseconds() / 1_000_000_000)))
     fields.append(("X-Request-Id", id))
     // Otherwise nginx holds events back until its buffer is full.

@@ -73,7 +73,9 @@ final class RequestHandler: ChannelDuplexHandler {
   private var exchange: Exchange?
   /// The part of the answer that the client has no room for yet.
   private var unwritten: ArraySlice<UInt8> = []
-  /// What follows ``unwritten``; nil if the answer ends there.
+  /// What follows ``unwritten``, the last piece first.
+  private var pieces: [[UInt8]] = []
+  /// What follows ``pieces``; nil if the answer ends there.
   private var stream: AnswerStream?
   /// Whether the answer goes on when the client has room for it.
   private var isWaitingForRoom = false
@@ -386,7 +388,9 @@ extension RequestHandler {
       head.headers.add(name: "Transfer-Encoding", value: "chunked")
     }
     context.write(wrapOutboundOut(.head(head)), promise: nil)
-    if !isHead { (unwritten, stream) = (answer.body[...], answer.stream) }
+    if !isHead {
+      (unwritten, pieces, stream) = (answer.body[...], answer.pieces.reversed(), answer.stream)
+    }
     exchange?.step = .answer
     writeBody()
   }
@@ -401,6 +405,7 @@ extension RequestHandler {
       }
       let piece = ByteBuffer(bytes: unwritten.prefix(Self.pieceByteCountMax))
       unwritten = unwritten.dropFirst(piece.readableBytes)
+      while unwritten.isEmpty, let next = pieces.popLast() { unwritten = next[...] }
       context.write(wrapOutboundOut(.body(.byteBuffer(piece))), promise: nil)
     }
     unwritten = []

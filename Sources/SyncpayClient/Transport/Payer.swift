@@ -1,5 +1,5 @@
 import Glibc
-package import Ledger
+package import LedgerRecords
 import PlainText
 
 /// The result of a payment.

@@ -123,8 +123,10 @@ struct CheckoutsBenchmark: Sendable {
   /// One request with the holds, and one with the captures.
   private func requests(for checkouts: [Checkout], to node: NodeAddress) -> [ByteBuffer] {
     let isList = checkouts.count > 1
-    let line = "POST /v1/operations" + (isList && !settings.wantsEntries ? "?entries=false" : "")
-    return [checkouts.map(\.hold), checkouts.map(\.capture)].map { lines in
+    let list = "operations" + (settings.wantsEntries ? "" : "?entries=false")
+    let parts = [("holds", checkouts.map(\.hold)), ("groups", checkouts.map(\.capture))]
+    return parts.map { route, lines in
+      let line = "POST /v1/" + (isList ? list : route)
       let body = lines.joined(separator: "\n")
       return ByteBuffer(
         string: BatchRequests.head(line, to: node, key: workload.key?.text)

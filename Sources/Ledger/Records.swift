@@ -1,2 +1,0 @@
-// Whoever uses the ledger also uses its records.
-@_exported public import LedgerRecords
