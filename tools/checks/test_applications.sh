@@ -40,6 +40,7 @@ if [ ! -x "$witness/bin/aics-witness" ]; then
   "$witness/bin/pip" install --quiet --disable-pip-version-check --only-binary :all: aics-witness==0.1.0
 fi
 
-SYNCPAY_BIN=$BIN PATH=$environment/bin:$PATH PYTHONPATH=$PWD/tools:$PWD/tools/python \
+SYNCPAY_BIN=$BIN PATH=$environment/bin:$PATH \
+  PYTHONPATH=$PWD/tools:$PWD/tools/checks:$PWD/tools/python \
   PYTHONDONTWRITEBYTECODE=1 exec pytest -q -p no:cacheprovider --tb=short -o markers=slow \
   -m 'not slow' Tests/Applications "$@"
