@@ -165,10 +165,27 @@ private let hasLZ4 = shell("command -v lz4").status == 0
     arguments: [60 << 10, (60 << 10) + 1, 64 << 10, 300_000, SegmentFormat.recordsByteCountMax],
     [4, 256] as [UInt64])
   func `lz4 prints the batches after a long one`(byteCount: Int, byteValueCount: UInt64) throws {
-    let path = "/tmp/segment-log-\(getpid())-lz4-\(byteCount)-\(byteValueCount)"
-    defer { unlink(path) }
     var random = SeededGenerator(seed: 1)
     let records = (0..<byteCount).map { _ in UInt8(random.next() % byteValueCount) }
+    try expectPrintedTwice(records, name: "\(byteCount)-\(byteValueCount)")
+  }
+
+  /// The last block, or the end of the only one, compresses well.
+  @Test(
+    .enabled(if: hasLZ4, "the lz4 command is not installed: apt install lz4"),
+    arguments: [1, 3000])
+  func `lz4 prints the batches after one with a long first block`(shortCount: Int) throws {
+    var (writer, random) = (ByteWriter(), SeededGenerator(seed: 1))
+    for length in [200_000] + Array(repeating: 40, count: shortCount) {
+      writer.integer(UInt32(length) | 1 << 24)
+      writer.bytes += (0..<length).map { $0 < 100 ? 0 : UInt8(random.next() % 16) }
+    }
+    try expectPrintedTwice(writer.bytes, name: "first-\(shortCount)")
+  }
+
+  private func expectPrintedTwice(_ records: [UInt8], name: String) throws {
+    let (path, byteCount) = ("/tmp/segment-log-\(getpid())-lz4-\(name)", records.count)
+    defer { unlink(path) }
     var compressor = FrameCompressor(level: 0)
     let frame = Array(compressor.compress(records.span.bytes))
     var decompressor = FrameDecompressor()

@@ -1,12 +1,13 @@
 import CLZ4
 
-/// Number of bytes at the end of a last block of `byteCount` bytes that get a block of their own.
+/// Number of bytes at the end of a frame that get a block of their own. `longest`: of its blocks.
 ///
 /// The `lz4` command 1.9.4 reads four bytes too many after a block with a checksum, if the block is
-/// longer than its buffer of 64 KiB. After a frame's last block, these are the next frame's magic
-/// number, and the command stops. So a long block is never the last one. A content checksum would
-/// also prevent it, but every reader would hash the records once more.
-private func lastBlockByteCount(of byteCount: Int) -> Int { byteCount > 60 << 10 ? 16 : 0 }
+/// longer than its buffer of 64 KiB, and then after each block up to one that is not compressed.
+/// After a frame's last block, these are the next frame's magic number, and the command stops. So
+/// such a frame ends with a block that is too short to be compressed. A content checksum would also
+/// prevent it, but every reader would hash the records once more.
+private func lastBlockByteCount(longest: Int) -> Int { longest > 60 << 10 ? 12 : 0 }
 
 /// The LZ4 frame parameters of a batch: independent blocks with checksums, the content size, no
 /// content checksum, and the smallest block size that fits the longest block.
@@ -56,9 +57,9 @@ struct FrameCompressor: ~Copyable, @unchecked Sendable {
     precondition((1...SegmentFormat.recordsByteCountMax).contains(records.byteCount))
     var ends = blockEnds ?? BlockLayout.ends(of: records)
     let lengths = zip([0] + ends, ends).map { $1 - $0 }
-    var preferences = framePreferences(
-      byteCount: records.byteCount, longest: lengths.max() ?? 0, level: level)
-    if case let tail = lastBlockByteCount(of: lengths[lengths.count - 1]), tail > 0 {
+    let longest = lengths.max() ?? 0
+    var preferences = framePreferences(byteCount: records.byteCount, longest: longest, level: level)
+    if case let tail = lastBlockByteCount(longest: longest), tail > 0, lengths.last ?? 0 > tail {
       ends.insert(records.byteCount - tail, at: ends.count - 1)
     }
     let bound =

@@ -76,8 +76,10 @@ extension LogReader {
     var (offset, byteCount) = (frame.lowerBound + UInt64(frameHead.byteCount), 0)
     for _ in 0...number {
       offset += UInt64(byteCount)
-      // The top bit says whether the block is compressed. Zero ends the frame.
-      guard let word = try read(offset, 4)?.reversed().reduce(0, { $0 << 8 | Int($1) }), word > 0
+      // The top bit says whether the block is compressed. Zero ends the frame, and a block of up to
+      // 16 bytes is the end of a record.
+      guard let word = try read(offset, 4)?.reversed().reduce(0, { $0 << 8 | Int($1) }),
+        word & 0x7fff_ffff > 16
       else { return nil }
       byteCount = word & 0x7fff_ffff + BlockLayout.overheadByteCount
     }
