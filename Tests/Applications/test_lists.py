@@ -53,3 +53,6 @@ def test_the_python_client_sends_without_entries(cluster):
         assert (held.type, captured.type, captured.entries) == ("hold", "capture", ())
         assert captured.sequence == client.send(sent[1]).sequence
         assert isinstance(voided, syncpay.Rejected) and str(voided) == "rejected (hold_captured)"
+        sent = [syncpay.hold("a", "a", "5"), syncpay.payment("a", "b", "5")]
+        refused, paid = client.send_all([one.with_id("twice") for one in sent], entries=False)
+        assert isinstance(refused, syncpay.Refused) and paid.type == "payment"

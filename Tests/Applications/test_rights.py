@@ -111,6 +111,8 @@ def test_a_dry_run_checks_no_limit_of_a_foreign_account(guarded):
     for more in {}, {"type": "hold"}:
         answer = dry(shop, "6", **more)
         assert (answer["code"], answer["unchecked"]) == ("applied", ["ann"])
+    (brief,) = operate(shop, [payment("shop/till", "ann", "6")], "?dry_run=true&entries=false")
+    assert (brief["code"], brief["unchecked"]) == ("applied", ["ann"])
     assert dry(shop, "51")["code"] == "insufficient_funds"
 
 

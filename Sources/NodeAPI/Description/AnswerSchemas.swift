@@ -91,6 +91,7 @@ extension APISchema {
       [
         "transaction_id": string(), "status": word("", ["applied", "rejected"]), "code": string(),
         "duplicate": boolean(), "sequence?": integer("Its event; absent in a dry run"),
+        "unchecked?": array(string(), "In a dry run: the accounts whose limits were not checked"),
       ])
     return [
       ("BriefOperation", brief), ("Operation", operation),

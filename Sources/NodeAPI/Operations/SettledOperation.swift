@@ -22,7 +22,9 @@ struct SettledOperation: Sendable {
   var unchecked: [[UInt8]] = []
 
   var brief: BriefOutcome {
-    BriefOutcome(sequence: sequence, code: rejection?.code ?? .applied, isDuplicate: isDuplicate)
+    BriefOutcome(
+      sequence: sequence, code: rejection?.code ?? .applied, isDuplicate: isDuplicate,
+      unchecked: unchecked)
   }
 
   /// One entry of each step.
@@ -60,6 +62,8 @@ struct BriefOutcome {
   let sequence: EventSequence?
   let code: OutcomeCode
   let isDuplicate: Bool
+  /// See ``SettledOperation/unchecked``.
+  var unchecked: [[UInt8]] = []
 }
 
 extension NodeResources {
@@ -197,12 +201,7 @@ extension AnswerText {
       stamp(place.stamp, into: &json)
       json.endObject()
     }
-    if !settled.unchecked.isEmpty {
-      json.key("unchecked")
-      json.beginArray()
-      for name in settled.unchecked { json.string(utf8: name) }
-      json.endArray()
-    }
+    json.member(unchecked: settled.unchecked)
     json.key("entries")
     json.beginArray()
     let id = reader == nil ? [] : operation.id.bytes
@@ -220,9 +219,18 @@ extension JSONWriter {
     key("transaction_id")
     string(utf8: id.bytes)
     status(outcome)
+    member(unchecked: outcome.unchecked)
     guard let sequence = outcome.sequence else { return }
     key("sequence")
     integer(sequence.rawValue)
+  }
+
+  fileprivate mutating func member(unchecked names: [[UInt8]]) {
+    guard !names.isEmpty else { return }
+    key("unchecked")
+    beginArray()
+    for name in names { string(utf8: name) }
+    endArray()
   }
 
   fileprivate mutating func status(_ outcome: BriefOutcome) {

@@ -107,7 +107,7 @@ class Calls:
         trials: list[Trial | Refused] = []
 
         def is_final(reply: Reply) -> bool:
-            trials[:] = sending.items_about(reply, [id for id, _ in lines], Trial.read)
+            trials[:] = sending.items_about(reply, lines, Trial.read)
             for trial in trials:
                 if isinstance(trial, Refused) and trial.status >= 500:
                     reply.cause = str(trial)

@@ -4,6 +4,7 @@ import contextlib
 import json
 import re
 from collections.abc import Callable, Iterable
+from typing import NamedTuple
 
 from .answers import UNREADABLE, Event, Fields
 from .errors import InDoubt, Refused, Rejected, SyncpayError, Unavailable
@@ -15,8 +16,14 @@ from .transport import Call, Reply, T
 LIST_COUNT, LIST_BYTES = 1000, 1_000_000
 
 Outcomes = list[Event | SyncpayError]
-# An operation's id, and its JSON.
-Line = tuple[str, str]
+
+
+class Line(NamedTuple):
+    """An operation as it is sent."""
+
+    id: str
+    type: str
+    json: str
 
 
 def is_about(item: object, id: str) -> bool:
@@ -30,27 +37,30 @@ def is_about(item: object, id: str) -> bool:
 
 
 def as_line(operation: Operation) -> Line:
-    return operation.id, json.dumps(operation.fields | {"transaction_id": operation.id})
+    fields = operation.fields | {"transaction_id": operation.id}
+    return Line(operation.id, fields.get("type", ""), json.dumps(fields))
 
 
 def request_for(lines: Iterable[Line], entries: bool = True) -> Fields:
-    body = "[" + ",".join(text for _, text in lines) + "]"
+    body = "[" + ",".join(line.json for line in lines) + "]"
     query = "" if entries else "?entries=false"
     return {"method": "POST", "path": "/v1/operations" + query, "content": body}
 
 
-def items_about(reply: Reply, ids: list[str], read: Callable[[Fields], T]) -> list[T | Refused]:
+def items_about(
+    reply: Reply, lines: list[Line], read: Callable[[Fields], T]
+) -> list[T | Refused]:
     """The answers about these operations; none unless all can be read, and are about these."""
     if reply.status != 200:
         return []
-    items = reply.body
+    items, ids = reply.body, [line.id for line in lines]
     with contextlib.suppress(*UNREADABLE):
         if isinstance(items, list) and len(items) == len(ids) and all(map(is_about, items, ids)):
             return [
                 Refused(int(item["http_status"]), item["code"], item["error"], item)
                 if "http_status" in item
-                else read(item)
-                for item in items
+                else read({"type": line.type} | item)  # An answer without entries has no type.
+                for item, line in zip(items, lines, strict=True)
             ]
     reply.cause, reply.may_have_recorded = "the answer does not fit the request", True
     return []
@@ -61,17 +71,16 @@ def send_all(
 ) -> Call[Outcomes]:
     operations = list(operations)
     lines = list(map(as_line, operations))
-    types = None if entries else {one.id: one.fields["type"] for one in reversed(operations)}
     outcomes: Outcomes = []
     while len(outcomes) < len(lines):
         part: list[Line] = []
         size = 0
         for line in lines[len(outcomes) : len(outcomes) + LIST_COUNT]:
-            size += len(line[1]) + 1
+            size += len(line.json) + 1
             if part and size > LIST_BYTES:
                 break
             part.append(line)
-        decided, failure = yield from _send(nodes, seconds, part, types, set())
+        decided, failure = yield from _send(nodes, seconds, part, entries, set())
         outcomes += decided
         if failure:
             # Later ones would fail in the same way, each after its own time.
@@ -80,30 +89,28 @@ def send_all(
 
 
 def _send(
-    nodes: Nodes, seconds: float, lines: list[Line], types: Fields | None, in_doubt: set[str]
+    nodes: Nodes, seconds: float, lines: list[Line], entries: bool, in_doubt: set[str]
 ) -> Call[tuple[Outcomes, SyncpayError | None]]:
     """The outcomes, and the failure that later operations would meet too.
 
-    `types` has the type for each id if no entries are wanted: the answers then lack it.
     `in_doubt` has the ids that a try may have recorded.
     """
     outcomes: dict[int, Event | SyncpayError] = {}
     open_lines = dict(enumerate(lines))
 
     def read(item: Fields) -> Event:
-        if types is None:
+        if entries:
             return Event.read(item)
-        id = item["transaction_id"]
-        return Event(
-            item["sequence"], id, types[id], item["code"], item["duplicate"], None, (), item
-        )
+        brief = (item[name] for name in ("sequence", "transaction_id", "type", "code", "duplicate"))
+        sequence, id, type, code, is_duplicate = brief
+        return Event(sequence, id, type, code, is_duplicate, None, (), item)
 
     def request() -> Fields:
-        return request_for(open_lines.values(), entries=types is None)
+        return request_for(open_lines.values(), entries)
 
     def take(reply: Reply) -> bool:
-        ids = [id for id, _ in open_lines.values()]
-        items = items_about(reply, ids, read)
+        ids = [line.id for line in open_lines.values()]
+        items = items_about(reply, list(open_lines.values()), read)
         if reply.may_have_recorded:
             in_doubt.update(ids)
         for place, id, item in zip(list(open_lines), ids, items, strict=False):
@@ -133,9 +140,9 @@ def _send(
         for part in places[:half], places[half:]:
             if half and failure is None:
                 rest = [lines[place] for place in part]
-                decided, failure = yield from _send(nodes, seconds, rest, types, in_doubt)
+                decided, failure = yield from _send(nodes, seconds, rest, entries, in_doubt)
                 outcomes.update(zip(part, decided, strict=True))
         cause = failure or error
-        for place, (id, _) in open_lines.items():
+        for place, (id, _, _) in open_lines.items():
             outcomes.setdefault(place, InDoubt(id, str(cause)) if id in in_doubt else cause)
     return [outcomes[place] for place in range(len(lines))], failure
