@@ -107,7 +107,8 @@ let package = Package(
     library("Raft", ["Bytes"]),
     library("Telemetry"),
     library("LedgerRecords", ["Bytes", "CCacheLine", "HybridTime", "JSONText", "PlainText"]),
-    library("Ledger", ["CCacheLine", "Bytes", "Evidence", "HybridTime", "LedgerRecords"]),
+    library(
+      "Ledger", ["CCacheLine", "Bytes", "Evidence", "HybridTime", "LedgerRecords", "PlainText"]),
     library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
     library("SharedLibrary"),
     library(

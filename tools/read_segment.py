@@ -116,7 +116,7 @@ def operation(content):
                                         for role in ("pay", "capture")}
         return event | content(fields)
     return decode
-def currency(f): return {"currency": f.text(3), "exponent": f.number("B")}
+def currency(f): return {"currency": f.text(f.number("B") if f.data[f.at] < 65 else 3), "exponent": f.number("B")}
 def string(fields): return fields.text(fields.varint())
 def floor(fields): return fields.signed() if (form := fields.number("B")) == 2 else [None, "unlimited"][form]
 def ceiling(fields): return fields.signed() if fields.number("B") else None
@@ -131,10 +131,14 @@ def detailed_payment(f):
              "balancing": [None, "sender", "receiver", "both"][f.number("B")], "all": f.number("B") == 1}
     return event | present(f, reference=string) | {"metadata": metadata(f)}
 def member(mark): return {"member": mark - 1} if mark else {}
-def original(f, name): return {name: string(f)} | member(f.number("B"))
+def original(f, name):
+    event = {name: string(f)} | member((mark := f.number("B")) & 127)
+    return event | present(f, reference=string) | {"metadata": metadata(f)} if mark & 128 else event
+def check(f): return currency(f) | {"account": string(f)} | present(f, **dict.fromkeys(
+    ["entry_count", "balance_min", "balance_max", "available_min", "available_max"], Fields.signed))
 def decimal(f): return f"{f.varint()}e{f.signed()}"
 def group(f):
-    members = [{"type": (kind := OPERATIONS[f.number("B")])[0]} | kind[1](f) for _ in range(f.number("B"))]
+    members = [{"type": (kind := (OPERATIONS | {21: ("check", check)})[f.number("B")])[0]} | kind[1](f) for _ in range(f.number("B"))]
     return {"operations": members} | present(f, reference=string) | {"metadata": metadata(f)}
 def expiry(f): return {"stamp": f.stamp(), "hold_sequence": (hold := f.varint()) >> 7} | member(hold & 127)
 OPERATIONS = {4: ("open_account", open_account), 12: ("change_account", change_account), 13: ("define_currency", currency),

@@ -336,12 +336,15 @@ def outcome(record, sequence, text):
     if [leaf[1:] for leaf in leaves] != [(sequence, sha256(b"syncpay outcome 1", record, statement))]:
         raise Unproven("its outcome was changed, so it may hide a rejection")
     rest, steps = io.BytesIO(statement[4:]), []
-    while fields := rest.read(22):
-        kind, _, moved, held, decimals, code = struct.unpack("<BBqqB3s", fields)
+    while head := rest.read(2):
+        kind, size = head[0] & 127, 16 if head[0] & 128 else 8
+        moved, held = (int.from_bytes(rest.read(size), "little", signed=True) for _ in range(2))
+        decimals = rest.read(1)[0]
+        code = rest.read(rest.read(1)[0]) if head[0] & 128 else rest.read(3)[::-1]
         names = [rest.read(*struct.unpack("<H", rest.read(2))).decode() for _ in range(2)]
         name = ("payment", "hold", "capture", "void", "expiry", "refund")[kind]
-        amount = decimal.Decimal(moved if kind in (0, 2, 5) else abs(held)).scaleb(-decimals)
-        steps.append(f"{name} of {amount:f} {code[::-1].decode()} from {names[0]!r} to {names[1]!r}")
+        amount = decimal.Decimal(f"{moved if kind in (0, 2, 5) else abs(held)}E-{decimals}")
+        steps.append(f"{name} of {amount:f} {code.decode()} from {names[0]!r} to {names[1]!r}")
     return statement[0], steps
 
 

@@ -10,6 +10,8 @@ package enum ArrowType: Sendable {
   case bytes
   /// 38 digits, of which 4 are decimals.
   case decimal
+  /// 38 digits without decimals.
+  case wholeDecimal
   /// Microseconds since 1970, UTC.
   case time
 
@@ -20,6 +22,7 @@ package enum ArrowType: Sendable {
     case .bytes: (4, [])
     case .text: (5, [])
     case .decimal: (7, [.integer(38), .integer(4), .integer(128)])
+    case .wholeDecimal: (7, [.integer(38), .integer(0), .integer(128)])
     case .time: (10, [.integer(2), .string("UTC")])
     }
   }

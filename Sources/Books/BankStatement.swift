@@ -52,7 +52,7 @@ struct BankStatement {
   private func entry(_ entry: BookEntry, isFirst: Bool, isUncertain: Bool) throws(StatementProblem)
     -> String
   {
-    let scalars = Array(entry.reference.unicodeScalars)
+    let scalars = Array(entry.shownReference.unicodeScalars)
     guard !(scalars + entry.other.unicodeScalars).contains(where: Self.isForbidden) else {
       throw StatementProblem(
         sentence: "entry \(entry.number) has a character that XML lacks; use CSV or JSON")
@@ -95,6 +95,14 @@ struct BankStatement {
 
   func xml(created: Int64) throws(StatementProblem) -> String {
     let (key, period, closing) = (statement.account, statement.period, statement.closing)
+    guard Currency(code: key.currency.code.utf8, exponent: 0)?.isWide == false,
+      key.currency.exponent <= 5
+    else {
+      throw StatementProblem(
+        sentence:
+          "camt.053 cannot hold \(key.currency.code): it has codes of three letters, and up "
+          + "to 5 decimals; use CSV or JSON")
+    }
     // Importers drop a statement whose id they know.
     let sums = [statement.opening.balance, closing.balance, closing.heldOut]
     let state = statement.logEnd.map { _ in " \(statement.entries.count) \(sums)" } ?? ""

@@ -7,6 +7,8 @@ extension BookEntry: JSONRepresentable {
   package func write(to json: inout JSONWriter) {
     json.beginObject()
     writeCells(to: &json)
+    json.key("original_reference")
+    if originalReference.isEmpty { json.null() } else { json.string(originalReference) }
     if let endToEndID {
       json.key("end_to_end_id")
       json.string(endToEndID)
@@ -60,6 +62,7 @@ extension BookEntry: JSONRepresentable {
     (self.number, self.sequence, self.change, self.sums) = (number, sequence, change, sums)
     (id, type) = (cell("transaction_id") ?? "", cell("type") ?? "")
     (other, reference) = (cell("other_account") ?? "", cell("reference") ?? "")
+    originalReference = cell(Self.originalKey) ?? ""
     time = (corrected, moment("earliest"), moment("latest"))
     metadata = cell(Self.endToEndKey).map { [(Self.endToEndKey, $0)] } ?? []
   }

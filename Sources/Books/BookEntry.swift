@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 import HybridTime
 package import Ledger
 import PlainText
@@ -19,6 +19,8 @@ package struct BookEntry: Sendable {
   package var other = ""
   /// Empty if there is none.
   package var reference = ""
+  /// In statements: that of the hold or the payment that it names; empty if there is none.
+  package var originalReference = ""
   /// That of its step, and that of a group under other keys; ascending by key. A statement shows
   /// only the ``endToEndID``, because its reader may have no right to operations.
   package var metadata: [(key: String, value: String)] = []
@@ -31,6 +33,9 @@ package struct BookEntry: Sendable {
 
   /// The hold that it makes or changes, and the signed change of what that reserves.
   var held: (name: StepName?, id: StepID?, change: Int128)?
+
+  /// The hold or the payment that it names. An expiry knows only the event of its hold.
+  package private(set) var original: (id: TransactionID?, sequence: EventSequence?, member: Int?)?
 
   /// An empty entry.
   package init(of account: AccountKey) { self.account = account }
@@ -51,10 +56,12 @@ package struct BookEntry: Sendable {
       let content = operation?.content.members.dropFirst(step.member ?? 0).first
       let used = content?.references.first?.name
       let own = operation.map { StepName($0.id, member: id.member) }
-      let change = Int128(entry.side == .credit ? step.heldChange : -step.heldChange)
+      let change = entry.side == .credit ? step.heldChange : -step.heldChange
       held = (expired == nil ? used ?? own : own, id, change)
     }
+    if let expired { original = (nil, expired.sequence, expired.member) }
     guard let operation, entry.type != .expiry else { return }
+    original = operation.original(of: entry).map { ($0.id, nil, $0.member) }
     id = operation.id.text
     reference = String(
       decoding: operation.reference(member: entry.step?.member) ?? [], as: UTF8.self)
@@ -68,7 +75,19 @@ package struct BookEntry: Sendable {
     }
   }
 
+  /// Takes ``originalReference`` from the operation of its ``original``.
+  package mutating func take(original operation: ClientOperation) {
+    let accounts = [account, AccountKey(name: Array(other.utf8), currency: account.currency)]
+    let text = operation.reference(
+      member: original?.member, returnedBetween: change > 0 ? accounts : accounts.reversed())
+    originalReference = String(decoding: text ?? [], as: UTF8.self)
+  }
+
+  /// Its reference for people: its own, or else its original's.
+  var shownReference: String { reference.isEmpty ? originalReference : reference }
+
   static let endToEndKey = "end_to_end_id"
+  static let originalKey = "original_reference"
 
   /// The payer's own id of the payment, as a pain.001 has given it.
   var endToEndID: String? { metadata.first { $0.key == Self.endToEndKey }?.value }

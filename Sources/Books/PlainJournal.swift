@@ -32,7 +32,8 @@ package struct PlainJournal {
     guard entry.change != 0 else { return "" }
     guard let debit = exchange(&debit, with: entry.change < 0 ? entry : nil) else { return "" }
     let postings = [debit, entry].map { side in
-      let (key, code) = (side.account, side.account.currency.code)
+      var (key, code) = (side.account, side.account.currency.code)
+      if !code.utf8.allSatisfy({ $0 &- 65 < 26 }) { code = "\"\(code)\"" }
       let name = Self.escaped(key.text, keeping: "/").utf8.map { $0 == 0x2f ? 0x3a : $0 }
       return "    \(String(decoding: name, as: UTF8.self))  \(key.money(side.change)) \(code)"
         + " = \(key.money(side.sums.balance)) \(code)\n"

@@ -76,10 +76,11 @@ package struct Statement: Sendable {
     case .html: return Array(page(zone).html.utf8)
     case .camt053: return Array(try BankStatement(self, zone).xml(created: created).utf8)
     case .csv:
-      let header = Array(BookEntry.columns.joined(separator: ",").utf8)
-      return ([header] + entries.map { $0.csv(guardsFormulas: guardsFormulas) }).flatMap {
-        $0 + [0x0d, 0x0a]
+      let header = Array((BookEntry.columns + [BookEntry.originalKey]).joined(separator: ",").utf8)
+      let lines = entries.map {
+        $0.csv(guardsFormulas: guardsFormulas, more: [$0.originalReference])
       }
+      return ([header] + lines).flatMap { $0 + [0x0d, 0x0a] }
     case .json:
       let members: JSONMembers = [
         "account": account.text, "currency": account.currency.code,

@@ -82,7 +82,7 @@ extension Statement {
         titles: [">no.", ">time", "operation", "type", "with", "reference", ">amount", ">balance"],
         rows: entries.map {
           ["\($0.number)", zone.text($0.time.corrected, decimals: 0), $0.id, $0.type, $0.other]
-            + [$0.reference, $0.change == 0 ? "" : money($0.change), money($0.sums.balance)]
+            + [$0.shownReference, $0.change == 0 ? "" : money($0.change), money($0.sums.balance)]
         }),
     ]
     if logEnd != nil { sections.insert(.init(heading: Self.interimNote), at: 1) }

@@ -4,7 +4,7 @@ package import JSONText
 package struct Finding: Sendable {
   /// What was checked.
   package enum Check: CaseIterable, Sendable {
-    case members, versions, disks, flushes, log, clocks, certificates, access, backups
+    case members, versions, disks, flushes, log, clocks, certificates, access, backups, rules
   }
 
   /// The check that found it.
@@ -247,6 +247,13 @@ package struct Diagnosis {
     if versions.count > 1 {
       warning(
         .versions, "the nodes have " + versions.joined(separator: " and "), "Finish the upgrade.")
+    }
+    if let rules = nodes.map(\.lenientRules).max(by: { $0.count < $1.count }), !rules.isEmpty {
+      warning(
+        .rules,
+        "with " + rules.map { $0 + " = yes" }.joined(separator: " and ")
+          + ", a wrong name or currency can pay money that nobody had",
+        "Give the accounts that may be negative a floor, and run `syncpay policy strict`.")
     }
     let cure = "Run `syncpay backup --incremental` every hour."
     let last = nodes.compactMap { $0["backup_last_success_timestamp_seconds"] }.max() ?? 0

@@ -30,6 +30,8 @@ package struct ExaminedNode: Sendable {
   package var clock: (status: String, reference: String)?
   /// Nil if it does not show its settings.
   package var exposure: Exposure?
+  /// The names of the rules that let a mistake create money, as far as they do.
+  package var lenientRules: [String] = []
   /// The samples of its metrics, by their names with their labels.
   var metrics: [String: Double] = [:]
 

@@ -65,7 +65,7 @@ enum BodyFuzzing {
       preconditionFailure("an accepted payment has an amount")
     }
     let counted = Amount.formatted(
-      minorUnits: Int128(draft.amountMinorUnits), exponent: draft.currency.exponent)
+      minorUnits: draft.amountMinorUnits, exponent: draft.currency.exponent)
     precondition(DecimalNumber(written) == DecimalNumber(counted), "amounts are parsed exactly")
   }
 
@@ -106,7 +106,7 @@ enum BodyFuzzing {
     var writer = JSONWriter()
     writer.beginObject()
     writer.key("amount")
-    writer.decimal(Int128(draft.amountMinorUnits), decimals: draft.currency.exponent)
+    writer.decimal(draft.amountMinorUnits, decimals: draft.currency.exponent)
     writer.key("currency")
     writer.string(draft.currency.code)
     writer.key("sender")

@@ -10,12 +10,15 @@ enum ClaimsFuzzing {
       #""a","type":"payment","sender":"ann","receiver":"bob","amount":"9""#,
       #""b","type":"hold","sender":"ann","receiver":"bob","amount":"9","timeout_seconds":5"#,
       #""c","type":"open_account","account":"eve","floor":"0","ceiling":"50""#,
+      #""w","type":"payment","sender":"ann","receiver":"bob","amount":"1e12","currency":"WETH_2""#,
     ],
     [
       #""a","type":"payment","sender":"ann","receiver":"bob","amount":"9""#,
       #""d","type":"capture","hold":"b","amount":"2""#, #""e","type":"refund","payment":"a""#,
       #""f","type":"payment","sender":"bob","receiver":"eve","amount":"all","balancing":"sender""#,
       #""g","type":"change_account","account":"eve","state":"closed""#,
+      #""x","type":"refund","payment":"w""#,
+      #""y","type":"group","operations":[{"type":"check","account":"ann","entry_count":1}]"#,
     ],
   ]
 

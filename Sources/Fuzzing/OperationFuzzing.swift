@@ -34,7 +34,9 @@ enum OperationFuzzing {
 
   static func operation(_ bytes: [UInt8]) -> ClientOperation? {
     guard let fields = try? OperationFields(json: bytes.span.bytes) else { return nil }
-    return try? ClientOperation(fields, rules: PaymentRules()) { TransactionID(high: 1, low: 2) }
+    var rules = PaymentRules.widest
+    rules.definedCurrencies.insert(.wideSample)
+    return try? ClientOperation(fields, rules: rules) { TransactionID(high: 1, low: 2) }
   }
 
   private static func text(of operation: ClientOperation) -> [UInt8] {

@@ -44,7 +44,7 @@ package struct ModelLedger {
     /// All its entries.
     package internal(set) var lines: [Line] = []
     var floor = AccountFloor.byRule
-    var ceiling: Int64?
+    var ceiling: Int128?
     var status = AccountStatus.open
     var version: UInt64 = 1
     var metadataSequence: UInt64 = 0
@@ -72,8 +72,8 @@ package struct ModelLedger {
     package let operation: ClientOperation?
     /// The outcome.
     package internal(set) var code: OutcomeCode
-    /// The account at fault, where the code does not say which.
-    package internal(set) var party: PaymentParty?
+    /// The field at fault, where the code does not say which.
+    package internal(set) var faulty: FaultyField?
     /// The member that a group was rejected for.
     package internal(set) var member: Int?
     /// The entries that it made.
@@ -90,6 +90,8 @@ package struct ModelLedger {
   package internal(set) var duplicateCount: UInt64 = 0
   var firsts: [TransactionID: Int] = [:]
   private var decimals: [String: Int] = [:]
+  /// By code, what has counted toward `balance_overflow`.
+  package var turnovers: [String: Int128] = [:]
   private var mayOverdraw = true
   private var paymentsOpenAccounts = true
   /// All holds, payments and captures.
@@ -165,19 +167,19 @@ package struct ModelLedger {
       return event
     }
     firsts[operation.id] = events.count
-    let decimalsBefore = decimals
+    let before = (decimals, turnovers)
     if let (code, party) = apply(operation.content, of: operation) {
-      (event.code, event.party, event.member) = (code, party, member)
+      (event.code, event.faulty, event.member) = (code, party, member)
       takeBack()
-      decimals = decimalsBefore
+      (decimals, turnovers) = before
     }
     (event.lines, member) = (lines, nil)
     if isPayment, event.code == .applied { appliedCount += 1 }
     return event
   }
 
-  /// A code, and the account at fault.
-  typealias Fault = (OutcomeCode, PaymentParty?)
+  /// A code, and the field at fault.
+  typealias Fault = (OutcomeCode, FaultyField?)
 
   /// Applies an operation or a member. After a fault, some changes may have been made.
   private mutating func apply(_ content: any OperationContent, of whole: ClientOperation) -> Fault?
@@ -198,6 +200,7 @@ package struct ModelLedger {
     case .capture: return capture(typed(), whole.scope)
     case .void: return void(typed(VoidOperation.self).hold, whole.scope)
     case .refund: return refund(typed(), whole.scope)
+    case .check: return check(typed())
     case .group:
       for (place, content) in content.members.enumerated() {
         member = place
@@ -248,6 +251,19 @@ package struct ModelLedger {
     return .applied
   }
 
+  private func check(_ check: CheckOperation) -> Fault? {
+    guard let account = accounts[check.account] else { return (.unknownAccount, nil) }
+    let (values, available) = (check.values, account.balance - account.last.heldOut)
+    let broken: [(FaultyField, Bool)] = [
+      (.entryCount, values[.entryCount].map { $0 != account.lines.count } ?? false),
+      (.balanceMin, account.balance < values[.balanceMin] ?? .min),
+      (.balanceMax, account.balance > values[.balanceMax] ?? .max),
+      (.availableMin, available < values[.availableMin] ?? .min),
+      (.availableMax, available > values[.availableMax] ?? .max),
+    ]
+    return broken.first(where: \.1).map { (.checkFailed, $0.0) }
+  }
+
   private mutating func pay(_ payment: PaymentOperation) -> Fault? {
     let amount = amount(of: payment)
     if let fault = fault(from: payment.sender, to: payment.receiver, amount) { return fault }
@@ -278,9 +294,9 @@ package struct ModelLedger {
     let sender = accounts[payment.sender] ?? Account()
     let receiver = accounts[payment.receiver] ?? Account()
     var spare = sender.balance - sender.last.heldOut
-    if case .amount(let floor) = sender.floor, floor > 0 { spare -= Int128(floor) }
-    let room = Int128(receiver.ceiling ?? 0) - receiver.balance - receiver.last.heldIn
-    let asked = Int128(payment.minorUnits)
+    if case .amount(let floor) = sender.floor, floor > 0 { spare -= floor }
+    let room = (receiver.ceiling ?? 0) - receiver.balance - receiver.last.heldIn
+    let asked = payment.minorUnits
     return switch payment.balancing {
     case nil: asked
     case .sender: max(0, min(asked, spare))
@@ -289,10 +305,11 @@ package struct ModelLedger {
     }
   }
 
-  func fault(from: AccountKey, to: AccountKey, _ amount: Int128) -> Fault? {
+  /// Why an amount cannot be moved or held. If it can, it counts toward the turnover.
+  mutating func fault(from: AccountKey, to: AccountKey, _ amount: Int128) -> Fault? {
     if from == to { return (.sameAccount, nil) }
     if hasOtherDecimals(from.currency) { return (.exponentMismatch, nil) }
-    let parties = [(from, PaymentParty.sender), (to, .receiver)]
+    let parties = [(from, FaultyField.sender), (to, .receiver)]
     for (key, party) in parties where accounts[key] == nil && !paymentsOpenAccounts {
       return (.unknownAccount, party)
     }
@@ -313,7 +330,9 @@ package struct ModelLedger {
     {
       return (.aboveCeiling, nil)
     }
-    return nil
+    guard from.currency.isWide || amount >= 1 << 63 else { return nil }
+    turnovers[from.currency.code, default: 0] += amount
+    return "\(turnovers[from.currency.code] ?? 0)".count > 38 ? (.balanceOverflow, nil) : nil
   }
 }
 

@@ -8,7 +8,7 @@ package enum RandomOperations {
     than payment: PaymentDraft, using random: inout SeededGenerator
   ) -> any OperationContent {
     var detailed = PaymentOperation(payment)
-    let scale = 4 * payment.amountMinorUnits
+    let scale = min(4 * payment.amountMinorUnits, Amount.minorUnitsMax)
     func sometimes<Value>(_ draw: () -> Value) -> Value? {
       Int.random(in: 0..<3, using: &random) == 0 ? draw() : nil
     }
@@ -22,8 +22,8 @@ package enum RandomOperations {
     switch Int.random(in: 0..<20, using: &random) {
     case 0:
       let letter = UInt8.random(in: 65...90, using: &random)
-      let currency = Currency(letters: (81, 81, letter), exponent: Int(scale % 3))
-      return DefineCurrency(currency ?? .usd)
+      let code = [81, 81, letter] + (payment.currency.isWide ? Array("_2".utf8) : [])
+      return DefineCurrency(Currency(code: code, exponent: Int(scale % 3)) ?? .usd)
     case 1...3:
       var opening = OpenAccount(detailed.sender)
       (opening.floor, opening.ceiling, opening.metadata) = (floor, ceiling, metadata)
@@ -43,6 +43,44 @@ package enum RandomOperations {
       if metadata != nil, Bool.random(using: &random) { detailed.balancing = nil }
       return detailed
     }
+  }
+
+  /// A payment of the same size in a wide currency, or with a wide amount in a narrow one. Its
+  /// amount is often at a limit.
+  package static func widened(_ payment: PaymentDraft, using random: inout SeededGenerator)
+    -> PaymentDraft
+  {
+    let (most, amount) = (Amount.minorUnitsMax, payment.amountMinorUnits)
+    let choices: [(code: String, exponent: Int, amounts: [Int128])] = [
+      ("ETH", 18, [amount << 62, amount << 62, amount, 1 << 63, 1 << 63 - 1, 1 << 64]),
+      ("GOLD_OUNCES_999", 0, [most, most, most - 1, most / 3, most / 7, 1]),
+      ("PTS", 2, [amount, amount << 56, 1 << 63, 1 << 63 - 1]),
+    ]
+    let (code, exponent, amounts) = choices[.random(in: choices.indices, using: &random)]
+    var rules = PaymentRules.widest
+    rules.definedCurrencies.insert(Currency(code: code.utf8, exponent: exponent) ?? .usd)
+    let units = amounts[.random(in: amounts.indices, using: &random)]
+    let request = PaymentRequest(
+      amount: Amount.formatted(minorUnits: units, exponent: exponent), sender: payment.sender,
+      receiver: payment.receiver, currency: Array(code.utf8))
+    return (try? PaymentDraft(validating: request, rules: rules) { payment.id }) ?? payment
+  }
+
+  /// A group that pays, and pays a fee of 0, if a condition on the sender holds before or after.
+  package static func conditional(_ payment: PaymentDraft, using random: inout SeededGenerator)
+    -> GroupOperation
+  {
+    let paid = PaymentOperation(payment)
+    var values: [FaultyField: Int128] = [:]
+    for _ in 0..<Int.random(in: 1...2, using: &random) {
+      let field = CheckOperation.fields[.random(in: CheckOperation.fields.indices, using: &random)]
+      let sign = Int128.random(in: -1...1, using: &random)
+      values[field] =
+        field == .entryCount ? .random(in: 0...3, using: &random) : sign * paid.minorUnits
+    }
+    var members: [any OperationContent] = [paid, paid.limited(to: 0)]
+    members.insert(CheckOperation(paid.sender, values), at: .random(in: 0...2, using: &random))
+    return GroupOperation(members)
   }
 
   /// A hold, a capture, a void, a refund or a group. It refers to one of the `earlier` operations,

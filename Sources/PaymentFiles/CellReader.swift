@@ -47,9 +47,11 @@ struct CellReader {
         row.amount = try amount(row.amount, in: row.code)
       }
     } catch {
-      throw FileFault(line: line, error.message)
+      var fault = FileFault(line: line, error.message)
+      fault.mayLackCurrency = (try? Currency(iso4217: row.code)) == nil
+      throw fault
     }
-    return ReadPayment(row: row)
+    return ReadPayment(row: row, currencies: options.currencies)
   }
 
   /// Whether a cell of CSV begins as a formula with a guard does.
@@ -135,7 +137,8 @@ struct CellReader {
         "the amount \(cell.bytes.shown) is written for a decimal \(own), and \(evidence.text.shown)"
           + " in line \(evidence.line) for a decimal \(evidence.mark). Write all in one way.")
     }
-    return Cell(bytes: try amount.number(in: code, mark: mark))
+    let decimals = options.currencies[code: code.utf8]?.exponent
+    return Cell(bytes: try amount.number(in: code, decimals: decimals, mark: mark))
   }
 }
 

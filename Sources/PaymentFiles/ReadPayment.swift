@@ -7,6 +7,8 @@ package struct ReadPayment: Sendable {
   var row: FileRow
   /// The number in the id that a prefix gives it; nil if it has an id of its own.
   package var idNumber: Int?
+  /// Those of ``ReadingOptions``.
+  var currencies = CurrencyList()
 
   /// The line on which it begins, from 1.
   package var line: Int { row.line }
@@ -93,8 +95,6 @@ package struct ReadPayment: Sendable {
       .joined(separator: ",")
   }
 
-  private static let widestRules = PaymentRules(amountUnitsMax: PaymentRules.unitsMaxMax)
-
   /// The payment as a node would record it. Throws if every node refuses it, whatever its settings.
   package func draft() throws(PaymentProblem) -> PaymentDraft {
     if row.id?.isText == false { throw .notText(.transactionID) }
@@ -107,7 +107,9 @@ package struct ReadPayment: Sendable {
       amount: row.amount?.bytes, sender: row.sender?.bytes, receiver: row.receiver?.bytes,
       currency: row.currency?.bytes, transactionID: row.id?.bytes,
       reference: row.reference?.bytes)
-    return try PaymentDraft(validating: request, rules: Self.widestRules ?? PaymentRules()) {
+    var rules = PaymentRules.widest
+    rules.definedCurrencies = currencies
+    return try PaymentDraft(validating: request, rules: rules) {
       TransactionID(high: 0, low: 0)
     }
   }

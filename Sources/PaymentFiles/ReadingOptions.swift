@@ -14,6 +14,8 @@ package struct ReadingOptions: Sendable {
   package var sender: String?
   /// The currency of payments that have none, in capitals.
   package var currency: String?
+  /// The currencies that the cluster has, as far as they are known.
+  package var currencies = CurrencyList()
   /// First part of the ids of payments that have none; nil if there must be none.
   package var idPrefix: String?
   /// Whether an apostrophe before a formula is a guard that is removed; nil: in an export it is.
@@ -37,6 +39,9 @@ package struct ReadingOptions: Sendable {
 package struct FileFault: Error, Equatable, Sendable {
   /// The place, the value, the cause and the cure.
   package let message: String
+
+  /// Whether the decimals of a currency outside ISO 4217 may settle it.
+  package var mayLackCurrency = false
 
   /// A fault of the whole file.
   package init(_ message: String) { self.message = message }

@@ -65,7 +65,7 @@ extension CSVLine {
   /// Appends the content of a record. The fields of a payment are empty for other events, which
   /// have a text instead.
   package mutating func event(
-    _ record: Record, in records: borrowing RawSpan, moved: Int64? = nil
+    _ record: Record, in records: borrowing RawSpan, moved: Int128? = nil
   ) throws(DecodeError) {
     let client = try ClientRecord(record, in: records)
     guard let draft = client?.payment(moved: moved, in: records) else {
@@ -84,7 +84,7 @@ extension CSVLine {
     field(text: draft.id.text)
     field(name: draft.sender)
     field(name: draft.receiver)
-    field(Amount.text(minorUnits: Int128(draft.amountMinorUnits), currency: draft.currency))
+    field(Amount.text(minorUnits: draft.amountMinorUnits, currency: draft.currency))
     field(draft.currency.code)
     field(name: draft.reference ?? [])
     field("")

@@ -66,12 +66,12 @@ extension TextLine {
   /// accounts, padded to `partiesWidth`. With `partiesWidth` 0, no further cell may follow.
   /// `moved`: see ``Ledger/Outcome/movedMinorUnits``.
   package mutating func event(
-    _ record: Record, in records: borrowing RawSpan, partiesWidth: Int, moved: Int64? = nil
+    _ record: Record, in records: borrowing RawSpan, partiesWidth: Int, moved: Int128? = nil
   ) throws(DecodeError) {
     if record.kind == .payment {
       let view = try TransferView(record, in: records)
       cell(width: 30) { view.appendID(records, to: &$0) }
-      payment(view.amountMinorUnits, view.currency, partiesWidth) { cell in
+      payment(Int128(view.amountMinorUnits), view.currency, partiesWidth) { cell in
         ReportText.appendSafe(view.sender, of: records, to: &cell)
         cell.append(contentsOf: " → ".utf8)
         ReportText.appendSafe(view.receiver, of: records, to: &cell)
@@ -95,11 +95,11 @@ extension TextLine {
   }
 
   private mutating func payment(
-    _ minorUnits: Int64, _ currency: Currency, _ partiesWidth: Int,
+    _ minorUnits: Int128, _ currency: Currency, _ partiesWidth: Int,
     parties: (inout [UInt8]) -> Void
   ) {
     cell(width: 12, alignsRight: true, gap: 1) {
-      Amount.append(minorUnits: Int128(minorUnits), exponent: currency.exponent, to: &$0)
+      Amount.append(minorUnits: minorUnits, exponent: currency.exponent, to: &$0)
     }
     cell(width: 3) { currency.appendCode(to: &$0) }
     cell(width: partiesWidth, gap: partiesWidth == 0 ? 0 : 2, parties)

@@ -30,14 +30,16 @@ public struct LedgerAccount: Hashable, Sendable {
   public let version: Int
   /// Its metadata.
   public let metadata: [String: String]
+  /// The number of its entries.
+  public let entryCount: Int
 
   init?(_ json: JSONDocument) {
     guard let name = json["account"]?.text, let currency = json["currency"]?.text,
       let sums = AccountFigures(json), let state = json["state"]?.text,
-      let version = json["version"]?.integer
+      let version = json["version"]?.integer, let entryCount = json["entry_count"]?.integer
     else { return nil }
     (self.name, self.currency, self.sums) = (name, currency, sums)
-    (self.state, self.version) = (state, version)
+    (self.state, self.version, self.entryCount) = (state, version, entryCount)
     let pairs = json["metadata"]?.members ?? []
     metadata = Dictionary(pairs.map { ($0.name, $0.value.text ?? "") }) { $1 }
   }
@@ -61,6 +63,8 @@ public struct LedgerEntry: Hashable, Sendable {
   public let transactionID: String
   /// The operation's reference.
   public let reference: String?
+  /// In a list of entries: the reference of the hold or the payment that its step names.
+  public let originalReference: String?
   /// Its corrected time (RFC 3339); nil in a dry run.
   public let time: String?
 
@@ -74,6 +78,7 @@ public struct LedgerEntry: Hashable, Sendable {
     (self.account, self.currency, self.number, self.type) = (account, currency, number, type)
     (otherAccount, self.amount, self.sums) = (other, amount, sums)
     (transactionID, reference, time) = (id, json["reference"]?.text, json["time"]?.text)
+    originalReference = json["original_reference"]?.text
   }
 }
 

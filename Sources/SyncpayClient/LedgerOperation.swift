@@ -88,25 +88,71 @@ public struct LedgerOperation: Sendable {
   public static func capture(
     _ hold: String, member: Int? = nil, amount: ExactAmount? = nil, isFinal: Bool = true
   ) -> LedgerOperation {
+    capture(hold, member: member, amount: amount, isFinal: isFinal, reference: nil)
+  }
+
+  /// The same with texts.
+  public static func capture(
+    _ hold: String, member: Int? = nil, amount: ExactAmount? = nil, isFinal: Bool = true,
+    reference: String? = nil, metadata: [String: String]? = nil
+  ) -> LedgerOperation {
     Self(
       "capture",
-      ["hold": hold.json, "member": member?.json, "amount": amount?.json, "final": .bool(isFinal)])
+      [
+        "hold": hold.json, "member": member?.json, "amount": amount?.json, "final": .bool(isFinal),
+        "reference": reference?.json, "metadata": metadata?.json,
+      ])
   }
 
   /// Releases the hold with this id.
   public static func void(_ hold: String, member: Int? = nil) -> LedgerOperation {
-    Self("void", ["hold": hold.json, "member": member?.json])
+    void(hold, member: member, reference: nil)
+  }
+
+  /// The same with texts.
+  public static func void(
+    _ hold: String, member: Int? = nil, reference: String? = nil, metadata: [String: String]? = nil
+  ) -> LedgerOperation {
+    Self(
+      "void",
+      [
+        "hold": hold.json, "member": member?.json, "reference": reference?.json,
+        "metadata": metadata?.json,
+      ])
   }
 
   /// Moves money back along the payment, capture or group with this id.
   public static func refund(
     _ payment: String, member: Int? = nil, amount: ExactAmount? = nil, reference: String? = nil
   ) -> LedgerOperation {
+    refund(payment, member: member, amount: amount, reference: reference, metadata: nil)
+  }
+
+  /// The same with metadata.
+  public static func refund(
+    _ payment: String, member: Int? = nil, amount: ExactAmount? = nil, reference: String? = nil,
+    metadata: [String: String]?
+  ) -> LedgerOperation {
     Self(
       "refund",
       [
         "payment": payment.json, "member": member?.json, "amount": amount?.json,
-        "reference": reference?.json,
+        "reference": reference?.json, "metadata": metadata?.json,
+      ])
+  }
+
+  /// A member of a group that rejects the group unless the account meets all that is not nil.
+  public static func check(
+    _ account: String, currency: String? = nil, entryCount: Int? = nil,
+    balanceMin: ExactAmount? = nil, balanceMax: ExactAmount? = nil,
+    availableMin: ExactAmount? = nil, availableMax: ExactAmount? = nil
+  ) -> LedgerOperation {
+    Self(
+      "check",
+      [
+        "account": account.json, "currency": currency?.json, "entry_count": entryCount?.json,
+        "balance_min": balanceMin?.json, "balance_max": balanceMax?.json,
+        "available_min": availableMin?.json, "available_max": availableMax?.json,
       ])
   }
 

@@ -4,6 +4,7 @@ import CommandKit
 import Glibc
 import HostFiles
 import JSONText
+import LedgerRecords
 import SharedLibrary
 
 /// Why an export cannot be written.
@@ -63,6 +64,8 @@ final class SQLiteBook: BookFile {
 
   private var database: Handle?
   private var insertion: Handle?
+  /// The codes of the currencies with an amount beyond 64 bits.
+  private var wideCurrencies: Set<String> = []
   private let prepare: @convention(c) (Handle?, Text, Int32, Made, UnsafeRawPointer?) -> Int32
   private let bind: @convention(c) (Handle?, Int32, Text?, Int32, Int) -> Int32
   private let message: @convention(c) (Handle?) -> Text
@@ -112,7 +115,10 @@ final class SQLiteBook: BookFile {
 
   func take(_ entry: BookEntry, isNew: Bool) throws(BookProblem) {
     guard isNew else { return }
-    for (place, cell) in (entry.cells + ["\(entry.change)", entry.metadataText]).enumerated() {
+    // SQLite would turn a longer integer into a float.
+    let minorUnits = Int64(exactly: entry.change).map { "\($0)" } ?? ""
+    if minorUnits.isEmpty { wideCurrencies.insert(entry.account.currency.code) }
+    for (place, cell) in (entry.cells + [minorUnits, entry.metadataText]).enumerated() {
       // The last -1 is SQLITE_TRANSIENT: it copies the text.
       let status = cell.withCString {
         bind(insertion, Int32(place + 1), cell.isEmpty ? nil : $0, Int32(cell.utf8.count), -1)
@@ -122,5 +128,13 @@ final class SQLiteBook: BookFile {
     try require(step(insertion) == 101 && reset(insertion) == 0)
   }
 
-  func finish() throws(BookProblem) { try run("COMMIT") }
+  func finish() throws(BookProblem) {
+    try run("COMMIT")
+    guard !wideCurrencies.isEmpty else { return }
+    Terminal.complain(
+      "warning: SQLite's integers cannot hold some amounts in "
+        + "\(wideCurrencies.sorted().joined(separator: ", ")). Their amount_minor is NULL; "
+        + "amount is exact."
+    )
+  }
 }

@@ -39,6 +39,10 @@ struct StatementCommand: ParsableCommand {
         return .proceed
       }
       try log.requireEnd()
+      if var found = statement {
+        try log.addOriginalReferences(to: &found)
+        statement = found
+      }
       return end
     }
     if statement == nil, let currency = end.currencies.first(where: { $0.code == options.currency })

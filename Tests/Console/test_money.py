@@ -151,3 +151,24 @@ def test_branches_agree_with_the_accounts(start, page):
     page.get_by_role("link", name="Next page").click()
     expect(page.get_by_role("link", name="First page")).to_be_visible()
     assert "cursor=" in page.url and syncpay(url, "balance", "a/many/0/wallet")
+
+
+def test_a_new_account_is_announced_and_a_token_is_exact(start, page):
+    url = start(1, "payment.amount_max_by_currency=WETH=1e12").urls[0]
+    wide = {"currency": "WETH", "amount": "123456789012.345678901234567891"}
+    post(url, "/v1/currencies", "token", currency="WETH", decimals=18)
+    post(url, "/v1/holds", "order", sender="bank", receiver="wallets/ann", reference="tea", **wide)
+    post(url, "/v1/holds/order/capture", "sale")
+    visit(page, url, "account", name="wallets/ann")
+    expect(card(page, "Entries")).to_contain_text("for tea123,456,789,012.345678901234567891")
+    visit(page, url)
+    click(page, "Pay…")
+    for currency, receiver, words in [
+        ("WETH", "wallet/ann", "wallet/ann in WETH. The nearest name is wallets/ann."),
+        ("USD", "wallets/ann", "wallets/ann in USD. That name has WETH."),
+    ]:
+        typed = {"sender": "bank", "receiver": receiver, "amount": "1", "currency": currency}
+        for name, value in typed.items():
+            page.locator(f"dialog [name={name}]").fill(value)
+        click(page, "Check")
+        expect(page.locator("dialog")).to_contain_text("This opens the account " + words)

@@ -58,12 +58,18 @@ def test_offline_every_type_verifies_and_no_change_does(start, page):
     post(url, "/v1/holds", "hold", sender="ann", receiver="shop", amount="0.07")
     post(url, "/v1/holds/hold/capture", "capture")
     pay(url, "sweep", sender="shop", amount="9", balancing="sender")
+    post(url, "/v1/currencies", "token", currency="WETH", decimals=18)
+    wide = "999999.999999999999999999"
+    post(url, "/v1/holds", "wide", sender="ann", receiver="shop", amount=wide, currency="WETH")
+    post(url, "/v1/holds/wide/void", "wide-void", reference="late")
     policy = eventually(lambda: get(url, "/v1/trust-policy").text)
     for id, shown in {
         made: "paymentAmount5 JPY",
         "open": "open_accountCurrencyKWDAccountzoë",
         "hold": "holdAmount0.07 USDFromannToshop",
         "capture": "captureOfhold",
+        "wide": f"holdAmount{wide} WETHFromannToshopAppliedhold of {wide} WETH from ann",
+        "wide-void": f"voidOfwideAppliedvoid of {wide} WETH",
         "sweep": "paymentAmountat most 9.00 USD",
     }.items():
         receipt = get(url, f"/v1/payments/{id}/receipt").text

@@ -13,7 +13,7 @@ import Testing
     var pair = LedgerAndModel(seed: seed)
     var batches = RandomBatches(seed: seed)
     let log = LoggedRecords()
-    (pair.log, batches.refers) = (log, true)
+    (pair.log, batches.refers, batches.widens) = (log, true, seed % 2 == 1)
     pair.ledger.readOriginals(from: log)
     if let recentCount {
       _ = pair.ledger.keep(newest: recentCount, past: log, ids: IDFilesInMemory())

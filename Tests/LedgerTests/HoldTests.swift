@@ -212,7 +212,7 @@ import Testing
     #expect(pair.model.events.dropFirst(2).map(\.code) == rows.map(\.1))
     for (step, event) in zip(rehearsed, pair.model.events.dropFirst(2)) {
       #expect(step.known == .new && step.entries.map { ModelLedger.Line($0.entry) } == event.lines)
-      let decision = Rejection(event.code, of: event.party, member: event.member)
+      let decision = Rejection(event.code, of: event.faulty, member: event.member)
       #expect(step.rejection ?? Rejection(.applied) == decision)
     }
   }

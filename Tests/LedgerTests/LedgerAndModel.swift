@@ -43,7 +43,7 @@ struct LedgerAndModel: ~Copyable {
     for (place, outcome) in zip(events.indices, outcomes) {
       let event = events[place]
       let isSame =
-        outcome.code == event.code && outcome.party == event.party
+        outcome.code == event.code && outcome.faulty == event.faulty
         && ledger.wasApplied(EventSequence(UInt64(place + 1)))
           == (event.operation?.content is PaymentOperation && !event.lines.isEmpty)
         && (event.lines.first?.type.movesMoney != true
@@ -137,6 +137,8 @@ struct RandomBatches {
   var accountCount = 12
   /// Whether there are holds, groups and refunds. The ledger then needs a log.
   var refers = false
+  /// Whether there are wide currencies and amounts, and with ``refers`` also conditions.
+  var widens = false
   private var recent: [ClientOperation] = []
   private var latest: [ClientOperation] = []
   private var count: UInt64 = 0
@@ -166,10 +168,11 @@ struct RandomBatches {
     let sender = Int.random(in: 0..<accountCount, using: &random)
     let receiver = (sender + .random(in: 1..<accountCount, using: &random)) % accountCount
     let made = roll < 30 ? "order-\(count)" : TransactionID(high: random.next(), low: count).text
-    let payment = try draft(
+    var payment = try draft(
       (roll == 99 ? earlier?.id.text : nil) ?? made,
       "\(Int.random(in: 1...(roll % 9 == 0 ? 2 : 90), using: &random))",
       "a\(base + sender)", "a\(base + receiver)", roll % 9 == 0 ? "JPY" : "USD")
+    if widens, count % 3 == 0 { payment = RandomOperations.widened(payment, using: &random) }
     var operation = ClientOperation(payment)
     if Int.random(in: 0..<5, using: &random) == 0 {
       operation = ClientOperation(
@@ -182,6 +185,10 @@ struct RandomBatches {
       if roll % 10 == 2 {
         operation.scope = OperationScope(paying: [Array("a1".utf8)], capturing: [Array("a2".utf8)])
       }
+    }
+    if widens, refers, roll % 10 == 3 {
+      operation = ClientOperation(
+        id: payment.id, RandomOperations.conditional(payment, using: &random))
     }
     latest = latest.suffix(40) + [operation]
     if recent.count < 500 {

@@ -75,7 +75,7 @@ extension LedgerState {
   func `dry runs of random batches say what the batches then do`(seed: UInt64) throws {
     var pair = pair(keeping: 50)
     var batches = RandomBatches(seed: seed)
-    batches.refers = true
+    (batches.refers, batches.widens) = (true, seed % 2 == 1)
     var stepCountMax = 0
     for number in 0..<60 {
       let records = try batches.next()

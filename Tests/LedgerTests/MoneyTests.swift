@@ -4,8 +4,8 @@ import Testing
 
 @Suite struct MoneyTests {
   private func minorUnits(
-    _ text: String, _ code: String = "USD", limit: Int64 = 1_000_000_00
-  ) throws -> Int64 {
+    _ text: String, _ code: String = "USD", limit: Int128 = 1_000_000_00
+  ) throws -> Int128 {
     let bytes = Array(text.utf8)
     return try Amount.minorUnits(
       of: bytes.span.bytes, currency: Currency(iso4217: code), limit: limit)
@@ -81,16 +81,16 @@ import Testing
 
   @Test func `the greatest possible limit is exact`() throws {
     #expect(
-      try minorUnits("92233720368547758.07", limit: Int64.max) == Int64.max)
-    #expect(throws: AmountProblem.overLimit(limit: Int64.max)) {
-      try minorUnits("92233720368547758.08", limit: Int64.max)
+      try minorUnits("92233720368547758.07", limit: Int128(Int64.max)) == Int128(Int64.max))
+    #expect(throws: AmountProblem.overLimit(limit: Int128(Int64.max))) {
+      try minorUnits("92233720368547758.08", limit: Int128(Int64.max))
     }
     #expect(throws: AmountProblem.overLimit(limit: -5)) { try minorUnits("1", limit: -5) }
   }
 
   @Test func `three times 0.1 is exactly 0.30`() throws {
     let tenth = try minorUnits("0.1")
-    #expect(Amount.text(minorUnits: Int128(tenth) * 3, currency: .usd) == "0.30")
+    #expect(Amount.text(minorUnits: tenth * 3, currency: .usd) == "0.30")
   }
 
   @Test(
@@ -116,7 +116,7 @@ import Testing
       for code in ["USD", "JPY", "KWD", "CLF"] {
         let currency = try Currency(iso4217: code)
         let text = Amount.text(minorUnits: Int128(units), currency: currency)
-        #expect(try minorUnits(text, code, limit: Int64.max) == units, "seed 11: \(text)")
+        #expect(try minorUnits(text, code, limit: Int128(Int64.max)) == units, "seed 11: \(text)")
       }
     }
   }

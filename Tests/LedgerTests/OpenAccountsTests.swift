@@ -76,7 +76,8 @@ import Testing
     let hasher = NameHasher(seed: seed)
     let slots = (0..<8_192).map { number in
       let name = Array("\(prefix)\(number)".utf8)
-      return hasher.name(0..<name.count, in: name.span.bytes, .usd).hash % 32_768
+      return hasher.name(0..<name.count, in: name.span.bytes, CurrencyMark(narrow: .usd)).hash
+        % 32_768
     }
     #expect(Set(slots).count > 7_000)
   }

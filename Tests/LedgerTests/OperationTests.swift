@@ -92,7 +92,8 @@ func operation(
     #expect(
       missing
         == Self.referringCodes.union([
-          .balanceOverflow, .sameAccount, .exponentMismatch, .accountsFull,
+          .balanceOverflow, .sameAccount, .exponentMismatch, .accountsFull, .checkFailed,
+          .currenciesFull,
         ]))
   }
 
@@ -173,7 +174,17 @@ func operation(
     (change("a", "'expected_version':1.5"), "expected_version"), (pay("ab", "all"), "balancing"),
     (pay("ab", "0", "both"), "amountNotPositive"), (pay("aa", "1", "both"), "sameAccount"),
     ("'type':'define_currency','currency':'EUR','decimals':2", "ISO 4217"),
-    ("'type':'define_currency','currency':'PTS','decimals':5", "0 to 4"),
+    ("'type':'define_currency','currency':'PTS','decimals':19", "0 to 18"),
+    ("'type':'define_currency','currency':'A','decimals':0", "2 to 15"),
+    ("'type':'define_currency','currency':'1INCH','decimals':0", "beginning with a letter"),
+    ("'type':'define_currency','currency':'ABCDEFGHIJKLMNOP','decimals':0", "2 to 15"),
+    ("'type':'define_currency','currency':'usdc','decimals':0", "capital"),
+    ("'type':'check','account':'a','entry_count':1", "type"), (pay("ab", "0"), "amountNotPositive"),
+    ("'type':'group','operations':[{'type':'check','account':'a'}]", "at least one"),
+    (
+      "'type':'group','operations':[{'type':'hold','sender':'a','receiver':'b','amount':0}]",
+      "amountNotPositive"
+    ),
   ]
 
   @Test(arguments: refusals)

@@ -63,7 +63,7 @@ import Testing
     #expect(ledger.digest.hexadecimal == pin.digest)
     #expect(ledger.outcomeHead.root.hexadecimal == pin.root)
     let missing = Set(OutcomeCode.allCases).subtracting(outcomes.map(\.code))
-    #expect(missing == [.balanceOverflow, .accountsFull])
+    #expect(missing == [.balanceOverflow, .accountsFull, .checkFailed, .currenciesFull])
     #expect(ledger.oldTransactionCount > 0 || !pin.evicts)
   }
 }

@@ -63,7 +63,7 @@ import Testing
       let isRejected = event.code.isRejection && event.code != .idReused
       let found = try rejections?.rejection(at: sequence)
       try #require(
-        found == (isRejected ? Rejection(event.code, of: event.party, member: event.member) : nil))
+        found == (isRejected ? Rejection(event.code, of: event.faulty, member: event.member) : nil))
       let steps = try rejections?.steps(at: sequence) ?? []
       let isPlain = event.operation?.event(stamp: stamp()) is Payment
       let made = isPlain ? [] : event.lines
@@ -110,7 +110,7 @@ import Testing
           != nil
       }
       let statement = OutcomeStatement(
-        Rejection(event.code, of: event.party, member: event.member),
+        Rejection(event.code, of: event.faulty, member: event.member),
         steps: steps.map { .init($0) })
       try #require(try OutcomeStatement(decoding: statement.bytes) == statement)
       try #require(isProven(statement.bytes) == hasLeaf(event), "\(sequence): \(event)")
@@ -128,7 +128,7 @@ import Testing
     let (files, ids, log) = (IDFilesInMemory(), IDFilesInMemory(), LoggedRecords())
     var pair = pair(seed: seed, files)
     var batches = RandomBatches(seed: seed)
-    (pair.log, batches.refers) = (log, true)
+    (pair.log, batches.refers, batches.widens) = (log, true, seed % 2 == 1)
     var isKept = pair.ledger.keep(newest: 100, past: log, ids: ids)
     for step in 1...4 {
       try fill(

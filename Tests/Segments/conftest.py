@@ -32,6 +32,7 @@ def made(tmp_path_factory):
     size = max(65_536, OPERATIONS // 10)
     # A node does not log the repetition of an id that has left its memory.
     settings = [f"segment.bytes_max={size}", f"ledger.payments_in_memory={OPERATIONS + 10**6}"]
+    settings.append("payment.amount_max_by_currency=ETH=1e12")
     cluster = Cluster(directory, 1 if OPERATIONS else 3, settings, None)
     try:
         for n in range(cluster.count):

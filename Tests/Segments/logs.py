@@ -16,6 +16,7 @@ AUDIT = f"{BIN}/syncpay-audit"
 HEAD, ACCOUNT, STEPS, ID = 1, 2, 3, 4
 NAMES = ['/Zoë//<&>"%41|,', "😀" * 100, "=1+2", *(f"customers/{n}/wallet" for n in range(40))]
 AMOUNTS = {"EUR": "12.34", "JPY": "1250", "KWD": "1.250", "PTS": "0.0007"}
+AMOUNTS |= {"ETH": "123456789012.345678901234567891", "USD_COIN": "1.250000"}
 
 
 def audit(*arguments, status=0):
@@ -56,6 +57,8 @@ class Trader:
         operations = []
         for n in range(10):
             members = [{"type": "payment", **self.step()}, {"type": "hold", **self.step()}]
+            known = {"type": "check", "account": NAMES[n], "currency": "ETH", "balance_min": "0"}
+            members += [known] * (n == 1)
             new = {
                 "payment": self.step(),
                 "hold": self.step() | {"timeout_seconds": 1 if n == 0 else 9999},
@@ -83,6 +86,8 @@ def fill(cluster, backup, between):
     rent = {"sender": "tenant", "receiver": "owner", "amount": "700.00"}
     trader.send(
         op("define_currency", None, currency="PTS", decimals=4),
+        op("define_currency", None, currency="ETH", decimals=18),
+        op("define_currency", None, currency="USD_COIN", decimals=6),
         op("payment", "twice", **rent), op("payment", "refunded", **rent),
         op("refund", "first-refund", payment="refunded"),
         op("hold", "held", **rent),

@@ -137,6 +137,14 @@ def test_one_table_is_one_stream_and_damaged_claims_are_named(made, tmp_path):
     assert done.returncode == 11 and b"damaged" in done.stderr
 
 
+def exact(row, key):
+    """An amount. The column with four decimals has it too, unless it needs more."""
+    value = Decimal(f"{row[key + '_minor']}E-{row['decimals']}")
+    is_short = not f"{value:f}".partition(".")[2][4:].strip("0")
+    assert row[key] == (value if is_short else None)
+    return value
+
+
 def test_duckdb_reads_every_value_exactly(made, command, tmp_path):
     node, backup, answers = made
     command("syncpay-parquet", backup, out := tmp_path / "out")
@@ -162,9 +170,8 @@ def test_duckdb_reads_every_value_exactly(made, command, tmp_path):
     }
     for line in listed:
         row = entries[line["account"], line["currency"], int(line["number"])]
-        assert all(
-            row[key] == Decimal(line[key]) for key in ("amount", "balance", "held_in", "held_out")
-        )
+        for key in "amount", "balance", "held_in", "held_out":
+            assert exact(row, key) == Decimal(line[key])
         for key in "sequence", "transaction_id", "type", "other_account", "reference":
             assert str(row[key] or "") == line[key]
         assert str(row["day"]) == line["time"][:10] and row["corrected"] % 10**9 == int(
@@ -182,12 +189,19 @@ def test_duckdb_reads_every_value_exactly(made, command, tmp_path):
             event["stamp"][key] for key in ("corrected", "bound")
         ]
         if answer["code"] == "applied" and "sender" in answer:
-            assert (row["sender"], row["amount"]) == (answer["sender"], Decimal(answer["amount"]))
+            assert row["sender"] == answer["sender"]
+            assert exact(row, "amount") == Decimal(answer["amount"])
     newest = "qualify row_number() over (partition by account, currency order by sequence desc) = 1"
     keys = "account", "currency", "balance", "held_in", "held_out"
-    assert {tuple(row[key] for key in keys) for row in rows("accounts", newest)} == {
+    balances = {
+        (row["account"], row["currency"], *(exact(row, key) for key in keys[2:]))
+        for row in rows("accounts", newest)
+    }
+    assert balances == {
         tuple(row[key] for key in keys) for row in audit("ledger", backup)[1]["accounts"]
     }
+    sums = rows("entries", "select sum(amount_minor) as total group by currency")
+    assert [row["total"] for row in sums] == [0] * 7
 
     command("syncpay-parquet", backup, out, status=64)
     command("syncpay-parquet", node, tmp_path / "of-node")

@@ -220,6 +220,7 @@ class Node:
             "cluster": {"name": "chaos", "members": members, "join": self.n > FIRST},
             "http": {"host": network.address(self.n), "port": HTTP},
             "peer": self.chaos.certificates.settings(self.n),
+            "payment": {"amount_max_by_currency": ["ETH=1000000000000"]},
             "time": {"kernel": False},
             "segment": {"bytes_max": rng.choice([65_536, 1 << 20, 8 << 20])},
             "batch": {"in_flight_max": rng.choice([1, 4, 16])},
@@ -596,7 +597,7 @@ class Chaos:
         clients = [threading.Thread(target=self.pay, args=(client,), daemon=True) for client in range(8)]
         self.lastAnswer = time.monotonic()
         self.customers = [
-            chaos_operations.Customer(number, lambda: (self.network.address(random.choice(self.members()).n), HTTP))
+            chaos_operations.Customer(number, lambda: (self.network.address(random.choice(self.members()).n), HTTP), True)
             for number in range(4)]
         buyers = [
             threading.Thread(target=one.run, args=(lambda: self.isPaying, self.fail), daemon=True)

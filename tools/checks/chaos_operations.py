@@ -25,9 +25,15 @@ class StoryError(Exception):
 
 
 class Customer:
-    """One client. `address` draws the host and the port of a node."""
+    """One client. `address` draws the host and the port of a node.
 
-    def __init__(self, number: int, address: Callable[[], tuple[str, int]]) -> None:
+    `mints`: it also uses what needs feature level 6.
+    """
+
+    def __init__(
+        self, number: int, address: Callable[[], tuple[str, int]], mints: bool = False
+    ) -> None:
+        self.mints = mints
         self.name = f"{PREFIX}{number}"
         self.address = address
         self.random = random.Random(number)
@@ -115,6 +121,24 @@ class Customer:
         self.note(rest, self.fees, self.shop, 2)
         self.note(rest, self.shop, self.wallet, amount - 4)
 
+    def mint(self) -> None:
+        """Moves a token with 18 decimals under a condition, and takes it back."""
+        mint, eth = f"{self.name}/mint", {"currency": "ETH"}
+        amount = self.random.choice([1, 9, 10, 10**6, 10**12 - 1, 10**12])
+        issue = self.make(payment(mint, self.wallet, amount) | eth)
+        self.note(issue, mint, self.wallet, amount)
+        check = {"type": "check", "account": self.wallet, **eth}
+        spend = payment(self.wallet, self.shop, amount) | eth
+        above = check | {"balance_min": f"{amount - 1}.{'0' * 17}1", "balance_max": 0}
+        self.make({"type": "group", "operations": [above, spend]}, "check_failed")
+        members = [check | {"available_min": amount}, spend, spend | {"amount": 0}]
+        sale = self.make({"type": "group", "operations": members})
+        self.note(sale, self.wallet, self.shop, amount)
+        self.note(sale, self.wallet, self.shop, 0)
+        for original, sender, receiver in (sale, self.shop, self.wallet), (issue, self.wallet, mint):
+            back = self.make({"type": "refund", "payment": original, "metadata": {"why": "test"}})
+            self.note(back, sender, receiver, amount)
+
     def check_totals(self) -> None:
         """Everything has gone back to the bank, and nothing is reserved."""
         for total in self.send("GET", f"/v1/totals?prefix={self.name}/")["totals"]:
@@ -125,8 +149,13 @@ class Customer:
         """Buys until `goes_on` is false."""
         try:
             self.open()
+            if self.mints:
+                token = {"type": "define_currency", "currency": "ETH", "decimals": 18}
+                self.make(token, "applied", "currency_exists")
             while goes_on():
                 self.buy()
+                if self.mints:
+                    self.mint()
             self.check_totals()
         except StoryError as error:
             fail(str(error))

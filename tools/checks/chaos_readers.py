@@ -20,7 +20,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable
-from decimal import Decimal
+from decimal import Context, Decimal
 from typing import Any
 
 # By account and currency: the balance and the number of entries.
@@ -112,7 +112,7 @@ class Sums:
         for entry in event["entries"]:
             key = entry["account"], entry["currency"]
             balance, count = self.balances.get(key, (Decimal(0), 0))
-            self.balances[key] = balance + Decimal(entry["amount"]), count + 1
+            self.balances[key] = Context(prec=60).add(balance, Decimal(entry["amount"])), count + 1
         self.last = event["event"]["sequence"]
 
 

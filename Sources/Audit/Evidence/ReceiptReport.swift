@@ -170,7 +170,7 @@ extension ReceiptReport: Report {
       cells += [
         ("transaction_id", .text(draft.id.text)), ("sender", .text(ReportText.safe(draft.sender))),
         ("receiver", .text(ReportText.safe(draft.receiver))),
-        ("amount", .money(Int128(draft.amountMinorUnits), draft.currency)),
+        ("amount", .money(draft.amountMinorUnits, draft.currency)),
         ("currency", .text(draft.currency.code)),
       ]
     } else if let operation = event.operation {
@@ -216,7 +216,7 @@ extension ReceiptReport: Report {
     }
     let stamp = event.stamp
     let amount = Amount.formatted(
-      minorUnits: Int128(draft.amountMinorUnits), exponent: draft.currency.exponent)
+      minorUnits: draft.amountMinorUnits, exponent: draft.currency.exponent)
     return [
       "transaction_id": draft.id.text, "sender": ReceivedText(draft.sender),
       "receiver": ReceivedText(draft.receiver), "amount": ReceivedText(amount),

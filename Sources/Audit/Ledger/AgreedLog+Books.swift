@@ -43,6 +43,36 @@ extension AgreedLog {
     return BooksEnd(digest: ledger.state.digest, time: time, currencies: currencies)
   }
 
+  /// Gives a statement's entries the references of their originals. Reads the log again for that.
+  package func addOriginalReferences(to statement: inout Statement) throws(AuditError) {
+    let named = (statement.entries + statement.uncertain).filter { $0.original != nil }
+    guard let last = named.map(\.sequence).max() else { return }
+    var (ids, events) = (
+      Set(named.compactMap { $0.original?.id }), Set(named.compactMap { $0.original?.sequence })
+    )
+    var (byID, byEvent) = ([TransactionID: ClientOperation](), [EventSequence: ClientOperation]())
+    try forEachBatch(through: committed) { header, records in
+      var (cursor, sequence) = (RecordCursor(records), header.firstSequence)
+      while let record = try? cursor.next(in: records) {
+        defer { sequence = sequence.next }
+        guard let client = try? ClientRecord(record, in: records) else { continue }
+        // Only the first record of an id takes effect.
+        if let id = ids.remove(client.id(in: records)) { byID[id] = client.operation(in: records) }
+        if events.remove(sequence) != nil { byEvent[sequence] = client.operation(in: records) }
+      }
+      return ids.isEmpty && events.isEmpty || sequence.rawValue > last ? .stop : .proceed
+    }
+    func completed(_ entry: BookEntry) -> BookEntry {
+      var entry = entry
+      let operation =
+        entry.original?.id.flatMap { byID[$0] } ?? entry.original?.sequence.flatMap { byEvent[$0] }
+      if let operation { entry.take(original: operation) }
+      return entry
+    }
+    statement.entries = statement.entries.map(completed)
+    statement.uncertain = statement.uncertain.map(completed)
+  }
+
   /// The last event that is certainly committed.
   package var committedSequence: UInt64 {
     base.place(committed.next).map { $0.firstSequence.rawValue - 1 } ?? lastSequence.rawValue

@@ -168,7 +168,7 @@ extension TimedEntry {
     let latest: ReportCell = moment.latest.map { .latestTime($0) } ?? "not known"
     return [
       .number(sequence.rawValue), .text(id.text), earliest, latest,
-      .money(Int128(named.entry.minorUnits), currency), .text(currency.code),
+      .money(named.entry.minorUnits, currency), .text(currency.code),
       "\(ReportText.safe(named.sender.name)) → \(ReportText.safe(named.receiver.name))",
       "\(stamp.reading.status.name), \(stamp.reading.reference.name)",
     ]
@@ -247,7 +247,7 @@ extension TimedEntry: JSONObject {
     let payment: JSONMembers = [
       "sequence": sequence, "transaction_id": ReceivedText(id.bytes),
       "sender": ReceivedText(named.sender.name), "receiver": ReceivedText(named.receiver.name),
-      "amount": ExactNumber(Int128(named.entry.minorUnits), decimals: currency.exponent),
+      "amount": ExactNumber(named.entry.minorUnits, decimals: currency.exponent),
       "currency": currency.code,
     ]
     return payment + moment.json

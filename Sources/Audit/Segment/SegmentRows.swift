@@ -22,6 +22,9 @@ package enum SegmentTable: String, CaseIterable, Sendable {
     func columns(_ names: String, _ type: ArrowType) -> [(String, ArrowType)] {
       names.split(separator: " ").map { (String($0), type) }
     }
+    func exact(_ names: String) -> [(String, ArrowType)] {
+      columns(names, .wholeDecimal).map { ($0.0 + "_minor", $0.1) }
+    }
     let parts: [[(String, ArrowType)]]
     switch self {
     case .operations:
@@ -30,18 +33,21 @@ package enum SegmentTable: String, CaseIterable, Sendable {
         [("original_sequence", .integer)], columns("sender receiver", .text),
         [("amount", .decimal)], columns("currency reference principal request", .text),
         [("node", .integer)], columns("clock_status clock_reference", .text), Self.moment,
+        [("decimals", .integer)], exact("amount"),
       ]
     case .entries:
       parts = [
         columns("account currency", .text), columns("number sequence member", .integer),
         columns("transaction_id type other_account", .text),
         columns("amount balance held_in held_out", .decimal), [("reference", .text)], Self.moment,
+        [("decimals", .integer)], exact("amount balance held_in held_out"),
       ]
     case .accounts:
       parts = [
         columns("account currency", .text), columns("decimals sequence", .integer),
         [("time", .time), ("state", .text), ("entries", .integer)],
         columns("opening_balance balance held_in held_out floor ceiling", .decimal), Self.chained,
+        exact("opening_balance balance held_in held_out floor ceiling"),
       ]
     case .steps: parts = [[("sequence", .integer)], Self.chained]
     case .ids: parts = [IDRow.columns.map { ($0, .integer) }]
@@ -54,9 +60,19 @@ package enum SegmentTable: String, CaseIterable, Sendable {
 }
 
 extension ArrowTable {
+  private static let tenthOfLimit = Amount.turnoverLimit.magnitude / 10
+
+  /// Adds an amount with four decimals; null if it needs more, or has too many digits.
   fileprivate func money(_ minorUnits: Int128?, _ currency: Currency?) {
-    var units = minorUnits
-    for _ in (currency?.exponent ?? 0)..<Currency.exponentMax { units = units.map { $0 &* 10 } }
+    guard var units = minorUnits, let exponent = currency?.exponent else { return decimal(nil) }
+    for _ in min(exponent, 4)..<4 {
+      guard units.magnitude < Self.tenthOfLimit else { return decimal(nil) }
+      units &*= 10
+    }
+    for _ in 4..<max(exponent, 4) {
+      guard units.isMultiple(of: 10) else { return decimal(nil) }
+      units /= 10
+    }
     decimal(units)
   }
 
@@ -100,15 +116,13 @@ extension ArrowTable {
     time(last.stamp.correctedNanoseconds)
     text(closing?.terms.status.name)
     number(closing?.sums.entryCount)
-    let floor: Int128? =
-      if case .amount(let units)? = closing?.terms.floor { Int128(units) } else { nil }
     let amounts = [
       opening?.sums.balance, closing?.sums.balance, closing?.sums.heldIn, closing?.sums.heldOut,
-      floor,
-      closing?.terms.ceiling.map { Int128($0) },
+      closing?.terms.floor.minorUnits, closing?.terms.ceiling,
     ]
     for amount in amounts { money(amount, key.currency) }
     add(fact)
+    for amount in amounts { decimal(amount) }
   }
 }
 
@@ -161,7 +175,8 @@ struct EventRows {
     let sender = step?.sender ?? asked?.sender
     table.bytes(sender?.name)
     table.bytes((step?.receiver ?? asked?.receiver)?.name)
-    table.money((step?.entry.statedUnits ?? asked?.minorUnits).map { Int128($0) }, sender?.currency)
+    let amount = step?.entry.statedUnits ?? asked?.minorUnits
+    table.money(amount, sender?.currency)
     table.text(sender?.currency.code)
     table.bytes(operation?.content.reference)
     table.text(operation?.principal)
@@ -170,6 +185,8 @@ struct EventRows {
     table.text(event.stamp.reading.status.name)
     table.text(event.stamp.reading.reference.name)
     table.moment(event.stamp, event.header)
+    table.integer(sender.map { Int64($0.currency.exponent) })
+    table.decimal(amount)
   }
 
   private static func request(_ operation: ClientOperation) -> [UInt8] {
@@ -196,5 +213,10 @@ struct EventRows {
     table.money(entry.sums.heldOut, currency)
     table.bytes(event.operation?.reference(member: entry.step?.member))
     table.moment(event.stamp, event.header)
+    table.integer(Int64(currency.exponent))
+    table.decimal(entry.change)
+    table.decimal(entry.sums.balance)
+    table.decimal(entry.sums.heldIn)
+    table.decimal(entry.sums.heldOut)
   }
 }

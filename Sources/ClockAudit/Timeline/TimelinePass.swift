@@ -16,7 +16,7 @@ struct HeldEvent: BitwiseCopyable, Sendable {
   var kindNumber: UInt8
   var outcome: UInt8
   /// See ``Ledger/Outcome/movedMinorUnits``.
-  var moved: Int64?
+  var moved: Int128?
   /// Where its batch has its movements.
   var firstMovement: Int32 = 0
   var movementCount: Int32 = 0

@@ -65,6 +65,13 @@ function statementCard({ account, currency }) {
   h("button", {}, "Download")), { class: "filters" }), result);
 }
 
+/**
+ * The reference of an entry, and that of its hold or payment.
+ * @param {Entry} entry
+ */
+const references = ({ reference, original_reference: original }) => h("span", {}, reference && given(reference),
+  original && original !== reference && h("small", {}, reference ? " for " : "for ", given(original)));
+
 /** @param {Account} found */
 const terms = (found) => card("Limits and state", facts([
   ["State", badge(found.state === "open" ? "good" : "warning", found.state)],
@@ -119,7 +126,7 @@ export async function account(query) {
       page.entries.length === 0 ? note("There is no such entry on this page.")
         : table([">No.", "Time (UTC)", "Operation", "Type", "With", "Reference", ">Amount", ">Available", ">Balance"], page.entries.map((entry) => [
           count(entry.number), h("time", {}, moment(entry.time)), operationLink(entry.transaction_id), entry.type,
-          accountLink(entry.other_account, currency), entry.reference && given(entry.reference),
+          accountLink(entry.other_account, currency), references(entry),
           money(entry.amount), money(entry.available), money(entry.balance),
         ])),
       pager("account", query, page.next_cursor)),

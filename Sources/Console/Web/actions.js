@@ -1,6 +1,6 @@
 // The operations that the user makes. Each has its id first, then a dry run, then a confirmation.
 
-import { Problem, accountPath, may, request } from "./api.js";
+import { Problem, accountPath, get, may, request } from "./api.js";
 import { address, banner, button, field, fill, form, given, h, input, note } from "./dom.js";
 import { grouped, shell } from "./format.js";
 import { cause, entryTable } from "./steps.js";
@@ -34,6 +34,18 @@ function commandLine({ command, subject }, body) {
   return shell(["syncpay", ...command, ...flags, node, ...argument ? ["--", argument] : []]);
 }
 
+/**
+ * A warning for each of these accounts that does not exist, with what may be meant.
+ * @param {(string | undefined)[]} names @param {string | undefined} currency @param {string} words
+ */
+const absent = (names, currency, words) => Promise.all(names.map((name) => name &&
+  get(accountPath(name), { currency, nearest: "true" }).then(() => null, ({ status, body }) => {
+    if (status !== 404) return null;
+    const hint = body.currencies?.length ? ` That name has ${body.currencies.join(", ")}.`
+      : body.nearest ? ` The nearest name is ${body.nearest}.` : "";
+    return banner("warning", given(`${words} ${name} in ${currency}.${hint}`));
+  })));
+
 /** @param {Action} action */
 function ask(action) {
   const id = newID();
@@ -63,9 +75,13 @@ function ask(action) {
     const pairs = Object.entries({ ...typed, ...action.fixed, transaction_id: id });
     const body = Object.fromEntries(pairs.filter(([, value]) => (value ?? "") !== ""));
     const answer = await send(body, true);
+    const warnings = answer instanceof Problem ? []
+      : answer.code === "unknown_account" ? await absent([answer.account], answer.currency, "There is no account")
+        : answer.status === "applied" && answer.type === "payment"
+          ? await absent([answer.sender, answer.receiver], answer.currency, "This opens the account") : [];
     if (mine !== round) return;
     if (answer instanceof Problem) return void fill(result, banner("bad", given(answer.message)));
-    if (answer.status !== "applied") return void fill(result, cause(answer), note("This was a dry run: nothing is logged."));
+    if (answer.status !== "applied") return void fill(result, cause(answer), ...warnings, note("This was a dry run: nothing is logged."));
     // The answer has the decimals of the currency.
     const vague = /** @type {const} */ (["amount", "floor", "ceiling"])
       .find((name) => /^-?[1-9]\d{0,2}\.\d{3}$/.test(typed[name]?.trim() ?? "") && !/\.\d{3}/.test(answer[name] ?? ""));
@@ -74,7 +90,7 @@ function ask(action) {
       return void fill(result, banner("bad", `${text} is ambiguous. Write ${text.replace(".", "")}, or ${Number(text)}.`));
     }
     const moved = answer.amount ? `, with ${grouped(answer.amount)} ${answer.currency}` : "";
-    fill(result, banner("good", `It would be applied${moved}. Nothing is logged yet.`),
+    fill(result, banner("good", `It would be applied${moved}. Nothing is logged yet.`), ...warnings,
       !!answer.entries?.length && entryTable(answer.entries), h("pre", {}, commandLine(action, body)));
     const confirm = button("Confirm", () => make(body, confirm), true);
     fill(tools, tools.firstChild, confirm);

@@ -177,8 +177,11 @@ class Reader {
   /** @param {number} count Of bytes. */
   integer(count) { return this.bytes(count).reduceRight((sum, byte) => sum * 256 + byte, 0); }
 
-  /** A signed integer of 64 bits. */
-  long() { return new DataView(this.bytes(8).slice().buffer).getBigInt64(0, true); }
+  /** A signed integer. @param {number} count Of bytes. */
+  long(count = 8) { return BigInt.asIntN(8 * count, this.bytes(count).reduceRight((sum, byte) => sum << 8n | BigInt(byte), 0n)); }
+
+  /** The code and the decimals of a currency in a record. @returns {[string, number]} */
+  currency() { return [this.text(this.rest[0] < 65 ? this.short() : this.bytes(3)), this.integer(1)]; }
 
   varint() {
     for (let value = 0n, shift = 0n; ; shift += 7n) {
@@ -248,12 +251,12 @@ function readRecord(bytes) {
     for (let count = reader.integer(1); count > 0; count--) reader.text();
   }
   if ([14, 15].includes(kind)) {
-    const [currency, decimals] = [reader.text(reader.bytes(3)), reader.integer(1)];
+    const [currency, decimals] = reader.currency();
     facts.push(["From", reader.text()], ["To", reader.text()]);
     const amount = `${decimal(reader.varint(), decimals)} ${currency}`;
     facts.unshift(["Amount", reader.integer(1) ? `at most ${amount}` : amount]);
   } else if ([16, 17, 18].includes(kind)) facts.push(["Of", reader.text(reader.short())]);
-  else if ([4, 12].includes(kind)) facts.push(["Currency", reader.text(reader.bytes(4).subarray(0, 3))], ["Account", reader.text()]);
+  else if ([4, 12].includes(kind)) facts.push(["Currency", reader.currency()[0]], ["Account", reader.text()]);
   return { type, id, facts };
 }
 
@@ -332,7 +335,7 @@ async function isIncluded(leaf, index, path, { size, root }) {
 const rejections = `transaction_id_reused balance_overflow same_account currency_exponent_mismatch accounts_full insufficient_funds
   unknown_account account_frozen account_closed above_ceiling account_exists version_differs balance_not_zero currency_exists
   hold_unknown hold_captured hold_voided hold_expired amount_too_precise above_hold payment_unknown above_refundable holds_full
-  holds_open`.split(/\s+/);
+  holds_open check_failed currencies_full`.split(/\s+/);
 
 /** @param {Uint8Array} statement @returns {Outcome} */
 function readStatement(statement) {
@@ -340,9 +343,11 @@ function readStatement(statement) {
   const [number] = reader.bytes(4);
   const steps = [];
   while (reader.rest.length) {
-    const type = ["payment", "hold", "capture", "void", "expiry", "refund"][reader.bytes(2)[0]];
-    const [moved, held, decimals] = [reader.long(), reader.long(), reader.integer(1)];
-    const currency = reader.text(reader.bytes(3).slice().reverse());
+    const [first] = reader.bytes(2);
+    const type = ["payment", "hold", "capture", "void", "expiry", "refund"][first & 127];
+    const size = first & 128 ? 16 : 8;
+    const [moved, held, decimals] = [reader.long(size), reader.long(size), reader.integer(1)];
+    const currency = reader.text(first & 128 ? reader.short() : reader.bytes(3).slice().reverse());
     const [sender, receiver] = [0, 1].map(() => reader.text(reader.bytes(reader.integer(2))));
     const units = type === "hold" ? held : type === "void" ? -held : moved;
     steps.push(`${type} of ${decimal(units, decimals)} ${currency} from ${sender} to ${receiver}`);

@@ -65,13 +65,18 @@ async function family(shown, holds, signal) {
     hasRelatives && await relatives(shown, signal));
 }
 
+/** What a check demands. @param {import("./types.js").Step} step */
+const conditions = (step) => Object.entries(step).filter(([name]) => /^entry_count$|_m(in|ax)$/.test(name))
+  .map(([name, value]) => `, ${words(name)} ${value}`).join("");
+
 /** @param {Operation} shown @param {Hold[]} holds */
 const members = ({ operations = [], transaction_id: id, refunded_members: refunds }, holds) =>
   card("Members", table([">No.", "Type", "Accounts", "Original", ">Amount", ">Actions"], operations.map((step, member) => {
     const [original, hold] = [step.hold ?? step.payment, holds.find((one) => one.member === member)];
     const isRefundable = refunds?.some((one) => one.member === member) && may("pay", step.receiver);
     return [
-      String(member), step.hidden ? "hidden" : words(step.type), step.hidden ? "It concerns only other accounts" : parties(step),
+      String(member), step.hidden ? "hidden" : words(step.type),
+      step.hidden ? "It concerns only other accounts" : h("span", {}, parties(step), conditions(step)),
       original && operationLink(original),
       step.amount && money(step.amount, step.currency),
       h("span", { class: "tools" }, ...hold ? holdButtons(hold) : [], isRefundable && button("Refund…", () => refund(id, member))),

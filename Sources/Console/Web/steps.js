@@ -17,7 +17,7 @@ export const parties = ({ sender, receiver, account, currency }) => sender && re
  */
 export const cause = ({ code, error = "", member, operations }) => banner("bad",
   h("strong", {}, `Rejected: ${words(code)}${operations ? `, in member ${member}` : ""}. `),
-  given(`${capital(error.replace(/^.*? is rejected: /, ""))}.`));
+  given(`${capital(error.replace(/^.*? is rejected[^:]*: /, ""))}.`));
 
 /** @param {import("./types.js").Entry[]} entries */
 export const entryTable = (entries) => table(["Account", "Type", ">Change", ">Available", ">Balance"], entries.map((entry) => [

@@ -8,7 +8,8 @@
  * @typedef {Sums & {account: string, floor: ?string, ceiling: ?string, state: string,
  *   version: number, entry_count: number, metadata: Record<string, string>}} Account
  * @typedef {Sums & {account: string, number: number, transaction_id: string, type: string,
- *   member?: number, other_account: string, amount: string, reference?: string, time: string}} Entry
+ *   member?: number, other_account: string, amount: string, reference?: string, original_reference?: string,
+ *   time: string}} Entry
  * @typedef {{hold: string, member?: number, state: string, sender: string, receiver: string,
  *   currency: string, amount: string, captured: string, remaining: string, expires: ?string}} Hold
  * @typedef {{corrected: string, bound: string, node: string, status: string, reference: string}} Stamp

@@ -8,7 +8,7 @@ package struct AccountState: Hashable, Sendable, BitwiseCopyable {
   package internal(set) var openHoldCount: UInt32 = 0
 
   /// Rejects an account that takes no part in payments.
-  func checkOpen(as party: PaymentParty) throws(Rejection) {
+  func checkOpen(as party: FaultyField) throws(Rejection) {
     switch terms.status {
     case .open: return
     case .frozen: throw Rejection(.accountFrozen, of: party)
@@ -21,13 +21,13 @@ package struct AccountState: Hashable, Sendable, BitwiseCopyable {
   @inline(__always)
   func floorAllows(_ amount: Int128, needsFunds: Bool) -> Bool {
     guard let lowest = terms.lowest(needsFunds: needsFunds) else { return true }
-    return sums.available &- amount >= Int128(lowest) || amount == 0
+    return sums.available &- amount >= lowest || amount == 0
   }
 
   /// Whether `amount` may arrive.
   @inline(__always)
   func ceilingAllows(_ amount: Int128) -> Bool {
     guard let ceiling = terms.ceiling else { return true }
-    return sums.balance &+ sums.heldIn &+ amount <= Int128(ceiling) || amount == 0
+    return sums.balance &+ sums.heldIn &+ amount <= ceiling || amount == 0
   }
 }

@@ -19,12 +19,12 @@ package struct AccountBranch: Hashable, Sendable {
   /// By currency.
   package fileprivate(set) var totals: [AccountTotal] = []
 
-  fileprivate init(_ account: some Collection<UInt8>, prefixCount: Int) {
+  init(_ account: some Collection<UInt8>, prefixCount: Int) {
     let slash = account.dropFirst(prefixCount).firstIndex(of: UInt8(ascii: "/"))
     (name, isAccount) = (slash.map { Array(account[...$0]) } ?? Array(account), slash == nil)
   }
 
-  fileprivate func has(_ account: some Collection<UInt8>) -> Bool {
+  func has(_ account: some Collection<UInt8>) -> Bool {
     account.starts(with: name) && (!isAccount || account.count == name.count)
   }
 
@@ -56,7 +56,7 @@ extension LedgerState {
 
   /// The currencies in which an account with this name exists, ascending.
   package func currencies(of name: [UInt8]) -> [Currency] {
-    currencies.filter { accounts.find(name, $0) != nil }.sorted()
+    currencies.filter { accounts.find(name, $0) != nil }
   }
 
   /// Up to `limit` accounts with one of the prefixes that follow `cursor`, ascending, of one
@@ -77,8 +77,7 @@ extension LedgerState {
         return key.name.lexicographicallyPrecedes(prefix) || cursor.map { key <= $0 } ?? false
       } _: { number in
         guard accounts.name(number).starts(with: prefix) else { return false }
-        let account = accounts.accounts[number]
-        let isWanted = currency ?? account.currency == account.currency
+        let isWanted = currency == nil || currency == accounts.currency(number)
         if isWanted && page.count == limit || visitedCount == visitedCountMax {
           next = accounts.key(last)
           return false
@@ -93,11 +92,11 @@ extension LedgerState {
 
   /// The totals of the accounts with one of the prefixes, by currency. Reads all accounts.
   package func totals(prefixes: [[UInt8]] = [[]]) -> [AccountTotal] {
-    var totals = currencies.sorted().map { AccountTotal(currency: $0) }
+    var totals = currencies.map { AccountTotal(currency: $0) }
     for number in 0..<accounts.count {
       let name = accounts.name(number)
       guard prefixes.contains(where: { name.starts(with: $0) }) else { continue }
-      let currency = accounts.accounts[number].currency
+      let currency = accounts.currency(number)
       let place = partition(totals.count) { totals[$0].currency < currency }
       guard place < totals.count else { continue }
       totals[place].accountCount += 1
@@ -147,7 +146,7 @@ extension LedgerState {
       let name = accounts.name(number)
       let place = partition(empty.count) { !name.lexicographicallyPrecedes(empty[$0].name) } - 1
       guard place >= 0, empty[place].has(name) else { return false }
-      branches[place].add(accounts.state(number).sums, accounts.accounts[number].currency)
+      branches[place].add(accounts.state(number).sums, accounts.currency(number))
       return true
     }
     var visitedCount = 0

@@ -58,7 +58,8 @@ package struct RehearsalPlan: Sendable {
     }
     return LedgerExcerpt(
       accounts: accounts, ids: ids, steps: originals.isEmpty ? nil : ledger.stepArchive,
-      currencies: ledger.currencies, cluster: ledger.cluster, time: ledger.batchTime,
+      currencies: ledger.currencyList, turnovers: ledger.turnovers, cluster: ledger.cluster,
+      time: ledger.batchTime,
       lastSequence: ledger.lastSequence, accountCount: ledger.accounts.count,
       openHoldCount: ledger.steps.openHoldCount, seed: ledger.transactions.seed)
   }
@@ -74,7 +75,8 @@ package struct LedgerExcerpt: Sendable {
   let ids: [FromMemory<Precheck>]
   /// Nil if there are no originals.
   let steps: StepArchive?
-  let currencies: [Currency]
+  let currencies: CurrencyList
+  let turnovers: [Currency: Int128]
   let cluster: ClusterFacts
   let time: BatchTime
   let lastSequence: EventSequence
@@ -88,7 +90,7 @@ extension LedgerState {
   init(_ excerpt: LedgerExcerpt, stepsOf events: [EventSequence]) throws(TransactionHistoryError) {
     self.init(seed: excerpt.seed)
     (cluster, batchTime, lastSequence) = (excerpt.cluster, excerpt.time, excerpt.lastSequence)
-    for currency in excerpt.currencies { fix(currency) }
+    (currencyList, turnovers) = (excerpt.currencies, excerpt.turnovers)
     var numbers: [Int: UInt32] = [:]
     for (number, key, state) in excerpt.accounts where numbers[number] == nil {
       let own = accounts.open(key)

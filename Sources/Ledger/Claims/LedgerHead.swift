@@ -6,8 +6,7 @@ package struct LedgerHead: Sendable {
   let lastSequence: EventSequence
   let digest: Digest256
   let cluster: ClusterFacts
-  /// Ascending.
-  let currencies: [Currency]
+  let currencies: CurrencyFacts
   let counts: LedgerCounts
   let movementCount, accountCount, openHoldCount, unstartedCount: UInt64
   let outcomes: MerkleFrontier
@@ -25,7 +24,7 @@ package struct LedgerHead: Sendable {
     ]
     return [
       ("digest", digest.bytes), part("rules") { cluster.encode(into: &$0) },
-      part("currencies") { for currency in currencies { $0.integer(currency.packed) } },
+      part("currencies") { currencies.encode(into: &$0) },
       part("counts") { for number in numbers { $0.integer(number) } },
       part("outcomes") { outcomes.encode(into: &$0) },
     ]
@@ -40,15 +39,14 @@ extension LedgerHead {
     }
     digest = Digest256(at: parts[0].lowerBound, in: bytes)
     cluster = try ClusterFacts(decoding: bytes.extracting(parts[1]))
-    var (reader, currencies) = (ByteReader(parts[2]), [Currency]())
-    while !reader.isAtEnd { currencies.append(try reader.packedCurrency(in: bytes)) }
+    var (reader, currencies) = (ByteReader(parts[2]), CurrencyFacts())
+    try currencies.load(&reader, in: bytes)
     self.currencies = currencies
     reader = ByteReader(parts[3])
     var numbers: [UInt64] = []
     for _ in 0..<9 { numbers.append(try reader.integer(UInt64.self, in: bytes)) }
     guard numbers.allSatisfy({ $0 <= LedgerState.sequenceMax.rawValue }),
-      numbers[6] <= UInt64(AccountKey.countMax),
-      zip(currencies, currencies.dropFirst()).allSatisfy({ $0.codeIndex < $1.codeIndex })
+      numbers[6] <= UInt64(AccountKey.countMax)
     else { throw .invalidField("claims.counts", offset: parts[3].lowerBound) }
     lastSequence = EventSequence(numbers[0])
     var counts = LedgerCounts()
@@ -59,15 +57,6 @@ extension LedgerHead {
     (openHoldCount, unstartedCount) = (numbers[7], numbers[8])
     reader = ByteReader(parts[4])
     outcomes = try MerkleFrontier(from: &reader, in: bytes)
-  }
-}
-
-extension ByteReader {
-  mutating func packedCurrency(in bytes: borrowing RawSpan) throws(DecodeError) -> Currency {
-    guard let currency = Currency(packed: try integer(UInt32.self, in: bytes)) else {
-      throw .invalidField("currency", offset: offset - 4)
-    }
-    return currency
   }
 }
 
@@ -91,7 +80,7 @@ extension LedgerState {
   /// All of this ledger but its accounts, steps and ids.
   package var head: LedgerHead {
     LedgerHead(
-      lastSequence: lastSequence, digest: digest, cluster: cluster, currencies: currencies.sorted(),
+      lastSequence: lastSequence, digest: digest, cluster: cluster, currencies: currencyFacts,
       counts: counts, movementCount: steps.movementCount,
       accountCount: UInt64(accounts.count + hidden.accountCount),
       openHoldCount: UInt64(steps.openHoldCount + hidden.openHoldCount),

@@ -41,7 +41,10 @@ extension LedgerState {
   }
 
   func key(of account: AccountKey) -> [UInt8] {
-    withUnsafeBytes(of: account.currency.packed.littleEndian) { Array($0) } + account.name
+    var writer = ByteWriter(capacity: 20 + account.name.count)
+    writer.storedCurrency(account.currency)
+    writer.append(contentsOf: account.name)
+    return writer.bytes
   }
 
   func value(of number: Int, _ state: AccountState) -> [UInt8] {
@@ -78,8 +81,9 @@ extension LedgerState {
     let parts = items.prefix { $0.kind == ClaimKind.head.rawValue }
     let head = try LedgerHead(parts.map(\.range), in: bytes)
     (lastSequence, digest, cluster) = (head.lastSequence, head.digest, head.cluster)
-    (currencies, counts, steps.movementCount) = (head.currencies, head.counts, head.movementCount)
-    for currency in currencies { exponents[currency.codeIndex] = UInt8(currency.exponent + 1) }
+    (currencyFacts, counts, steps.movementCount) = (
+      head.currencies, head.counts, head.movementCount
+    )
     results.outcomes.frontier = head.outcomes
     for (kind, range) in items.dropFirst(parts.count) {
       var reader = ByteReader(range)
@@ -106,13 +110,14 @@ extension LedgerState {
     let balance = try reader.integer(Int128.self, in: bytes)
     var state = try AccountState(from: &reader, in: bytes)
     state.sums.balance = balance
-    let currency = try reader.packedCurrency(in: bytes)
+    let currency = try reader.storedCurrency(in: bytes)
     let name = bytes.extracting(try reader.skip(reader.remaining)).withUnsafeBytes { [UInt8]($0) }
     // No log reaches larger sums, so the rules do not expect them.
     let sums = [balance, state.sums.received, state.sums.heldIn, state.sums.heldOut]
-    guard sums.allSatisfy({ $0.magnitude < 1 << 120 }), state.terms.version < 1 << 60,
+    let limit = 1 << 120 + (turnovers[currency] ?? 0).magnitude
+    guard sums.allSatisfy({ $0.magnitude < limit }), state.terms.version < 1 << 60,
       (1...NameText.nameByteCountMax).contains(name.count), accounts.find(name, currency) == nil,
-      fixed(currency) == currency, number < head.accountCount,
+      currencyList[like: currency] == currency, number < head.accountCount,
       claimed?.ownNumbers.updateValue(accounts.count, forKey: number) == nil
     else { return false }
     accounts.set(state, of: accounts.open(AccountKey(name: name, currency: currency)))
@@ -172,7 +177,7 @@ extension LedgerState {
       if let stated, stated != StatedPayment() {
         original.payment = PaymentOperation(
           sender: account(stated.sender), receiver: account(stated.receiver),
-          minorUnits: stated.minorUnits)
+          minorUnits: Int128(stated.minorUnits))
       }
       originals[step.original] = original
     }

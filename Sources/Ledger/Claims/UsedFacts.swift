@@ -1,6 +1,7 @@
 import Bytes
 
-/// What a refund reads of a payment's record. All zeros for another operation.
+/// What a refund reads of a payment's record. All zeros for another operation, and for an amount
+/// of more than 63 bits: the ledger has the facts of such a payment.
 struct StatedPayment: Hashable {
   /// The accounts' numbers in the whole ledger.
   var sender: UInt32 = 0, receiver: UInt32 = 0
@@ -111,12 +112,13 @@ extension LedgerState {
   }
 
   func stated(_ payment: PaymentOperation?) -> StatedPayment {
-    guard let payment, let sender = accounts.find(payment.sender.name, payment.sender.currency),
+    guard let payment, let units = Int64(exactly: payment.minorUnits),
+      let sender = accounts.find(payment.sender.name, payment.sender.currency),
       let receiver = accounts.find(payment.receiver.name, payment.receiver.currency)
     else { return StatedPayment() }
     return StatedPayment(
       sender: hidden.number(sender), receiver: hidden.number(receiver),
-      minorUnits: payment.minorUnits)
+      minorUnits: units)
   }
 
   /// Notes the accounts that an operation has asked for. Precondition: it is not committed yet.

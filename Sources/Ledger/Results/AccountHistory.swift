@@ -128,7 +128,9 @@ package struct RejectionHistory: Sendable {
     guard let entry = try history.lastEntry(by: .sequence(sequence)), entry.sequence == sequence,
       entry.step == nil
     else { return nil }
-    return Rejection(word: entry.minorUnits).flatMap { $0.code == .applied ? nil : $0 }
+    return Rejection(word: Int64(clamping: entry.minorUnits)).flatMap {
+      $0.code == .applied ? nil : $0
+    }
   }
 
   /// What was decided in a range of events, in order: each rejection, each expiry that took effect,

@@ -24,7 +24,7 @@ struct EntryRow: Sendable {
   /// Most bytes of what ``ByteOutput/head(_:)`` writes.
   static let headByteCountMax = 100
   /// Most bytes of an entry.
-  static let entryByteCountMax = 1 + EntryStep.byteCountMax + 20
+  static let entryByteCountMax = 1 + EntryStep.byteCountMax + 10 + ByteOutput.varint128ByteCountMax
 
   /// The event of the first entry.
   let first: EventSequence
@@ -76,7 +76,7 @@ struct EntryRow: Sendable {
       lead = try reader.varint(in: bytes)
     }
     let side: EntrySide = lead & 1 == 0 ? .debit : .credit
-    let units = Int64(truncatingIfNeeded: try reader.varint(in: bytes))
+    let units = try reader.varint128(in: bytes)
     var sums = sums
     sums.post(side, units, step)
     return Entry(
@@ -106,7 +106,7 @@ extension ByteOutput {
   /// Length of an entry without a step.
   @inline(__always)
   static func byteCount(lead: UInt64, _ entry: Entry) -> Int {
-    (70 &- lead.leadingZeroBitCount) / 7 &+ (70 &- (entry.minorUnits | 1).leadingZeroBitCount) / 7
+    (70 &- lead.leadingZeroBitCount) / 7 &+ (134 &- (entry.minorUnits | 1).leadingZeroBitCount) / 7
   }
 
   /// An entry as a little-endian word; nil unless both integers are below 2^28. Its length does not
@@ -147,6 +147,6 @@ extension ByteOutput {
       step.write(to: &self)
     }
     varint(lead)
-    varint(UInt64(truncatingIfNeeded: entry.minorUnits))
+    varint128(entry.minorUnits)
   }
 }

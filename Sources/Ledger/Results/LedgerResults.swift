@@ -57,7 +57,7 @@ struct LedgerResults: ~Copyable {
 
   /// Notes a rejection as an entry without a step, whose amount is ``Rejection/word``.
   mutating func add(_ rejection: Rejection, at sequence: EventSequence) {
-    add(nil, moved: rejection.word, at: sequence)
+    add(nil, moved: Int128(rejection.word), at: sequence)
   }
 
   /// Notes an applied operation with an envelope whose entries have no step: a payment as a step,
@@ -74,7 +74,7 @@ struct LedgerResults: ~Copyable {
   }
 
   /// Notes a step, so that it is found by its event.
-  mutating func add(_ step: EntryStep?, moved units: Int64, at sequence: EventSequence) {
+  mutating func add(_ step: EntryStep?, moved units: Int128, at sequence: EventSequence) {
     rejectionSums.post(.credit, units, step)
     rows.reserve(keyCount: Self.rejectionsKey + 1)
     rows.add(

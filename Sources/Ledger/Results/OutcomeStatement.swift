@@ -13,12 +13,12 @@ package struct OutcomeStatement: Hashable, Sendable {
     /// The account with the credit.
     package let receiver: AccountKey
     /// What moved, minor units.
-    package let minorUnits: Int64
+    package let minorUnits: Int128
     /// The change of what is held, minor units.
-    package let heldChange: Int64
+    package let heldChange: Int128
 
     /// A plain payment, or a step of a payment with an envelope.
-    package init(sender: AccountKey, receiver: AccountKey, minorUnits: Int64) {
+    package init(sender: AccountKey, receiver: AccountKey, minorUnits: Int128) {
       (type, member, heldChange) = (.payment, nil, 0)
       (self.sender, self.receiver, self.minorUnits) = (sender, receiver, minorUnits)
     }
@@ -32,7 +32,7 @@ package struct OutcomeStatement: Hashable, Sendable {
 
     /// What it moved, reserved or released, as a decimal number.
     package var amount: String {
-      let units = type.movesMoney ? Int128(minorUnits) : Int128(heldChange.magnitude)
+      let units = type.movesMoney ? minorUnits : Int128(clamping: heldChange.magnitude)
       return String(
         decoding: Amount.formatted(minorUnits: units, exponent: sender.currency.exponent),
         as: UTF8.self)
@@ -41,13 +41,26 @@ package struct OutcomeStatement: Hashable, Sendable {
     fileprivate init(
       from reader: inout ByteReader, in bytes: borrowing RawSpan
     ) throws(DecodeError) {
-      let number = try reader.choice(upTo: StepType.refund.rawValue, in: bytes)
-      type = StepType(rawValue: number) ?? .payment
+      let first = try reader.integer(UInt8.self, in: bytes)
       let mark = try reader.integer(UInt8.self, in: bytes)
       member = mark == 0 ? nil : Int(mark) - 1
-      minorUnits = try reader.integer(Int64.self, in: bytes)
-      heldChange = try reader.integer(Int64.self, in: bytes)
-      let currency = try reader.packedCurrency(in: bytes)
+      let isWide = first & ByteWriter.wideStep != 0
+      func amount() throws(DecodeError) -> Int128 {
+        isWide
+          ? try reader.integer(Int128.self, in: bytes)
+          : Int128(try reader.integer(Int64.self, in: bytes))
+      }
+      (minorUnits, heldChange) = (try amount(), try amount())
+      let exponent = Int(try reader.integer(UInt8.self, in: bytes))
+      let code =
+        isWide
+        ? try reader.array(Int(try reader.integer(UInt8.self, in: bytes)), in: bytes)
+        : try reader.array(Currency.codeByteCount, in: bytes).reversed()
+      guard let type = StepType(rawValue: first & ~ByteWriter.wideStep),
+        let currency = Currency(code: code, exponent: exponent),
+        isWide != (currency.isNarrow(minorUnits) && currency.isNarrow(heldChange))
+      else { throw .invalidField("outcome.step", offset: reader.offset) }
+      self.type = type
       func account() throws(DecodeError) -> AccountKey {
         let name = try reader.skip(Int(try reader.integer(UInt16.self, in: bytes)))
         return AccountKey(
@@ -96,18 +109,31 @@ package struct OutcomeStatement: Hashable, Sendable {
 }
 
 extension ByteWriter {
+  /// The bit of a step's first byte that marks its wide form.
+  fileprivate static let wideStep: UInt8 = 0x80
+
   fileprivate mutating func decision(_ decision: Rejection) { integer(UInt32(decision.word)) }
 
   fileprivate mutating func step(
-    _ type: StepType, _ member: Int?, _ moved: Int64, _ heldChange: Int64, _ currency: Currency,
+    _ type: StepType, _ member: Int?, _ moved: Int128, _ heldChange: Int128, _ currency: Currency,
     _ sender: UnsafeBufferPointer<UInt8>, _ receiver: UnsafeBufferPointer<UInt8>
   ) {
-    append(atMost: 26 + sender.count + receiver.count) { output in
-      output.integer(type.rawValue)
+    let isNarrow = currency.isNarrow(moved) && currency.isNarrow(heldChange)
+    append(atMost: 55 + sender.count + receiver.count) { output in
+      output.integer(type.rawValue | (isNarrow ? 0 : Self.wideStep))
       output.integer(UInt8(member.map { $0 + 1 } ?? 0))
-      output.integer(moved)
-      output.integer(heldChange)
-      output.integer(currency.packed)
+      if isNarrow {
+        output.integer(Int64(moved))
+        output.integer(Int64(heldChange))
+        output.integer(currency.packed)
+      } else {
+        output.integer(moved)
+        output.integer(heldChange)
+        var code = currency.code
+        output.integer(UInt8(currency.exponent))
+        output.integer(UInt8(code.utf8.count))
+        code.withUTF8 { output.append(UnsafeRawBufferPointer($0)) }
+      }
       output.integer(UInt16(sender.count))
       output.append(UnsafeRawBufferPointer(sender))
       output.integer(UInt16(receiver.count))
@@ -129,7 +155,7 @@ extension LedgerState {
         let sender = entry.step?.sender ?? overlay.number(of: overlay.entries[0].slot)
         writer.step(
           entry.type, entry.step?.member, entry.minorUnits, entry.step?.heldChange ?? 0,
-          accounts.accounts[sender].currency, accounts.name(sender),
+          accounts.currency(sender), accounts.name(sender),
           accounts.name(overlay.number(of: slot)))
       }
     }

@@ -45,13 +45,36 @@ extension Overlay {
     _ definition: DefineCurrency, over ledger: borrowing LedgerState
   ) throws(Rejection) {
     guard fixed(definition.currency, over: ledger) == nil else { throw Rejection(.currencyExists) }
+    try checkDecimals(of: definition.currency, over: ledger)
     fix(definition.currency, over: ledger)
   }
 
-  /// Rejects a currency whose code has other decimals.
+  /// It sees the members before it, and changes nothing.
+  mutating func check(_ check: CheckOperation, over ledger: borrowing LedgerState) throws(Rejection)
+  {
+    let slot = slot(check.account, over: ledger)
+    guard let sums = slots[slot].state?.sums else { throw Rejection(.unknownAccount) }
+    for (field, value) in check.conditions {
+      let holds =
+        switch field {
+        case .entryCount: Int128(sums.entryCount) == value
+        case .balanceMin: sums.balance >= value
+        case .balanceMax: sums.balance <= value
+        case .availableMin: sums.available >= value
+        case .availableMax: sums.available <= value
+        case .sender, .receiver: true
+        }
+      guard holds else { throw Rejection(.checkFailed, of: field) }
+    }
+  }
+
+  /// Rejects a currency whose code has other decimals, and a new one that has no room.
   func checkDecimals(of currency: Currency, over ledger: borrowing LedgerState) throws(Rejection) {
-    guard fixed(currency, over: ledger) ?? currency == currency else {
-      throw Rejection(.exponentMismatch)
+    if let fixed = fixed(currency, over: ledger) {
+      guard fixed == currency else { throw Rejection(.exponentMismatch) }
+    } else if currency.isWide {
+      let count = ledger.currencyList.wideCount + currencies.count(where: \.isWide)
+      guard count < Currency.wideCountMax else { throw Rejection(.currenciesFull) }
     }
   }
 

@@ -30,12 +30,12 @@ extension Overlay {
     try slots[parties.sender].state?.checkOpen(as: .sender)
     try slots[parties.receiver].state?.checkOpen(as: .receiver)
 
-    let remaining = Int128(hold.remainingUnits)
+    let remaining = hold.remainingUnits
     let ends = step.isFinal || moved == remaining
     post(
       .capture, moved, between: parties, heldChange: ends ? -remaining : -moved,
       holdCount: ends ? -1 : 0)
-    hold.usedUnits += Int64(moved)
+    hold.usedUnits += moved
     if ends { hold.state = .captured }
     set(hold)
     set(newFacts(.capture, moved, between: parties))
@@ -78,7 +78,7 @@ extension Overlay {
   {
     let parties = parties(of: hold, over: ledger)
     let type: StepType = state == .expired ? .expiry : .void
-    post(type, 0, between: parties, heldChange: -Int128(hold.remainingUnits), holdCount: -1)
+    post(type, 0, between: parties, heldChange: -hold.remainingUnits, holdCount: -1)
     var ended = hold
     ended.state = state
     set(ended)

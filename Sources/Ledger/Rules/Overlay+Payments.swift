@@ -11,8 +11,8 @@ extension Overlay {
     openIfNew(parties.sender, over: ledger)
     openIfNew(parties.receiver, over: ledger)
     post(.payment, amount, between: parties)
-    // A refund finds the others in their records.
-    guard step.balancing != nil || member != nil else { return }
+    // A refund finds the others in their records, and a segment's claims have 64 bits for these.
+    guard step.balancing != nil || member != nil || amount > Int128(Int64.max) else { return }
     set(newFacts(.payment, amount, between: parties))
   }
 
@@ -23,16 +23,16 @@ extension Overlay {
     if balancing != .receiver {
       let from = slots[parties.sender].state ?? AccountState()
       let floor = from.terms.lowest(needsFunds: false) ?? 0
-      most = min(most, from.sums.available &- Int128(max(floor, 0)))
+      most = min(most, from.sums.available &- max(floor, 0))
     }
     if balancing != .sender {
       let to = slots[parties.receiver].state ?? AccountState()
-      most = min(most, Int128(to.terms.ceiling ?? 0) &- to.sums.balance &- to.sums.heldIn)
+      most = min(most, (to.terms.ceiling ?? 0) &- to.sums.balance &- to.sums.heldIn)
     }
     return max(most, 0)
   }
 
-  /// Checks the rules of every payment, hold and refund, in their order.
+  /// Checks the rules of every payment, hold and refund, in their order, and counts its amount.
   mutating func check(
     _ amount: Int128, between parties: Pair, over ledger: borrowing LedgerState
   ) throws(Rejection) {
@@ -54,6 +54,7 @@ extension Overlay {
       throw Rejection(.aboveCeiling)
     }
     try checkRoom(for: (found.0 == nil ? 1 : 0) + (found.1 == nil ? 1 : 0), over: ledger)
+    try addTurnover(amount, in: slots[parties.sender].currency, over: ledger)
   }
 
   mutating func refund(
@@ -74,7 +75,7 @@ extension Overlay {
       try check(units, between: (sender, receiver), over: ledger)
 
       post(.refund, units, between: (sender, receiver))
-      facts.usedUnits += Int64(units)
+      facts.usedUnits += units
       set(facts)
     }
     guard entries.count > entryCount else { throw Rejection(.aboveRefundable) }
@@ -108,7 +109,7 @@ extension Overlay {
   func asked(
     _ step: OperationStep, of original: StepFacts, _ currency: Currency, else code: OutcomeCode
   ) throws(Rejection) -> Int128 {
-    let remaining = Int128(original.remainingUnits)
+    let remaining = original.remainingUnits
     guard let part = step.part else { return remaining }
     guard let units = part.minorUnits(of: currency) else { throw Rejection(.amountTooPrecise) }
     guard units <= remaining else { throw Rejection(code) }

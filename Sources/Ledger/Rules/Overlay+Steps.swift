@@ -21,7 +21,7 @@ extension Overlay {
       member = step.stated.member.map { Int($0) }
       do throws(Rejection) { try apply(step, of: event.key, in: records, over: ledger) } catch {
         if member ?? 0 > 0, ledger.canary.contains(.appliesPartOfGroup) { continue }
-        throw Rejection(error.code, of: error.party, member: member)
+        throw Rejection(error.code, of: error.faulty, member: member)
       }
     }
   }
@@ -47,6 +47,7 @@ extension Overlay {
     case .openAccount: try openAccount(step.decoded(in: records), over: ledger)
     case .changeAccount: try change(step.decoded(in: records), over: ledger)
     case .defineCurrency: try define(step.decoded(in: records), over: ledger)
+    case .check: try check(step.decoded(in: records), over: ledger)
     }
   }
 
@@ -57,7 +58,7 @@ extension Overlay {
     if let (sender, receiver) = step.parties.numbers {
       return (slot(number: sender, over: ledger), slot(number: receiver, over: ledger))
     }
-    let keys = ledger.names[step.parties.namesIndex].keys(in: records)
+    let keys = ledger.names[step.parties.namesIndex].keys(in: records, step.stated.currency)
     return (slot(keys.sender, over: ledger), slot(keys.receiver, over: ledger))
   }
 }

@@ -34,6 +34,8 @@ struct Overlay: Sendable {
   private(set) var entries: [(slot: Int, entry: Entry)] = []
   /// The currencies whose decimals were fixed.
   private(set) var currencies: [Currency] = []
+  /// The new turnovers of the currencies in which they have changed.
+  private(set) var turnovers: [(currency: Currency, total: Int128)] = []
   /// The slots of the accounts that were opened, in order.
   fileprivate var opened: [Int] = []
   /// The facts that were set, in order. An id may occur again.
@@ -63,6 +65,7 @@ struct Overlay: Sendable {
     if !stepPlaces.isEmpty { stepPlaces = [:] }
     if !unchecked.isEmpty { unchecked = [] }
     if !currencies.isEmpty { currencies = [] }
+    if !turnovers.isEmpty { turnovers.removeAll(keepingCapacity: true) }
     guard !newKeys.isEmpty else { return }
     newKeys.removeAll(keepingCapacity: true)
     opened.removeAll(keepingCapacity: true)
@@ -93,7 +96,7 @@ struct Overlay: Sendable {
     }
     slots.append(
       Slot(
-        currency: ledger.accounts.accounts[number].currency, newKey: nil, number: number,
+        currency: ledger.accounts.currency(number), newKey: nil, number: number,
         state: ledger.accounts.state(number)))
     return slots.count - 1
   }
@@ -150,7 +153,7 @@ struct Overlay: Sendable {
 
   /// The currency with this code, with the decimals that are fixed for it; nil if none are.
   func fixed(_ currency: Currency, over ledger: borrowing LedgerState) -> Currency? {
-    ledger.fixed(currency) ?? currencies.first { $0.codeIndex == currency.codeIndex }
+    ledger.currencyList[like: currency] ?? currencies.first { $0.codeBits == currency.codeBits }
   }
 
   // MARK: Changing
@@ -158,6 +161,18 @@ struct Overlay: Sendable {
   /// Fixes the decimals of a currency, unless they are fixed.
   mutating func fix(_ currency: Currency, over ledger: borrowing LedgerState) {
     if fixed(currency, over: ledger) == nil { currencies.append(currency) }
+  }
+
+  /// Adds what is moved or held to the turnover of its currency, or rejects that. Narrow amounts do
+  /// not count: earlier releases have not added them up, and they cannot make a sum overflow.
+  mutating func addTurnover(
+    _ amount: Int128, in currency: Currency, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    guard !currency.isNarrow(amount), amount > 0 else { return }
+    let place = turnovers.firstIndex { $0.currency == currency }
+    let total = (place.map { turnovers[$0].total } ?? ledger.turnovers[currency] ?? 0) + amount
+    guard total < Amount.turnoverLimit else { throw Rejection(.balanceOverflow) }
+    if let place { turnovers[place].total = total } else { turnovers.append((currency, total)) }
   }
 
   mutating func openIfNew(_ slot: Int, over ledger: borrowing LedgerState) {
@@ -177,27 +192,27 @@ struct Overlay: Sendable {
   }
 
   /// Makes the two entries of a step between accounts that exist. `holdCount`: 1 if it opens a
-  /// hold, −1 if it ends one. Precondition: the amounts have 64 bits, as in a record.
+  /// hold, −1 if it ends one.
   mutating func post(
     _ type: StepType, _ minorUnits: Int128, between parties: Pair, heldChange: Int128 = 0,
     holdCount: Int = 0
   ) {
-    let units = Int64(minorUnits)
     let step =
       type == .payment && member == nil
       ? nil
       : EntryStep(
         type, member: member, sender: number(of: parties.sender),
-        receiver: number(of: parties.receiver), heldChange: Int64(heldChange))
+        receiver: number(of: parties.receiver), heldChange: heldChange)
     func post(_ side: EntrySide, to slot: Int) {
       guard var state = slots[slot].state else { preconditionFailure("the account is open") }
-      state.sums.post(side, units, step)
+      state.sums.post(side, minorUnits, step)
       state.openHoldCount &+= UInt32(truncatingIfNeeded: holdCount)
       slots[slot].state = state
       entries.append(
         (
           slot,
-          Entry(sums: state.sums, sequence: sequence, minorUnits: units, side: side, step: step)
+          Entry(
+            sums: state.sums, sequence: sequence, minorUnits: minorUnits, side: side, step: step)
         )
       )
     }
@@ -210,27 +225,15 @@ struct Overlay: Sendable {
   func newFacts(_ type: StepType, _ minorUnits: Int128, between parties: Pair) -> StepFacts {
     StepFacts(
       type, id: StepID(sequence, member: member), sender: number(of: parties.sender),
-      receiver: number(of: parties.receiver), minorUnits: Int64(minorUnits))
+      receiver: number(of: parties.receiver), minorUnits: minorUnits)
   }
 }
 
 extension LedgerState {
-  /// The currency with this code, with the decimals that the ledger has fixed; nil if it has none.
-  @inline(__always)
-  func fixed(_ currency: Currency) -> Currency? {
-    let mark = exponents[currency.codeIndex]
-    return mark == 0 ? nil : Currency(letters: currency.letters, exponent: Int(mark) - 1)
-  }
-
-  /// Fixes the decimals of a new currency.
-  mutating func fix(_ currency: Currency) {
-    exponents[currency.codeIndex] = UInt8(currency.exponent + 1)
-    currencies.append(currency)
-  }
-
   /// Takes the changes of an overlay.
   mutating func commit(_ overlay: borrowing Overlay) {
-    for currency in overlay.currencies { fix(currency) }
+    for currency in overlay.currencies { currencyList.insert(currency) }
+    for (currency, total) in overlay.turnovers { turnovers[currency] = total }
     for slot in overlay.opened {
       if let place = overlay.slots[slot].newKey { _ = accounts.open(overlay.newKeys[place].key) }
     }

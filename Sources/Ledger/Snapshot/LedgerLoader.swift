@@ -23,9 +23,8 @@ package struct LedgerLoader: ~Copyable {
   /// Loads the next piece. After an error, discard the loader.
   package mutating func take(_ piece: borrowing RawSpan) throws(DecodeError) {
     guard let head else {
-      var exponents = FlatStorage<UInt8>(repeating: 0, count: Currency.codeCount)
-      let head = try LedgerSnapshotHead(piece, byteCount: byteCount, exponents: &exponents)
-      ledger = LedgerState(loading: head, exponents: exponents)
+      let head = try LedgerSnapshotHead(piece, byteCount: byteCount)
+      ledger = LedgerState(loading: head)
       ledger.reserve(head.transactionCount)
       self.head = head
       if head.accountCount == 0 { try ledger.accounts.endLoading() }
@@ -77,14 +76,9 @@ package struct LedgerLoader: ~Copyable {
 
 extension LedgerState {
   /// A ledger with empty tables, ready for loading.
-  fileprivate init(loading head: LedgerSnapshotHead, exponents: consuming FlatStorage<UInt8>) {
+  fileprivate init(loading head: LedgerSnapshotHead) {
     self.init(seed: head.seed)
-    for index in 0..<exponents.count where exponents[index] > 0 {
-      if let currency = Currency(codeIndex: index, exponent: Int(exponents[index]) - 1) {
-        currencies.append(currency)
-      }
-    }
-    self.exponents = exponents
+    currencyFacts = head.currencies
     old.evictedThrough = head.evictedThrough
     (old.evictedIDs, old.allIDs) = (head.evictedIDs, head.evictedIDs)
     counts = head.counts
@@ -104,10 +98,7 @@ extension AccountTable {
         throw .invalidField("ledger.accounts", offset: reader.offset)
       }
       let balance = try reader.integer(Int128.self, in: piece)
-      let packed = try reader.integer(UInt32.self, in: piece)
-      guard let currency = Currency(packed: packed) else {
-        throw .invalidField("ledger.account.currency", offset: reader.offset - 4)
-      }
+      let currency = try reader.storedCurrency(in: piece)
       let nameByteCount = Int(try reader.integer(UInt16.self, in: piece))
       guard (1...NameText.nameByteCountMax).contains(nameByteCount) else {
         throw .invalidField("ledger.account.name", offset: reader.offset - 2)

@@ -42,7 +42,9 @@ struct LedgerSnapshotHead {
   /// All transactions up to this event were evicted: only the log has their details.
   var evictedThrough: EventSequence
   var evictedIDs: EvictedIDs
+  var currencies = CurrencyFacts()
 
+  /// Without the currencies that are wide or have a turnover, which follow at its end.
   static let byteCount = 8 + 8 + 8 + 32 + 5 * 8 + 3 * 8 + Currency.codeCount + EvictedIDs.byteCount
 }
 
@@ -56,9 +58,10 @@ extension LedgerSnapshotHead {
     transactionCount = UInt64(ledger.transactions.count)
     evictedThrough = ledger.old.evictedThrough
     evictedIDs = ledger.old.allIDs
+    currencies = ledger.currencyFacts
   }
 
-  func encode(exponents: borrowing FlatStorage<UInt8>) -> [UInt8] {
+  func encode() -> [UInt8] {
     var writer = ByteWriter(capacity: Self.byteCount)
     writer.integer(LedgerSnapshot.PieceKind.head.rawValue)
     writer.integer(LedgerSnapshot.version)
@@ -73,18 +76,23 @@ extension LedgerSnapshotHead {
     ] {
       writer.integer(count)
     }
-    exponents.withElements { writer.append(contentsOf: $0) }
+    var exponents = [UInt8](repeating: 0, count: Currency.codeCount)
+    for currency in currencies.list.all where !currency.isWide {
+      exponents[currency.codeIndex] = UInt8(currency.exponent + 1)
+    }
+    writer.append(contentsOf: exponents)
     evictedIDs.encode(into: &writer)
     assert(writer.count == Self.byteCount)
+    currencies.encode(into: &writer) { $0.isWide || currencies.turnovers[$0] != nil }
     return writer.bytes
   }
 
   /// Reads the first piece; `byteCount` is the total size of all pieces.
   init(
-    _ piece: borrowing RawSpan, byteCount: UInt64, exponents: inout FlatStorage<UInt8>
+    _ piece: borrowing RawSpan, byteCount: UInt64
   ) throws(DecodeError) {
     var reader = ByteReader(piece)
-    guard piece.byteCount == Self.byteCount else { throw .truncated(offset: piece.byteCount) }
+    guard piece.byteCount >= Self.byteCount else { throw .truncated(offset: piece.byteCount) }
     let opening = try reader.integer(UInt64.self, in: piece)
     let expected =
       UInt64(LedgerSnapshot.PieceKind.head.rawValue) | UInt64(LedgerSnapshot.version) << 8 | 1 << 32
@@ -103,12 +111,14 @@ extension LedgerSnapshotHead {
     evictedThrough = EventSequence(try reader.integer(UInt64.self, in: piece))
     for code in 0..<Currency.codeCount {
       let mark = try reader.integer(UInt8.self, in: piece)
-      guard mark <= UInt8(Currency.exponentMax + 1) else {
+      guard mark > 0 else { continue }
+      guard let currency = Currency(codeIndex: code, exponent: Int(mark) - 1) else {
         throw .invalidField("ledger.exponents", offset: reader.offset - 1)
       }
-      exponents[code] = mark
+      currencies.list.insert(currency)
     }
     evictedIDs = try EvictedIDs(from: &reader, in: piece)
+    try currencies.load(&reader, in: piece)
     try check(byteCount: byteCount)
   }
 

@@ -11,7 +11,7 @@ extension LedgerState {
     precondition(phase.isIdle, "cannot write a snapshot: a batch is only partly applied")
     // The snapshot is of no use without these files.
     results.finishWriting()
-    let head = LedgerSnapshotHead(self).encode(exponents: exponents)
+    let head = LedgerSnapshotHead(self).encode()
     try emit(head.span.bytes)
     var pieces = PieceBuffer()
     try cluster.write(to: &pieces, emit)
@@ -116,7 +116,7 @@ extension AccountTable {
       let account = accounts[number]
       writer.bytes.removeAll(keepingCapacity: true)
       writer.integer(account.balance)
-      writer.integer(account.currency.packed)
+      writer.storedCurrency(currency(number))
       writer.integer(UInt16(account.nameByteCount))
       writer.append(contentsOf: name(number))
       state(number).encode(into: &writer)
@@ -127,8 +127,10 @@ extension AccountTable {
 }
 
 extension AccountState {
-  /// Most bytes that ``write(to:)`` writes: twelve varints and three bytes.
-  static var byteCountMax: Int { 12 * ByteOutput.varintByteCountMax + 3 }
+  /// Most bytes that ``write(to:)`` writes.
+  static var byteCountMax: Int {
+    10 * ByteOutput.varintByteCountMax + 2 * ByteOutput.varint128ByteCountMax + 3
+  }
 
   func encode(into writer: inout ByteWriter) {
     writer.append(atMost: Self.byteCountMax) { write(to: &$0) }

@@ -6,7 +6,7 @@ struct AccountTable: ~Copyable {
   /// One account without its held sums: two cache lines. What finding it reads comes first.
   struct Account: BitwiseCopyable {
     var nameHead: NameHead
-    var currency: Currency
+    var currency: CurrencyMark
     var nameByteCount: UInt32
     /// The last value set by ``mark(_:_:)``.
     var mark: UInt32 = 0
@@ -19,7 +19,7 @@ struct AccountTable: ~Copyable {
     var balance: Int128 = 0
     var received: Int128 = 0
     var entryCount: UInt64 = 0
-    var terms = AccountTerms()
+    var terms = StoredTerms()
     var openHoldCount: UInt32 = 0
   }
 
@@ -31,6 +31,11 @@ struct AccountTable: ~Copyable {
   var accounts: FlatStorage<Account>
   /// By number. Only those of accounts with open holds count; later ones may be missing.
   private var held = FlatStorage<HeldSums>()
+  /// By number. Only those of accounts with wide limits count; later ones may be missing.
+  private var wideLimits = FlatStorage<StoredTerms.Rest>()
+  /// The wide currencies of the accounts, and the place of each in this list.
+  private var wideCurrencies: [Currency] = []
+  private var widePlaces: [Currency: Int] = [:]
   var names: FlatStorage<UInt8>
   /// Hash table: hash in the high half, account number + 1 in the low half. Zero marks an empty
   /// slot.
@@ -53,6 +58,8 @@ struct AccountTable: ~Copyable {
     var copy = AccountTable(hasher)
     copy.accounts = accounts.copy()
     copy.held = held.copy()
+    copy.wideLimits = wideLimits.copy()
+    (copy.wideCurrencies, copy.widePlaces) = (wideCurrencies, widePlaces)
     copy.names = names.copy()
     return copy
   }
@@ -66,15 +73,37 @@ struct AccountTable: ~Copyable {
   /// mispredicted branch.
   func isCrowded(_ slotCount: Int) -> Bool { accounts.count * (isLarge ? 2 : 4) >= slotCount }
 
+  @inline(__always)
+  func mark(of currency: Currency) -> CurrencyMark {
+    currency.isWide ? CurrencyMark(place: widePlaces[currency]) : CurrencyMark(narrow: currency)
+  }
+
+  /// The same for the currency of a new account.
+  private mutating func makeMark(of currency: Currency) -> CurrencyMark {
+    if currency.isWide, widePlaces[currency] == nil {
+      widePlaces[currency] = wideCurrencies.count
+      wideCurrencies.append(currency)
+    }
+    return mark(of: currency)
+  }
+
+  /// The currency of an account.
+  @inline(__always)
+  func currency(_ number: Int) -> Currency {
+    let mark = accounts[number].currency
+    return mark.narrow ?? wideCurrencies[Int(mark.rawValue) - 1]
+  }
+
   /// The account's number, or nil if it does not exist.
   func find(_ name: [UInt8], _ currency: Currency) -> Int? {
+    let currency = mark(of: currency)
     let bytes = name.span.bytes
     return find(hasher.name(0..<name.count, in: bytes, currency), in: bytes, currency)
   }
 
   /// The same for a name in a batch's records.
   @inline(__always)
-  func find(_ name: AccountName, in records: borrowing RawSpan, _ currency: Currency) -> Int? {
+  func find(_ name: AccountName, in records: borrowing RawSpan, _ currency: CurrencyMark) -> Int? {
     locate(name, in: records, currency).number
   }
 
@@ -119,7 +148,7 @@ struct AccountTable: ~Copyable {
   /// The account's number, or the free slot for it.
   @inline(__always)
   func locate(
-    _ name: AccountName, in records: borrowing RawSpan, _ currency: Currency
+    _ name: AccountName, in records: borrowing RawSpan, _ currency: CurrencyMark
   ) -> (number: Int?, slot: Int) {
     var slot = name.hash & mask
     while true {
@@ -135,9 +164,10 @@ struct AccountTable: ~Copyable {
 
   @inline(__always)
   private func isName(
-    _ name: AccountName, of account: Account, in records: borrowing RawSpan, _ currency: Currency
+    _ name: AccountName, of account: Account, in records: borrowing RawSpan,
+    _ currency: CurrencyMark
   ) -> Bool {
-    account.nameHead == name.head && account.currency.packed == currency.packed
+    account.nameHead == name.head && account.currency == currency
       && Int(account.nameByteCount) == name.place.count
       && (name.place.count <= NameHead.byteCount
         || names.equals(account.nameOffset, name.range, of: records))
@@ -147,8 +177,9 @@ struct AccountTable: ~Copyable {
   mutating func open(_ key: AccountKey) -> Int {
     let text = key.name
     let bytes = text.span.bytes
-    let name = hasher.name(0..<bytes.byteCount, in: bytes, key.currency)
-    let place = locate(name, in: bytes, key.currency)
+    let mark = makeMark(of: key.currency)
+    let name = hasher.name(0..<bytes.byteCount, in: bytes, mark)
+    let place = locate(name, in: bytes, mark)
     precondition(place.number == nil && count < AccountKey.countMax)
     append(name.range, in: bytes, key.currency, AccountState())
     positions[place.slot] = UInt64(name.hash) << 32 | UInt64(accounts.count)
@@ -160,9 +191,10 @@ struct AccountTable: ~Copyable {
   mutating func append(
     _ name: Range<Int>, in bytes: borrowing RawSpan, _ currency: Currency, _ state: AccountState
   ) {
+    let mark = makeMark(of: currency)
     accounts.append(
       Account(
-        nameHead: NameHead(name, in: bytes), currency: currency,
+        nameHead: NameHead(name, in: bytes), currency: mark,
         nameByteCount: UInt32(name.count), nameOffset: names.count))
     set(state, of: accounts.count - 1)
     names.append(name, of: bytes)
@@ -212,7 +244,8 @@ struct AccountTable: ~Copyable {
     let account = accounts[number]
     var state = AccountState()
     (state.sums.balance, state.sums.received) = (account.balance, account.received)
-    (state.sums.entryCount, state.terms) = (account.entryCount, account.terms)
+    state.sums.entryCount = account.entryCount
+    state.terms = account.terms.terms(account.terms.isWide ? wideLimits[number] : nil)
     state.openHoldCount = account.openHoldCount
     if account.openHoldCount > 0 {
       (state.sums.heldIn, state.sums.heldOut) = (held[number].incoming, held[number].outgoing)
@@ -222,7 +255,12 @@ struct AccountTable: ~Copyable {
 
   mutating func set(_ state: AccountState, of number: Int) {
     set(state.sums, of: number)
-    accounts[number].terms = state.terms
+    accounts[number].terms = StoredTerms(state.terms)
+    if accounts[number].terms.isWide {
+      while wideLimits.count <= number { wideLimits.append(StoredTerms.Rest()) }
+      wideLimits[number] = StoredTerms.Rest(
+        floor: Int64(state.terms.floorUnits >> 64), ceiling: Int64(state.terms.ceilingUnits >> 64))
+    }
     accounts[number].openHoldCount = state.openHoldCount
     guard state.openHoldCount > 0 else { return }
     while held.count <= number { held.append(HeldSums()) }
@@ -245,13 +283,13 @@ struct AccountTable: ~Copyable {
 
   /// The account's name and currency.
   func key(_ number: Int) -> AccountKey {
-    AccountKey(name: Array(name(number)), currency: accounts[number].currency)
+    AccountKey(name: Array(name(number)), currency: currency(number))
   }
 
   /// The account's name, currency and balance.
   func account(_ number: Int) -> AccountBalance {
     AccountBalance(
-      name: Array(name(number)), currency: accounts[number].currency, minorUnits: balance(number))
+      name: Array(name(number)), currency: currency(number), minorUnits: balance(number))
   }
 
   /// All account numbers, sorted by name bytes, then currency.
@@ -265,7 +303,7 @@ struct AccountTable: ~Copyable {
     return names.withElements { names in
       let firstName = names[first.nameOffset..<first.nameOffset + Int(first.nameByteCount)]
       let secondName = names[second.nameOffset..<second.nameOffset + Int(second.nameByteCount)]
-      if firstName.elementsEqual(secondName) { return first.currency < second.currency }
+      if firstName.elementsEqual(secondName) { return currency(left) < currency(right) }
       return firstName.lexicographicallyPrecedes(secondName)
     }
   }

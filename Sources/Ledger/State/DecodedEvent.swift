@@ -85,14 +85,17 @@ struct Parties: BitwiseCopyable {
 /// The names of a payment's accounts.
 struct PartyNames: BitwiseCopyable {
   var sender: AccountName
-  var currency: Currency
+  var currency: CurrencyMark
   var receiver: AccountName
   /// The index of a plain payment in its batch, or the complement (`~`) of a step's index.
   var owner: Int32
 
-  /// Copies the accounts out of the records.
-  func keys(in records: borrowing RawSpan) -> (sender: AccountKey, receiver: AccountKey) {
-    (
+  /// Copies the accounts out of the records. `stated`: their currency, if that is wide.
+  func keys(in records: borrowing RawSpan, _ stated: Currency = .usd) -> (
+    sender: AccountKey, receiver: AccountKey
+  ) {
+    let currency = currency.narrow ?? stated
+    return (
       AccountKey(name: sender.place.array(in: records), currency: currency),
       AccountKey(name: receiver.place.array(in: records), currency: currency)
     )
@@ -122,7 +125,7 @@ struct NameHasher {
   /// The name at `range` of a batch's records.
   @inline(__always)
   func name(
-    _ range: Range<Int>, in records: borrowing RawSpan, _ currency: Currency
+    _ range: Range<Int>, in records: borrowing RawSpan, _ currency: CurrencyMark
   ) -> AccountName {
     name(range, NameHead(range, in: records), in: records, currency)
   }
@@ -130,7 +133,7 @@ struct NameHasher {
   /// The same if its head is known.
   @inline(__always)
   func name(
-    _ range: Range<Int>, _ head: NameHead, in records: borrowing RawSpan, _ currency: Currency
+    _ range: Range<Int>, _ head: NameHead, in records: borrowing RawSpan, _ currency: CurrencyMark
   ) -> AccountName {
     guard range.count > NameHead.byteCount else { return name(range, head, currency) }
     let hash = HashMixer.hash(range, in: records, seed: secret(currency))
@@ -140,7 +143,8 @@ struct NameHasher {
 
   /// The same for a name that has no more than its head. Both factors of the product are secret.
   @inline(__always)
-  private func name(_ range: Range<Int>, _ head: NameHead, _ currency: Currency) -> AccountName {
+  private func name(_ range: Range<Int>, _ head: NameHead, _ currency: CurrencyMark) -> AccountName
+  {
     let hash =
       HashMixer.fold(head.first ^ secret(currency), head.second ^ second) &* HashMixer.multiplier0
     return AccountName(
@@ -148,5 +152,5 @@ struct NameHasher {
   }
 
   @inline(__always)
-  private func secret(_ currency: Currency) -> UInt64 { first &* UInt64(currency.packed) }
+  private func secret(_ currency: CurrencyMark) -> UInt64 { first &* UInt64(currency.rawValue) }
 }

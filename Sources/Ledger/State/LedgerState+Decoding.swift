@@ -41,7 +41,7 @@ extension LedgerState {
     decoded.grow(toHold: end)
     names.grow(toHold: names.count + end - decoded.count)
     while decoded.count < end, let payment = UsualPayment(at: next, in: records) {
-      let currency = payment.currency
+      let currency = CurrencyMark(narrow: payment.currency)
       names.appendWithinCapacity(
         PartyNames(
           sender: accounts.hasher.name(payment.sender, payment.senderHead, in: records, currency),
@@ -93,7 +93,7 @@ extension LedgerState {
     }
     let transfer = try TransferView(record, in: records)
     let key = TransactionKey(transfer, in: records)
-    let currency = transfer.currency
+    let currency = CurrencyMark(narrow: transfer.currency)
     names.append(
       PartyNames(
         sender: accounts.hasher.name(transfer.sender, in: records, currency), currency: currency,
@@ -125,7 +125,7 @@ extension LedgerState {
   private mutating func gather(_ stated: OperationStep, in records: borrowing RawSpan) {
     var step = DecodedStep(stated)
     if !stated.receiver.isEmpty {
-      let currency = stated.currency
+      let currency = accounts.mark(of: stated.currency)
       names.append(
         PartyNames(
           sender: accounts.hasher.name(stated.sender.range, in: records, currency),

@@ -84,14 +84,6 @@ extension LedgerState {
   ///
   /// Reads all accounts: use it in checkers and audits, not per batch.
   package func currencyOutOfBalance() -> Currency? {
-    var sums = [Int128](repeating: 0, count: Currency.codeCount)
-    for number in 0..<accounts.count {
-      sums[accounts.accounts[number].currency.codeIndex] &+= accounts.balance(number)
-    }
-    for number in 0..<accounts.count {
-      let currency = accounts.accounts[number].currency
-      if sums[currency.codeIndex] != 0 { return currency }
-    }
-    return nil
+    totals().first { $0.sums.balance != 0 }?.currency
   }
 }

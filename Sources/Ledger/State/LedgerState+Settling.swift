@@ -93,7 +93,7 @@ extension LedgerState {
     _ side: EntrySide, _ minorUnits: Int64, to account: Int, _ sequence: EventSequence
   ) -> Int128 {
     var sums = accounts.state(account).sums
-    sums.post(side, minorUnits)
+    sums.post(side, Int128(minorUnits))
     accounts.set(sums, of: account)
     if listing == .all
       || results.isKept && !results.rows.addShort(side, minorUnits, at: sequence, key: account + 1)
@@ -109,7 +109,9 @@ extension LedgerState {
     _ side: EntrySide, _ minorUnits: Int64, of account: Int, _ sequence: EventSequence
   ) {
     let sums = accounts.state(account).sums
-    emit(Entry(sums: sums, sequence: sequence, minorUnits: minorUnits, side: side), of: account)
+    emit(
+      Entry(sums: sums, sequence: sequence, minorUnits: Int128(minorUnits), side: side), of: account
+    )
   }
 
   /// Hands an entry to those who keep them.
@@ -210,6 +212,7 @@ extension LedgerState {
       } else {
         names[event.parties.namesIndex].keys(in: records)
       }
-    return PaymentOperation(sender: keys.sender, receiver: keys.receiver, minorUnits: event.amount)
+    return PaymentOperation(
+      sender: keys.sender, receiver: keys.receiver, minorUnits: Int128(event.amount))
   }
 }

@@ -75,10 +75,10 @@ package struct LedgerState: ~Copyable, Sendable {
   var claimed: ClaimedPayments?
   /// What it then lacks.
   var hidden = HiddenFacts()
-  /// Per currency code: 1 + the exponent that its first account or its definition fixed; else 0.
-  var exponents: FlatStorage<UInt8>
-  /// The currencies in ``exponents``, in no order.
-  package internal(set) var currencies: [Currency] = []
+  /// The currencies whose decimals their first account or their definition has fixed.
+  package internal(set) var currencyList = CurrencyList()
+  /// By currency, all that was ever moved or held in it, without the amounts that are narrow.
+  var turnovers: [Currency: Int128] = [:]
   private(set) var phase = Phase.idle
   /// The cluster's members and policy, as set by the events so far.
   package internal(set) var cluster = ClusterFacts()
@@ -128,7 +128,6 @@ package struct LedgerState: ~Copyable, Sendable {
     self.canary = canary
     transactions = TransactionTable(seed: seed)
     accounts = AccountTable(NameHasher(seed: seed))
-    exponents = FlatStorage(repeating: 0, count: Currency.codeCount)
   }
 
   /// A ledger with the accounts, outcomes and transactions of another one, see ``image()``.
@@ -141,13 +140,15 @@ package struct LedgerState: ~Copyable, Sendable {
     bitmap = other.bitmap
     steps = other.steps.image()
     results = other.results.copy()
-    exponents = other.exponents.copy()
-    currencies = other.currencies
+    (currencyList, turnovers) = (other.currencyList, other.turnovers)
     cluster = other.cluster
     counts = other.counts
     lastSequence = other.lastSequence
     digest = other.digest
   }
+
+  /// The currencies of ``currencyList``, ascending.
+  package var currencies: [Currency] { currencyList.all }
 
   /// Number of accounts. A name with two currencies counts twice.
   package var accountCount: Int { accounts.count }

@@ -6,13 +6,15 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
   public let code: OutcomeCode
   /// For ``OutcomeCode/duplicate``, the outcome of the original event; otherwise equal to ``code``.
   public let originalCode: OutcomeCode
-  /// The account at fault in a rejection, if its code does not say which it is.
-  package private(set) var party: PaymentParty?
+  /// The field at fault in a rejection, if its code does not say which it is.
+  package private(set) var faulty: FaultyField?
   /// The member that a group was rejected for.
   private var member: UInt8?
   /// Whether ``word`` is ``movedMinorUnits``, and not ``original``.
   private var hasAmount = false
   private var word: UInt64 = 0
+  /// The upper half of ``movedMinorUnits``.
+  private var upperWord: UInt64 = 0
 
   @inline(__always) init(_ code: OutcomeCode) {
     self.code = code
@@ -27,13 +29,14 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
 
   init(_ rejection: Rejection) {
     self.init(rejection.code)
-    (party, member) = (rejection.party, rejection.member.map { UInt8($0) })
+    (faulty, member) = (rejection.faulty, rejection.member.map { UInt8($0) })
   }
 
   /// An applied event whose amount the ledger chose.
-  init(moved minorUnits: Int64) {
+  init(moved minorUnits: Int128) {
     self.init(.applied)
-    (hasAmount, word) = (true, UInt64(minorUnits))
+    (hasAmount, word) = (true, UInt64(truncatingIfNeeded: minorUnits))
+    upperWord = UInt64(minorUnits >> 64)
   }
 
   /// For ``OutcomeCode/duplicate`` and ``OutcomeCode/idReused``, the earlier event with the same
@@ -42,12 +45,12 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
 
   /// The amount of an applied event's first step. Nil if it made none, and for a plain payment,
   /// which moves what its record says.
-  package var movedMinorUnits: Int64? { hasAmount ? Int64(word) : nil }
+  package var movedMinorUnits: Int128? { hasAmount ? Int128(upperWord) << 64 | Int128(word) : nil }
 
   /// Why a rule rejected the event; nil if none did.
   package var rejection: Rejection? {
     guard code.isRejection, code != .idReused else { return nil }
-    return Rejection(code, of: party, member: member.map { Int($0) })
+    return Rejection(code, of: faulty, member: member.map { Int($0) })
   }
 
   /// Whether the payment has been applied, by this event or by the original that it repeats.

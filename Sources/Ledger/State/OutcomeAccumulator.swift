@@ -49,7 +49,12 @@ struct OutcomeAccumulator {
     _ overlay: borrowing Overlay, of kind: EventKind, _ hidden: borrowing HiddenFacts
   ) {
     mix(UInt64(OutcomeCode.applied.rawValue) | UInt64(kind.rawValue) << 24)
-    for currency in overlay.currencies { mix(UInt64(currency.packed)) }
+    for currency in overlay.currencies {
+      mix(UInt64(currency.packed))
+      guard currency.isWide else { continue }
+      mix(UInt64(currency.codeBits >> 64))
+      mix(UInt64(truncatingIfNeeded: currency.codeBits))
+    }
     for slot in overlay.slots {
       guard let state = slot.state else { continue }
       mix(atMost: 2 * ByteOutput.varintByteCountMax + AccountState.byteCountMax) { output in

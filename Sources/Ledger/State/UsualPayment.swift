@@ -69,7 +69,7 @@ struct UsualPayment {
     let opening = UInt32(truncatingIfNeeded: window.word(at: 0))
     let exponent = opening >> UInt32(TransferView.exponentShift) & 7
     guard opening & 0x0080_f0c0 == 0, opening & 0x0c00 != 0x0c00,
-      exponent <= UInt32(Currency.exponentMax),
+      exponent <= UInt32(Currency.narrowExponentMax),
       let epochByteCount = Self.epochByteCount(in: window)
     else { return nil }
     // The raw time, eight bytes, precedes them.

@@ -54,7 +54,7 @@ extension LedgerState {
     let next = steps.visitOpenHolds(
       after: cursor ?? StepID(rawValue: 0), visitedCountMax: visitedCountMax
     ) { hold in
-      let currency = accounts.accounts[hold.sender].currency
+      let currency = accounts.currency(hold.sender)
       guard
         filter(accounts.name(hold.sender), currency)
           || filter(accounts.name(hold.receiver), currency)

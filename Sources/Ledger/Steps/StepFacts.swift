@@ -24,12 +24,12 @@ package enum HoldState: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 
 /// What later operations need to know of a hold, or of a payment or capture that may be refunded.
 package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
+  /// What it reserved or moved, minor units.
+  package let minorUnits: Int128
+  /// What was captured of a hold, or refunded of another step. Invariant: at most ``minorUnits``.
+  package internal(set) var usedUnits: Int128 = 0
   /// The operation, or the member of a group.
   package let id: StepID
-  /// What it reserved or moved, minor units.
-  package let minorUnits: Int64
-  /// What was captured of a hold, or refunded of another step. Invariant: at most ``minorUnits``.
-  package internal(set) var usedUnits: Int64 = 0
   /// Of a hold: the corrected time of its batch, nanoseconds since 1970.
   package internal(set) var madeNanoseconds: Int64 = 0
   private var deadline = Int64.max
@@ -46,7 +46,7 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
   /// In how many segments it has changed after that of its event (<doc:EndedSteps>).
   var revision: UInt32 = 0
 
-  init(_ type: StepType, id: StepID, sender: Int, receiver: Int, minorUnits: Int64) {
+  init(_ type: StepType, id: StepID, sender: Int, receiver: Int, minorUnits: Int128) {
     (self.type, self.id, self.minorUnits) = (type, id, minorUnits)
     (senderNumber, receiverNumber) = (UInt32(sender), UInt32(receiver))
   }
@@ -58,7 +58,7 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
   /// Whether it is a hold that has not ended.
   package var isOpenHold: Bool { type == .hold && state == .open }
   /// What can still be captured or refunded, minor units.
-  package var remainingUnits: Int64 { state == .open ? minorUnits - usedUnits : 0 }
+  package var remainingUnits: Int128 { state == .open ? minorUnits - usedUnits : 0 }
   /// When a hold's time is over, nanoseconds since 1970; nil until its timeout has started.
   package var deadlineNanoseconds: Int64? { deadline == .max ? nil : deadline }
 
@@ -78,7 +78,9 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
   }
 
   /// Most bytes that ``write(to:)`` writes.
-  static var byteCountMax: Int { 5 * ByteOutput.varintByteCountMax + 22 }
+  static var byteCountMax: Int {
+    3 * ByteOutput.varintByteCountMax + 2 * ByteOutput.varint128ByteCountMax + 22
+  }
 
   /// Writes all but ``segment`` and ``revision``. HAZARD: the ledger's digest covers these bytes.
   func write(to output: inout ByteOutput) {
@@ -86,8 +88,8 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
     output.varint(id.rawValue)
     output.varint(UInt64(sender))
     output.varint(UInt64(receiver))
-    output.varint(UInt64(minorUnits))
-    output.varint(UInt64(usedUnits))
+    output.varint128(minorUnits)
+    output.varint128(usedUnits)
     guard type == .hold else { return }
     output.integer(state.rawValue)
     output.integer(timeoutSeconds)
@@ -114,14 +116,15 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
     let number = try reader.choice(upTo: StepType.capture.rawValue, in: bytes)
     let id = StepID(rawValue: try reader.varint(in: bytes))
     let (sender, receiver) = (try reader.varint(in: bytes), try reader.varint(in: bytes))
-    let (units, used) = (try reader.varint(in: bytes), try reader.varint(in: bytes))
-    guard max(sender, receiver) < accountCount, used <= units, units <= UInt64(Int64.max),
+    let (units, used) = (try reader.varint128(in: bytes), try reader.varint128(in: bytes))
+    guard max(sender, receiver) < accountCount, used >= 0, used <= units,
+      units <= Amount.minorUnitsMax,
       id.member ?? 0 < GroupOperation.memberCountMax, max(segment, revision) <= UInt32.max
     else { throw .invalidField("ledger.step", offset: reader.offset) }
     self.init(
       StepType.allCases[Int(number)], id: id, sender: Int(sender), receiver: Int(receiver),
-      minorUnits: Int64(units))
-    (usedUnits, self.segment, self.revision) = (Int64(used), UInt32(segment), UInt32(revision))
+      minorUnits: units)
+    (usedUnits, self.segment, self.revision) = (used, UInt32(segment), UInt32(revision))
     guard type == .hold else { return }
     state = HoldState.allCases[Int(try reader.choice(upTo: HoldState.expired.rawValue, in: bytes))]
     timeoutSeconds = try reader.integer(UInt32.self, in: bytes)

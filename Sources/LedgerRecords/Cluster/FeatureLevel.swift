@@ -11,7 +11,7 @@
 /// | 3 | every node checks records against the log's level, and takes requests to raise it |
 /// | 4 | addresses and principals of over 64 bytes; all operations but plain payments |
 /// | 5 | checkpoints cover outcomes; nodes sign their plain form for witnesses |
-/// | 6 | the `webhook-id` of an event names its history |
+/// | 6 | the `webhook-id` of an event names its history; wide currencies and amounts; conditions |
 public enum FeatureLevel {
   /// The level of this version.
   public static let current: Int64 = 6
@@ -30,6 +30,10 @@ public enum FeatureLevel {
   package static let outcomes: Int64 = 5
   /// Relays identify an event by its ``EventPosition``, and no longer by its sequence.
   package static let markedIDs: Int64 = 6
+  /// Wide currencies, and amounts and limits from 2^63 on.
+  package static let wide: Int64 = 6
+  /// Checks, members of 0, and the texts of captures, voids and refunds.
+  package static let conditions: Int64 = 6
 
   /// The limits of addresses, names and principals, ascending, each with the level that allows it.
   private static let textLimits: [(byteCountMax: Int, level: Int64)] = [

@@ -18,6 +18,7 @@ package struct AccountKey: Hashable, Sendable, Comparable {
   package func hash(into hasher: inout Hasher) {
     name.withUnsafeBytes { hasher.combine(bytes: $0) }
     hasher.combine(currency.packed)
+    if currency.isWide { hasher.combine(currency) }
   }
 
   /// Orders by the bytes of the name, then by currency.

@@ -3,7 +3,9 @@ package import JSONText
 
 /// What the entries of an account add up to, in minor units.
 ///
-/// No sum can overflow: a log has fewer than 2^55 events, and an amount is below 2^63.
+/// No sum of one currency can overflow, also across accounts. Amounts below 2^63 in a narrow
+/// currency add up to less than 2^125, because a log has fewer than 2^55 events. The rules keep all
+/// other amounts together below ``Amount/turnoverLimit``.
 @usableFromInline package struct AccountSums: Hashable, Sendable, BitwiseCopyable {
   /// Received − sent.
   @usableFromInline package var balance: Int128 = 0
@@ -26,22 +28,22 @@ package import JSONText
 
   /// Adds an entry.
   @inlinable @inline(__always)
-  package mutating func post(_ side: EntrySide, _ minorUnits: Int64) {
+  package mutating func post(_ side: EntrySide, _ minorUnits: Int128) {
     if side == .credit {
-      balance &+= Int128(minorUnits)
-      received &+= Int128(minorUnits)
+      balance &+= minorUnits
+      received &+= minorUnits
     } else {
-      balance &-= Int128(minorUnits)
+      balance &-= minorUnits
     }
     entryCount &+= 1
   }
 
   /// Adds an entry of any step.
   @inlinable @inline(__always)
-  package mutating func post(_ side: EntrySide, _ minorUnits: Int64, _ step: EntryStep?) {
+  package mutating func post(_ side: EntrySide, _ minorUnits: Int128, _ step: EntryStep?) {
     post(side, minorUnits)
     guard let change = step?.heldChange else { return }
-    if side == .credit { heldIn &+= Int128(change) } else { heldOut &+= Int128(change) }
+    if side == .credit { heldIn &+= change } else { heldOut &+= change }
   }
 
   /// Adds the sums of another account.
@@ -69,14 +71,14 @@ package import JSONText
   /// The event of the operation.
   @usableFromInline package let sequence: EventSequence
   /// What moved, zero or more.
-  @usableFromInline package let minorUnits: Int64
+  @usableFromInline package let minorUnits: Int128
   /// The direction.
   @usableFromInline package let side: EntrySide
   /// Nil if the step is a payment that is no member of a group.
   @usableFromInline package var step: EntryStep?
 
   @inlinable package init(
-    sums: AccountSums, sequence: EventSequence, minorUnits: Int64, side: EntrySide,
+    sums: AccountSums, sequence: EventSequence, minorUnits: Int128, side: EntrySide,
     step: EntryStep? = nil
   ) {
     self.sums = sums
@@ -89,8 +91,8 @@ package import JSONText
   /// What its step does.
   @inlinable package var type: StepType { step?.type ?? .payment }
   /// The `amount` in answers about its step: what that moved, reserved or released, minor units.
-  @inlinable package var statedUnits: Int64 {
-    type.movesMoney ? minorUnits : Int64(truncatingIfNeeded: step?.heldChange.magnitude ?? 0)
+  @inlinable package var statedUnits: Int128 {
+    type.movesMoney ? minorUnits : Int128(truncatingIfNeeded: step?.heldChange.magnitude ?? 0)
   }
 
   /// The account's sums before it.
@@ -98,7 +100,7 @@ package import JSONText
     var before = sums
     before.post(side, 0 &- minorUnits)
     before.entryCount = sums.entryCount &- 1
-    let held = Int128(step?.heldChange ?? 0)
+    let held = step?.heldChange ?? 0
     if side == .credit { before.heldIn &-= held } else { before.heldOut &-= held }
     return before
   }
@@ -111,30 +113,30 @@ package import JSONText
   }
 
   /// The credit of a plain payment, with sums that mean nothing.
-  package static func credit(_ minorUnits: Int64, at sequence: EventSequence) -> Entry {
+  package static func credit(_ minorUnits: Int128, at sequence: EventSequence) -> Entry {
     Entry(sums: AccountSums(), sequence: sequence, minorUnits: minorUnits, side: .credit)
   }
 
   /// An account numbers its entries 1, 2, 3, … without gaps.
   @inlinable package var number: UInt64 { sums.entryCount }
   /// The signed change of the balance, minor units.
-  package var change: Int128 { side == .credit ? Int128(minorUnits) : -Int128(minorUnits) }
+  package var change: Int128 { side == .credit ? minorUnits : 0 &- minorUnits }
 }
 
 /// What the record of an entry's operation does not say of the entry's step.
 @usableFromInline package struct EntryStep: Hashable, Sendable, BitwiseCopyable {
   /// Most bytes in a row.
-  @inlinable package static var byteCountMax: Int { 22 }
+  @inlinable package static var byteCountMax: Int { 12 + ByteOutput.varint128ByteCountMax }
 
   /// The change of the sender's `held_out` and of the receiver's `held_in`, minor units.
-  @usableFromInline package let heldChange: Int64
+  @usableFromInline package let heldChange: Int128
   @usableFromInline let senderNumber, receiverNumber: UInt32
   /// What the step does.
   @usableFromInline package let type: StepType
   @usableFromInline let memberMark: UInt8
 
   @inlinable package init(
-    _ type: StepType, member: Int?, sender: Int, receiver: Int, heldChange: Int64
+    _ type: StepType, member: Int?, sender: Int, receiver: Int, heldChange: Int128
   ) {
     (self.type, self.heldChange) = (type, heldChange)
     (senderNumber, receiverNumber) = (UInt32(sender), UInt32(receiver))
@@ -163,7 +165,7 @@ package import JSONText
     output.varint(UInt64(memberMark))
     output.varint(UInt64(sender))
     output.varint(UInt64(receiver))
-    output.varint(UInt64(bitPattern: heldChange << 1 ^ heldChange >> 63))
+    output.signedVarint128(heldChange)
   }
 
   /// Reads the five varints of a row.
@@ -176,7 +178,7 @@ package import JSONText
       throw .invalidField("results.step", offset: reader.offset)
     }
     (senderNumber, receiverNumber) = (UInt32(sender), UInt32(receiver))
-    heldChange = try reader.signedVarint(in: bytes)
+    heldChange = try reader.signedVarint128(in: bytes)
   }
 }
 

@@ -80,7 +80,7 @@ package struct ClientRecord: Sendable {
   }
 
   /// See ``ClientOperation/payment(moved:)``.
-  package func payment(moved: Int64? = nil, in bytes: borrowing RawSpan) -> PaymentDraft? {
+  package func payment(moved: Int128? = nil, in bytes: borrowing RawSpan) -> PaymentDraft? {
     switch form {
     case .plain(let payment): payment.draft(in: bytes)
     case .enveloped: operation(in: bytes).payment(moved: moved)

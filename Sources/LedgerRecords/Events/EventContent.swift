@@ -63,7 +63,7 @@ extension Record {
 
   /// Writes `kind` and the event's other JSON members. `moved`: see ``Outcome/movedMinorUnits``.
   package func write(
-    to json: inout JSONWriter, in records: borrowing RawSpan, moved: Int64? = nil
+    to json: inout JSONWriter, in records: borrowing RawSpan, moved: Int128? = nil
   ) throws(DecodeError) {
     json.key("kind")
     if kind == .payment {

@@ -44,6 +44,8 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
   case group = 19
   /// A hold's time is over (``HoldExpiry``).
   case expiry = 20
+  /// A condition (``CheckOperation``); only as a member of a group.
+  case check = 21
 
   /// The type that holds an event of this kind.
   package var type: any EventContent.Type {
@@ -68,6 +70,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
     case .refund: OperationEvent<RefundOperation>.self
     case .group: OperationEvent<GroupOperation>.self
     case .expiry: HoldExpiry.self
+    case .check: OperationEvent<CheckOperation>.self
     }
   }
 
@@ -75,8 +78,11 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
   /// (``ClientOperation``).
   package var operationType: (any OperationContent.Type)? { type.operationType }
 
-  /// All types of operations.
-  package static let operationTypes = allCases.compactMap(\.operationType)
+  /// Whether a record may have this kind. Otherwise only a member of a group may.
+  @inlinable package var standsAlone: Bool { self != .check }
+
+  /// All types of whole operations.
+  package static let operationTypes = allCases.filter(\.standsAlone).compactMap(\.operationType)
 
   /// The feature level of the cluster from which events of this kind may be written.
   package var featureLevel: Int64 {
@@ -88,6 +94,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
     case .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .hold, .capture, .void,
       .refund, .group, .expiry:
       FeatureLevel.accounts
+    case .check: FeatureLevel.conditions
     }
   }
 
@@ -95,7 +102,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
   @inlinable public var isFromClient: Bool {
     switch self {
     case .payment, .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .hold, .capture,
-      .void, .refund, .group:
+      .void, .refund, .group, .check:
       true
     case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
       .nodeEvent, .access, .expiry:

@@ -70,7 +70,7 @@ public enum LogEvent: Hashable, Sendable {
     case .access: self = .access(try AccessChange(body, in: records))
     case .expiry: self = .expiry(try HoldExpiry(body, in: records))
     case .clockMeasurement, .logProgress, .nodeEvent, .openAccount, .changeAccount, .defineCurrency,
-      .detailedPayment, .hold, .capture, .void, .refund, .group, nil:
+      .detailedPayment, .hold, .capture, .void, .refund, .group, .check, nil:
       throw .invalidField("record.kind", offset: body.lowerBound - 1)
     }
   }

@@ -47,7 +47,7 @@ extension Payment: EventContent {
   package func encode(into writer: inout ByteWriter) { draft.encode(stamp: stamp, into: &writer) }
 
   package var text: String {
-    let amount = Amount.text(minorUnits: Int128(draft.amountMinorUnits), currency: draft.currency)
+    let amount = Amount.text(minorUnits: draft.amountMinorUnits, currency: draft.currency)
     return
       "\(draft.id.text): \(ReportText.safe(draft.sender)) pays \(ReportText.safe(draft.receiver)) "
       + "\(amount) \(draft.currency.code)"
@@ -64,7 +64,7 @@ extension Payment: EventContent {
 
   package static func samples(_ stamp: Stamp) -> [Payment] {
     func sample(
-      _ amount: Int64, _ currency: Currency, _ names: (String, String), id: String? = nil,
+      _ amount: Int128, _ currency: Currency, _ names: (String, String), id: String? = nil,
       reference: String? = nil, principal: String? = nil
     ) -> Payment {
       let made = TransactionID(high: 0x0199_4f3a_7c00_0001, low: 0x1234_5678_9abc_def0)
@@ -94,6 +94,7 @@ extension Currency {
 extension PaymentDraft {
   /// Appends the payment's record.
   public func encode(stamp: Stamp, into writer: inout ByteWriter) {
+    guard isNarrow else { return ClientOperation(self).encode(stamp: stamp, into: &writer) }
     writer.record(.payment) { writer in
       writer.integer(flags)
       stamp.encode(into: &writer)
@@ -103,10 +104,12 @@ extension PaymentDraft {
 
   /// The record without its stamp, with its id and fingerprint: encoded once, at the ingress node.
   package var unstamped: SubmittedRecords {
+    guard isNarrow else { return ClientOperation(self).unstamped }
     var writer = ByteWriter(capacity: 128)
     let texts = encodePayload(into: &writer)
     let fingerprint = HashMixer.fingerprint(
-      amount: amountMinorUnits, currency: currency, texts: texts, in: writer.bytes.span.bytes)
+      amount: Int64(amountMinorUnits), currency: currency, texts: texts, in: writer.bytes.span.bytes
+    )
     return SubmittedRecords(
       SubmittedRecords.Identity(id: id, fingerprint: fingerprint), flags: flags,
       payload: writer.bytes)
@@ -131,7 +134,7 @@ extension PaymentDraft {
   /// Appends the fields that follow the stamp. Returns the range of sender, receiver and reference
   /// in the output, with their lengths.
   private func encodePayload(into writer: inout ByteWriter) -> Range<Int> {
-    precondition(amountMinorUnits >= 1)
+    precondition(amountMinorUnits >= 1 && isNarrow)
     writer.varint(UInt64(amountMinorUnits))
     let letters = currency.letters
     writer.integer(letters.0)

@@ -43,7 +43,7 @@ package struct SubmittedRecords: Hashable, Sendable {
     append(kind, flags: flags, payload.span.bytes)
   }
 
-  /// Payments that were sent together.
+  /// Narrow payments that were sent together.
   package init(_ drafts: [PaymentDraft]) {
     self.init()
     for draft in drafts { append(flags: draft.flags, draft.payload.span.bytes) }
@@ -116,7 +116,7 @@ package struct SubmittedRecords: Hashable, Sendable {
 extension [SubmittedRecords] {
   /// Adds a payment to the last submission, or to a new one if that is full.
   package mutating func append(_ draft: PaymentDraft) {
-    append((.payment, draft.flags, draft.payload))
+    append(draft.isNarrow ? (.payment, draft.flags, draft.payload) : ClientOperation(draft).parts)
   }
 
   /// The same for any operation.

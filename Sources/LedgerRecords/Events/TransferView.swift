@@ -55,7 +55,7 @@ public struct TransferView: Hashable, Sendable {
   ) throws(DecodeError) {
     var reader = payload
     let exponent = Int((flags & ~Self.flagPrincipal) >> Self.exponentShift)
-    guard exponent <= Currency.exponentMax else {
+    guard exponent <= Currency.narrowExponentMax else {
       throw .invalidField("payment.flags", offset: reader.offset)
     }
     self.stamp = stamp
@@ -207,7 +207,7 @@ public struct TransferView: Hashable, Sendable {
   /// The client's request, copied out of the records.
   public func draft(in bytes: borrowing RawSpan) -> PaymentDraft {
     var draft = PaymentDraft(
-      id: id(in: bytes), amountMinorUnits: amountMinorUnits, currency: currency,
+      id: id(in: bytes), amountMinorUnits: Int128(amountMinorUnits), currency: currency,
       sender: Self.array(sender, in: bytes), receiver: Self.array(receiver, in: bytes),
       reference: reference.isEmpty ? nil : Self.array(reference, in: bytes))
     if hasPrincipal {
@@ -249,14 +249,5 @@ extension TransferView {
       json.key("principal")
       json.string(utf8: principal, in: bytes)
     }
-  }
-}
-
-extension Currency {
-  /// Appends the code's three letters.
-  package func appendCode(to text: inout [UInt8]) {
-    text.append(letters.0)
-    text.append(letters.1)
-    text.append(letters.2)
   }
 }

@@ -10,15 +10,20 @@ public enum AmountProblem: Error, Hashable, Sendable {
   /// decimals.
   case tooManyDecimals(allowed: Int)
   /// More than `limit` minor units.
-  case overLimit(limit: Int64)
+  case overLimit(limit: Int128)
 }
 
 /// Exact parsing of amounts from decimal text, without binary floating point.
 public enum Amount {
   /// Exponents are clamped to ± this: beyond it, every nonzero amount is invalid anyway.
   private static let exponentMagnitudeMax = 1_000_000_000
-  /// Most decimal digits that always fit 64 bits.
-  private static let digitCountMax = 19
+  /// Most decimal digits that always fit 128 bits with a sign.
+  private static let digitCountMax = 38
+
+  /// Most minor units of an amount or a limit in any currency: 10^30.
+  @inlinable public static var minorUnitsMax: Int128 { 1_000_000_000_000_000_000_000_000_000_000 }
+  /// All that was ever moved or held in a currency stays below it, so no sum overflows: 10^38.
+  package static var turnoverLimit: Int128 { minorUnitsMax * 100_000_000 }
 
   /// Parses the digits of a JSON number as minor units of `currency`, between 1 and `limit`.
   ///
@@ -26,8 +31,8 @@ public enum Amount {
   /// many decimals. If there are several errors, it throws the first in this order: syntax, sign
   /// and zero, decimals, size.
   public static func minorUnits(
-    of bytes: borrowing RawSpan, currency: Currency, limit: Int64
-  ) throws(AmountProblem) -> Int64 {
+    of bytes: borrowing RawSpan, currency: Currency, limit: Int128
+  ) throws(AmountProblem) -> Int128 {
     try units(of: bytes, decimals: currency.exponent, limit: limit)
   }
 
@@ -39,27 +44,43 @@ public enum Amount {
   /// Parses the digits of a JSON number as units of 10^−`decimals`, between 1 and `limit`.
   @inline(__always)
   static func units(
-    of bytes: borrowing RawSpan, decimals: Int, limit: Int64
-  ) throws(AmountProblem) -> Int64 {
+    of bytes: borrowing RawSpan, decimals: Int, limit: Int128
+  ) throws(AmountProblem) -> Int128 {
     let number = try JSONNumber(bytes)
     guard number.significantCount > 0 else { throw .zero }
     guard !number.isNegative else { throw .negative }
     let scale = number.scale + decimals
     guard scale >= 0 else { throw .tooManyDecimals(allowed: decimals) }
     guard number.significantCount + scale <= digitCountMax else { throw .overLimit(limit: limit) }
-    var value: UInt64 = 0
+    var value: Int128 = 0
     for offset in number.firstSignificant...number.lastSignificant {
       let byte = bytes.unsafeLoad(fromByteOffset: offset, as: UInt8.self)
-      // 19 digits fit 64 bits: 10^19 − 1 < 2^64.
-      if byte != UInt8(ascii: ".") { value = value * 10 + UInt64(byte - UInt8(ascii: "0")) }
+      if byte != UInt8(ascii: ".") { value = value &* 10 &+ Int128(byte - UInt8(ascii: "0")) }
     }
-    for _ in 0..<scale { value *= 10 }
-    guard value <= UInt64(max(limit, 0)) else { throw .overLimit(limit: limit) }
-    return Int64(value)
+    for _ in 0..<scale { value &*= 10 }
+    guard value <= limit else { throw .overLimit(limit: limit) }
+    return value
+  }
+
+  /// Whether the text is a JSON number with the value 0.
+  static func isZero(_ bytes: borrowing RawSpan) -> Bool {
+    (try? JSONNumber(bytes))?.significantCount == 0
+  }
+
+  /// Whether both texts are JSON numbers with the same value.
+  package static func areEqual(_ left: String, _ right: String) -> Bool {
+    func value(_ text: String) -> [Int128]? {
+      let bytes = Array(text.utf8)
+      guard let count = try? decimalCount(of: bytes.span.bytes) else { return nil }
+      if isZero(bytes.span.bytes) { return [] }
+      let digits = try? units(of: bytes.span.bytes, decimals: count, limit: .max)
+      return digits.map { [$0, Int128(count)] }
+    }
+    return value(left) != nil && value(left) == value(right)
   }
 
   /// Reads signed decimal digits such as `-150.75` as units of 10^−`decimals`; nil for other text,
-  /// for more decimals than that, and for more than 30 digits. For balances and sums, which may be
+  /// for more decimals than that, and for more than 128 bits. For balances and sums, which may be
   /// negative or zero.
   public static func units(of text: String, decimals: Int) -> Int128? {
     let isNegative = text.hasPrefix("-")
@@ -70,7 +91,7 @@ public enum Amount {
     let digits =
       parts[0] + fraction + String(repeating: "0", count: decimals - fraction.utf8.count)
     let isDecimal = digits.utf8.allSatisfy { (0x30...0x39).contains($0) }
-    guard isDecimal, digits.utf8.count <= 30, let units = Int128(digits) else { return nil }
+    guard isDecimal, let units = Int128(digits) else { return nil }
     return isNegative ? -units : units
   }
 

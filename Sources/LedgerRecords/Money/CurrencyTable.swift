@@ -34,6 +34,15 @@ extension Currency {
     try self.init(iso4217: bytes.span.bytes)
   }
 
+  /// Whether ISO 4217 has its code.
+  package var isStandard: Bool { !isWide && Self.exponentByCode[codeIndex] != 255 }
+
+  /// Most minor units of an amount or a limit that a request may have.
+  package var minorUnitsMax: Int128 { isStandard ? Int128(Int64.max) : Amount.minorUnitsMax }
+
+  /// ``minorUnitsMax`` for people.
+  var minorUnitsMaxText: String { (isStandard ? "below 2^63" : "at most 10^30") + " minor units" }
+
   /// Every active currency, in order of code.
   public static var allActive: [Currency] {
     activeCodesByExponent.flatMap { exponent, codes in

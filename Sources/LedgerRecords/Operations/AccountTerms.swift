@@ -7,11 +7,14 @@ package enum AccountFloor: Hashable, Sendable {
   /// No limit, whatever the rule says.
   case unlimited
   /// So many minor units. Below zero it is a credit line.
-  case amount(Int64)
+  case amount(Int128)
+
+  /// Its amount, if it has one.
+  package var minorUnits: Int128? { if case .amount(let units) = self { units } else { nil } }
 }
 
 /// Whether an account takes part in payments. The raw value is its number in the log.
-package enum AccountStatus: UInt8, Sendable, CaseIterable, BitwiseCopyable {
+@usableFromInline package enum AccountStatus: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   /// It does.
   case open
   /// It does not, and may have a balance.
@@ -31,18 +34,15 @@ package enum AccountStatus: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 
 /// What `open_account` and `change_account` set. An account that a payment opened has the defaults.
 @usableFromInline package struct AccountTerms: Hashable, Sendable, BitwiseCopyable {
-  // The limits are stored in parts, so that an account fits two cache lines.
-  @usableFromInline var floorUnits: Int64 = 0
-  @usableFromInline var ceilingUnits: Int64 = 0
+  /// The amounts of the limits; 0 where there is none.
+  @usableFromInline package var floorUnits: Int128 = 0, ceilingUnits: Int128 = 0
   /// 1 after opening; each applied change adds 1.
-  package var version: UInt64 = 1
+  @usableFromInline package var version: UInt64 = 1
   /// The event whose record has the account's metadata; zero if it has none.
   @usableFromInline package var metadataSequence: EventSequence
   /// Whether it takes part in payments.
-  package var status = AccountStatus.open
-  @usableFromInline var hasFloor = false
-  @usableFromInline var isUnlimited = false
-  @usableFromInline var hasCeiling = false
+  @usableFromInline package var status = AccountStatus.open
+  @usableFromInline package var hasFloor = false, isUnlimited = false, hasCeiling = false
 
   @inlinable package init() { metadataSequence = .zero }
 
@@ -56,14 +56,14 @@ package enum AccountStatus: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   }
 
   /// The upper limit in minor units; nil if there is none.
-  @inlinable package var ceiling: Int64? {
+  @inlinable package var ceiling: Int128? {
     @inline(__always) get { hasCeiling ? ceilingUnits : nil }
     set { (ceilingUnits, hasCeiling) = (newValue ?? 0, newValue != nil) }
   }
 
   /// The floor in minor units under the rule of the cluster; nil if there is no limit.
   @inlinable @inline(__always)
-  package func lowest(needsFunds: Bool) -> Int64? {
+  package func lowest(needsFunds: Bool) -> Int128? {
     hasFloor || needsFunds && !isUnlimited ? floorUnits : nil
   }
 }
@@ -76,20 +76,20 @@ extension ByteOutput {
     case .unlimited: integer(UInt8(1))
     case .amount(let units):
       integer(UInt8(2))
-      signedVarint(units)
+      signedVarint128(units)
     }
   }
 
   /// Writes u8 0 (none), or 1 and a signed varint.
-  package mutating func ceiling(_ ceiling: Int64?) {
+  package mutating func ceiling(_ ceiling: Int128?) {
     integer(UInt8(ceiling == nil ? 0 : 1))
-    if let ceiling { signedVarint(ceiling) }
+    if let ceiling { signedVarint128(ceiling) }
   }
 }
 
 extension ByteWriter {
   mutating func floor(_ floor: AccountFloor) {
-    append(atMost: 1 + ByteOutput.varintByteCountMax) { $0.floor(floor) }
+    append(atMost: 1 + ByteOutput.varint128ByteCountMax) { $0.floor(floor) }
   }
 
   /// Appends u8 0, or 1 and what `write` writes.
@@ -98,8 +98,8 @@ extension ByteWriter {
     if let value { write(&self, value) }
   }
 
-  mutating func ceiling(_ ceiling: Int64?) {
-    append(atMost: 1 + ByteOutput.varintByteCountMax) { $0.ceiling(ceiling) }
+  mutating func ceiling(_ ceiling: Int128?) {
+    append(atMost: 1 + ByteOutput.varint128ByteCountMax) { $0.ceiling(ceiling) }
   }
 }
 
@@ -118,16 +118,25 @@ extension ByteReader {
     try choice(upTo: 1, in: bytes) == 1
   }
 
+  /// Reads a signed varint that is an amount or its negative.
+  mutating func limit(in bytes: borrowing RawSpan) throws(DecodeError) -> Int128 {
+    let units = try signedVarint128(in: bytes)
+    guard units.magnitude <= Amount.minorUnitsMax.magnitude else {
+      throw .invalidField("operation.limit", offset: offset)
+    }
+    return units
+  }
+
   package mutating func floor(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountFloor {
     switch try choice(upTo: 2, in: bytes) {
     case 0: .byRule
     case 1: .unlimited
-    default: .amount(try signedVarint(in: bytes))
+    default: .amount(try limit(in: bytes))
     }
   }
 
-  package mutating func ceiling(in bytes: borrowing RawSpan) throws(DecodeError) -> Int64? {
-    try isPresent(in: bytes) ? try signedVarint(in: bytes) : nil
+  package mutating func ceiling(in bytes: borrowing RawSpan) throws(DecodeError) -> Int128? {
+    try isPresent(in: bytes) ? try limit(in: bytes) : nil
   }
 
   package mutating func status(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountStatus {

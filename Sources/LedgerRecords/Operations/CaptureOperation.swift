@@ -3,7 +3,7 @@ package import JSONText
 
 /// Moves money that a hold has reserved. It checks no limit.
 ///
-/// Record: the hold's name, u8 1 and the amount or u8 0, u8 1 if it is final.
+/// Record: the hold's name with the texts, u8 1 and the amount or u8 0, u8 1 if it is final.
 package struct CaptureOperation {
   /// The hold.
   package let hold: StepName
@@ -11,6 +11,10 @@ package struct CaptureOperation {
   package var amount: DecimalAmount?
   /// Whether it releases the rest.
   package var isFinal = true
+  /// Free text; never empty.
+  package var reference: [UInt8]?
+  /// Never empty.
+  package var metadata: Metadata?
 
   /// Captures all that remains.
   package init(_ hold: StepName) { self.hold = hold }
@@ -19,18 +23,20 @@ package struct CaptureOperation {
 extension CaptureOperation: OperationContent {
   package static var kind: EventKind { .capture }
   package static var name: String { StepType.capture.name }
-  package static let fieldNames = ["hold", "member", "amount", "final"]
+  package static let fieldNames = ["hold", "member", "amount", "final", "reference", "metadata"]
   package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
     hold = try StepName("hold", of: fields)
     amount = try fields.decimalAmount()
     isFinal = try fields.flag("final") ?? true
+    (reference, metadata) = (try fields.reference(), try fields.givenMetadata())
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
     let step = try Self.step(from: &reader, in: bytes)
     (hold, amount, isFinal) = (StepName(step, in: bytes), step.part, step.isFinal)
+    (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
 
   package static func readSteps(
@@ -49,7 +55,7 @@ extension CaptureOperation: OperationContent {
   }
 
   package func encode(into writer: inout ByteWriter) {
-    hold.encode(into: &writer)
+    hold.encode(reference: reference, metadata, into: &writer)
     writer.optional(amount) { $1.encode(into: &$0) }
     writer.integer(UInt8(isFinal ? 1 : 0))
   }
@@ -58,7 +64,7 @@ extension CaptureOperation: OperationContent {
     "capture \(amount?.text ?? "the rest") of \(hold.text)" + (isFinal ? "" : ", not final")
   }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
     write(to: &json, amounts: amounts, steps: [])
   }
 
@@ -68,11 +74,16 @@ extension CaptureOperation: OperationContent {
     json.members(ofSteps: steps, as: amounts)
     json.key("final")
     json.boolean(isFinal)
+    json.member(reference: reference)
+    metadata?.write(to: &json)
   }
 
   package static var samples: [CaptureOperation] {
     var samples = StepName.samples.map { CaptureOperation($0) }
     (samples[1].amount, samples[1].isFinal) = (DecimalAmount(minorUnits: 1250, decimals: 2), false)
-    return samples
+    var noted = samples[0]
+    noted.amount = DecimalAmount(minorUnits: Amount.minorUnitsMax - 1, decimals: 18)
+    (noted.reference, noted.metadata) = (Array("shipped".utf8), Metadata.sample)
+    return samples + [noted]
   }
 }

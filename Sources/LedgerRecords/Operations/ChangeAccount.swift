@@ -12,7 +12,7 @@ package struct ChangeAccount {
   /// Its new lower limit.
   package var floor: AccountFloor?
   /// Its new upper limit, minor units; `.some(nil)` removes the limit.
-  package var ceiling: Int64??
+  package var ceiling: Int128??
   /// Its new status.
   package var status: AccountStatus?
   /// Its new metadata, which replaces all of the old.
@@ -31,6 +31,7 @@ extension ChangeAccount: OperationContent {
     "account", "currency", "floor", "ceiling", "state", "metadata", "expected_version",
   ]
   package var accounts: [AccountKey] { [account] }
+  package var limits: [Int128] { [floor?.minorUnits, ceiling ?? nil].compactMap(\.self) }
   package var rights: [OperationRight] {
     [OperationRight(role: .accounts, account: account.name, field: "account")]
   }
@@ -76,7 +77,7 @@ extension ChangeAccount: OperationContent {
     return words.joined(separator: ", ")
   }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
     json.members(of: account)
     if let floor { json.member(floor: floor, account.currency, as: amounts) }
     if let ceiling { json.member(ceiling: ceiling, account.currency, as: amounts) }

@@ -61,7 +61,7 @@ public struct ClientOperation: Hashable, Sendable {
 
   /// The operation as a payment of `moved` minor units, or of as many as it asks for; nil if it is
   /// of another type. For readers only: the amount may be 0.
-  package func payment(moved: Int64? = nil) -> PaymentDraft? {
+  package func payment(moved: Int128? = nil) -> PaymentDraft? {
     var draft = content.asPayment?.draft(id: id, moved: moved)
     draft?.principal = principal
     return draft
@@ -88,8 +88,11 @@ public struct ClientOperation: Hashable, Sendable {
 
   /// The lowest level of the log at which it may be logged.
   package var featureLevel: Int64 {
-    let kind = plain == nil ? type(of: content).kind : .payment
-    return max(kind.featureLevel, FeatureLevel.of(texts: principal ?? ""))
+    let own =
+      plain == nil
+      ? max(type(of: content).kind.featureLevel, content.stepsLevel)
+      : EventKind.payment.featureLevel
+    return max(own, FeatureLevel.of(texts: principal ?? ""))
   }
 
   /// The parts of the record besides the stamp.
@@ -150,7 +153,7 @@ public struct ClientOperation: Hashable, Sendable {
   /// Writes `transaction_id`, the fields, and `principal` if there is one. `steps`: one entry of
   /// each step, if they are known; otherwise `moved` may be the amount of the first.
   package func write(
-    to json: inout JSONWriter, amounts: AmountStyle, moved: Int64? = nil, steps: [NamedEntry] = [],
+    to json: inout JSONWriter, amounts: AmountStyle, moved: Int128? = nil, steps: [NamedEntry] = [],
     hiddenMembers: Set<Int> = []
   ) {
     json.key("transaction_id")
@@ -199,6 +202,21 @@ public struct ClientOperation: Hashable, Sendable {
     member.flatMap { content.members.dropFirst($0).first?.reference } ?? content.reference
   }
 
+  /// The free text of the step that a later one ends or refunds. `member`: as the later one names
+  /// it. `accounts`: those of the later step, its receiver first.
+  package func reference(member: Int?, returnedBetween accounts: [AccountKey]) -> [UInt8]? {
+    guard member == nil, isGroup else { return reference(member: member) }
+    // The refund of a whole group does not say which member each of its steps returns.
+    let fitting = members.indices.filter { members[$0].accounts == accounts }
+    let texts = Set(fitting.map { reference(member: $0) })
+    return texts.count == 1 ? texts.first ?? nil : content.reference
+  }
+
+  /// How the step of an entry names its hold or its payment; nil if it has none.
+  package func original(of entry: Entry) -> StepName? {
+    members.dropFirst(entry.step?.member ?? 0).first?.references.first?.name
+  }
+
   /// Whether both have the same record.
   public static func == (left: ClientOperation, right: ClientOperation) -> Bool {
     left.parts == right.parts
@@ -225,6 +243,7 @@ struct OperationEvent<Content: OperationContent>: EventContent {
   func write(to json: inout JSONWriter) { operation.write(to: &json, amounts: .number, moved: nil) }
 
   static func samples(_ stamp: Stamp) -> [OperationEvent] {
+    guard kind.standsAlone else { return [] }
     let made = TransactionID(high: 0x0199_4f3a_7c00_0002, low: UInt64(kind.rawValue))
     return Content.samples.enumerated().map { number, content in
       let id = number == 0 ? nil : try? TransactionID(validating: "\(name)-\(number)")

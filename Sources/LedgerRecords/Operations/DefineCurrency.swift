@@ -3,7 +3,7 @@ package import JSONText
 
 /// Adds a currency that ISO 4217 does not have, such as points.
 ///
-/// Record: three letters, u8 decimals.
+/// Record: the currency.
 package struct DefineCurrency {
   /// The new currency.
   package let currency: Currency
@@ -26,9 +26,14 @@ extension DefineCurrency: OperationContent {
     guard let code = try fields.text("currency") else { throw .missing("currency") }
     guard let decimals = try fields.integer("decimals", in: 0...UInt64(Currency.exponentMax))
     else { throw .missing("decimals") }
-    guard code.count == Currency.codeByteCount, (try? Currency(iso4217: code.span.bytes)) == nil,
-      let currency = Currency(letters: (code[0], code[1], code[2]), exponent: Int(decimals))
-    else { throw .invalid("currency", "three capital letters that are no currency of ISO 4217") }
+    guard (try? Currency(iso4217: code.span.bytes)) == nil,
+      let currency = Currency(code: code, exponent: Int(decimals))
+    else {
+      throw .invalid(
+        "currency",
+        "no currency of ISO 4217, and 2 to 15 capital letters, digits or _, beginning with a letter"
+      )
+    }
     self.currency = currency
   }
 
@@ -46,7 +51,7 @@ extension DefineCurrency: OperationContent {
 
   package var text: String { "define \(currency.code) with \(currency.exponent) decimals" }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
     json.key("currency")
     json.string(currency.code)
     json.key("decimals")
@@ -54,6 +59,8 @@ extension DefineCurrency: OperationContent {
   }
 
   package static var samples: [DefineCurrency] {
-    [Currency(letters: (80, 84, 83), exponent: 0)].compactMap { $0.map(DefineCurrency.init) }
+    [Currency(letters: (80, 84, 83), exponent: 0), .wideSample].compactMap {
+      $0.map(DefineCurrency.init)
+    }
   }
 }

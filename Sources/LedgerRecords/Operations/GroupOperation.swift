@@ -12,7 +12,8 @@ package struct GroupOperation {
   /// Most bytes of the content. The envelope fits in what a record has beyond it.
   static let byteCountMax = 60_000
   /// The types that a member may have.
-  static let memberTypes = EventKind.operationTypes.filter { mayBeMember($0.kind) }
+  package static let memberTypes = EventKind.allCases.filter(mayBeMember).compactMap(
+    \.operationType)
 
   private static func mayBeMember(_ kind: EventKind) -> Bool {
     kind != .group && kind != .defineCurrency
@@ -57,7 +58,7 @@ extension GroupOperation: OperationContent {
       } catch { throw .member(place, error) }
     }
     reference = try fields.reference()
-    metadata = try fields.metadata().flatMap { $0.isEmpty ? nil : $0 }
+    metadata = try fields.givenMetadata()
     // A record is shorter than its JSON.
     guard fields.byteCount <= Self.byteCountMax / 2 || payload.count <= Self.byteCountMax else {
       throw .field(
@@ -119,7 +120,7 @@ extension GroupOperation: OperationContent {
 
   package var text: String { "group: " + members.map(\.text).joined(separator: "; ") }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
     write(to: &json, amounts: amounts, steps: [])
   }
 
@@ -156,6 +157,7 @@ extension GroupOperation: OperationContent {
     }
     var all = GroupOperation(memberTypes.flatMap { samples($0) })
     (all.reference, all.metadata) = (Array("order".utf8), Metadata.sample)
-    return [GroupOperation([PaymentOperation.samples[0]]), all]
+    let fee = PaymentOperation.samples[1].limited(to: 0)
+    return [GroupOperation([PaymentOperation.samples[0], fee]), all]
   }
 }

@@ -69,7 +69,7 @@ extension HoldOperation: OperationContent {
     "hold: \(payment.text)" + (timeoutSeconds.map { ", for \($0) s" } ?? "")
   }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
     payment.write(to: &json, amounts: amounts, moved: moved)
     guard let timeoutSeconds else { return }
     json.key("timeout_seconds")
@@ -77,6 +77,6 @@ extension HoldOperation: OperationContent {
   }
 
   package static var samples: [HoldOperation] {
-    zip(PaymentOperation.samples, [nil, 600]).map { HoldOperation($0, timeoutSeconds: $1) }
+    zip(PaymentOperation.samples, [nil, 600, nil]).map { HoldOperation($0, timeoutSeconds: $1) }
   }
 }

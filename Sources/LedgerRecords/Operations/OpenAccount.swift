@@ -11,7 +11,7 @@ package struct OpenAccount {
   /// Its lower limit.
   package var floor = AccountFloor.byRule
   /// Its upper limit, minor units.
-  package var ceiling: Int64?
+  package var ceiling: Int128?
   /// Never empty.
   package var metadata: Metadata?
 
@@ -24,6 +24,7 @@ extension OpenAccount: OperationContent {
   package static var name: String { "open_account" }
   package static let fieldNames = ["account", "currency", "floor", "ceiling", "metadata"]
   package var accounts: [AccountKey] { [account] }
+  package var limits: [Int128] { [floor.minorUnits, ceiling].compactMap(\.self) }
   package var rights: [OperationRight] {
     [OperationRight(role: .accounts, account: account.name, field: "account")]
   }
@@ -32,7 +33,7 @@ extension OpenAccount: OperationContent {
     account = try fields.account(rules: rules)
     floor = try fields.floor(account.currency) ?? .byRule
     ceiling = try fields.limit("ceiling", account.currency)
-    metadata = try fields.metadata().flatMap { $0.isEmpty ? nil : $0 }
+    metadata = try fields.givenMetadata()
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
@@ -63,7 +64,7 @@ extension OpenAccount: OperationContent {
       .joined(separator: ", ")
   }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
     json.members(of: account)
     json.member(floor: floor, account.currency, as: amounts)
     json.member(ceiling: ceiling, account.currency, as: amounts)
@@ -79,9 +80,9 @@ extension OpenAccount: OperationContent {
 
 extension AccountTerms {
   /// The limits that are not nil, for people.
-  static func words(floor: AccountFloor?, ceiling: Int64??, _ currency: Currency) -> [String] {
-    func text(_ units: Int64) -> String {
-      Amount.text(minorUnits: Int128(units), currency: currency)
+  static func words(floor: AccountFloor?, ceiling: Int128??, _ currency: Currency) -> [String] {
+    func text(_ units: Int128) -> String {
+      Amount.text(minorUnits: units, currency: currency)
     }
     let lower: String? =
       switch floor {

@@ -39,6 +39,8 @@ package protocol OperationContent: Hashable, Sendable {
   var reference: [UInt8]? { get }
   /// The operations that it names by their ids.
   var references: [OperationReference] { get }
+  /// The floors, ceilings and bounds that it states, in minor units.
+  var limits: [Int128] { get }
   /// The operation, if it is a payment outside a group.
   var asPayment: PaymentOperation? { get }
   /// The members of a group; otherwise the operation itself.
@@ -50,7 +52,7 @@ package protocol OperationContent: Hashable, Sendable {
   /// A short description for people.
   var text: String { get }
   /// Writes the fields. `moved`: the minor units that the ledger moved, if they are known.
-  func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?)
+  func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?)
   /// Writes the fields of an answer. `steps`: one entry of each step that it has made.
   func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry])
 }
@@ -69,6 +71,8 @@ extension OperationContent {
   package var reference: [UInt8]? { nil }
   /// None.
   package var references: [OperationReference] { [] }
+  /// None.
+  package var limits: [Int128] { [] }
   /// Nil.
   package var asPayment: PaymentOperation? { nil }
   /// The operation itself.
@@ -80,6 +84,16 @@ extension OperationContent {
   /// Writes the fields with the amount of the first step.
   package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
     write(to: &json, amounts: amounts, moved: steps.first?.entry.statedUnits)
+  }
+
+  /// The lowest level of the log at which its steps may be logged.
+  var stepsLevel: Int64 {
+    let payload = payload
+    var (reader, level) = (ByteReader(payload.span.bytes), FeatureLevel.first)
+    try? Self.readSteps(from: &reader, in: payload.span.bytes) {
+      level = max(level, $0.featureLevel)
+    }
+    return level
   }
 
   /// The encoding.
@@ -137,7 +151,7 @@ extension JSONWriter {
     }
     guard steps.allSatisfy({ $0.sender.currency == currency }) else { return }
     key("amount")
-    amount(steps.reduce(0) { $0 + Int128($1.entry.statedUnits) }, currency, as: style)
+    amount(steps.reduce(0) { $0 + $1.entry.statedUnits }, currency, as: style)
     key("currency")
     string(currency.appendCode)
   }
@@ -163,14 +177,14 @@ extension JSONWriter {
     switch floor {
     case .byRule: null()
     case .unlimited: string("unlimited")
-    case .amount(let units): amount(Int128(units), currency, as: style)
+    case .amount(let units): amount(units, currency, as: style)
     }
   }
 
   /// Writes the member `ceiling`.
-  package mutating func member(ceiling: Int64?, _ currency: Currency, as style: AmountStyle) {
+  package mutating func member(ceiling: Int128?, _ currency: Currency, as style: AmountStyle) {
     key("ceiling")
-    if let ceiling { amount(Int128(ceiling), currency, as: style) } else { null() }
+    if let ceiling { amount(ceiling, currency, as: style) } else { null() }
   }
 }
 
@@ -180,9 +194,6 @@ extension ByteWriter {
     varint(UInt64(bytes.count))
     append(contentsOf: bytes)
   }
-
-  /// Appends three letters, and the decimals as u8.
-  mutating func currency(_ currency: Currency) { integer(currency.packed.byteSwapped) }
 
   /// Appends the currency, then the name.
   mutating func account(_ key: AccountKey) {
@@ -203,13 +214,6 @@ extension ByteReader {
     guard try isPresent(in: bytes) else { return RecordRange() }
     return RecordRange(
       try TransferView.text(&self, "operation.text", NameText.referenceScalarCountMax, in: bytes))
-  }
-
-  mutating func currency(in bytes: borrowing RawSpan) throws(DecodeError) -> Currency {
-    guard let currency = Currency(packed: try integer(UInt32.self, in: bytes).byteSwapped) else {
-      throw .invalidField("operation.currency", offset: offset - 4)
-    }
-    return currency
   }
 
   mutating func account(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountKey {

@@ -41,7 +41,10 @@ package struct OperationFields: Sendable {
   private var members: [Member] = []
   private var values: [Value] = []
 
-  private init(within json: [UInt8]) { self.json = json }
+  /// Whether they are those of a member of a group.
+  private(set) var isMember = false
+
+  private init(within json: [UInt8]) { (self.json, isMember) = (json, true) }
 
   /// Reads a JSON object.
   package init(json bytes: borrowing RawSpan) throws(OperationProblem) {
@@ -277,7 +280,7 @@ package struct OperationFields: Sendable {
           sentence: "Field amount has more decimals than any currency")
       case .overLimit:
         throw .field(
-          "amount", fault: "too_large", sentence: "Field amount must be below 2^63 minor units")
+          "amount", fault: "too_large", sentence: "Field amount must be at most 10^30 minor units")
       }
     }
   }
@@ -313,13 +316,14 @@ package struct OperationFields: Sendable {
   /// An amount that may be zero or negative; nil if it is absent or null.
   func limit(
     _ name: String, _ currency: Currency, or others: String = "or null"
-  ) throws(OperationProblem) -> Int64? {
+  ) throws(OperationProblem) -> Int128? {
     guard let value = given(name) else { return nil }
     let digits = value.digits ?? []
     let isNegative = digits.first == UInt8(ascii: "-")
     let magnitude = Array(digits.dropFirst(isNegative ? 1 : 0))
     do throws(AmountProblem) {
-      let units = try Amount.minorUnits(of: magnitude.span.bytes, currency: currency, limit: .max)
+      let units = try Amount.minorUnits(
+        of: magnitude.span.bytes, currency: currency, limit: currency.minorUnitsMax)
       return isNegative ? -units : units
     } catch {
       switch error {
@@ -331,9 +335,14 @@ package struct OperationFields: Sendable {
           sentence: "Field \(name) must have at most \(allowed) decimals in \(currency.code)")
       case .overLimit:
         throw .field(
-          name, fault: "too_large", sentence: "Field \(name) must be below 2^63 minor units")
+          name, fault: "too_large", sentence: "Field \(name) must be \(currency.minorUnitsMaxText)")
       }
     }
+  }
+
+  /// The field `metadata`; nil if it has no pairs.
+  func givenMetadata() throws(OperationProblem) -> Metadata? {
+    try metadata().flatMap { $0.isEmpty ? nil : $0 }
   }
 
   /// The field `metadata`; nil if it is absent, and empty if it is null.

@@ -5,10 +5,11 @@ import Bytes
 @usableFromInline package struct OperationStep: Sendable, BitwiseCopyable {
   /// The rule that decides a step.
   @usableFromInline package enum Action: Sendable, BitwiseCopyable {
-    case pay, hold, capture, void, refund, openAccount, changeAccount, defineCurrency
+    case pay, hold, capture, void, refund, openAccount, changeAccount, defineCurrency, check
   }
 
-  /// Minor units of a payment or a hold. With balancing it is the most to move.
+  /// Minor units of a payment or a hold. With balancing it is the most to move. Of a step
+  /// without entries: the greatest magnitude of its limits.
   package var minorUnits: Int128 = 0
   /// The amount of a capture or a refund; nil for all that remains.
   @usableFromInline package var part: DecimalAmount?
@@ -37,7 +38,8 @@ import Bytes
 
   package init(_ action: Action) { self.action = action }
 
-  /// The step of an operation that makes no entries. Its rule decodes ``content`` again.
+  /// The step of an operation that makes no entries, and whose record begins with a currency. Its
+  /// rule decodes ``content`` again.
   init<Content: OperationContent>(
     _ action: Action, _ type: Content.Type, from reader: inout ByteReader,
     in bytes: borrowing RawSpan
@@ -45,10 +47,27 @@ import Bytes
     self.action = action
     var head = reader
     let start = reader.offset
-    let accounts = try Content(from: &reader, in: bytes).accounts
+    let decoded = try Content(from: &reader, in: bytes)
     content = RecordRange(start..<reader.offset)
-    guard !accounts.isEmpty else { return }
-    (currency, sender) = (try head.currency(in: bytes), try head.name(in: bytes))
+    minorUnits = decoded.limits.map(abs).max() ?? 0
+    currency = try head.currency(in: bytes)
+    if !decoded.accounts.isEmpty { sender = try head.name(in: bytes) }
+  }
+
+  /// The lowest level of the log at which it may be logged, whatever its record's kind is.
+  var featureLevel: Int64 {
+    let isCondition =
+      switch action {
+      case .check: true
+      case .pay: minorUnits == 0
+      case .capture, .void: !reference.isEmpty || !metadata.isEmpty
+      case .refund: !metadata.isEmpty
+      case .hold, .openAccount, .changeAccount, .defineCurrency: false
+      }
+    let isWide = !currency.isNarrow(minorUnits) || part?.isWide == true
+    return max(
+      isCondition ? FeatureLevel.conditions : FeatureLevel.first,
+      isWide ? FeatureLevel.wide : FeatureLevel.first)
   }
 
   /// Whether its original may be a payment of which the ledger has no facts.

@@ -20,6 +20,7 @@ package struct OperationView: Sendable {
   let content: RecordRange
   /// Whether a step asks for `"all"`.
   private var asksForAll = false
+  private var stepsLevel = FeatureLevel.first
 
   /// Reads a record's body, and gives each step to `take`. Precondition: `kind` has an envelope.
   package init(
@@ -39,7 +40,7 @@ package struct OperationView: Sendable {
   ) throws(DecodeError) {
     (self.kind, self.stamp) = (kind, stamp)
     var reader = payload
-    guard let type = kind.operationType,
+    guard let type = kind.operationType, kind.standsAlone,
       flags & ~(TransferView.flagTextID | Self.flagScope | TransferView.flagPrincipal) == 0
     else { throw .invalidField("operation.flags", offset: reader.offset) }
     if flags & TransferView.flagTextID == 0 {
@@ -60,14 +61,18 @@ package struct OperationView: Sendable {
       scope = RecordRange(start..<reader.offset)
     }
     content = RecordRange(reader.offset..<reader.end)
-    var (isAll, isPlain) = (false, false)
+    var (isAll, isValid, level) = (false, true, FeatureLevel.first)
     try type.readSteps(from: &reader, in: bytes) { step in
-      isAll = isAll || step.isAll
-      isPlain = kind == .detailedPayment && step.balancing == nil && step.metadata.isEmpty
+      (isAll, level) = (isAll || step.isAll, max(level, step.featureLevel))
+      if kind == .detailedPayment {
+        let isPlain =
+          step.balancing == nil && step.metadata.isEmpty && step.currency.isNarrow(step.minorUnits)
+        isValid = !isPlain && step.minorUnits > 0
+      }
       take(step)
     }
-    asksForAll = isAll
-    guard reader.isAtEnd, !isPlain else {
+    (asksForAll, stepsLevel) = (isAll, level)
+    guard reader.isAtEnd, isValid else {
       throw .invalidField("operation.end", offset: reader.offset)
     }
   }
@@ -86,6 +91,6 @@ package struct OperationView: Sendable {
 
   /// The lowest level of the log at which it may be logged.
   package var featureLevel: Int64 {
-    max(kind.featureLevel, FeatureLevel.ofText(byteCount: principal.count))
+    max(kind.featureLevel, stepsLevel, FeatureLevel.ofText(byteCount: principal.count))
   }
 }

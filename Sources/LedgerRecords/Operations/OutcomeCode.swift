@@ -8,7 +8,7 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   case noted = 3
   /// An earlier payment with different contents has this id.
   case idReused = 16
-  /// A balance would exceed 128 bits.
+  /// All that was ever moved or held in the currency would reach 10^38 minor units.
   case balanceOverflow = 17
   /// Sender and receiver are the same account.
   case sameAccount = 18
@@ -54,6 +54,10 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   case holdsFull = 38
   /// The account to close has open holds.
   case holdsOpen = 39
+  /// An account is not as a check states it.
+  case checkFailed = 40
+  /// The ledger has the maximum number of wide currencies.
+  case currenciesFull = 41
 
   /// Whether the ledger rejected the payment.
   @inlinable public var isRejection: Bool { rawValue >= 16 }
@@ -88,6 +92,8 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case .aboveRefundable: "above_refundable"
     case .holdsFull: "holds_full"
     case .holdsOpen: "holds_open"
+    case .checkFailed: "check_failed"
+    case .currenciesFull: "currencies_full"
     }
   }
 }

@@ -23,16 +23,16 @@ package enum Balancing: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 
 /// Moves money from one account to another.
 ///
-/// Without balancing and metadata it has the record of ``Payment``. Otherwise: currency, sender,
-/// receiver, varint amount, u8 balancing (0: none), u8 1 if all was asked for, u8 1 and the
+/// A narrow one without balancing and metadata has the record of ``Payment``. Otherwise: currency,
+/// sender, receiver, varint amount, u8 balancing (0: none), u8 1 if all was asked for, u8 1 and the
 /// reference or u8 0, metadata.
 package struct PaymentOperation {
   /// The account that pays.
   package let sender: AccountKey
   /// The account that is paid, in the same currency.
   package let receiver: AccountKey
-  /// Minor units, 1 or more. With balancing it is the most to move.
-  package private(set) var minorUnits: Int64
+  /// Minor units; 0 only in a member of a group. With balancing it is the most to move.
+  package private(set) var minorUnits: Int128
   /// Free text; never empty.
   package var reference: [UInt8]?
   /// Whose limit lowers the amount.
@@ -42,14 +42,14 @@ package struct PaymentOperation {
   /// Never empty.
   package var metadata: Metadata?
 
-  package init(sender: AccountKey, receiver: AccountKey, minorUnits: Int64) {
+  package init(sender: AccountKey, receiver: AccountKey, minorUnits: Int128) {
     self.sender = sender
     self.receiver = receiver
     self.minorUnits = minorUnits
   }
 
   /// A plain payment of at most so many minor units between the same accounts.
-  package func limited(to units: Int64) -> PaymentOperation {
+  package func limited(to units: Int128) -> PaymentOperation {
     PaymentOperation(sender: sender, receiver: receiver, minorUnits: min(minorUnits, units))
   }
 
@@ -71,7 +71,7 @@ extension PaymentOperation: OperationContent {
   ]
   package var accounts: [AccountKey] { [sender, receiver] }
   package var asPayment: PaymentOperation? { self }
-  var isPlain: Bool { balancing == nil && metadata == nil }
+  var isPlain: Bool { balancing == nil && metadata == nil && sender.currency.isNarrow(minorUnits) }
 
   package var rights: [OperationRight] {
     let pay = OperationRight(role: .pay, account: sender.name, field: "sender")
@@ -92,9 +92,17 @@ extension PaymentOperation: OperationContent {
     guard balancing != nil || !isAll else {
       throw .invalid("amount", "a number; \"all\" needs the field balancing")
     }
+    var amount = fields.given("amount").map { $0.digits ?? [] }
+    let isZero =
+      fields.isMember && fields.word("type") == FieldName(Self.name)
+      && amount.map { Amount.isZero($0.span.bytes) } == true
+    if isAll || isZero {
+      let currency = try fields.currency(rules: rules)
+      amount = Amount.formatted(
+        minorUnits: isAll ? rules.amountLimit(currency) : 1, exponent: currency.exponent)
+    }
     let request = PaymentRequest(
-      amount: isAll
-        ? Array(String(rules.amountUnitsMax).utf8) : fields.given("amount").map { $0.digits ?? [] },
+      amount: amount,
       sender: try fields.text("sender"), receiver: try fields.text("receiver"),
       currency: try fields.text("currency"), reference: try fields.text("reference"))
     do throws(PaymentProblem) {
@@ -104,7 +112,8 @@ extension PaymentOperation: OperationContent {
       throw .payment(error)
     }
     (self.balancing, self.isAll) = (balancing, isAll)
-    metadata = try fields.metadata().flatMap { $0.isEmpty ? nil : $0 }
+    if isZero { minorUnits = 0 }
+    metadata = try fields.givenMetadata()
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
@@ -125,13 +134,15 @@ extension PaymentOperation: OperationContent {
     var step = OperationStep(action)
     step.currency = try reader.currency(in: bytes)
     (step.sender, step.receiver) = (try reader.name(in: bytes), try reader.name(in: bytes))
-    step.minorUnits = Int128(try reader.varint(in: bytes))
+    step.minorUnits = try reader.varint128(in: bytes)
     step.balancing = Balancing(
       rawValue: try reader.choice(upTo: Balancing.both.rawValue, in: bytes))
     step.isAll = try reader.isPresent(in: bytes)
     step.reference = try reader.reference(in: bytes)
     step.metadata = try Metadata.check(&reader, in: bytes)
-    guard (1...Int128(Int64.max)).contains(step.minorUnits), step.balancing != nil || !step.isAll
+    let least: Int128 = action == .pay && !step.isAll ? 0 : 1
+    guard (least...Amount.minorUnitsMax).contains(step.minorUnits),
+      step.balancing != nil || !step.isAll
     else { throw .invalidField("operation.payment", offset: start) }
     return step
   }
@@ -140,14 +151,14 @@ extension PaymentOperation: OperationContent {
   package init(_ step: OperationStep, in bytes: borrowing RawSpan) {
     sender = AccountKey(name: step.sender.array(in: bytes), currency: step.currency)
     receiver = AccountKey(name: step.receiver.array(in: bytes), currency: step.currency)
-    (minorUnits, balancing, isAll) = (Int64(step.minorUnits), step.balancing, step.isAll)
+    (minorUnits, balancing, isAll) = (step.minorUnits, step.balancing, step.isAll)
     (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
 
   package func encode(into writer: inout ByteWriter) {
     writer.account(sender)
     writer.text(receiver.name)
-    writer.varint(UInt64(minorUnits))
+    writer.varint128(minorUnits)
     writer.integer(balancing?.rawValue ?? 0)
     writer.integer(UInt8(isAll ? 1 : 0))
     writer.optional(reference) { $0.text($1) }
@@ -155,25 +166,25 @@ extension PaymentOperation: OperationContent {
   }
 
   /// The payment with an id, and with `moved` minor units if that is not nil.
-  func draft(id: TransactionID, moved: Int64?) -> PaymentDraft {
+  func draft(id: TransactionID, moved: Int128?) -> PaymentDraft {
     PaymentDraft(
       id: id, amountMinorUnits: moved ?? minorUnits, currency: sender.currency,
       sender: sender.name, receiver: receiver.name, reference: reference)
   }
 
   package var text: String {
-    let amount = Amount.text(minorUnits: Int128(minorUnits), currency: sender.currency)
+    let amount = Amount.text(minorUnits: minorUnits, currency: sender.currency)
     return "\(ReportText.safe(sender.name)) pays \(ReportText.safe(receiver.name)) "
       + (balancing == nil ? "" : "at most ") + "\(amount) \(sender.currency.code)"
   }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
     json.key("sender")
     json.string(utf8: sender.name)
     json.key("receiver")
     json.string(utf8: receiver.name)
     json.key("amount")
-    json.amount(Int128(moved ?? minorUnits), sender.currency, as: amounts)
+    json.amount(moved ?? minorUnits, sender.currency, as: amounts)
     json.key("currency")
     json.string(sender.currency.appendCode)
     json.member(reference: reference)
@@ -191,6 +202,15 @@ extension PaymentOperation: OperationContent {
     var noted = sweep
     (sweep.balancing, sweep.isAll) = (.both, true)
     (noted.reference, noted.metadata) = (Array("rent".utf8), Metadata.sample)
-    return [sweep, noted]
+    let wide = PaymentOperation(
+      sender: AccountKey(name: sweep.sender.name, currency: .wideSample),
+      receiver: AccountKey(name: sweep.receiver.name, currency: .wideSample),
+      minorUnits: Amount.minorUnitsMax)
+    return [sweep, noted, wide]
   }
+}
+
+extension Currency {
+  /// A sample for fuzzing.
+  package static let wideSample = Currency(code: "WETH_2".utf8, exponent: 18) ?? .usd
 }

@@ -1,64 +1,97 @@
-/// One of the two accounts of a payment.
-package enum PaymentParty: UInt8, Sendable, BitwiseCopyable {
-  /// The account that pays.
+import PlainText
+
+/// The field that a rejection is for, where its code does not say which. The raw value is its
+/// number in outcome statements and results.
+package enum FaultyField: UInt8, Sendable, BitwiseCopyable {
   case sender = 1
-  /// The account that is paid.
-  case receiver
+  case receiver, entryCount, balanceMin, balanceMax, availableMin, availableMax
+
+  /// Its name in requests.
+  package var name: String {
+    switch self {
+    case .sender: "sender"
+    case .receiver: "receiver"
+    case .entryCount: "entry_count"
+    case .balanceMin: "balance_min"
+    case .balanceMax: "balance_max"
+    case .availableMin: "available_min"
+    case .availableMax: "available_max"
+    }
+  }
 }
 
 /// Why the ledger does not apply an operation.
 package struct Rejection: Error, Hashable, Sendable {
   /// The first rule that the operation breaks.
   package let code: OutcomeCode
-  /// The account at fault, if the code does not say which it is.
-  package let party: PaymentParty?
+  /// The field at fault, if the code does not say which it is.
+  package let faulty: FaultyField?
   /// The position of the member that a group is rejected for.
   package let member: Int?
 
   /// A rejection from its parts.
-  package init(_ code: OutcomeCode, of party: PaymentParty? = nil, member: Int? = nil) {
-    (self.code, self.party, self.member) = (code, party, member)
+  package init(_ code: OutcomeCode, of faulty: FaultyField? = nil, member: Int? = nil) {
+    (self.code, self.faulty, self.member) = (code, faulty, member)
   }
 
   /// Reads ``word``; nil if it has no code.
   package init?(word: Int64) {
     guard let code = OutcomeCode(rawValue: UInt8(truncatingIfNeeded: word)) else { return nil }
-    let party = PaymentParty(rawValue: UInt8(truncatingIfNeeded: word >> 8))
-    self.init(code, of: party, member: word >> 16 == 0 ? nil : Int(word >> 16) - 1)
+    let faulty = FaultyField(rawValue: UInt8(truncatingIfNeeded: word >> 8))
+    self.init(code, of: faulty, member: word >> 16 == 0 ? nil : Int(word >> 16) - 1)
   }
 
-  /// From the lowest byte on: the code, the party or 0, and 1 + the member or 0.
+  /// From the lowest byte on: the code, the field or 0, and 1 + the member or 0.
   package var word: Int64 {
-    Int64(code.rawValue) | Int64(party?.rawValue ?? 0) << 8 | Int64(member.map { $0 + 1 } ?? 0)
+    Int64(code.rawValue) | Int64(faulty?.rawValue ?? 0) << 8 | Int64(member.map { $0 + 1 } ?? 0)
       << 16
   }
 
   /// The field of the request that is at fault; nil if there is none, or if it is not known.
-  package var field: String? {
-    party.map { $0 == .sender ? "sender" : "receiver" } ?? explanation.field
-  }
+  package var field: String? { faulty?.name ?? explanation(nil).field }
 
   /// The cause, and the cure if there is one, as a clause.
-  package var reason: String { explanation.reason }
+  package var reason: String { reason(naming: nil) }
 
-  private var explanation: (field: String?, reason: String) {
-    let account = party.map { $0 == .sender ? "the sender" : "the receiver" } ?? "an account"
+  /// The same with the account at fault.
+  package func reason(naming account: AccountKey?) -> String { explanation(account).reason }
+
+  /// The account at fault, if the operation itself names it.
+  package func account(in operation: ClientOperation) -> AccountKey? {
+    let named = operation.members.dropFirst(member ?? 0).first?.accounts ?? []
+    if [.accountsFull, .holdsFull, .exponentMismatch, .currenciesFull].contains(code) {
+      return nil
+    }
+    if named.count == 1 || faulty == .sender || code == .insufficientFunds { return named.first }
+    return faulty == .receiver || code == .aboveCeiling ? named.last : nil
+  }
+
+  private func explanation(_ key: AccountKey?) -> (field: String?, reason: String) {
+    let name = key.map { " " + ReportText.safe($0.name) } ?? ""
+    let role = faulty == .sender ? "the sender" : faulty == .receiver ? "the receiver" : nil
+    let account = (role ?? (key == nil ? "an account" : "the account")) + name
     return switch code {
-    case .balanceOverflow: ("amount", "a balance would exceed 128 bits")
+    case .balanceOverflow:
+      ("amount", "all that was ever moved or held in the currency would reach 10^38 minor units")
     case .sameAccount: ("receiver", "sender and receiver are the same account")
     case .exponentMismatch:
       ("currency", "this ledger uses another number of decimals for the currency")
     case .accountsFull:
       (nil, "the ledger has reached its maximum number of accounts; use existing accounts")
     case .insufficientFunds:
-      ("amount", "the sender would fall below its floor; add money to it, or lower its floor")
-    case .unknownAccount: (nil, "\(account) does not exist in this currency; open it first")
+      (
+        "amount",
+        "the sender\(name) would fall below its floor; add money to it, or lower its floor"
+      )
+    case .unknownAccount:
+      (nil, "\(account) does not exist in \(key?.currency.code ?? "this currency"); open it first")
     case .accountFrozen: (nil, "\(account) is frozen")
     case .accountClosed: (nil, "\(account) is closed")
-    case .aboveCeiling: ("amount", "the receiver would rise above its ceiling")
-    case .accountExists: ("account", "the account exists in this currency; change it instead")
+    case .aboveCeiling: ("amount", "the receiver\(name) would rise above its ceiling")
+    case .accountExists:
+      ("account", "the account\(name) exists in this currency; change it instead")
     case .versionDiffers:
-      ("expected_version", "the account has another version; read it again")
+      ("expected_version", "the account\(name) has another version; read it again")
     case .balanceNotZero: ("state", "only an account with a balance of 0 can be closed")
     case .currencyExists: ("currency", "the ledger has this currency already")
     case .holdUnknown: ("hold", "no applied hold has this id; in a group, name its member too")
@@ -73,6 +106,10 @@ package struct Rejection: Error, Hashable, Sendable {
     case .aboveRefundable: ("amount", "less than that remains to be refunded")
     case .holdsFull: (nil, "the ledger has as many open holds as the rule holds.open_max allows")
     case .holdsOpen: ("state", "only an account without open holds can be closed; void them first")
+    case .checkFailed:
+      (nil, "the account\(name) does not meet \(faulty?.name ?? "a condition"); read it again")
+    case .currenciesFull:
+      ("currency", "the ledger has 10,000 currencies with long codes or many decimals")
     case .applied, .duplicate, .noted, .idReused: (nil, code.name)
     }
   }

@@ -3,7 +3,8 @@ package import JSONText
 
 /// How a request names a hold or a payment: by its id, and its position if that is a group's.
 ///
-/// In a record: the id as u8 length and ASCII, then u8 0, or 1 + the member.
+/// In a record: the id as u8 length and ASCII, then u8 0, or 1 + the member. Bit 7 of that byte is
+/// set if texts follow the name: u8 1 and a reference or u8 0, and metadata. One of them is given.
 package struct StepName: Hashable, Sendable {
   /// The id of the operation.
   package let id: TransactionID
@@ -32,9 +33,17 @@ package struct StepName: Hashable, Sendable {
     guard (1...TransactionID.textByteCountMax).contains(range.count),
       TransactionID.isVisibleASCII(range, in: bytes)
     else { throw .invalidField("operation.original", offset: range.lowerBound) }
-    let mark = try reader.choice(upTo: UInt8(GroupOperation.memberCountMax), in: bytes)
+    let byte = try reader.integer(UInt8.self, in: bytes)
+    let (mark, hasTexts) = (byte & 0x7f, byte >= 0x80)
     var step = OperationStep(action)
     (step.original, step.originalMember) = (RecordRange(range), mark == 0 ? nil : mark - 1)
+    if hasTexts {
+      step.reference = try reader.reference(in: bytes)
+      step.metadata = try Metadata.check(&reader, in: bytes)
+    }
+    guard mark <= GroupOperation.memberCountMax,
+      hasTexts != (step.reference.isEmpty && step.metadata.isEmpty)
+    else { throw .invalidField("operation.choice", offset: range.upperBound) }
     return step
   }
 
@@ -45,9 +54,13 @@ package struct StepName: Hashable, Sendable {
     member = step.originalMember.map { Int($0) }
   }
 
-  func encode(into writer: inout ByteWriter) {
+  func encode(reference: [UInt8]?, _ metadata: Metadata?, into writer: inout ByteWriter) {
+    let hasTexts = reference != nil || metadata != nil
     writer.text(id.bytes)
-    writer.integer(UInt8(member.map { $0 + 1 } ?? 0))
+    writer.integer(UInt8(member.map { $0 + 1 } ?? 0) | (hasTexts ? 0x80 : 0))
+    guard hasTexts else { return }
+    writer.optional(reference) { $0.text($1) }
+    (metadata ?? Metadata()).encode(into: &writer)
   }
 
   /// For people.

@@ -3,10 +3,14 @@ package import JSONText
 
 /// Ends a hold, and releases all that remains of it, also between frozen accounts.
 ///
-/// Record: the hold's name.
+/// Record: the hold's name with the texts.
 package struct VoidOperation {
   /// The hold.
   package let hold: StepName
+  /// Free text; never empty.
+  package var reference: [UInt8]?
+  /// Never empty.
+  package var metadata: Metadata?
 
   /// Voids this hold.
   package init(_ hold: StepName) { self.hold = hold }
@@ -15,15 +19,18 @@ package struct VoidOperation {
 extension VoidOperation: OperationContent {
   package static var kind: EventKind { .void }
   package static var name: String { StepType.void.name }
-  package static let fieldNames = ["hold", "member"]
+  package static let fieldNames = ["hold", "member", "reference", "metadata"]
   package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
     hold = try StepName("hold", of: fields)
+    (reference, metadata) = (try fields.reference(), try fields.givenMetadata())
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    hold = StepName(try StepName.step(.void, from: &reader, in: bytes), in: bytes)
+    let step = try StepName.step(.void, from: &reader, in: bytes)
+    hold = StepName(step, in: bytes)
+    (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
 
   package static func readSteps(
@@ -32,18 +39,26 @@ extension VoidOperation: OperationContent {
     take(try StepName.step(.void, from: &reader, in: bytes))
   }
 
-  package func encode(into writer: inout ByteWriter) { hold.encode(into: &writer) }
+  package func encode(into writer: inout ByteWriter) {
+    hold.encode(reference: reference, metadata, into: &writer)
+  }
 
   package var text: String { "void \(hold.text)" }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int64?) {
-    hold.write("hold", to: &json)
+  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
+    write(to: &json, amounts: amounts, steps: [])
   }
 
   package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
     hold.write("hold", to: &json)
     json.members(ofSteps: steps, as: amounts)
+    json.member(reference: reference)
+    metadata?.write(to: &json)
   }
 
-  package static var samples: [VoidOperation] { StepName.samples.map { VoidOperation($0) } }
+  package static var samples: [VoidOperation] {
+    var samples = StepName.samples.map { VoidOperation($0) }
+    samples[1].reference = Array("cancelled".utf8)
+    return samples
+  }
 }

@@ -26,6 +26,8 @@ package struct PackedPayments: Sendable {
     case sameAccount = 130
     /// The client may not pay from this account.
     case accountNotAllowed = 131
+    /// The currency has more decimals than this form can hold, or the amount more than 63 bits.
+    case tooWide = 132
   }
 
   /// First bytes of a request and of its answer.
@@ -154,6 +156,10 @@ package struct PackedPayments: Sendable {
     guard flags & ~(TransferView.flagTextID | TransferView.flagReference) == 0,
       let currency = Self.currency(payload, rules, in: bytes)
     else { return .malformed }
+    var amount = ByteReader(payload)
+    guard currency.isNarrow((try? amount.varint128(in: bytes)) ?? 0) else {
+      return currency.isStandard ? .malformed : .tooWide
+    }
     let exponent = UInt8(truncatingIfNeeded: currency.exponent) << TransferView.exponentShift
     flags |= exponent
     guard
@@ -167,11 +173,12 @@ package struct PackedPayments: Sendable {
       NameText.isAccountName(view.receiver, in: bytes),
       view.reference.isEmpty || NameText.isReference(view.reference, in: bytes)
     else { return .malformed }
-    guard view.amountMinorUnits <= rules.amountLimit(currency) else { return .amountTooLarge }
+    let limit = Int64(clamping: rules.amountLimit(currency))
+    guard view.amountMinorUnits <= limit else { return .amountTooLarge }
     guard !bytes.hasEqual(view.sender, view.receiver) else { return .sameAccount }
     guard mayPay(bytes.extracting(view.sender)) else { return .accountNotAllowed }
     append(flags: flags, bytes.extracting(payload), principal)
-    last = (currency.packed.byteSwapped & 0xff_ffff, exponent, rules.amountLimit(currency))
+    last = (currency.packed.byteSwapped & 0xff_ffff, exponent, limit)
     return nil
   }
 
@@ -204,7 +211,7 @@ package struct PackedPayments: Sendable {
     _ payload: Range<Int>, _ rules: PaymentRules, in bytes: borrowing RawSpan
   ) -> Currency? {
     var reader = ByteReader(payload)
-    guard (try? reader.varint(in: bytes)) != nil,
+    guard (try? reader.varint128(in: bytes)) != nil,
       let code = try? reader.skip(Currency.codeByteCount)
     else { return nil }
     return (try? Currency(iso4217: bytes.extracting(code)))

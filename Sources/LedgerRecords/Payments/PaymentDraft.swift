@@ -6,7 +6,7 @@ public struct PaymentRequest: Hashable, Sendable {
   public var sender: [UInt8]?
   /// The account that receives the money.
   public var receiver: [UInt8]?
-  /// ISO 4217 code; absent means USD.
+  /// The currency's code; absent means USD.
   public var currency: [UInt8]?
   /// The client's transaction id; if absent, the ingress node generates one.
   public var transactionID: [UInt8]?
@@ -34,7 +34,17 @@ public struct PaymentRules: Hashable, Sendable {
   /// Upper limit of ``amountUnitsMax``: its minor units fit 64 bits in every currency.
   public static let unitsMaxMax: Int64 = Int64.max / 10_000
   /// The currencies that the ledger has besides those of ISO 4217.
-  package var definedCurrencies: [Currency] = []
+  package var definedCurrencies = CurrencyList()
+  /// The limits that replace ``amountUnitsMax``, by the ``Currency/codeBits`` of their currencies.
+  private var limits: [UInt128: DecimalAmount] = [:]
+  private var isUnlimited = false
+
+  /// Rules that allow every amount that any node can take.
+  package static var widest: PaymentRules {
+    var rules = PaymentRules()
+    rules.isUnlimited = true
+    return rules
+  }
 
   /// Rules with this limit; nil if it is outside 1 … ``unitsMaxMax``.
   public init?(amountUnitsMax: Int64) {
@@ -48,13 +58,27 @@ public struct PaymentRules: Hashable, Sendable {
   /// The currency with this code, or USD without a code; nil if there is no such currency.
   package func currency(_ code: [UInt8]?) -> Currency? {
     guard let code else { return .usd }
-    return (try? Currency(iso4217: code.span.bytes))
-      ?? definedCurrencies.first { $0.code.utf8.elementsEqual(code) }
+    return (try? Currency(iso4217: code.span.bytes)) ?? definedCurrencies[code: code]
   }
 
   /// The limit in minor units of `currency`.
-  public func amountLimit(_ currency: Currency) -> Int64 {
-    amountUnitsMax * currency.minorUnitsPerUnit
+  public func amountLimit(_ currency: Currency) -> Int128 {
+    guard !isUnlimited else { return currency.minorUnitsMax }
+    if !limits.isEmpty, let own = limits[currency.codeBits] {
+      return min(own.wholeMinorUnits(of: currency), currency.minorUnitsMax)
+    }
+    return min(Int128(amountUnitsMax) &* Int128(currency.minorUnitsPerUnit), Amount.minorUnitsMax)
+  }
+
+  /// Gives a currency a limit of its own, from a text such as `BTC=100`. Returns false if the text
+  /// has another form, or if the currency has such a limit already.
+  package mutating func addLimit(_ text: String) -> Bool {
+    let parts = text.utf8.split(separator: UInt8(ascii: "="), omittingEmptySubsequences: false)
+    guard parts.count == 2, let currency = Currency(code: parts[0], exponent: 0),
+      let limit = try? DecimalAmount(Array(parts[1])), limits[currency.codeBits] == nil
+    else { return false }
+    limits[currency.codeBits] = limit
+    return true
   }
 }
 
@@ -63,7 +87,7 @@ public struct PaymentDraft: Hashable, Sendable {
   /// The idempotency key.
   public let id: TransactionID
   /// The amount in minor units, 1 or more.
-  public let amountMinorUnits: Int64
+  public let amountMinorUnits: Int128
   /// The currency of both accounts.
   public let currency: Currency
   /// The account that pays: UTF-8 as returned by ``NameText/accountName(_:)``.
@@ -75,6 +99,9 @@ public struct PaymentDraft: Hashable, Sendable {
   /// The principal for whom the client acted; nil if the client was not authenticated. Not part of
   /// the payload: a retry by another principal is the same payment.
   public var principal: String?
+
+  /// Whether it has the record of ``Payment``. Otherwise it has that of ``PaymentOperation``.
+  package var isNarrow: Bool { currency.isNarrow(amountMinorUnits) }
 
   /// Checks a request in this order: currency, amount, sender, receiver, reference, id.
   ///
@@ -107,7 +134,7 @@ public struct PaymentDraft: Hashable, Sendable {
 
   /// A draft from the fields of a decoded record, which have been checked.
   init(
-    id: TransactionID, amountMinorUnits: Int64, currency: Currency, sender: [UInt8],
+    id: TransactionID, amountMinorUnits: Int128, currency: Currency, sender: [UInt8],
     receiver: [UInt8], reference: [UInt8]?
   ) {
     self.id = id
@@ -119,8 +146,8 @@ public struct PaymentDraft: Hashable, Sendable {
   }
 
   private static func amount(
-    _ digits: [UInt8], currency: Currency, limit: Int64
-  ) throws(PaymentProblem) -> Int64 {
+    _ digits: [UInt8], currency: Currency, limit: Int128
+  ) throws(PaymentProblem) -> Int128 {
     do {
       return try Amount.minorUnits(of: digits.span.bytes, currency: currency, limit: limit)
     } catch {

@@ -68,7 +68,7 @@ public enum PaymentProblem: Error, Hashable, Sendable {
   /// The amount has more decimals than its currency.
   case amountTooPrecise(Currency)
   /// The amount is over the configured limit, in minor units.
-  case amountTooLarge(Currency, limitMinorUnits: Int64)
+  case amountTooLarge(Currency, limitMinorUnits: Int128)
   /// Sender and receiver are the same account.
   case sameAccount
   /// The currency is not an active ISO 4217 code with a minor unit.
@@ -128,8 +128,9 @@ public enum PaymentProblem: Error, Hashable, Sendable {
     case .amountTooPrecise(let currency):
       "Amount must have at most \(currency.exponent) decimals in \(currency.code); round it"
     case .amountTooLarge(let currency, let limit):
-      "Amount must be at most \(Amount.text(minorUnits: Int128(limit), currency: currency)) "
-        + "\(currency.code) (the setting payment.amount_max); split the payment"
+      "Amount must be at most \(Amount.text(minorUnits: limit, currency: currency)) "
+        + "\(currency.code) (the setting payment.amount_max, or payment.amount_max_by_currency); "
+        + "split the payment"
     case .sameAccount: "Sender and receiver must be different accounts"
     case .currencyUnknown:
       "Currency must be an active ISO 4217 code in three upper-case letters, such as USD, or one "

@@ -30,7 +30,7 @@ package struct PaymentsInPlace {
   }
 
   /// Adds the record that ``PaymentDraft`` would give, and returns its id. Adds nothing and returns
-  /// nil if a field is not valid as it stands: the draft then trims it, or says what is wrong.
+  /// nil if a field is not valid as it stands, or needs a wide record. The draft then takes over.
   package mutating func add(_ fields: PaymentRanges, in bytes: borrowing RawSpan) -> TransactionID?
   {
     var currency: Currency? = .usd
@@ -42,7 +42,7 @@ package struct PaymentsInPlace {
     guard let currency,
       let amount = try? Amount.minorUnits(
         of: bytes.extracting(fields.amount), currency: currency,
-        limit: rules.amountLimit(currency)),
+        limit: rules.amountLimit(currency)), currency.isNarrow(amount),
       NameText.isAccountName(fields.sender, in: bytes),
       NameText.isAccountName(fields.receiver, in: bytes),
       !bytes.hasEqual(fields.sender, fields.receiver),

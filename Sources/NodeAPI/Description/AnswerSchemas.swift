@@ -26,13 +26,17 @@ extension APISchema {
   private static let asked = object(
     "",
     [
-      "type": word("", FeedFilter.typeNames), "sender?": string(), "receiver?": string(),
+      "type": word("", FeedFilter.typeNames + [CheckOperation.name]), "sender?": string(),
+      "receiver?": string(),
       "amount?": money, "currency?": string(), "reference?": string(), "metadata?": pairs,
       "balancing?": string(), "timeout_seconds?": integer(), "hold?": string(),
-      "payment?": string(), "final?": boolean(), "account?": string(),
+      "payment?": string(), "final?": boolean(),
+      "account?": string("In a rejected payment, hold or group, the one at fault"),
       "member?": integer("Of the original; in a rejected group, the member at fault"),
       "floor?": string().orNull, "ceiling?": string().orNull, "state?": string(),
-      "expected_version?": integer(), "decimals?": integer(),
+      "expected_version?": integer(), "decimals?": integer(), "entry_count?": integer(),
+      "balance_min?": money, "balance_max?": money, "available_min?": money,
+      "available_max?": money,
     ])
 
   private static var ledger: [(String, APISchema)] {
@@ -62,6 +66,7 @@ extension APISchema {
         "transaction_id": string(), "type": stepType, "member?": integer(),
         "other_account": string(), "amount": money.described("The signed change of the balance"),
         "reference?": string(), "time?": moment,
+        "original_reference?": string("In lists: that of the hold or the payment that it names"),
       ])
     let hold = object(
       "A hold",
@@ -157,6 +162,7 @@ extension APISchema {
         "transaction_id": string().orNull, "type": stepType, "other_account": string(),
         "amount": money, "reference": string().orNull, "time": moment, "earliest": moment.orNull,
         "latest": moment.orNull, "end_to_end_id?": string("From a pain.001"),
+        "original_reference?": string("That of the hold or the payment that it names").orNull,
       ])
     return object(
       "The entries of an account in a period",
@@ -331,6 +337,8 @@ extension APISchema {
         "error": string("What is wrong, and how to correct it"),
         "code": word("The list grows", ["sender_missing", "role_missing", "outcome_unknown"]),
         "field?": string("The field, parameter or header at fault"), "member?": integer(),
+        "account?": string("The account at fault in a rejection"),
+        "nearest?": string("With nearest=true: a name like that of an unknown account"),
         "currencies?": array(string(), "Those that an unknown account's name has"),
         "consistency?": consistency,
       ])

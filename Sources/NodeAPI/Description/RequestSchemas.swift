@@ -8,12 +8,12 @@ extension APISchema {
   static let name = string("An account's name, without control or invisible characters")
     .with("minLength", 1).with("maxLength", NameText.nameScalarCountMax).example("wallets/ann")
   private static let currency = string("An ISO 4217 code, or a defined one; USD if absent")
-    .with("pattern", "^[A-Z]{3}$").example("EUR")
-  private static let digits = string().with("pattern", #"^[0-9]{1,19}(\.[0-9]{1,4})?$"#)
+    .with("pattern", "^[A-Z][A-Z0-9_]{1,14}$").example("EUR")
+  private static let digits = string().with("pattern", #"^[0-9]{1,31}(\.[0-9]{1,18})?$"#)
   private static let amount = anyOf(
     [digits.example("40.00"), number().with("exclusiveMinimum", 0)],
     "Above 0, at most payment.amount_max, with no more decimals than the currency")
-  private static let limit = string().with("pattern", #"^-?[0-9]{1,19}(\.[0-9]{1,4})?$"#)
+  private static let limit = string().with("pattern", #"^-?[0-9]{1,31}(\.[0-9]{1,18})?$"#)
   private static let reference = string("Free text")
     .with("maxLength", NameText.referenceScalarCountMax).example("books")
   private static let time = string("RFC 3339, a date, or seconds since 1970")
@@ -22,17 +22,23 @@ extension APISchema {
     "The position of the original in its group", 0...GroupOperation.memberCountMax - 1)
 
   /// A field of an operation. Null counts as absent, except where the text says what it means.
-  private static func field(_ name: String, of type: any OperationContent.Type) -> Field? {
+  private static func field(_ name: String, of type: any OperationContent.Type, _ place: Place)
+    -> Field?
+  {
     let isPaying = type.fieldNames.contains("sender")
     let schema: APISchema? =
       switch name {
       case "account", "sender": Self.name
       case "receiver": Self.name.example("shop")
       case "currency" where type.kind == .defineCurrency:
-        currency.described("Three capitals outside ISO 4217").example("PTS")
+        currency.described("A code outside ISO 4217").example("PTS")
       case "hold", "payment": id.described("The transaction id of the original")
       case "currency": currency
       case "decimals": integer("Number of decimals", 0...Currency.exponentMax)
+      case "amount" where type.kind == .detailedPayment && place == .group:
+        anyOf(
+          [digits.example("40.00"), number().with("minimum", 0), choice("", ["all"])],
+          "As in a payment alone, or 0")
       case "amount" where isPaying:
         anyOf(
           [digits.example("40.00"), number().with("exclusiveMinimum", 0), choice("", ["all"])],
@@ -43,6 +49,11 @@ extension APISchema {
           [limit, number(), choice("", ["unlimited"])],
           "How far available may fall; null: as the rule accounts.overdraft says")
       case "ceiling": anyOf([limit, number()], "How far the balance may rise; null: no limit")
+      case "entry_count":
+        integer("The number of entries that the account must have").with("minimum", 0)
+          .with("maximum", UInt64.max)
+      case "balance_min", "balance_max", "available_min", "available_max":
+        anyOf([limit, number()], "A bound that this sum of the account must keep")
       case "state":
         choice("Only an open account pays and is paid", AccountStatus.allCases.map(\.name))
       case "expected_version":
@@ -87,7 +98,7 @@ extension APISchema {
   static func operation(_ type: any OperationContent.Type, _ place: Place) -> APISchema {
     let inPath = type.kind == .changeAccount ? ["account"] : ["hold", "payment"]
     var fields = type.fieldNames.filter { place != .route || !inPath.contains($0) }
-      .compactMap { field($0, of: type) }
+      .compactMap { field($0, of: type, place) }
     if place != .route { fields.insert(Field("type", choice("", [type.name])), at: 0) }
     if place != .group { fields.append(Field("transaction_id?", id.orNull)) }
     return APISchema(.object(fields, isClosed: true))
@@ -95,7 +106,7 @@ extension APISchema {
 
   private static var operations: [(String, APISchema)] {
     let all = EventKind.operationTypes
-    let members = all.filter { $0.kind != .group && $0.kind != .defineCurrency }
+    let members = GroupOperation.memberTypes
     let places: [(Place, [any OperationContent.Type])] = [
       (.route, all), (.list, all), (.group, members),
     ]
@@ -175,6 +186,7 @@ extension APISchema {
       case "at": time.described("The range of the balance at this time: " + time.text)
       case "at_sequence": count.described("The sums after this event; not with at")
       case "consistency": choice("How new the answer must be", ["linearizable", "local"])
+      case "nearest": boolean("Whether a 404 suggests a similar name")
       case "dry_run": boolean("Say what would happen now, and log nothing")
       case "time": choice("Answer when the stamp's latest time has passed", ["certain"])
       case "currency": currency

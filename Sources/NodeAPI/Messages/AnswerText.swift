@@ -120,7 +120,7 @@ struct AnswerText {
     json.key("timestamp")
     json.seconds(nanoseconds: record.stamp.correctedNanoseconds, decimals: 6)
     json.key("amount")
-    json.decimal(Int128(record.amountMinorUnits), decimals: record.currency.exponent)
+    json.decimal(record.amountMinorUnits, decimals: record.currency.exponent)
     json.key("sender")
     json.string(utf8: record.sender)
     json.key("receiver")

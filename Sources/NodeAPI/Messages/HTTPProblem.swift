@@ -23,6 +23,10 @@ package struct HTTPProblem: Error, Hashable {
   var closes = false
   /// The currencies that the name of an unknown account has.
   var currencies: [String]?
+  /// The account at fault in a rejection.
+  var account: [UInt8]?
+  /// A name like that of an unknown account.
+  var nearest: [UInt8]?
   /// The position of the member of a group that is at fault.
   var member: Int?
 
@@ -61,6 +65,14 @@ extension HTTPProblem {
     if let member {
       json.key("member")
       json.integer(member)
+    }
+    if let account {
+      json.key("account")
+      json.string(utf8: account)
+    }
+    if let nearest {
+      json.key("nearest")
+      json.string(utf8: nearest)
     }
     if let consistency { json.consistency(consistency) }
     if let currencies {
@@ -294,12 +306,21 @@ extension HTTPProblem {
 
   /// A payment that the ledger rejected. `sequence`: its position in the log.
   static func rejected(_ code: OutcomeCode, sequence: EventSequence) -> HTTPProblem {
-    guard code != .idReused else { return .idReused }
-    let rejection = Rejection(code)
-    return HTTPProblem(
-      409, code.name,
-      "The payment was rejected at sequence \(sequence.rawValue): \(rejection.reason)",
-      field: code == .unknownAccount ? "receiver" : rejection.field)
+    rejected(Rejection(code), of: nil, sequence: sequence)
+  }
+
+  /// `account`: the one at fault.
+  static func rejected(_ rejection: Rejection, of account: AccountKey?, sequence: EventSequence)
+    -> HTTPProblem
+  {
+    guard rejection.code != .idReused else { return .idReused }
+    var problem = HTTPProblem(
+      409, rejection.code.name,
+      "The payment was rejected at sequence \(sequence.rawValue): "
+        + rejection.reason(naming: account),
+      field: rejection.field ?? (rejection.code == .unknownAccount ? "receiver" : nil))
+    problem.account = account?.name
+    return problem
   }
 
   static func transactionUnknown(_ id: String, _ consistency: ReadConsistency) -> HTTPProblem {

@@ -15,7 +15,7 @@ package struct PaymentRecord: Hashable, Sendable {
   /// Transaction id, which makes the payment idempotent.
   package var id: TransactionID
   /// Amount in minor units of `currency`.
-  package var amountMinorUnits: Int64
+  package var amountMinorUnits: Int128
   /// Whether that is certainly what moved. Otherwise only the ledger's results say it.
   package var isAmountStated = true
   /// The currency.

@@ -16,7 +16,7 @@ extension Endpoint {
     Endpoint(
       "GET", "/v1/accounts/{account}", for: [.readBalances],
       "reports an account, now or in the past",
-      parameters: ["currency", "at_sequence", "at", ReadConsistency.parameter], account),
+      parameters: ["currency", "at_sequence", "at", "nearest", ReadConsistency.parameter], account),
     Endpoint(
       "GET", "/v1/accounts", for: [.readBalances], "lists accounts",
       parameters: ["prefix", "currency", "limit", "cursor", ReadConsistency.parameter], list),
@@ -170,7 +170,7 @@ extension NodeResources {
     if let currency = rules.currency(query["currency"]) { return currency }
     try await confirm(query)
     var rules = rules
-    rules.definedCurrencies = try await withLedger { $0.currencies }
+    rules.definedCurrencies = try await withLedger { $0.currencyList }
     guard let currency = rules.currency(query["currency"]) else {
       throw HTTPProblem(PaymentProblem.currencyUnknown)
     }
@@ -189,6 +189,7 @@ extension NodeResources {
     }
     try request.party.require(name, field: "account")
     let key = AccountKey(name: name, currency: try await currency(request.query))
+    let wantsNearest = try request.query.choice("nearest", ["false", "true"]) == "true"
     try await confirm(request.query)
     let (state, others) = try await withLedger { ledger in
       let state = ledger.state(of: key)
@@ -201,9 +202,21 @@ extension NodeResources {
           + (others.isEmpty ? "" : "; it has " + others.joined(separator: ", ")),
         field: others.isEmpty ? "account" : "currency")
       problem.currencies = others
+      if wantsNearest, others.isEmpty {
+        problem.nearest = try await nearest(to: name, for: request.party)
+      }
       throw problem
     }
     return (key, state)
+  }
+
+  /// A name like this one among the accounts that a client may read.
+  private func nearest(to name: [UInt8], for party: RequestParty) async throws(HTTPProblem)
+    -> [UInt8]?
+  {
+    do { try await accounts.arrangeAccounts() } catch { throw HTTPProblem(error) }
+    let allowed = party.prefixes(within: [])
+    return try await withLedger(isLong: true) { $0.nearestName(to: name, within: allowed) }
   }
 
   /// The metadata of accounts, from the log.
@@ -258,14 +271,22 @@ extension JSONWriter {
 }
 
 extension CursorText {
-  /// The currency's code and decimals, and the cursor of the name.
+  /// The currency's code and decimals, and the cursor of the name. If the currency is wide, a point
+  /// precedes each of these.
   fileprivate static func text(_ key: AccountKey) -> String {
-    "\(key.currency.code)\(key.currency.exponent)" + text(account: key.name)
+    let parts = [key.currency.code, "\(key.currency.exponent)", text(account: key.name)]
+    return parts.map { key.currency.isWide ? "." + $0 : $0 }.joined()
   }
 
   fileprivate static func accountKey(_ bytes: [UInt8]) -> AccountKey? {
-    guard bytes.count > 4, let name = account(Array(bytes.dropFirst(4))),
-      let currency = Currency(letters: (bytes[0], bytes[1], bytes[2]), exponent: Int(bytes[3]) - 48)
+    let point = UInt8(ascii: ".")
+    let parts =
+      bytes.first == point
+      ? bytes.split(separator: point, maxSplits: 2)
+      : [bytes.prefix(3), bytes.dropFirst(3).prefix(1), bytes.dropFirst(4)]
+    guard parts.count == 3, !parts[2].isEmpty, let name = account(Array(parts[2])),
+      let exponent = Int(String(decoding: parts[1], as: UTF8.self)),
+      let currency = Currency(code: parts[0], exponent: exponent)
     else { return nil }
     return AccountKey(name: name, currency: currency)
   }

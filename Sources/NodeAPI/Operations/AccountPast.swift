@@ -51,6 +51,8 @@ struct LoggedEntry: Sendable {
   let named: NamedEntry
   let logged: LoggedOperation
   let moment: PaymentMoment
+  /// See ``NodeResources/withOriginalReferences(_:)``.
+  var originalReference: [UInt8]?
 }
 
 extension Endpoint {
@@ -74,6 +76,7 @@ extension Endpoint {
       }
       let passed = query.isNewestFirst ? rest.upperBound : rest.lowerBound - 1
       let cursor = rest.isEmpty ? nil : CursorText.text(EventSequence(passed), query.mark)
+      page = try await node.withOriginalReferences(page)
       return { [page] in
         var json = JSONWriter(capacity: 384 * page.count)
         json.beginObject()
@@ -92,7 +95,9 @@ extension JSONWriter {
     key("entries")
     beginArray()
     for item in list {
-      entry(item.named, of: item.logged.operation, time: item.logged.stamp.entryTime)
+      entry(
+        item.named, of: item.logged.operation, time: item.logged.stamp.entryTime,
+        originalReference: item.originalReference)
     }
     endArray()
   }
@@ -286,6 +291,7 @@ extension NodeResources {
         }
       }
     }
+    balance.listed = try await withOriginalReferences(balance.listed)
     return balance
   }
 }

@@ -146,9 +146,9 @@ extension NodeResources {
       guard error.isUnknownCurrency else { throw error }
     }
     try await confirm(.linearizable)
-    let known = try await withLedger { $0.currencies }
+    let known = try await withLedger { $0.currencyList }
     // The ledger never loses a currency.
-    currencies.withLock { if known.count > $0.count { $0 = known } }
+    currencies.withLock { if known.all.count > $0.all.count { $0 = known } }
     return try parse(rules)
   }
 }

@@ -137,7 +137,7 @@ extension NodeResources {
     guard let first = steps.first else { return }
     let facts = try await facts(of: first.entry.sequence)
     let refunded = steps.map { step in
-      Int128(facts.first { $0.id.member == step.entry.step?.member }?.usedUnits ?? 0)
+      facts.first { $0.id.member == step.entry.step?.member }?.usedUnits ?? 0
     }
     guard first.entry.step?.member != nil else {
       return json.member("refunded", refunded[0], first.sender.currency)
@@ -170,9 +170,9 @@ extension JSONWriter {
     string(utf8: hold.receiver.name)
     key("currency")
     string(currency.code)
-    member("amount", Int128(facts.minorUnits), currency)
-    member("captured", Int128(facts.usedUnits), currency)
-    member("remaining", Int128(facts.remainingUnits), currency)
+    member("amount", facts.minorUnits, currency)
+    member("captured", facts.usedUnits, currency)
+    member("remaining", facts.remainingUnits, currency)
     key("expires")
     optional(facts.deadlineNanoseconds) { $0.string(TimeText.text(nanoseconds: $1, decimals: 6)) }
     key("timeout_seconds")

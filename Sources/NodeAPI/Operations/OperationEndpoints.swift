@@ -126,7 +126,7 @@ extension Endpoint {
           if type(of: operation.content).kind == .defineCurrency,
             let new = operation.content as? DefineCurrency
           {
-            rules.definedCurrencies.append(new.currency)
+            rules.definedCurrencies.insert(new.currency)
           }
           list.operations.append(operation)
         } catch {

@@ -170,7 +170,14 @@ extension AnswerText {
     if let rejection = settled.rejection {
       json.key("error")
       let place = rejection.member.map { " at member \($0)" } ?? ""
-      json.string("The operation is rejected\(place): \(rejection.reason)")
+      let isHidden = rejection.member.map(hidden.members.contains) ?? false
+      let account = isHidden ? nil : rejection.account(in: operation)
+      json.string("The operation is rejected\(place): \(rejection.reason(naming: account))")
+      // The other types have this member among their fields.
+      if let account, operation.isGroup || operation.content.accounts.count == 2 {
+        json.key("account")
+        json.string(utf8: account.name)
+      }
       if let field = rejection.field ?? (rejection.code == .unknownAccount ? "account" : nil) {
         json.key("field")
         json.string(field)
@@ -245,7 +252,8 @@ extension JSONWriter {
   /// Writes an entry that an operation made. `id`: the text of the operation's id, if the caller
   /// has it. `time`: nil in a dry run.
   mutating func entry(
-    _ named: NamedEntry, of operation: ClientOperation, id: [UInt8]? = nil, time: [UInt8]?
+    _ named: NamedEntry, of operation: ClientOperation, id: [UInt8]? = nil, time: [UInt8]?,
+    originalReference: [UInt8]? = nil
   ) {
     let (entry, account, other) = (named.entry, named.account, named.otherAccount)
     beginObject()
@@ -269,6 +277,10 @@ extension JSONWriter {
     member("amount", entry.change, account.currency)
     members(of: entry.sums, account.currency)
     member(reference: operation.reference(member: entry.step?.member))
+    if let originalReference {
+      key("original_reference")
+      string(utf8: originalReference)
+    }
     if let time {
       key("time")
       string(utf8: time)

@@ -72,9 +72,9 @@ extension Endpoint {
     var statement = Statement(of: key, period: period, opening: BookSums(sums[0]))
     var holds = OpenHolds()
     while !numbers.isEmpty {
-      let found = try await entries(numbers.prefix(4096), of: key, node)
+      let found = try await node.withOriginalReferences(node.entries(numbers.prefix(4096), of: key))
       numbers = numbers.dropFirst(found.count)
-      for entry in found {
+      for entry in found.map(BookEntry.init) {
         statement.take(entry)
         if !statement.isOver { holds.take(entry) }
       }
@@ -86,7 +86,7 @@ extension Endpoint {
       var (part, found) = (earlier.suffix(512), [BookEntry]())
       earlier = earlier.dropLast(part.count)
       while !part.isEmpty {
-        let more = try await entries(part, of: key, node)
+        let more = try await node.entries(part, of: key).map(BookEntry.init)
         (part, found) = (part.dropFirst(more.count), found + more)
       }
       for entry in found.reversed() { holds.take(entry) }
@@ -94,15 +94,13 @@ extension Endpoint {
     statement.openHolds = holds.all
     return statement
   }
+}
 
-  /// The first of these entries, at least one.
-  private static func entries(
-    _ numbers: Range<UInt64>, of key: AccountKey, _ node: NodeResources
-  ) async throws(HTTPProblem) -> [BookEntry] {
-    try await node.entries(numbers, of: key).map { item in
-      BookEntry(
-        item.named, of: item.logged.operation, expired: item.logged.expired,
-        corrected: item.logged.stamp.correctedNanoseconds, item.moment)
-    }
+extension BookEntry {
+  fileprivate init(_ item: LoggedEntry) {
+    self.init(
+      item.named, of: item.logged.operation, expired: item.logged.expired,
+      corrected: item.logged.stamp.correctedNanoseconds, item.moment)
+    originalReference = String(decoding: item.originalReference ?? [], as: UTF8.self)
   }
 }

@@ -35,7 +35,7 @@ package final class NodeResources: Sendable {
   /// Limits the pages of all listeners to ``pageCountMax``.
   let pages = RequestLimit(pageCountMax)
   /// The ledger's currencies, as of the last request with an unknown one.
-  let currencies = Mutex<[Currency]>([])
+  let currencies = Mutex(CurrencyList())
 
   /// Takes all resources from `node`, except `payments`.
   package init(

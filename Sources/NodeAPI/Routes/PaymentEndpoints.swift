@@ -116,7 +116,11 @@ extension Endpoint {
         throw .recordUnreadable(sequence)
       }
       (record, isDuplicate) = (first, true)
-    case .rejected, .refused: throw node.problem(result, draft.id) ?? .outcomeUnknown(draft.id)
+    case .rejected(let code, let sequence, _):
+      let rejection = await node.rejection(code, at: sequence)
+      throw .rejected(
+        rejection, of: rejection.account(in: ClientOperation(draft)), sequence: sequence)
+    case .refused: throw node.problem(result, draft.id) ?? .outcomeUnknown(draft.id)
     }
     let isCertain: Bool? =
       switch wait {
@@ -143,6 +147,15 @@ extension NodeResources {
       throw HTTPProblem(notRecorded: status.explain(obstacle))
     }
     return answer
+  }
+
+  /// A payment's rejection. The results say which account is at fault, if its code does not.
+  fileprivate func rejection(_ code: OutcomeCode, at sequence: EventSequence) async -> Rejection {
+    guard [.unknownAccount, .accountFrozen, .accountClosed].contains(code) else {
+      return Rejection(code)
+    }
+    let found = try? await settled([DecidedOperation(sequence: sequence, code: code)])
+    return found?.first?.rejection ?? Rejection(code)
   }
 
   /// Why a payment was not made, or may not have been; nil if it was made.

@@ -124,7 +124,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
         return try await core.withLedger(isLong: true) { BalancePage(&$0, query) }
       }
       return try await core.withLedger { ledger in
-        let balances = ledger.currencies.sorted().compactMap { currency in
+        let balances = ledger.currencies.compactMap { currency in
           ledger.balance(of: account, currency).map {
             AccountBalance(name: account, currency: currency, minorUnits: $0)
           }

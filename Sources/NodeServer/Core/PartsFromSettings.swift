@@ -64,8 +64,10 @@ extension NodeSettings {
 
   /// The node's identity for the HTTP API, with the names from the log.
   func identity(_ names: MemberNames) -> NodeIdentity {
-    guard let rules = PaymentRules(amountUnitsMax: Int64(self[.paymentUnitsMax])) else {
-      preconditionFailure("the setting's range is valid for PaymentRules")
+    guard var rules = PaymentRules(amountUnitsMax: Int64(self[.paymentUnitsMax])),
+      paymentLimits.allSatisfy({ rules.addLimit($0) })
+    else {
+      preconditionFailure("the settings are valid for PaymentRules")
     }
     var identity = NodeIdentity(id: id, clusterName: clusterName, rules: rules, names: names)
     identity.settings = text.bytes

@@ -250,7 +250,8 @@ struct TransactionScan {
       else { continue }
       var payment = PaymentRecord(
         draft, stamp: client.stamp, sequence: sequence, index: header.index, term: header.term)
-      payment.isAmountStated = record.kind == .payment
+      payment.isAmountStated =
+        record.kind == .payment || client.operation(in: span).content.asPayment?.balancing == nil
       records.payments.append(payment)
     }
   }

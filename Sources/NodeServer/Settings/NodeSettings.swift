@@ -58,6 +58,8 @@ package struct NodeSettings: Sendable {
   package var isLogJSON = false
   /// Whether the node serves the console.
   package var hasConsole = true
+  /// Limits of payments by currency, each like `BTC=100`.
+  var paymentLimits: [String] = []
   /// The outside witnesses.
   var witnesses: [WitnessAddress] = []
   /// Address that the HTTP listener binds.

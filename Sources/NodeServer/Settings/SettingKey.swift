@@ -181,6 +181,10 @@ extension SettingKey {
   static let paymentUnitsMax = SettingKey(
     "payment.amount_max", .integer(default: 1_000_000, 1...900_000_000_000_000),
     "Maximum amount of one payment, in whole currency units.")
+  static let paymentLimits = SettingKey(
+    "payment.amount_max_by_currency", .list(default: []),
+    "Limits that replace payment.amount_max for some currencies, in whole units, such as"
+      + " IDR=20000000000,BTC=100.")
   static let pendingMax = SettingKey(
     "payment.pending_max", .integer(default: 20_000, 1...1_000_000),
     "Maximum number of requests whose payments wait for their outcome. Further ones are answered"
@@ -348,7 +352,7 @@ extension SettingKey {
     httpConnectionsMax, httpBodyBytesMax, httpBatchEventsMax, httpBatchBytesMax,
     httpBatchRequestsMax, httpFeedReadersMax, httpIdleSeconds, httpThreads, httpConsole,
     adminSocket,
-    paymentUnitsMax,
+    paymentUnitsMax, paymentLimits,
     pendingMax, answerMilliseconds, resendMilliseconds, heartbeat, electionMin, electionMax,
     lease, batchEvents, batchBytes, batchesInFlight, batchInlineBytes, segmentBytes,
     compressionLevel, cacheBytes, heldPayments, idFilterBytes,

@@ -47,6 +47,7 @@ extension NodeSettings {
     case SettingKey.adminSocket.name: adminSocket ?? ""
     case SettingKey.httpInsecure.name: isHTTPInsecure
     case SettingKey.httpAdvertise.name: "\(clientAddress)"
+    case SettingKey.paymentLimits.name: paymentLimits
     case SettingKey.timeServers.name: timeServers.map(\.description)
     case SettingKey.evidenceWitnesses.name: witnesses.map(\.description)
     case SettingKey.timeServe.name: timeBind != nil

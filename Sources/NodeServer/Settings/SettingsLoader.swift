@@ -85,6 +85,7 @@ package struct SettingsLoader: Sendable {
     settings.mayFound = try await boolean(.clusterMayFound)
     settings.hasConsole = try await boolean(.httpConsole)
     settings.witnesses = try WitnessAddress.all(try await list(.evidenceWitnesses))
+    settings.paymentLimits = try await paymentLimits()
     settings.pins = try Self.pins(texts)
     settings.peerTLS = try await peerTLS()
     settings.isPeerInsecure = try await boolean(.peerInsecure)
@@ -96,6 +97,15 @@ package struct SettingsLoader: Sendable {
     settings.adminSocket = socket.isEmpty ? nil : socket
     try check(settings)
     return settings
+  }
+
+  private func paymentLimits() async throws(SettingsProblem) -> [String] {
+    var (texts, rules) = (try await list(.paymentLimits), PaymentRules())
+    texts = texts.map { $0.filter { $0 != " " } }
+    guard let wrong = texts.first(where: { !rules.addLimit($0) }) else { return texts }
+    throw .wrongKind(
+      key: SettingKey.paymentLimits.name,
+      reason: "\"\(wrong)\" is not CODE=AMOUNT with an amount above 0, or repeats a code")
   }
 
   private func authentication() async throws(SettingsProblem) -> AuthenticationMode {

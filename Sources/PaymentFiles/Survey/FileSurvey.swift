@@ -16,7 +16,9 @@ package struct FileSurvey: Sendable {
   package var totals: [Currency: Total] = [:]
   /// Number of rows that every node refuses.
   package var refusedCount = 0
-  /// The first of these, each with the reason.
+  /// Whether one of them has a currency that is not known.
+  package var hasUnknownCurrency = false
+  /// The first of these rows, each with the reason.
   package var firstRefused: [(line: Int, reason: String)] = []
   /// Number of rows that equal an earlier one, with the same id.
   package var repeatedCount = 0

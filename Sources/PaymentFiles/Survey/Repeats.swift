@@ -8,15 +8,15 @@ import SegmentLog
 struct Repeats {
   /// One occurrence. The hashes have 64 bits and a random seed.
   struct Mention: BitwiseCopyable {
+    var minorUnits: Int128
     var key: Int
     /// The hash of what must be equal if the key is.
     var content: Int
     var line: Int
-    var minorUnits: Int64
     var currency: Currency
     fileprivate var textByteCount: Int32 = 0
 
-    init(key: Int, content: Int, line: Int, _ minorUnits: Int64 = 0, _ currency: Currency = .usd) {
+    init(key: Int, content: Int, line: Int, _ minorUnits: Int128 = 0, _ currency: Currency = .usd) {
       (self.key, self.content, self.line) = (key, content, line)
       (self.minorUnits, self.currency) = (minorUnits, currency)
     }

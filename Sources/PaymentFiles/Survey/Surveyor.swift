@@ -46,16 +46,21 @@ struct Surveyor {
     let draft: PaymentDraft
     do { draft = try payment.draft() } catch {
       survey.refusedCount += 1
+      if error == .currencyUnknown { survey.hasUnknownCurrency = true }
       totalRows.takeRefused(amount: payment[.amount])
       if survey.firstRefused.count < 20 { survey.firstRefused.append((line, error.sentence)) }
       return
     }
     let above = survey.totals[draft.currency] ?? .init()
+    guard above.minorUnits < Amount.turnoverLimit else {
+      throw FileFault(
+        line: line, "the sum in \(draft.currency.code) is more than a ledger can move.")
+    }
     let lacksOwn = options.sender != nil || payment.row.id == nil
     try totalRows.take(
       draft, payment.row, above: above, mayBeTotal: lacksOwn && payment.transfer == nil)
     survey.totals[draft.currency] = .init(
-      count: above.count + 1, minorUnits: above.minorUnits + Int128(draft.amountMinorUnits))
+      count: above.count + 1, minorUnits: above.minorUnits + draft.amountMinorUnits)
     if let reference = draft.reference, SpreadsheetIDs.isScientific(reference) {
       warn(
         .shortenedNumber,
@@ -181,7 +186,7 @@ struct Surveyor {
     }
     survey.repeatedCount += 1
     survey.totals[later.currency]?.count -= 1
-    survey.totals[later.currency]?.minorUnits -= Int128(later.minorUnits)
+    survey.totals[later.currency]?.minorUnits -= later.minorUnits
     warn(
       .repeatedRow, countMax: 1000,
       "line \(found.firstLine) and line \(later.line) are equal and have the id \(id): they are one"

@@ -30,7 +30,7 @@ struct TotalRows {
     /// Whether its amount is that sum, but for rounding, with or without the rows not allowed.
     func isNear(_ total: FileSurvey.Total) -> Bool {
       let scale = (0..<draft.currency.exponent).reduce(1.0) { value, _ in value * 10 }
-      let difference = Double(Int128(draft.amountMinorUnits) - total.minorUnits)
+      let difference = Double(draft.amountMinorUnits - total.minorUnits)
       let tolerance = Double(min(total.count, 100)) + 0.5
       return total.count > 0 && min(abs(difference), abs(difference - refused * scale)) <= tolerance
     }
@@ -71,7 +71,7 @@ struct TotalRows {
     guard let first, let last, totals.values.reduce(0, { $0 + $1.count }) > 1 else { return nil }
     var below = totals[first.draft.currency] ?? .init()
     (below.count, below.minorUnits) = (
-      below.count - 1, below.minorUnits - Int128(first.draft.amountMinorUnits)
+      below.count - 1, below.minorUnits - first.draft.amountMinorUnits
     )
     if Self.isWord(first.draft), below.count > 1, first.isNear(below) {
       throw FileFault(

@@ -75,15 +75,23 @@ struct Workload {
   /// Creates an operation for a client and returns its number. `isPlain`: it has a new id, and
   /// every version knows it.
   mutating func begin(client: Int, isPlain: Bool = false, isExtra: Bool = false) -> Int {
-    let draft = nextDraft(client, isPlain)
+    var draft = nextDraft(client, isPlain)
     var request = ClientOperation(draft)
     if !isPlain, random.chance(options.otherPermille) {
       let earlier = operations.suffix(40).map(\.request)
+      // Not from the generator, so that the other choices of a seed stay the same.
+      let variant = draft.amountMinorUnits % 16
+      var own = SeededGenerator(seed: UInt64(operations.count))
+      if variant < 3 { draft = RandomOperations.widened(draft, using: &own) }
       request = ClientOperation(
         id: draft.id,
         random.chance(400)
           ? RandomOperations.other(than: draft, using: &random)
           : RandomOperations.referring(to: earlier, draft, using: &random))
+      if variant == 0 { request = ClientOperation(draft) }
+      if variant == 2 || variant == 3 {
+        request = ClientOperation(id: draft.id, RandomOperations.conditional(draft, using: &own))
+      }
     }
     operations.append(Operation(client: client, draft: draft, request: request, isExtra: isExtra))
     return operations.count - 1

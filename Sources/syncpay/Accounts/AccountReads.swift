@@ -111,7 +111,7 @@ struct AccountsEntries: OperatorCommand {
     discussion: "With --format json: one object per entry, each on its own line.")
   static let columns = [
     "number", "time", "transaction_id", "type", "other_account", "amount", "balance", "available",
-    "reference",
+    "reference", "original_reference",
   ]
 
   @OptionGroup var name: AccountName
@@ -158,21 +158,5 @@ struct AccountsTotals: OperatorCommand {
     guard !totals.isEmpty else { return Terminal.note("No accounts.") }
     reading.nodes.show(
       totals, columns: ["currency", "accounts", "balance", "available", "received", "sent"])
-  }
-}
-
-/// `syncpay show`.
-struct ShowCommand: OperatorCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "show", abstract: "Show an operation with its outcome and its entries.",
-    discussion: "Exit codes: 0 it is in the log, applied or rejected; 1 the id is unknown.")
-
-  @OptionGroup var reading: ReadOptions
-
-  @Argument(help: "The transaction id.")
-  var id: String
-
-  func perform() async throws {
-    reading.nodes.show(operation: try await reading.get("/v1/operations/" + id.queryEncoded))
   }
 }

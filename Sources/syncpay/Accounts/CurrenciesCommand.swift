@@ -35,15 +35,15 @@ struct CurrenciesList: OperatorCommand {
 /// `syncpay currencies define`.
 struct CurrenciesDefine: OperatorCommand {
   static let configuration = CommandConfiguration(
-    commandName: "define", abstract: "Define a currency, such as points.",
+    commandName: "define", abstract: "Define a currency, such as points or a token.",
     discussion: OperationOptions.discussion)
 
   @OptionGroup var operation: OperationOptions
 
-  @Argument(help: "Three letters that are no currency of ISO 4217.")
+  @Argument(help: "A code outside ISO 4217: 2 to 15 letters, digits or _.")
   var currency: String
 
-  @Option(help: "Its number of decimals, 0 to 4. It can never be changed.")
+  @Option(help: "Its number of decimals, 0 to 18. It can never be changed.")
   var decimals: UInt
 
   func perform() async throws {

@@ -70,7 +70,7 @@ struct GroupCommand: OperatorCommand {
   private func payment(_ text: String) throws -> JSONDocument {
     let parts = text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
     let code = parts.count == 4 ? parts[3] : currency ?? "USD"
-    guard (3...4).contains(parts.count), code.allSatisfy(\.isLetter) else {
+    guard (3...4).contains(parts.count), code.first?.isLetter == true else {
       throw ValidationError(
         "--pay must be FROM,TO,AMOUNT[,CURRENCY], with a point in the amount; it is "
           + "'\(text.printable)'.")

@@ -66,6 +66,24 @@ struct OriginalName: ParsableArguments {
   var field: (String, JSONDocument?) { ("member", member.map { .number(String($0)) }) }
 }
 
+/// The texts of a capture, a void or a refund.
+struct StepTexts: ParsableArguments {
+  @Option(help: "Free text.")
+  var reference: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "A pair of texts. Repeatable. It can never be erased.", valueName: "key=value"))
+  var metadata: [String] = []
+
+  func fields() throws -> [(String, JSONDocument?)] {
+    [
+      ("reference", reference.map { .string($0) }),
+      ("metadata", try JSONDocument(metadata: metadata)),
+    ]
+  }
+}
+
 /// `syncpay capture`.
 struct CaptureCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
@@ -80,13 +98,15 @@ struct CaptureCommand: OperatorCommand {
   @Flag(help: "Keep the rest reserved for further captures, instead of releasing it.")
   var notFinal = false
 
+  @OptionGroup var texts: StepTexts
   @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
     try await operation.make(
       "POST", "/v1/holds/\(hold.original.queryEncoded)/capture",
-      [hold.field, ("amount", amount.map { .string($0) }), ("final", .bool(!notFinal))],
+      [hold.field, ("amount", amount.map { .string($0) }), ("final", .bool(!notFinal))]
+        + texts.fields(),
       amounts: amounts, original: hold.original)
   }
 }
@@ -98,10 +118,12 @@ struct VoidCommand: OperatorCommand {
     discussion: OperationOptions.discussion)
 
   @OptionGroup var hold: OriginalName
+  @OptionGroup var texts: StepTexts
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
-    try await operation.make("POST", "/v1/holds/\(hold.original.queryEncoded)/void", [hold.field])
+    try await operation.make(
+      "POST", "/v1/holds/\(hold.original.queryEncoded)/void", [hold.field] + texts.fields())
   }
 }
 
@@ -116,19 +138,15 @@ struct RefundCommand: OperatorCommand {
   @Option(help: "The amount to move back; default: all that remains.")
   var amount: String?
 
-  @Option(help: "Free text.")
-  var reference: String?
-
+  @OptionGroup var texts: StepTexts
   @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
     try await operation.make(
       "POST", "/v1/payments/\(payment.original.queryEncoded)/refund",
-      [
-        payment.field, ("amount", amount.map { .string($0) }),
-        ("reference", reference.map { .string($0) }),
-      ], amounts: amounts, original: payment.original)
+      [payment.field, ("amount", amount.map { .string($0) })] + texts.fields(), amounts: amounts,
+      original: payment.original)
   }
 }
 

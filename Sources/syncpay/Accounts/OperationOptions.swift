@@ -52,6 +52,7 @@ extension NodeOptions {
       method: method, path: path + (isDry ? "?dry_run=true" : ""),
       body: Array(body.description.utf8))
     guard isDry else {
+      await warnOfNewAccounts(request, body)
       let decided = try await decide(request, id: id, isNew: given == nil, noun: "operation")
       return show(operation: decided.answer.body ?? .null)
     }
@@ -59,7 +60,7 @@ extension NodeOptions {
     case .acknowledged(let answer): show(operation: answer.body ?? .null)
     case .refused(let answer):
       if format == .json { Terminal.line(answer.text.printable) }
-      throw CommandFailure(.refused, "it would be refused: \(answer.sentence)")
+      throw CommandFailure(.refused, "it would be " + (await verdict(answer, of: request)))
     case .undecided(let reason, _): throw CommandFailure(.unreachable, "no answer: \(reason).")
     }
   }

@@ -31,9 +31,8 @@ struct StatementCommand: OperatorCommand {
         ("to", TimeText.exact(period.upperBound)),
       ])
     let unreadable = CommandFailure(.refused, "the node's answer is no statement.")
-    let letters = Array(options.currency.utf8)
-    guard letters.count == 3, let decimals = found["decimals"]?.integer,
-      let currency = Currency(letters: (letters[0], letters[1], letters[2]), exponent: decimals),
+    guard let decimals = found["decimals"]?.integer,
+      let currency = Currency(code: options.currency.utf8, exponent: decimals),
       let opening = BookSums({ found["opening"]?[$0]?.text })
     else { throw unreadable }
     let key = AccountKey(name: Array(options.name.utf8), currency: currency)

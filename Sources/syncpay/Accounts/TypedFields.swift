@@ -29,7 +29,7 @@ struct TypedFields {
     for case .string(let name)? in ["sender", "receiver", "account"].map({ operation[$0] }) {
       Self.warn(ofName: name)
     }
-    for name in ["amount", "floor", "ceiling"] {
+    for name in ["amount", "floor", "ceiling"] + CheckOperation.fields.dropFirst().map(\.name) {
       // The node says what is wrong with any other text.
       guard case .string(let typed)? = operation[name], let amount = AmountText(Array(typed.utf8))
       else { continue }
@@ -62,17 +62,9 @@ struct TypedFields {
           try await Self.currency(of: original, member: operation["member"], $0)
         } ?? "in its currency"
     }
-    let letters = Array(code.utf8)
-    guard letters.count == Currency.codeByteCount,
-      (try? Currency(iso4217: letters.span.bytes)) == nil
+    guard Currency(code: code.utf8, exponent: 0) != nil, (try? Currency(iso4217: code)) == nil
     else { return (code, nil) }
-    let known = try await nodes.read {
-      try await $0.answer("/v1/currencies", [], or: [403, 404]).body
-    }
-    return (
-      code,
-      known?["currencies"]?.elements?.first { $0["currency"]?.text == code }?["decimals"]?.integer
-    )
+    return (code, await nodes.currencies()[code: code.utf8]?.exponent)
   }
 
   /// Nil if the client can learn it neither by reading nor by a dry run.
@@ -94,5 +86,20 @@ struct TypedFields {
     let answer = try await reader.answer(
       .post("/v1/operations?dry_run=true", list), or: [400, 403, 404])
     return answer.body?.elements?.compactMap { $0["currency"]?.text }.first
+  }
+}
+
+extension NodeOptions {
+  /// The currencies that the ledger has; none if no node says them soon.
+  func currencies() async -> CurrencyList {
+    var brief = self
+    brief.timeout = min(timeout, 3)
+    let listed = try? await brief.read {
+      try await $0.get("/v1/currencies")["currencies"]?.elements
+    }
+    return CurrencyList(
+      (listed ?? []).filter { $0["iso_4217"]?.bool == false }.compactMap {
+        Currency(code: ($0["currency"]?.text ?? "").utf8, exponent: $0["decimals"]?.integer ?? -1)
+      })
   }
 }

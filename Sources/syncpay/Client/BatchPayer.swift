@@ -18,8 +18,10 @@ enum FileOutcome: Sendable {
   /// It was made. `isRepeated`: it had been made before; nil if an earlier request of this command,
   /// whose answer was lost, may have made it.
   case made(isRepeated: Bool?)
-  /// It was refused for good.
+  /// It was refused for good, before it reached the log.
   case refused(reason: String)
+  /// It is in the log, and the ledger has not applied it.
+  case rejected(reason: String)
   /// There was no definite answer in time. `mayBeMade`: whether a node may have recorded it.
   case undecided(reason: String, mayBeMade: Bool)
 }
@@ -151,9 +153,12 @@ struct BatchPayer: Sendable {
     if status == 429 || status >= 500 {
       open.reason = reason
       open.mayBeMade = open.mayBeMade || code == "outcome_unknown" || status == 500
+    } else if status == 409 {
+      // Without the node's own first words, which say the same.
+      let cause = reason.firstRange(of: ": ").map { String(reason[$0.upperBound...]) }
+      open.outcome = .rejected(reason: reason.contains(" rejected") ? cause ?? reason : reason)
     } else {
-      let concernsID = status == 409 || code == "transaction_id_reused"
-      open.refuse(because: reason, isDefinite: concernsID)
+      open.refuse(because: reason, isDefinite: code == "transaction_id_reused")
     }
   }
 }

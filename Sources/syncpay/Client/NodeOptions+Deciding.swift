@@ -26,7 +26,7 @@ extension NodeOptions {
       return (answer, tries)
     case .refused(let answer):
       if format == .json { Terminal.line(answer.text.printable) }
-      throw CommandFailure(.refused, "\(id) was refused: \(answer.sentence)")
+      throw CommandFailure(.refused, "\(id) was " + (await verdict(answer, of: request)))
     case .undecided(let reason, mayBeMade: false):
       let why =
         tries == 0 ? "no node answers (\(reason))" : "no node took it in \(tries) tries (\(reason))"

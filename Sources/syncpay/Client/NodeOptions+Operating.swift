@@ -16,7 +16,11 @@ extension NodeOptions {
 
   /// Sends a request until it is carried out, and prints the result.
   func carryOut(_ request: NodeRequest, _ sentence: String) async throws {
-    let answer = try await operate { try await $0.send(request) }
+    show(done: try await operate { try await $0.send(request) }, sentence)
+  }
+
+  /// Prints the answer to a request that was carried out.
+  func show(done answer: JSONDocument, _ sentence: String) {
     switch format {
     case .table: Terminal.line("\(sentence) (as of index \(answer["index"]?.text ?? "?")).")
     case .json: Terminal.line(answer.description)

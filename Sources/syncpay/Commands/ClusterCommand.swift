@@ -129,6 +129,15 @@ struct ClusterStart: OperatorCommand {
   @Option(help: ArgumentHelp("Start only this node, by name or number.", valueName: "node"))
   var only: String?
 
+  @Flag(help: "Then set the rules of 'syncpay policy strict'. They stay for later starts.")
+  var strict = false
+
+  func validate() throws {
+    guard !strict || only == nil else {
+      throw ValidationError("--strict is for the start of all nodes.")
+    }
+  }
+
   func perform() async throws {
     // An invalid command line must leave no directory behind.
     if !Files.mayExist(options.directory) { _ = try options.cluster().chosen(only) }
@@ -140,8 +149,14 @@ struct ClusterStart: OperatorCommand {
       do {
         let reports = try await options.withClient { client in
           for file in chosen { started.append(try cluster.launch(file)) }
-          return try await cluster.waitUntilReady(
+          let reports = try await cluster.waitUntilReady(
             started, needsLeader: only == nil, client: client, within: options.waitDuration)
+          if strict {
+            _ = try await PolicyStrict.set(
+              with: OperatorClient(
+                client: client, nodes: chosen.map(\.address), timeout: options.waitDuration))
+          }
+          return reports
         }
         for (file, report) in zip(chosen, reports) {
           options.show(file, report.role, pid: cluster.pid(file), url: true)

@@ -12,8 +12,9 @@ struct DoctorCommand: OperatorCommand {
     abstract: "Check a cluster, and say what to mend.",
     discussion: """
       Checks members, versions, disks, the time of a flush, the log, clocks, certificates, who \
-      may use the nodes, and the age of the last backup. It needs the role operate. With \
-      --format json: one object for each finding, with check, level, node, finding and cure.
+      may use the nodes, the age of the last backup, and the rules of accounts. It needs the role \
+      operate. With --format json: one object for each finding, with check, level, node, finding \
+      and cure.
 
       Exit codes: 0 there is no problem; 1 there is one, or with --strict a warning; 2 no node \
       answers.
@@ -109,6 +110,7 @@ extension ExaminedNode {
     if let shown = report.status?["clock"], let status = shown["status"]?.text {
       clock = (status, shown["reference"]?.text ?? "")
     }
+    lenientRules = PolicyStrict.keys.filter { report.status?["policy"]?[$0]?.text == "yes" }
     guard let settings = await get("/config")?.body, let http = settings["http"] else { return }
     func text(_ key: String) -> String { http[key]?.text ?? "" }
     var open = Exposure()

@@ -26,10 +26,10 @@ struct PayCommand: OperatorCommand {
       --ids NAME first writes a copy with ids, FILE.with-ids, and pays that; use the copy from \
       then on. --timeout is the limit for each request. PaymentFiles.md says how files are read.
 
-      Exit codes: 0 the payment is on stable storage on a majority; 1 refused, with the node's \
-      message; 2 no definite answer in time: run the command again with the printed --id; 64 the \
-      command line is invalid, or the file is ambiguous or cannot be read; 74 made, but standard \
-      output could not be written.
+      Exit codes: 0 the payment is on stable storage on a majority; 1 refused or rejected, with \
+      the reason; 2 no definite answer in time: run the command again with the printed --id; 64 \
+      the command line is invalid, or the file is ambiguous or cannot be read; 74 made, but \
+      standard output could not be written.
 
       Examples: syncpay pay --from alice --to bob --amount 150.75
         syncpay pay --file salaries.csv --ids salaries-2026-12
@@ -91,20 +91,24 @@ struct PayCommand: OperatorCommand {
     guard !amount.hasPrefix("-") else {
       throw ValidationError("the amount must be positive; to pay back, swap --from and --to.")
     }
-    _ = try number(amount)
+    // Only the cluster knows the decimals of another currency.
+    _ = try number(amount, decimals: isStandard ? nil : Currency.exponentMax)
   }
 
   /// The amount that lets balancing decide.
   private static let all = "all"
 
+  private var isStandard: Bool { currency.map { (try? Currency(iso4217: $0)) != nil } ?? true }
+
   /// A typed amount as a JSON number.
-  private func number(_ typed: String) throws -> String {
+  private func number(_ typed: String, decimals: Int?) throws -> String {
     if balancing != nil, typed == Self.all { return typed }
     guard let amount = AmountText(Array(typed.utf8)) else {
       throw ValidationError("--amount must be digits such as 150.75; it is '\(typed)'.")
     }
     do {
-      let number = try amount.number(in: currency ?? Currency.usd.code, mark: decimalMark)
+      let number = try amount.number(
+        in: currency ?? Currency.usd.code, decimals: decimals, mark: decimalMark)
       return String(decoding: number, as: UTF8.self)
     } catch {
       throw ValidationError(error.message)
@@ -119,7 +123,14 @@ struct PayCommand: OperatorCommand {
       return try await PayFile(path: file, options: fileOptions, reading: reading, nodes: nodes)
         .run()
     }
-    guard let sender, let receiver, let amount = try amount.map(number) else { return }
+    guard let sender, let receiver, let typed = amount else { return }
+    // Mostly the decimals do not matter.
+    var amount = try? number(typed, decimals: nil)
+    if amount == nil {
+      amount = try number(
+        typed, decimals: await nodes.currencies()[code: (currency ?? "").utf8]?.exponent)
+    }
+    guard let amount else { return }
     for name in [sender, receiver] { TypedFields.warn(ofName: name) }
     let order = PaymentOrder(
       id: id ?? TransactionID.random().text, sender: sender, receiver: receiver, amount: amount,
@@ -135,6 +146,7 @@ struct PayCommand: OperatorCommand {
             ("metadata", try JSONDocument(metadata: metadata)),
           ]), id: id, isDry: fileOptions.dryRun)
     }
+    await nodes.warnOfNewAccounts(.post("/v1/payments", order.body), order.body)
     let (answer, tries) = try await nodes.decide(
       .post("/payment", order.body), id: order.id, isNew: id == nil, noun: "payment")
     show(answer, order, tries: tries)

@@ -21,6 +21,8 @@ struct PayFile: Sendable {
   private struct Tally {
     /// `madeOnce`: made by this command or before it.
     var (made, repeated, madeOnce, refused, undecided) = (0, 0, 0, 0, 0)
+    /// Those among the refused ones that are in the log.
+    var rejected = 0
     var total: Int { made + repeated + madeOnce + refused + undecided }
     /// The error number of the first line that could not be written; 0 if all could. The payments
     /// are made all the same.
@@ -49,7 +51,7 @@ struct PayFile: Sendable {
     var copy = options.idPrefix.map { IDCopy(path: path, prefix: $0) }
     try copy?.requirePossible(host.input)
     let input = try options.needsWholeFile || host.isPipeOfXML() ? try host.whole() : host.input
-    var file = try PaymentFile(onHost: input, reading)
+    var (file, reading) = try await read(input)
     if file.isCreditTransfer, copy.take() != nil {
       Terminal.note("A pain.001 has its own ids, so no copy is written.")
     }
@@ -87,6 +89,24 @@ struct PayFile: Sendable {
     try conclude(tally, fault)
   }
 
+  /// Reads a file. The cluster is asked for its currencies only if the file may need them.
+  private func read(_ input: FileInput) async throws -> (PaymentFile, ReadingOptions) {
+    var reading = reading
+    if input.isPipe { reading.currencies = await nodes.currencies() }
+    let first = Result { () throws(FileFault) in try PaymentFile(onHost: input, reading) }
+    let mayLackCurrency =
+      switch first {
+      case .success(let file): file.survey.hasUnknownCurrency
+      case .failure(let fault): fault.mayLackCurrency
+      }
+    guard !input.isPipe, mayLackCurrency else { return (try first.get(), reading) }
+    reading.currencies = await nodes.currencies()
+    return (
+      reading.currencies.all.isEmpty ? try first.get() : try PaymentFile(onHost: input, reading),
+      reading
+    )
+  }
+
   private func warn(_ survey: FileSurvey) {
     for (line, reason) in survey.skipped {
       Terminal.complain("line \(line) is not paid: \(reason).")
@@ -107,7 +127,10 @@ struct PayFile: Sendable {
           + " Run the same command again: no payment is made twice.")
     }
     guard tally.refused == 0 else {
-      throw CommandFailure(.refused, "payments refused: \(tally.refused).")
+      let word =
+        tally.rejected == 0
+        ? "refused" : tally.rejected == tally.refused ? "rejected" : "refused or rejected"
+      throw CommandFailure(.refused, "payments \(word): \(tally.refused).")
     }
     // Whoever closed the pipe wanted to see no more.
     guard tally.outputError == 0 || tally.outputError == EPIPE else {
@@ -187,6 +210,11 @@ struct PayFile: Sendable {
         tally.refused += 1
         showAlike()
         show([payment], "refused", reason, &tally)
+      case .rejected(let reason):
+        (tally.refused, tally.rejected) = (tally.refused + 1, tally.rejected + 1)
+        showAlike()
+        // Programs know only the first word.
+        show([payment], nodes.format == .json ? "refused" : "rejected", reason, &tally)
       case .undecided(let reason, let mayBeMade):
         tally.undecided += 1
         // The refusal of a whole request is reported once.
@@ -245,14 +273,16 @@ struct PayFile: Sendable {
         "payments": .number("\(tally.total)"), "made": .number("\(tally.made)"),
         "made_before": .number("\(tally.repeated)"),
         "made_now_or_before": .number("\(tally.madeOnce)"), "refused": .number("\(tally.refused)"),
-        "undecided": .number("\(tally.undecided)"), "totals": survey.totalsJSON,
+        "rejected": .number("\(tally.rejected)"), "undecided": .number("\(tally.undecided)"),
+        "totals": survey.totalsJSON,
       ]
       return tally.write(survey.addingSkipped(to: line).description)
     }
     var parts = ["\(tally.made) made"]
     if tally.repeated > 0 { parts.append("\(tally.repeated) made before") }
     if tally.madeOnce > 0 { parts.append("\(tally.madeOnce) made now or before") }
-    if tally.refused > 0 { parts.append("\(tally.refused) refused") }
+    if tally.rejected > 0 { parts.append("\(tally.rejected) rejected") }
+    if tally.refused > tally.rejected { parts.append("\(tally.refused - tally.rejected) refused") }
     if tally.undecided > 0 { parts.append("\(tally.undecided) undecided") }
     let summary = "\(tally.total) payments: " + parts.joined(separator: ", ") + "."
     if tally.outputError == 0 { tally.write(summary) } else { Terminal.note(summary) }

@@ -14,7 +14,7 @@ struct PolicyCommand: AsyncParsableCommand {
       Exit codes: 0 done; 1 refused, with the cluster's reason; 2 no node could be reached, or it \
       is not known whether the request was carried out; 64 invalid command line.
       """,
-    subcommands: [PolicyGet.self, PolicySet.self],
+    subcommands: [PolicyGet.self, PolicySet.self, PolicyStrict.self],
     defaultSubcommand: PolicyGet.self)
 }
 
@@ -103,5 +103,35 @@ struct PolicySet: OperatorCommand {
 
   func perform() async throws {
     try await nodes.carryOut(request, "\(key) is \(value)".printable)
+  }
+}
+
+/// `syncpay policy strict`.
+struct PolicyStrict: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "strict",
+    abstract: "Demand that accounts are opened, and forbid overdrafts.",
+    discussion: """
+      Sets accounts.open and accounts.overdraft to no. A mistyped name or a forgotten currency is \
+      then rejected as unknown_account. An account that may be negative, such as that of a bank, \
+      needs a floor of its own: syncpay accounts set bank --floor unlimited
+      """)
+  /// The rules that it sets to no.
+  static let keys = ["accounts.open", "accounts.overdraft"]
+
+  @OptionGroup var nodes: NodeOptions
+
+  /// Sets the rules, and returns the last answer.
+  static func set(with client: OperatorClient) async throws -> JSONDocument {
+    var answer = JSONDocument.null
+    for key in keys {
+      answer = try await client.send(.post("/v1/policy", ["key": .string(key), "value": "no"]))
+    }
+    return answer
+  }
+
+  func perform() async throws {
+    nodes.show(
+      done: try await nodes.operate(Self.set), Self.keys.joined(separator: " and ") + " are no")
   }
 }

@@ -3,7 +3,7 @@ import LedgerRecords
 /// An exact sum of amounts in one currency. Digits are read as the ledger reads them, never as
 /// binary floating-point numbers.
 struct MoneySum: Hashable, Sendable {
-  /// In units of 10^−4. No ISO 4217 currency has more decimals.
+  /// In units of 10^−18. No currency has more decimals.
   private let units: Int128
 
   static let zero = MoneySum(units: 0)
@@ -11,7 +11,7 @@ struct MoneySum: Hashable, Sendable {
   private init(units: Int128) { self.units = units }
 
   /// A sum of hundredths.
-  init(cents: Int) { self.init(units: Int128(cents) * 100) }
+  init(cents: Int) { self.init(units: Int128(cents) * 10_000_000_000_000_000) }
 
   /// Reads `-150.75`; nil for other text.
   init?(_ text: String) {

@@ -56,11 +56,9 @@ struct ExportRow {
 
   /// Whether a payment of a file is this row.
   func isMade(as payment: ReadPayment) -> Bool {
-    let amounts = [amount, payment[.amount]].map {
-      Amount.units(of: $0, decimals: Currency.exponentMax)
-    }
-    return [id, ExportIDs.second(id, sequence: sequence)].contains(payment[.transactionID])
-      && [sender, receiver] == [payment[.sender], payment[.receiver]] && amounts[0] == amounts[1]
+    [id, ExportIDs.second(id, sequence: sequence)].contains(payment[.transactionID])
+      && [sender, receiver] == [payment[.sender], payment[.receiver]]
+      && Amount.areEqual(amount, payment[.amount])
       && [currency, ""].contains(payment[.currency]) && movesMoney
   }
 

@@ -80,6 +80,6 @@ struct IDCheck: Sendable {
     return text(.sender) == draft.sender && text(.receiver) == draft.receiver
       && text(.reference) == draft.reference ?? []
       && record["currency"]?.text == draft.currency.code
-      && amount == Int128(draft.amountMinorUnits)
+      && amount == draft.amountMinorUnits
   }
 }

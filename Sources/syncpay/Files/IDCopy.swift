@@ -97,7 +97,7 @@ extension ReadingOptions {
   /// The options for the copy of a file: it is plain, and has every field.
   var ofCopy: ReadingOptions {
     var options = ReadingOptions()
-    options.allowsSimilarNames = allowsSimilarNames
+    (options.allowsSimilarNames, options.currencies) = (allowsSimilarNames, currencies)
     options.allowsSpreadsheetIDs = true
     return options
   }

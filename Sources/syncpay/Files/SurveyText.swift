@@ -49,13 +49,23 @@ extension FileSurvey {
       throw differs("--expect-count \(count)")
     }
     guard !options.expectTotal.isEmpty else { return }
-    var expected: [String: Int128] = [:]
+    var expected: [String: String] = [:]
     for text in options.expectTotal {
       let isLetter = { (character: Character) in character.isASCII && character.isLetter }
-      let named = text.filter(isLetter).uppercased()
+      var (named, digits) = (
+        text.filter(isLetter), text.filter { !isLetter($0) && $0 != "=" && $0 != ":" }
+      )
+      // A code may have digits.
+      if text.first.map(isLetter) == true,
+        let mark = text.firstIndex(where: { $0 == "=" || $0 == ":" })
+      {
+        (named, digits) = (
+          NameText.trimmed(String(text[..<mark])), String(text[mark...].dropFirst())
+        )
+      }
       let only = totals.count > 1 ? nil : (totals.keys.first ?? .usd).code
-      let digits = text.filter { !isLetter($0) && $0 != "=" && $0 != ":" }
-      guard let code = named.isEmpty ? only : named, code.utf8.count == Currency.codeByteCount,
+      guard let code = named.isEmpty ? only : named.uppercased(),
+        Currency(code: code.utf8, exponent: 0) != nil,
         let amount = AmountText(Array(digits.utf8)), expected[code] == nil
       else {
         throw FileFault(
@@ -63,17 +73,15 @@ extension FileSurvey {
             + " \(sentence)")
       }
       let number: [UInt8]
-      do { number = try amount.number(in: code, mark: mark) } catch {
+      let decimals = totals.keys.first { $0.code == code }?.exponent
+      do { number = try amount.number(in: code, decimals: decimals, mark: mark) } catch {
         throw FileFault("--expect-total: \(error.message)")
       }
-      expected[code] =
-        Amount.units(of: String(decoding: number, as: UTF8.self), decimals: Currency.exponentMax)
-        ?? -1
+      expected[code] = String(decoding: number, as: UTF8.self)
     }
-    let found = sortedTotals.map {
-      ($0.currency.code, Amount.units(of: $0.sum, decimals: Currency.exponentMax) ?? 0)
-    }
-    guard Dictionary(uniqueKeysWithValues: found) == expected.filter({ $0.value != 0 }) else {
+    let found = Dictionary(uniqueKeysWithValues: sortedTotals.map { ($0.currency.code, $0.sum) })
+    let codes = Set(found.keys).union(expected.keys)
+    guard codes.allSatisfy({ Amount.areEqual(found[$0] ?? "0", expected[$0] ?? "0") }) else {
       throw differs("--expect-total " + options.expectTotal.joined(separator: ", "))
     }
   }
@@ -119,7 +127,7 @@ extension ReadPayment {
   fileprivate func shown(_ field: PaymentField) -> String {
     guard let draft = try? draft() else { return self[field].printable }
     return switch field {
-    case .amount: Amount.text(minorUnits: Int128(draft.amountMinorUnits), currency: draft.currency)
+    case .amount: Amount.text(minorUnits: draft.amountMinorUnits, currency: draft.currency)
     case .currency: draft.currency.code
     case .sender, .receiver: NameText.trimmed(self[field])
     case .transactionID, .reference: self[field]

@@ -7,12 +7,14 @@ from .operations import (
     Operation,
     capture,
     change_account,
+    check,
     define_currency,
     group,
     hold,
     open_account,
     payment,
     refund,
+    split,
     void,
 )
 from .receipts import Receipt, verify_receipt
@@ -22,6 +24,6 @@ __all__ = [
     "Account", "AsyncClient", "BalanceRange", "Branch", "Client", "Currency", "Entry", "Event",
     "Hold", "InDoubt", "Operation", "Receipt", "Refused", "Rejected", "Statement", "StatementLine",
     "Sums", "SyncpayError", "Total", "Trial", "Unavailable", "Unproven", "capture",
-    "change_account", "define_currency", "group", "hold", "open_account", "payment", "refund",
-    "verify_receipt", "void",
+    "change_account", "check", "define_currency", "group", "hold", "open_account", "payment",
+    "refund", "split", "verify_receipt", "void",
 ]  # fmt: skip

@@ -52,6 +52,10 @@ class Account:
     metadata: dict[str, str]
     fields: Fields = field(repr=False)
 
+    @property
+    def entry_count(self) -> int:
+        return int(self.fields["entry_count"])
+
     @classmethod
     def read(cls, given: Fields) -> "Account":
         return cls(
@@ -64,7 +68,8 @@ class Account:
 class Entry:
     """The change of one account by one step, and its sums after that.
 
-    `fields` has everything that the node said, such as `transaction_id`, `reference` and `time`.
+    `fields` has everything that the node said, such as `transaction_id`, `reference` and `time`;
+    in a list of entries also `original_reference`.
     """
 
     account: str

@@ -5,6 +5,7 @@ import time
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
+from fractions import Fraction
 from types import EllipsisType
 from typing import Literal
 
@@ -95,15 +96,30 @@ def hold(
 
 
 def capture(
-    hold: str, amount: Amount | None = None, *, member: int | None = None, final: bool = True
+    hold: str,
+    amount: Amount | None = None,
+    *,
+    member: int | None = None,
+    final: bool = True,
+    reference: str | None = None,
+    metadata: Metadata | None = None,
 ) -> Operation:
     """Moves what the hold with this id has reserved: `amount`, or all that remains."""
-    return _make("capture", hold=hold, amount=_exact(amount), member=member, final=final)
+    return _make(
+        "capture", metadata, hold=hold, amount=_exact(amount), member=member, final=final,
+        reference=reference,
+    )  # fmt: skip
 
 
-def void(hold: str, *, member: int | None = None) -> Operation:
+def void(
+    hold: str,
+    *,
+    member: int | None = None,
+    reference: str | None = None,
+    metadata: Metadata | None = None,
+) -> Operation:
     """Releases the hold with this id."""
-    return _make("void", hold=hold, member=member)
+    return _make("void", metadata, hold=hold, member=member, reference=reference)
 
 
 def refund(
@@ -112,11 +128,64 @@ def refund(
     *,
     member: int | None = None,
     reference: str | None = None,
+    metadata: Metadata | None = None,
 ) -> Operation:
     """Moves money back along the payment, capture or group with this id."""
     return _make(
-        "refund", payment=payment, amount=_exact(amount), member=member, reference=reference
-    )
+        "refund", metadata, payment=payment, amount=_exact(amount), member=member,
+        reference=reference,
+    )  # fmt: skip
+
+
+def check(
+    account: str,
+    currency: str | None = None,
+    *,
+    entry_count: int | None = None,
+    balance_min: Amount | None = None,
+    balance_max: Amount | None = None,
+    available_min: Amount | None = None,
+    available_max: Amount | None = None,
+) -> Operation:
+    """A member of a group that rejects the group unless the account meets all that is given."""
+    return _make(
+        "check", account=account, currency=currency, entry_count=entry_count,
+        balance_min=_exact(balance_min), balance_max=_exact(balance_max),
+        available_min=_exact(available_min), available_max=_exact(available_max),
+    )  # fmt: skip
+
+
+def split(
+    sender: str,
+    shares: Mapping[str, Amount],
+    amount: Amount,
+    currency: str | None = None,
+    *,
+    decimals: int,
+) -> list[Operation]:
+    """Payments that divide an amount by shares, as members of a group. They add up to it exactly.
+
+    `shares` has the share of each receiver, and `decimals` are those of the currency. Each gets
+    its share, rounded down to a minor unit. The units that are left go to those that lost most by
+    that, and among equals to the earlier ones. A part may be 0.
+    """
+    # Decimal would round at 28 digits.
+    units = Fraction(_exact(amount) or "") * 10 ** max(decimals, 0)
+    if units < 0 or units.denominator != 1 or not 0 <= decimals <= 18:
+        raise ValueError(f"{amount} is no amount with {decimals} decimals")
+    weights = [Fraction(_exact(share) or "") for share in shares.values()]
+    if not any(weights) or min(weights) < 0:
+        raise ValueError("shares must be 0 or more, and one must be more")
+    total = sum(weights)
+    exact = [units * weight / total for weight in weights]
+    parts = list(map(int, exact))
+    order = sorted(range(len(parts)), key=lambda place: parts[place] - exact[place])
+    for place in order[: int(units) - sum(parts)]:
+        parts[place] += 1
+    return [
+        payment(sender, receiver, Decimal(f"{part}E-{decimals}"), currency)
+        for receiver, part in zip(shares, parts, strict=True)
+    ]
 
 
 def group(

@@ -14,6 +14,7 @@ CODES = {1: "applied", 2: "duplicate"} | dict(enumerate((
     "above_ceiling", "account_exists", "version_differs", "balance_not_zero", "currency_exists",
     "hold_unknown", "hold_captured", "hold_voided", "hold_expired", "amount_too_precise",
     "above_hold", "payment_unknown", "above_refundable", "holds_full", "holds_open",
+    "check_failed", "currencies_full",
 ), 16))  # fmt: skip
 TYPES = ("payment", "hold", "capture", "void", "expiry", "refund")
 
@@ -67,10 +68,17 @@ def proven_statement(proof: bytes, record: bytes, sequence: int, size: int, root
 def read_statement(statement: bytes) -> tuple[str, tuple[Step, ...]]:
     """The outcome's code, and the steps."""
     rest, steps = io.BytesIO(statement[4:]), []
-    while fields := rest.read(22):
-        kind, _, moved, held, decimals, code = struct.unpack("<BBqqB3s", fields)
+    while head := rest.read(2):
+        kind = TYPES[head[0] & 127]
+        if head[0] & 128:
+            *amounts, decimals, length = struct.unpack("<16s16sBB", rest.read(34))
+            moved, held = (int.from_bytes(one, "little", signed=True) for one in amounts)
+            code = rest.read(length)
+        else:
+            moved, held, decimals, code = struct.unpack("<qqB3s", rest.read(20))
+            code = code[::-1]
         names = [rest.read(*struct.unpack("<H", rest.read(2))).decode() for _ in range(2)]
-        units = moved if TYPES[kind] in ("payment", "capture", "refund") else abs(held)
+        units = moved if kind in ("payment", "capture", "refund") else abs(held)
         amount = Decimal(f"{units}E-{decimals}")
-        steps.append(Step(TYPES[kind], names[0], names[1], amount, code[::-1].decode()))
+        steps.append(Step(kind, names[0], names[1], amount, code.decode()))
     return CODES.get(statement[0], f"code {statement[0]}"), tuple(steps)

@@ -18,7 +18,8 @@ NEW, KNOWN, REFUNDED, ABSENT = range(4)
 HIGH, LOW, FINGERPRINT, ENTRY, PARTIES, AMOUNT, USE = range(7)
 APPLIED = 1
 CHAINED = ["hash", "key", "opening", "closing"]
-BALANCES = ["account", "currency", "decimals", "entries", "balance", "held_in", "held_out"]
+SUMS = ("balance", "held_in", "held_out")
+BALANCES = ["account", "currency", "decimals", "entries", *(f"{name}_minor" for name in SUMS)]
 
 
 @dataclass(frozen=True)
@@ -132,7 +133,11 @@ def _false_link(table: str, row: dict[str, Any]) -> FalseClaim:
         event = int.from_bytes(row["key"], "big")
         what = "is taken for absent" if not claimed else "has other facts than before"
         return FalseClaim(row["at"], f"the hold or payment of event {event} {what}", is_changed)
-    name = f"the account {row['key'][4:].decode()!r} in {row['key'][3:0:-1].decode()}"
+    key = row["key"]
+    # The code of a wide currency follows its length.
+    start = 2 + key[1] if key[0] & 128 else 4
+    code = key[2:start] if key[0] & 128 else key[3:0:-1]
+    name = f"the account {key[start:].decode()!r} in {code.decode()}"
     # The balance follows the account's number.
     if claimed and true and claimed[4:20] != true[4:20]:
         return FalseClaim(row["at"], f"{name} opens with another balance than it had", is_changed)

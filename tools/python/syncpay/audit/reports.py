@@ -8,6 +8,7 @@ from decimal import Decimal, localcontext
 from typing import Any
 
 from .jobs import Joined
+from .joins import SUMS
 from .log import Json
 from .verdict import Verdict
 
@@ -57,8 +58,8 @@ def ledger(verdict: Verdict, joined: Joined) -> Report:
     totals: dict[str, Json] = {}
     with localcontext(prec=80):
         for row in rows:
-            unit, currency = Decimal(1).scaleb(-row["decimals"]), row["currency"]
-            sums = {name: row[name].quantize(unit) for name in ("balance", "held_in", "held_out")}
+            currency = row["currency"]
+            sums = {name: row[f"{name}_minor"].scaleb(-row["decimals"]) for name in SUMS}
             accounts.append({"account": row["account"], "currency": currency, **sums})
             total = totals.setdefault(
                 currency, {"currency": currency, "account_count": 0, "sum": 0}
@@ -73,7 +74,8 @@ def ledger(verdict: Verdict, joined: Joined) -> Report:
         "totals": [totals[currency] for currency in sorted(totals)], "balanced": is_balanced,
     }  # fmt: skip
     titles = ["account", "currency", "balance", "held_in", "held_out"]
-    lines = _table([titles, *(list(account.values()) for account in accounts)], left=2)
+    cells = ([f"{v:f}" if isinstance(v, Decimal) else v for v in one.values()] for one in accounts)
+    lines = _table([titles, *cells], left=2)
     lines.append(
         f"{last['payment_count']:,} payments up to batch {last['replayed_index']}. The balances "
         + ("sum to zero in each currency." if is_balanced else "DO NOT sum to zero.")

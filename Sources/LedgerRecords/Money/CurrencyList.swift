@@ -1,0 +1,90 @@
+package import Bytes
+
+/// Currencies with different codes, ascending.
+package struct CurrencyList: Hashable, Sendable {
+  package private(set) var all: [Currency] = []
+  /// Number of the wide ones.
+  package private(set) var wideCount = 0
+
+  package init(_ currencies: [Currency] = []) {
+    for currency in currencies { insert(currency) }
+  }
+
+  private func place(of currency: Currency) -> Int {
+    let bits = currency.codeBits
+    return partition(all.count) { all[$0].codeBits < bits }
+  }
+
+  /// The one with the code of `currency`. It may have other decimals.
+  package subscript(like currency: Currency) -> Currency? {
+    let place = place(of: currency)
+    return place < all.count && all[place].codeBits == currency.codeBits ? all[place] : nil
+  }
+
+  /// The one with this code.
+  package subscript(code code: some Collection<UInt8>) -> Currency? {
+    Currency(code: code, exponent: 0).flatMap { self[like: $0] }
+  }
+
+  /// Adds a currency, unless the list has its code.
+  package mutating func insert(_ currency: Currency) {
+    guard self[like: currency] == nil else { return }
+    all.insert(currency, at: place(of: currency))
+    if currency.isWide { wideCount += 1 }
+  }
+}
+
+extension ByteWriter {
+  /// Appends a currency as records have it: three letters, or if it is wide u8 length and the code;
+  /// then the decimals as u8.
+  mutating func currency(_ currency: Currency) {
+    guard currency.isWide else { return integer(currency.packed.byteSwapped) }
+    text(Array(currency.code.utf8))
+    integer(UInt8(currency.exponent))
+  }
+
+  /// Appends a currency as snapshots and claims have it: ``Currency/packed``, or if it is wide u8
+  /// 128 + the decimals, u8 length and the code.
+  package mutating func storedCurrency(_ currency: Currency) {
+    guard currency.isWide else { return integer(currency.packed) }
+    integer(UInt8(truncatingIfNeeded: currency.packed))
+    text(Array(currency.code.utf8))
+  }
+}
+
+extension ByteReader {
+  mutating func currency(in bytes: borrowing RawSpan) throws(DecodeError) -> Currency {
+    let start = offset
+    var (ahead, currency) = (self, Currency?.none)
+    if try ahead.integer(UInt8.self, in: bytes) >= UInt8(ascii: "A") {
+      currency = Currency(packed: try integer(UInt32.self, in: bytes).byteSwapped)
+    } else {
+      let code = try skip(Int(try integer(UInt8.self, in: bytes)))
+      currency = Self.wide(code, Int(try integer(UInt8.self, in: bytes)), in: bytes)
+    }
+    guard let currency else { throw .invalidField("operation.currency", offset: start) }
+    return currency
+  }
+
+  package mutating func storedCurrency(in bytes: borrowing RawSpan) throws(DecodeError) -> Currency
+  {
+    let start = offset
+    var (ahead, currency) = (self, Currency?.none)
+    if try ahead.integer(UInt8.self, in: bytes) < 0x80 {
+      currency = Currency(packed: try integer(UInt32.self, in: bytes))
+    } else {
+      let exponent = Int(try integer(UInt8.self, in: bytes) & 0x7f)
+      currency = Self.wide(try skip(Int(try integer(UInt8.self, in: bytes))), exponent, in: bytes)
+    }
+    guard let currency else { throw .invalidField("currency", offset: start) }
+    return currency
+  }
+
+  /// Nil also for a narrow currency, which has another form.
+  private static func wide(
+    _ code: Range<Int>, _ exponent: Int, in bytes: borrowing RawSpan
+  ) -> Currency? {
+    let currency = bytes.extracting(code).withUnsafeBytes { Currency(code: $0, exponent: exponent) }
+    return currency?.isWide == true ? currency : nil
+  }
+}

@@ -1,0 +1,67 @@
+import CommandKit
+import LedgerRecords
+import PlainText
+
+/// What the commands say about accounts that do not exist, and about rejections.
+extension NodeOptions {
+  /// Why an operation was not made. It is "rejected" if the ledger has decided so, and "refused" if
+  /// it never reached the log.
+  func verdict(_ answer: Answer, of request: NodeRequest) async -> String {
+    guard answer.status == 409, let word = answer.sentence.firstRange(of: "rejected") else {
+      return "refused: \(answer.sentence)"
+    }
+    let text = String(answer.sentence[word.lowerBound...])
+    guard answer.body?["code"]?.text == OutcomeCode.unknownAccount.name,
+      let name = answer.body?["account"]?.text,
+      let sent = try? JSONDocument(parsing: request.body ?? [])
+    else { return text }
+    let step = answer.body?["member"]?.integer.flatMap {
+      sent["operations"]?.elements?.dropFirst($0).first
+    }
+    let hint = try? await read { try await Self.hint(name, (step ?? sent)["currency"]?.text, $0) }
+    return text + (hint.map { $0.isEmpty ? "" : "." + $0 } ?? "")
+  }
+
+  /// At a terminal: says which accounts the payments and holds of a request will open.
+  func warnOfNewAccounts(_ request: NodeRequest, _ body: JSONDocument) async {
+    guard Terminal.isProgressShown else { return }
+    var (seen, named) = (Set<[String]>(), [(name: String, currency: String)]())
+    for step in body["operations"]?.elements ?? [body] {
+      let currency = step["currency"]?.text ?? Currency.usd.code
+      for field in ["account", "sender", "receiver"] {
+        guard let name = step[field]?.text, seen.insert([name, currency]).inserted,
+          field != "account"
+        else { continue }
+        named.append((name, currency))
+      }
+    }
+    guard !named.isEmpty else { return }
+    // The operation itself reports a cluster that does not answer.
+    try? await read { reader in
+      let trial = NodeRequest(
+        method: request.method, path: request.path + "?dry_run=true", body: request.body)
+      guard try await reader.answer(trial, or: []).body?["duplicate"]?.bool == false else { return }
+      for (name, currency) in named {
+        guard let hint = try await Self.hint(name, currency, reader) else { continue }
+        Terminal.complain(
+          "warning: this opens the account '\(name)' in \(currency).\(hint)".printable)
+      }
+    }
+  }
+
+  /// Nil if the account exists, or if the client may not know. Otherwise a sentence about what may
+  /// be meant, after a space; empty if nothing is near.
+  private static func hint(_ name: String, _ currency: String?, _ reader: Reader) async throws
+    -> String?
+  {
+    let answer = try await reader.answer(
+      "/v1/accounts/" + name.queryEncoded, [("currency", currency), ("nearest", "true")],
+      or: [400, 403, 404])
+    guard answer.status == 404 else { return nil }
+    let others = answer.body?["currencies"]?.elements?.compactMap(\.text) ?? []
+    guard others.isEmpty else {
+      return " '\(name)' has \(others.joined(separator: ", ")); name it with --currency."
+    }
+    return answer.body?["nearest"]?.text.map { " The nearest name is '\($0)'." } ?? ""
+  }
+}

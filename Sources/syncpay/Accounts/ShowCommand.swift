@@ -1,0 +1,91 @@
+import ArgumentParser
+import CommandKit
+import PlainText
+
+/// `syncpay show`.
+struct ShowCommand: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "show", abstract: "Show an operation with its outcome and its entries.",
+    discussion: """
+      Of a hold it also shows the state, and the captures, void or expiry that followed. With \
+      --format json these are the members holds and followed_by.
+
+      Exit codes: 0 it is in the log, applied or rejected; 1 the id is unknown.
+      """)
+  /// Most pages of the feed that are searched for what followed a hold.
+  private static let pageCountMax = 50
+
+  @OptionGroup var reading: ReadOptions
+
+  @Argument(help: "The transaction id.")
+  var id: String
+
+  func perform() async throws {
+    let operation = try await reading.get("/v1/operations/" + id.queryEncoded)
+    let members = operation["operations"]?.elements
+    let places = (members ?? [operation]).enumerated().filter { $1["type"] == "hold" }.map(\.offset)
+    guard operation["status"] == "applied", !places.isEmpty else {
+      return reading.nodes.show(operation: operation)
+    }
+    let (holds, later, isComplete) = try await reading.nodes.read { reader in
+      var holds: [JSONDocument] = []
+      for place in places {
+        let query = [
+          ("member", members.map { _ in "\(place)" }),
+          ("consistency", reading.consistency.rawValue),
+        ]
+        let answer = try await reader.answer("/v1/holds/" + id.queryEncoded, query, or: [403, 404])
+        if answer.isSuccess, let hold = answer.body { holds.append(hold) }
+      }
+      let (later, isComplete) = try await steps(after: operation, naming: holds, reader)
+      return (holds, later, isComplete)
+    }
+    guard reading.nodes.format == .table else {
+      let whole = operation.setting(["holds"], to: .array(holds))
+      return Terminal.data(whole.setting(["followed_by"], to: .array(later)).description)
+    }
+    reading.nodes.show(operation: operation)
+    Terminal.line("")
+    let columns = ["state", "amount", "captured", "remaining", "currency", "expires"]
+    reading.nodes.show(holds, columns: (members == nil ? [] : ["member"]) + columns)
+    if !later.isEmpty {
+      Terminal.line("")
+      reading.nodes.show(
+        later, columns: ["sequence", "transaction_id", "type", "amount", "currency"])
+    }
+    if !isComplete { Terminal.note("More may have followed; see the entries of its accounts.") }
+  }
+
+  /// The applied captures, voids and expiries of the holds, from the feed.
+  private func steps(
+    after operation: JSONDocument, naming holds: [JSONDocument], _ reader: Reader
+  ) async throws -> ([JSONDocument], isComplete: Bool) {
+    guard holds.contains(where: { $0["state"] != "open" || $0["remaining"] != $0["amount"] }) else {
+      return ([], true)
+    }
+    var (found, after) = ([JSONDocument](), operation["event"]?["sequence"]?.integer ?? 0)
+    // A group may end its own holds.
+    after -= 1
+    for _ in 0..<Self.pageCountMax {
+      let query = [
+        ("after", "\(after)"), ("type", "capture,void,expiry,group"), ("limit", "1000"),
+        ("entries", "false"),
+      ]
+      let page = try await reader.answer("/v1/events", query, or: [403]).body
+      guard let next = page?["next"]?.integer else { break }
+      for event in page?["events"]?.elements ?? [] where event["status"] == "applied" {
+        for step in event["operations"]?.elements ?? [event] where step["hold"]?.text == id {
+          let fields = ["type", "member", "amount", "currency", "final"].map { ($0, step[$0]) }
+          let place = [
+            ("sequence", event["event"]?["sequence"]), ("transaction_id", event["transaction_id"]),
+          ]
+          found.append(JSONDocument(present: place + fields))
+        }
+      }
+      let endedCount = found.count { $0["type"] != "capture" || $0["final"]?.bool == true }
+      guard next > after, endedCount < holds.count else { return (found, true) }
+      after = next
+    }
+    return (found, false)
+  }
+}
