@@ -101,12 +101,12 @@ def at_terminal(*words):
     """What a command writes to a terminal."""
     main, other = pty.openpty()
     subprocess.run(words, stdout=other, stderr=other, env=ENVIRONMENT, check=True, timeout=60)
-    said = os.read(main, 1 << 16).decode()
+    said = " ".join(os.read(main, 1 << 16).decode().split())
     os.close(main), os.close(other)
     return said
 
 
-def test_strict_rules_reject_a_typo_and_a_forgotten_currency(start):
+def test_strict_rules_reject_a_typo_and_a_forgotten_currency(start, tmp_path):
     cluster = start(1)
     cli(cluster, "accounts", "open", "bank", "--currency=EUR", "--floor=unlimited")
     cli(cluster, "accounts", "open", "wallets/c1", "--currency=EUR", "--floor=0")
@@ -114,6 +114,11 @@ def test_strict_rules_reject_a_typo_and_a_forgotten_currency(start):
     assert "opens" not in at_terminal(*words, "--from=bank", "--to=wallets/c1")
     said = at_terminal(*words, "--from=bank", "--to=wallet/c1")
     assert "this opens the account 'wallet/c1' in EUR. The nearest name is 'wallets/c1'." in said
+    assert "opens" in at_terminal(*words, "--from=bank", "--to=wallet/c2", "--dry-run")
+    listed = tmp_path / "listed.csv"
+    listed.write_text("transaction_id,sender,receiver,amount,currency\nf,bank,walet/c3,1,EUR\n")
+    said = at_terminal(*words[:4], f"--file={listed}")
+    assert "opens the account 'walet/c3'" in said and "'bank'" not in said
     assert "syncpay policy strict" in cluster.doctor()[1]
 
     cli(cluster, "policy", "strict")

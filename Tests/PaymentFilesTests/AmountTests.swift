@@ -1,3 +1,4 @@
+import LedgerRecords
 import PaymentFiles
 import Testing
 
@@ -24,6 +25,13 @@ import Testing
   ])
   func `any other is refused by its line and its text`(written: String) {
     #expect(refusal(file("5", written)).hasPrefix("line 3: the amount '\(written)' "))
+  }
+
+  @Test func `a currency with many decimals makes no amount less ambiguous`() throws {
+    let token = CurrencyList([try #require(Currency(code: "ERC20".utf8, exponent: 6))])
+    #expect(refusal(file("1.250", in: "ERC20")) { $0.currencies = token }.contains("ambiguous"))
+    let read = try read(file("2.5 ERC20", in: "ERC20")) { $0.currencies = token }
+    #expect(read == ["t0 a>b 2.500000 ERC20 "])
   }
 
   @Test func `a later row or an option decides what a mark means`() throws {

@@ -20,15 +20,16 @@ import Testing
     #expect(MoneySum(text)?.description == shown)
   }
 
-  @Test(arguments: ["", "-", ".5", "5.", "1e3", "1.2.3", "--1", "1,5", " 1", "٣", "0.00001"])
+  @Test(arguments: [
+    "", "-", ".5", "5.", "1e3", "1.2.3", "--1", "1,5", " 1", "٣", "0.0000000000000000001",
+  ])
   func `anything else is not an amount`(_ text: String) {
     #expect(MoneySum(text) == nil)
   }
 
   @Test func `a text with too many digits is not an amount`() {
-    // Thirty digits, the four decimals included.
-    #expect(MoneySum(String(repeating: "9", count: 26)) != nil)
-    #expect(MoneySum(String(repeating: "9", count: 27)) == nil)
+    #expect(MoneySum(String(repeating: "9", count: 38)) != nil)
+    #expect(MoneySum(String(repeating: "9", count: 39)) == nil)
   }
 
   @Test func `cents are hundredths`() {

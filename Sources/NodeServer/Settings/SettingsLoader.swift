@@ -105,7 +105,8 @@ package struct SettingsLoader: Sendable {
     guard let wrong = texts.first(where: { !rules.addLimit($0) }) else { return texts }
     throw .wrongKind(
       key: SettingKey.paymentLimits.name,
-      reason: "\"\(wrong)\" is not CODE=AMOUNT with an amount above 0, or repeats a code")
+      reason: "\"\(wrong)\" is not CODE=AMOUNT with an amount above 0 and at most 10^30, or repeats"
+        + " a code")
   }
 
   private func authentication() async throws(SettingsProblem) -> AuthenticationMode {

@@ -20,6 +20,7 @@ final class StartServer: @unchecked Sendable {
   private var logging: RepeatedTask?
   private var listener: EventLoopFuture<any Channel>?
   private var connections: [any Channel] = []
+  private var isClosed = false
 
   init(
     _ settings: NodeSettings, tls: HTTPTLS?, _ progress: StartProgress, loop: any EventLoop,
@@ -40,6 +41,8 @@ final class StartServer: @unchecked Sendable {
 
   /// If the address cannot be bound, the node's own server reports that.
   private func listen(_ http: HTTPServerConfiguration, _ tls: HTTPTLS?) {
+    // A task that the loop has taken up for this turn runs even if it is cancelled.
+    guard !isClosed else { return }
     listener = ServerBootstrap(group: loop)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .childChannelInitializer { [self] channel in
@@ -58,14 +61,18 @@ final class StartServer: @unchecked Sendable {
   }
 
   /// Returns when the address is free.
-  func close() async {
-    try? await loop.flatSubmit { [self] () -> EventLoopFuture<Void> in
+  func close() async { try? await closing().get() }
+
+  /// Begins to close; done when the address is free.
+  func closing() -> EventLoopFuture<Void> {
+    loop.flatSubmit { [self] () -> EventLoopFuture<Void> in
+      isClosed = true
       opening?.cancel()
       logging?.cancel()
       return (listener?.flatMap { $0.close() } ?? loop.makeSucceededVoidFuture()).always { _ in
         for connection in self.connections { connection.close(promise: nil) }
       }
-    }.get()
+    }
   }
 
   private func answer(to path: Substring) -> (HTTPResponseStatus, [UInt8]) {

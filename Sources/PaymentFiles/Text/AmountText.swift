@@ -115,7 +115,7 @@ package struct AmountText {
   package func number(in code: String, decimals: Int? = nil, mark: DecimalMark?) throws(FileFault)
     -> [UInt8]
   {
-    var hasThree: Bool { decimals ?? Self.decimals(of: code) >= 3 }
+    var hasThree: Bool { decimals == 3 || Self.decimals(of: code) >= 3 }
     guard symbol.isEmpty || CurrencySymbols.isSymbol(symbol, of: code) else {
       throw FileFault(
         "the amount \(written.shown) has '\(symbol)', which is no symbol of its currency, \(code)."

@@ -50,8 +50,9 @@ package struct Payer: Sendable {
         }
         let code = answer.body?["code"]?.text
         if code == "cluster_not_upgraded" { notUpgraded = answer }
-        // A node of the earlier version does not have the route. The other answer says what to do.
-        if let notUpgraded, code == "path_unknown", !mayBeMade {
+        // A node of the earlier version does not have the route or a field. The other answer says
+        // what to do.
+        if let notUpgraded, code == "path_unknown" || answer.status == 400, !mayBeMade {
           return (.refused(notUpgraded), tries)
         }
         if answer.isWorthRetrying {

@@ -22,27 +22,33 @@ extension NodeOptions {
     return text + (hint.map { $0.isEmpty ? "" : "." + $0 } ?? "")
   }
 
-  /// At a terminal: says which accounts the payments and holds of a request will open.
-  func warnOfNewAccounts(_ request: NodeRequest, _ body: JSONDocument) async {
+  /// Most accounts that are looked up for a warning.
+  private static let lookupCountMax = 200
+
+  /// At a terminal: says which accounts the payments and holds of requests to `path` will open.
+  func warnOfNewAccounts(_ bodies: some Sequence<JSONDocument>, at path: String) async {
     guard Terminal.isProgressShown else { return }
-    var (seen, named) = (Set<[String]>(), [(name: String, currency: String)]())
-    for step in body["operations"]?.elements ?? [body] {
-      let currency = step["currency"]?.text ?? Currency.usd.code
-      for field in ["account", "sender", "receiver"] {
-        guard let name = step[field]?.text, seen.insert([name, currency]).inserted,
-          field != "account"
-        else { continue }
-        named.append((name, currency))
+    var (seen, named) = (Set<[String]>(), [(name: String, currency: String, in: JSONDocument)]())
+    for body in bodies {
+      for step in body["operations"]?.elements ?? [body] {
+        let currency = step["currency"]?.text ?? Currency.usd.code
+        for field in ["account", "sender", "receiver"] {
+          guard let name = step[field]?.text, seen.insert([name, currency]).inserted,
+            field != "account"
+          else { continue }
+          named.append((name, currency, body))
+        }
       }
+      if named.count > Self.lookupCountMax { break }
     }
     guard !named.isEmpty else { return }
     // The operation itself reports a cluster that does not answer.
     try? await read { reader in
-      let trial = NodeRequest(
-        method: request.method, path: request.path + "?dry_run=true", body: request.body)
-      guard try await reader.answer(trial, or: []).body?["duplicate"]?.bool == false else { return }
-      for (name, currency) in named {
+      for (name, currency, body) in named.prefix(Self.lookupCountMax) {
         guard let hint = try await Self.hint(name, currency, reader) else { continue }
+        let trial = try await reader.answer(
+          .post(path + "?dry_run=true", body), or: [400, 403, 409])
+        guard trial.isSuccess, trial.body?["duplicate"]?.bool == false else { continue }
         Terminal.complain(
           "warning: this opens the account '\(name)' in \(currency).\(hint)".printable)
       }

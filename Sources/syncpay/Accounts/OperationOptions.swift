@@ -51,8 +51,8 @@ extension NodeOptions {
     let request = NodeRequest(
       method: method, path: path + (isDry ? "?dry_run=true" : ""),
       body: Array(body.description.utf8))
+    await warnOfNewAccounts([body], at: path)
     guard isDry else {
-      await warnOfNewAccounts(request, body)
       let decided = try await decide(request, id: id, isNew: given == nil, noun: "operation")
       return show(operation: decided.answer.body ?? .null)
     }

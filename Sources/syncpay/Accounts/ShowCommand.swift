@@ -50,8 +50,8 @@ struct ShowCommand: OperatorCommand {
     reading.nodes.show(holds, columns: (members == nil ? [] : ["member"]) + columns)
     if !later.isEmpty {
       Terminal.line("")
-      reading.nodes.show(
-        later, columns: ["sequence", "transaction_id", "type", "amount", "currency"])
+      let names = ["sequence", "transaction_id", "type"] + (members == nil ? [] : ["member"])
+      reading.nodes.show(later, columns: names + ["amount", "currency"])
     }
     if !isComplete { Terminal.note("More may have followed; see the entries of its accounts.") }
   }

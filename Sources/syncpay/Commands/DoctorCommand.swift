@@ -110,7 +110,10 @@ extension ExaminedNode {
     if let shown = report.status?["clock"], let status = shown["status"]?.text {
       clock = (status, shown["reference"]?.text ?? "")
     }
-    lenientRules = PolicyStrict.keys.filter { report.status?["policy"]?[$0]?.text == "yes" }
+    // The status lists only the rules that were set.
+    if let policy = report.status?["policy"] {
+      lenientRules = PolicyStrict.keys.filter { policy[$0]?.text != "no" }
+    }
     guard let settings = await get("/config")?.body, let http = settings["http"] else { return }
     func text(_ key: String) -> String { http[key]?.text ?? "" }
     var open = Exposure()

@@ -92,7 +92,7 @@ struct PayCommand: OperatorCommand {
       throw ValidationError("the amount must be positive; to pay back, swap --from and --to.")
     }
     // Only the cluster knows the decimals of another currency.
-    _ = try number(amount, decimals: isStandard ? nil : Currency.exponentMax)
+    _ = try number(amount, decimals: isStandard ? nil : 3)
   }
 
   /// The amount that lets balancing decide.
@@ -146,7 +146,7 @@ struct PayCommand: OperatorCommand {
             ("metadata", try JSONDocument(metadata: metadata)),
           ]), id: id, isDry: fileOptions.dryRun)
     }
-    await nodes.warnOfNewAccounts(.post("/v1/payments", order.body), order.body)
+    await nodes.warnOfNewAccounts([order.body], at: "/v1/payments")
     let (answer, tries) = try await nodes.decide(
       .post("/payment", order.body), id: order.id, isNew: id == nil, noun: "payment")
     show(answer, order, tries: tries)

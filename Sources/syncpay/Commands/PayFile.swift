@@ -160,6 +160,10 @@ struct PayFile: Sendable {
         while sentCount - shownCount < requestsMax, tally.undecided == 0, fault == nil {
           let part = ahead.take() ?? Self.next(&file, &fault)
           guard !part.isEmpty else { break }
+          if sentCount == 0 {
+            let bodies = part.lazy.compactMap { try? JSONDocument(parsing: $0.body) }
+            await nodes.warnOfNewAccounts(bodies, at: "/v1/payments")
+          }
           let (number, before) = (sentCount, readCount)
           (sentCount, readCount) = (sentCount + 1, readCount + part.count)
           tasks.addTask {

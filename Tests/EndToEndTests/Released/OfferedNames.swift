@@ -35,6 +35,8 @@ struct OfferedNames {
     try addAnswers(of: try cluster.waitForLeader())
     for report in ["ledger", "timeline", "verify", "skew", "replay"] {
       let directories = cluster.nodes.prefix(report == "replay" ? 1 : 3).map(\.data)
+      // One node's log does not prove that its newest payment is committed: it is pending.
+      _ = try cluster.nodes[0].post(#"{"amount":1,"sender":"a","receiver":"b"}"#)
       for line in try run("syncpay-audit", [report, "--format", "json"] + directories).lines {
         add(fields: try JSON(String(line)), "syncpay-audit \(report)")
       }
