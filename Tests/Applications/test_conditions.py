@@ -88,7 +88,8 @@ def test_entries_and_statements_show_the_reference_of_the_original(start, tmp_pa
     cluster.back_up()
     words = "statement", "--account=ann", *ALWAYS
     own = cli(cluster, *words, "--as=csv")
-    assert [row["original_reference"] or None for row in csv.DictReader(own.splitlines())] == expected
+    rows = csv.DictReader(own.splitlines())
+    assert [row["original_reference"] or None for row in rows] == expected
     assert own in run(f"{BIN}/syncpay-audit", *words, cluster.directory / "backup", "--format=csv")
 
     shown = " ".join(cli(cluster, "show", "taken").split())
@@ -141,7 +142,8 @@ def test_strict_rules_reject_a_typo_and_a_forgotten_currency(start, tmp_path):
 def test_a_split_loses_no_minor_unit():
     def parts(amount, decimals, *shares):
         named = {str(n): share for n, share in enumerate(shares)}
-        return [one.fields["amount"] for one in syncpay.split("a", named, amount, decimals=decimals)]
+        members = syncpay.split("a", named, amount, decimals=decimals)
+        return [one.fields["amount"] for one in members]
 
     assert parts(100, 2, 1, 1, 1) == ["33.34", "33.33", "33.33"]
     assert parts("0.05", 2, "0.3", 0, Decimal("0.7")) == ["0.02", "0.00", "0.03"]

@@ -43,7 +43,8 @@ class Ledger:
             assert self.http.post("/v1/payments", json=listed).json()[0]["status"] == "success"
             words = "--from=bank", "--to=ann", f"--amount={amount}", f"--currency={code}"
             assert amount in self.cli("hold", *words, f"--id={code}-hold", "--reference=order")
-            assert amount in self.cli("capture", f"{code}-hold", f"--amount={amount}", f"--id={code}")
+            said = self.cli("capture", f"{code}-hold", f"--amount={amount}", f"--id={code}")
+            assert amount in said
             assert amount in self.cli("pay", *words, f"--id={code}-typed")
             refunds = [
                 {"type": "refund", "payment": id, "amount": amount}
@@ -162,8 +163,9 @@ def test_the_audit_hledger_sqlite_and_postgres_agree(ledger, relay, tmp_path):
         assert amount in own and own in audit(*words, backup, "--format=csv")
 
     audit("export", backup, "--to=hledger", "--output=journal")
-    shown = run("hledger", "-f", "journal", "bal", "ann", "-N", "-O", "csv", "--layout=bare", cwd=tmp_path)
-    assert {row[1].strip('"'): row[2] for row in list(csv.reader(shown.splitlines()))[1:]} == AMOUNTS
+    words = "bal", "ann", "-N", "-O", "csv", "--layout=bare"
+    _, *rows = csv.reader(run("hledger", "-f", "journal", *words, cwd=tmp_path).splitlines())
+    assert {row[1].strip('"'): row[2] for row in rows} == AMOUNTS
     said = audit("export", backup, "--to=sqlite", "--output=books.db")
     assert "cannot hold some amounts in ETH, GOLD_999, PTS" in said
     query = "select distinct currency, amount, amount_minor from entries where amount > '1'"
@@ -172,7 +174,8 @@ def test_the_audit_hledger_sqlite_and_postgres_agree(ledger, relay, tmp_path):
     with postgres() as database:
         relay.once("--node", ledger.url, "--to", database.url)
         rows = database.rows(
-            "SELECT currency, sum(amount)::text FROM syncpay.entries WHERE account = 'ann' GROUP BY 1"
+            "SELECT currency, sum(amount)::text FROM syncpay.entries"
+            " WHERE account = 'ann' GROUP BY 1"
         )
         assert {row["currency"]: row["sum"] for row in rows} == AMOUNTS
 
@@ -186,8 +189,10 @@ try await LedgerClient.with(.init(nodes: [CommandLine.arguments[1]])) { client i
     guard let ann = try await client.account("ann", currency: code) else { continue }
     let all = ann.sums.balance
     let parts = try LedgerOperation.split(
-      all, currency: code, decimals: all.decimals, from: "ann", among: [("a", 1), ("b", 2), ("c", 0)])
-    let same = LedgerOperation.check("ann", currency: code, entryCount: ann.entryCount, balanceMin: all)
+      all, currency: code, decimals: all.decimals, from: "ann",
+      among: [("a", 1), ("b", 2), ("c", 0)])
+    let same = LedgerOperation.check(
+      "ann", currency: code, entryCount: ann.entryCount, balanceMin: all)
     let paid = try await client.send(.group([same] + parts))
     print(code, paid.entries.filter { $0.account != "ann" }.map(\\.amount).reduce(.zero, +))
   }

@@ -135,7 +135,8 @@ class Customer:
         sale = self.make({"type": "group", "operations": members})
         self.note(sale, self.wallet, self.shop, amount)
         self.note(sale, self.wallet, self.shop, 0)
-        for original, sender, receiver in (sale, self.shop, self.wallet), (issue, self.wallet, mint):
+        returns = (sale, self.shop, self.wallet), (issue, self.wallet, mint)
+        for original, sender, receiver in returns:
             back = self.make({"type": "refund", "payment": original, "metadata": {"why": "test"}})
             self.note(back, sender, receiver, amount)
 

@@ -180,7 +180,10 @@ class Reader {
   /** A signed integer. @param {number} count Of bytes. */
   long(count = 8) { return BigInt.asIntN(8 * count, this.bytes(count).reduceRight((sum, byte) => sum << 8n | BigInt(byte), 0n)); }
 
-  /** The code and the decimals of a currency in a record. @returns {[string, number]} */
+  /**
+   * The code and the decimals of a currency in a record.
+   * @returns {[string, number]}
+   */
   currency() { return [this.text(this.rest[0] < 65 ? this.short() : this.bytes(3)), this.integer(1)]; }
 
   varint() {

@@ -65,7 +65,10 @@ async function family(shown, holds, signal) {
     hasRelatives && await relatives(shown, signal));
 }
 
-/** What a check demands. @param {import("./types.js").Step} step */
+/**
+ * What a check demands.
+ * @param {import("./types.js").Step} step
+ */
 const conditions = (step) => Object.entries(step).filter(([name]) => /^entry_count$|_m(in|ax)$/.test(name))
   .map(([name, value]) => `, ${words(name)} ${value}`).join("");
 
