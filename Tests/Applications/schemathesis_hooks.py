@@ -35,6 +35,7 @@ BEYOND_SCHEMA = [
     ("field_invalid", "must be host:port"),
     ("field_invalid", "must be a list of"),
     ("_invalid", "control"),
+    ("_empty", "white space"),
     ("metadata_invalid", ""),
 ]
 

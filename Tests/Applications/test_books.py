@@ -166,8 +166,9 @@ def test_camt053_is_valid_and_another_reader_gets_the_same_sums(shop, tmp_path):
             (one.addtl_ntry_inf, "".join(text.ustrd) if text else None)
             for one, text in zip(read.ntry, texts, strict=True)
         ] == [
-            (f"{e['transaction_id']} {e['other_account']}", e["reference"])
+            (f"{e['transaction_id']} {e['other_account']}", e["reference"] or original)
             for e in entries
+            for original in [e.get("original_reference")]
             if Decimal(e["amount"])
         ]
 

@@ -51,6 +51,29 @@ def test_a_check_and_a_suggestion_need_the_right_to_read(guarded):
     assert shop.get("/v1/accounts/shop%2Ftull?nearest=true").json()["nearest"] == "shop/till"
 
 
+def test_a_rejection_names_the_account_to_those_who_may_know_it(guarded):
+    node = guarded()
+    bank = node.client("bank", "pay", "accounts", "read:balance", "read:events")
+    shop = node.client("shop", "pay=shop/", "read:balance=shop/")
+    frozen = {"type": "change_account", "account": "ann", "state": "frozen"}
+    hold = payment("ann", "shop/till", "5", type="hold", transaction_id="hold")
+    sale = group(payment("ann", "shop/till"), payment("ann", "shop/fees"), transaction_id="sale")
+    capture = {"type": "capture", "hold": "hold", "transaction_id": "taken"}
+    operate(bank, [hold, capture, sale, frozen])
+    refunds = [{"type": "refund", "payment": name} for name in ("taken", "sale")]
+    for query in "?dry_run=true", "":
+        answers = operate(bank, [*refunds, group(refunds[0])], query)
+        assert {(one["code"], one["account"]) for one in answers} == {("account_frozen", "ann")}
+        hidden = operate(shop, refunds[:1], query)[0]
+        assert hidden["code"] == "account_frozen" and "ann" not in json.dumps(hidden)
+    assert bank.get("/v1/operations/" + answers[0]["transaction_id"]).json()["account"] == "ann"
+    pairs = ("ann", "bob"), ("bob", "cy"), ("bob", "ann")
+    sent = [{"sender": sender, "receiver": receiver, "amount": 1} for sender, receiver in pairs]
+    items = bank.post("/v1/payments", json=sent).json()
+    found = [(item.get("field"), item.get("account")) for item in items]
+    assert found == [("sender", "ann"), (None, None), ("receiver", "ann")]
+
+
 def test_entries_and_statements_show_the_reference_of_the_original(start, tmp_path):
     cluster = start(1)
     http = cluster.http()
@@ -117,9 +140,9 @@ def test_strict_rules_reject_a_typo_and_a_forgotten_currency(start, tmp_path):
     assert "this opens the account 'wallet/c1' in EUR. The nearest name is 'wallets/c1'." in said
     assert "opens" in at_terminal(*words, "--from=bank", "--to=wallet/c2", "--dry-run")
     listed = tmp_path / "listed.csv"
-    listed.write_text("transaction_id,sender,receiver,amount,currency\nf,bank,walet/c3,1,EUR\n")
+    listed.write_text("transaction_id,sender,receiver,amount,currency\nf,bank,other/c3,1,EUR\n")
     said = at_terminal(*words[:4], f"--file={listed}")
-    assert "opens the account 'walet/c3'" in said and "'bank'" not in said
+    assert "opens the account 'other/c3'" in said and "'bank'" not in said
     assert "syncpay policy strict" in cluster.doctor()[1]
 
     cli(cluster, "policy", "strict")

@@ -73,6 +73,14 @@ def described(value, path=""):
         yield path, value
 
 
+# Patterns of a release, and later ones that match all that they do.
+WIDER = {
+    "^[A-Z]{3}$": "^[A-Z][A-Z0-9_]{1,14}$",
+    r"^[0-9]{1,19}(\.[0-9]{1,4})?$": r"^[0-9]{1,31}(\.[0-9]{1,18})?$",
+    r"^-?[0-9]{1,19}(\.[0-9]{1,4})?$": r"^-?[0-9]{1,31}(\.[0-9]{1,18})?$",
+}
+
+
 def breaks(old, new):
     """What a client of the document `old` cannot rely on in `new`."""
     before, after = set(described(old)), set(described(new))
@@ -83,6 +91,10 @@ def breaks(old, new):
         is_wider = limit in ("max", "min") and all(
             other > value if limit == "max" else other < value for other in later
         )
+        if path.endswith("/pattern"):
+            is_wider = later == [WIDER.get(value)]
+        elif path.endswith("/exclusiveMinimum"):
+            is_wider = (path.replace("exclusiveMinimum", "minimum"), value) in after
         if not is_wider:
             found.add(f"{path} was {value}")
     requests, waiting = set(), [v for p, v in before if "/requestBody/" in p and p.endswith("$ref")]

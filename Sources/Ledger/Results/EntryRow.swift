@@ -26,6 +26,14 @@ struct EntryRow: Sendable {
   /// Most bytes of an entry.
   static let entryByteCountMax = 1 + EntryStep.byteCountMax + 10 + ByteOutput.varint128ByteCountMax
 
+  /// The room that an entry needs. It decides where pages end, so it is part of the files' format.
+  @inline(__always)
+  static func room(for entry: Entry) -> Int {
+    let held = entry.step?.heldChange ?? 0
+    let isNarrow = Int64(exactly: entry.minorUnits) != nil && Int64(exactly: held) != nil
+    return isNarrow ? 43 : entryByteCountMax
+  }
+
   /// The event of the first entry.
   let first: EventSequence
   /// The sums before the first entry.

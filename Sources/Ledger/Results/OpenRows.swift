@@ -64,7 +64,7 @@ struct OpenRows: ~Copyable {
     let tail = tails[key]
     let lead = ByteOutput.lead(entry.sequence.rawValue &- tail.sequence.rawValue, entry.side)
     let needed =
-      entry.step == nil ? ByteOutput.byteCount(lead: lead, entry) : EntryRow.entryByteCountMax
+      entry.step == nil ? ByteOutput.byteCount(lead: lead, entry) : EntryRow.room(for: entry)
     guard needed < Int(tail.room) else { return beginRow(entry, key: key) }
     let target = UnsafeMutableRawPointer(mutating: bytes.start) + tail.next
     var output = ByteOutput(target)

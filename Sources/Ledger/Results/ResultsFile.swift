@@ -207,10 +207,10 @@ struct ResultsFile {
 struct ResultsWriter: ~Copyable {
   /// Bytes that are written at once.
   private static let pieceByteCount = 256 << 10
-  /// Room that an entry needs, with the end of its row.
+  /// Most room that an entry needs, with the end of its row.
   private static let entryByteCountMax = EntryRow.entryByteCountMax + 1
-  /// Room that a new row needs: key, links, head, one entry and its end.
-  private static let rowByteCountMax = 10 + 41 + EntryRow.headByteCountMax + entryByteCountMax
+  /// Room that a new row needs besides its first entry: key, links, head and its end.
+  private static let rowByteCountMax = 10 + 41 + EntryRow.headByteCountMax + 1
 
   private let file: any DerivedFile
   private let segment: SegmentFacts
@@ -257,7 +257,7 @@ struct ResultsWriter: ~Copyable {
   @inline(__always)
   private mutating func add(_ entry: Entry, key: Int) {
     var lead = ByteOutput.lead(entry.sequence.rawValue &- lastSequence.rawValue, entry.side)
-    if key != lastKey || used + Self.entryByteCountMax > ResultsFile.checkOffset {
+    if key != lastKey || used + EntryRow.room(for: entry) + 1 > ResultsFile.checkOffset {
       beginRow(entry, key: key)
       lead = ByteOutput.lead(0, entry.side)
     }
@@ -272,7 +272,8 @@ struct ResultsWriter: ~Copyable {
       page[used] = 0
       used += 1
     }
-    if used + Self.rowByteCountMax > ResultsFile.checkOffset { finishPage() }
+    let room = Self.rowByteCountMax + EntryRow.room(for: entry)
+    if used + room > ResultsFile.checkOffset { finishPage() }
     guard let start = page.baseAddress else { return }
     var output = ByteOutput(start + used)
     output.varint(UInt64(key - lastKey))

@@ -62,8 +62,13 @@ package struct Rejection: Error, Hashable, Sendable {
     if [.accountsFull, .holdsFull, .exponentMismatch, .currenciesFull].contains(code) {
       return nil
     }
-    if named.count == 1 || faulty == .sender || code == .insufficientFunds { return named.first }
-    return faulty == .receiver || code == .aboveCeiling ? named.last : nil
+    return named.count == 1 || party == .sender ? named.first : party == nil ? nil : named.last
+  }
+
+  /// The sender or the receiver, if one of them is at fault.
+  package var party: FaultyField? {
+    if faulty == .sender || code == .insufficientFunds { return .sender }
+    return faulty == .receiver || code == .aboveCeiling ? .receiver : nil
   }
 
   private func explanation(_ key: AccountKey?) -> (field: String?, reason: String) {

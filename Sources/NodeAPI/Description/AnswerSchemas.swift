@@ -31,7 +31,7 @@ extension APISchema {
       "amount?": money, "currency?": string(), "reference?": string(), "metadata?": pairs,
       "balancing?": string(), "timeout_seconds?": integer(), "hold?": string(),
       "payment?": string(), "final?": boolean(),
-      "account?": string("In a rejected payment, hold or group, the one at fault"),
+      "account?": string("In a rejection, the one at fault"),
       "member?": integer("Of the original; in a rejected group, the member at fault"),
       "floor?": string().orNull, "ceiling?": string().orNull, "state?": string(),
       "expected_version?": integer(), "decimals?": integer(), "entry_count?": integer(),

@@ -81,8 +81,8 @@ struct FeedPage: Sendable {
       let rest = window.events(after: position.next, through: end.sequence)
       let passing = select(from: rest)
       let events = rest.prefix(passing.count)
-      let settled = try await sums.settle(
-        events, passing: passing, for: request.balances, feed.node)
+      let bare = try await sums.settle(events, passing: passing, for: request.balances, feed.node)
+      let settled = addsUp ? await feed.node.withFaultyAccounts(bare) : bare
       if !settled.isEmpty {
         let marked = settled.compactMap(\.sequence).map {
           EventPosition($0, mark: window.mark(of: $0))

@@ -207,7 +207,7 @@ extension NodeResources {
     let hidden = try await require(party, mayRead: decided.sequence, id, consistency)
     var json = JSONWriter(capacity: 1536)
     json.beginObject()
-    for settled in try await settled([decided]) {
+    for settled in await accounts.withFaultyAccounts(try await settled([decided])) {
       text.members(of: settled, for: party.with(.readBalances), hiding: hidden, into: &json)
       try await writeRefunded(of: settled, hiding: hidden, to: &json)
     }

@@ -36,7 +36,10 @@ final class OperationRun: Sendable {
     do throws(HTTPProblem) {
       let results =
         if let dry { try await dry.next(requests, node) } else { try await settled(part) }
-      return try await node.concealingForeignOriginals(in: results, from: requests)
+      let shown = try await node.concealingForeignOriginals(in: results, from: requests)
+      guard wantsEntries else { return shown }
+      var named = await node.accounts.withFaultyAccounts(shown.compactMap { try? $0.get() })[...]
+      return shown.map { $0.map { named.popFirst() ?? $0 } }
     } catch {
       guard !isDry else { return requests.map { _ in .failure(error) } }
       // They are in the log, so the client must not take this for a refusal.

@@ -12,7 +12,9 @@ extension NodeResources {
     var missing = Set(names.compactMap { $0?.id })
     guard !missing.isEmpty else { return entries }
     var originals = entries.map(\.logged.operation).filter { missing.remove($0.id) != nil }
-    if !missing.isEmpty { originals += try await operations(with: Array(missing)) }
+    do { originals += try await accounts.operations(with: Array(missing)) } catch {
+      throw HTTPProblem(error)
+    }
     let byID = Dictionary(originals.map { ($0.id, $0) }) { first, _ in first }
     return zip(entries, names).map { item, name in
       guard let name else { return item }
@@ -22,11 +24,14 @@ extension NodeResources {
       return item
     }
   }
+}
 
+extension AccountResource {
   /// The applied operations with these ids.
-  private func operations(with ids: [TransactionID]) async throws(HTTPProblem) -> [ClientOperation]
-  {
-    let recalled = try await withLedger(isLong: ids.count > Self.shortLookupCountMax) { ledger in
+  func operations(with ids: [TransactionID]) async throws(ReadProblem) -> [ClientOperation] {
+    guard !ids.isEmpty else { return [] }
+    let isLong = ids.count > NodeResources.shortLookupCountMax
+    let recalled = try await withLedger(isLong: isLong) { ledger in
       ids.map { ledger.recallLookup($0) }
     }
     return try await readFiles(isLong: true) { reader in

@@ -12,6 +12,8 @@ struct SettledOperation: Sendable {
   var place: LogPlace?
   /// Nil if it was applied.
   var rejection: Rejection?
+  /// The account at fault, if only the original of a capture or a refund names it.
+  var faultyAccount: AccountKey?
   /// Of each step the sender's, then the receiver's.
   var entries: [NamedEntry] = []
   /// Whether the request repeated it.
@@ -171,10 +173,11 @@ extension AnswerText {
       json.key("error")
       let place = rejection.member.map { " at member \($0)" } ?? ""
       let isHidden = rejection.member.map(hidden.members.contains) ?? false
-      let account = isHidden ? nil : rejection.account(in: operation)
+      let original = settled.faultyAccount.flatMap { reader?.covers($0.name) == true ? $0 : nil }
+      let account = isHidden ? nil : rejection.account(in: operation) ?? original
       json.string("The operation is rejected\(place): \(rejection.reason(naming: account))")
       // The other types have this member among their fields.
-      if let account, operation.isGroup || operation.content.accounts.count == 2 {
+      if let account, operation.isGroup || operation.content.accounts.count != 1 {
         json.key("account")
         json.string(utf8: account.name)
       }

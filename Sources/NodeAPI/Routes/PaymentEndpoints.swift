@@ -86,7 +86,14 @@ extension Endpoint {
       return try await payList(renewed, node)
     }
     let results = try await node.submit(list.submissions).results
-    var answer = HTTPAnswer(200, list.answer(results, isLines: isLines, problem: node.problem))
+    let rejections = await node.rejections(among: results)
+    let body = list.answer(results, isLines: isLines) { result, id in
+      guard case .rejected(let code, let sequence, _) = result, code != .idReused,
+        let problem = rejections[sequence]
+      else { return node.problem(result, id) }
+      return problem
+    }
+    var answer = HTTPAnswer(200, body)
     answer.contentType = request.content.mediaType
     return answer
   }
