@@ -323,7 +323,9 @@ package struct NodeClient: Sendable {
         reason: alert.map { "the node ends the TLS handshake with the alert \($0.lowercased())" }
           ?? "the node does not use TLS here: write http://", isUnsent: true)
     }
-    return NoAnswer(reason: String(text.prefix(120)).printable)
+    // A socket that is missing or out of reach, for example.
+    let hasNotConnected = text.contains("connect(descriptor:")
+    return NoAnswer(reason: String(text.prefix(120)).printable, isUnsent: hasNotConnected)
   }
 }
 
