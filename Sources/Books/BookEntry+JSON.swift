@@ -9,10 +9,7 @@ extension BookEntry: JSONRepresentable {
     writeCells(to: &json)
     json.key("original_reference")
     if originalReference.isEmpty { json.null() } else { json.string(originalReference) }
-    if let endToEndID {
-      json.key("end_to_end_id")
-      json.string(endToEndID)
-    }
+    json.member("end_to_end_id", endToEndID)
     json.endObject()
   }
 

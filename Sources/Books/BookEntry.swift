@@ -75,11 +75,11 @@ package struct BookEntry: Sendable {
     }
   }
 
-  /// Takes ``originalReference`` from the operation of its ``original``.
-  package mutating func take(original operation: ClientOperation) {
+  /// Takes ``originalReference``. `name`: that of its ``original``.
+  package mutating func takeReference(of name: StepName, from originals: Originals) {
     let accounts = [account, AccountKey(name: Array(other.utf8), currency: account.currency)]
-    let text = operation.reference(
-      member: original?.member, returnedBetween: change > 0 ? accounts : accounts.reversed())
+    let text = originals.reference(
+      of: name, returnedBetween: change > 0 ? accounts : accounts.reversed())
     originalReference = String(decoding: text ?? [], as: UTF8.self)
   }
 

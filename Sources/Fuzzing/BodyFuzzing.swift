@@ -134,9 +134,7 @@ enum BodyFuzzing {
       return
     }
     precondition(isJSON(bytes), "an accepted operator request is valid JSON")
-    var writer = ByteWriter()
-    PeerFrame.encode(.operatorRequest(context: 1, request), into: &writer)
-    let frame = Array(writer.bytes.dropFirst(4))
+    let frame = PeerFrameFuzzing.encoded(.operatorRequest(context: 1, request))
     var opener = BatchOpener()
     guard
       case .operatorRequest(1, let again)? = try? PeerFrame.decode(

@@ -42,9 +42,8 @@ enum OperationFuzzing {
   private static func text(of operation: ClientOperation) -> [UInt8] {
     var json = JSONWriter()
     json.beginObject()
-    json.key("type")
-    json.string(operation.typeName)
-    operation.write(to: &json, amounts: .text, moved: nil)
+    json.member("type", operation.typeName)
+    operation.write(to: &json, ShownFields(.text))
     json.endObject()
     return json.bytes
   }

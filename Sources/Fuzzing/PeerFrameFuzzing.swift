@@ -34,7 +34,7 @@ enum PeerFrameFuzzing {
   }
 
   /// The encoded message without its length prefix.
-  private static func encoded(_ message: PeerMessage) -> [UInt8] {
+  static func encoded(_ message: PeerMessage) -> [UInt8] {
     var writer = ByteWriter()
     PeerFrame.encode(message, into: &writer)
     precondition(writer.count - 4 <= PeerFrame.byteCountMax, "a frame is within its size limit")

@@ -13,12 +13,7 @@ enum PeerFrameSeeds {
   static let kindBatches: UInt8 = 21
 
   static var all: [[UInt8]] {
-    let frames = messages.map { message in
-      var writer = ByteWriter()
-      PeerFrame.encode(message, into: &writer)
-      return Array(writer.bytes.dropFirst(4))
-    }
-    return greetings + frames + storedBatches
+    greetings + messages.map(PeerFrameFuzzing.encoded) + storedBatches
   }
 
   private static var greetings: [[UInt8]] {

@@ -199,7 +199,6 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
   /// Reports that a connection to the peer was established. `identity` is what the peer has proved.
   package mutating func peerConnected(_ peer: NodeID, _ identity: PeerIdentity = PeerIdentity()) {
     let now = environment.hostTime()
-    peers.setConnected(peer, true)
     peers.heard(peer, at: now)
     // The clock request goes first, so that the peer's clock is known before its vote arrives.
     clock.peerConnected(peer, at: now)
@@ -218,7 +217,6 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
 
   /// Reports that the connection to the peer broke.
   package mutating func peerLost(_ peer: NodeID) {
-    peers.setConnected(peer, false)
     step(.peerLost(peer))
   }
 

@@ -35,8 +35,6 @@ package struct RuntimeStatus: Sendable {
   package var movementCount: UInt64
   /// Number of payments that wait for their answer.
   package var pendingCount: Int
-  /// Whether the node is about to stop.
-  package var isDraining: Bool
   /// Voters and learners according to the log.
   package var membership: Membership
   /// Index of the log entry that defines the membership; ``LogIndex/zero`` if the configuration
@@ -62,9 +60,6 @@ package struct RuntimeStatus: Sendable {
   package var isAbstaining: Bool
   /// Whether its log is empty, and it may not begin a ledger.
   package var isBarredFromFounding: Bool
-  /// Where a peer's log contradicts an entry committed on this node; `nil` if there is no
-  /// contradiction.
-  package var contradiction: LogContradiction?
   /// Why the node accepts no payments now; `nil` if it accepts them.
   package var obstacle: PaymentObstacle?
   /// The ledger's time, by which holds expire and windows are measured.
@@ -95,7 +90,7 @@ extension ReplicaDriver {
       last: replica.raft.last, applied: replica.state.last, appliedHash: replica.state.lastHash,
       ledgerDigest: replica.state.ledgerDigest, counts: replica.state.counts,
       movementCount: replica.state.movementCount,
-      pendingCount: replica.pendingCount, isDraining: replica.isDraining,
+      pendingCount: replica.pendingCount,
       membership: replica.raft.membership,
       membershipIndex: replica.raft.memberships.current.index, members: replica.members,
       policy: replica.state.cluster.policy, markedIDsAfter: replica.state.cluster.markedIDsAfter,
@@ -107,7 +102,6 @@ extension ReplicaDriver {
       faults: replica.raft.faults,
       stampRefusals: replica.stampRefusals,
       isAbstaining: replica.raft.isAbstaining, isBarredFromFounding: replica.isBarredFromFounding,
-      contradiction: replica.contradiction,
       obstacle: replica.obstacle(clock.reading(now)), ledgerTime: replica.state.time,
       oldTransactions: replica.state.oldTransactions,
       membersSequence: replica.membersSequence, publicKeys: replica.publicKeys,
@@ -134,6 +128,5 @@ extension ReplicaDriver {
     snapshot.access = replica.state.cluster.access
     snapshot.markedIDsAfter = replica.state.cluster.markedIDsAfter
     snapshot.pendingCount = replica.pendingCount
-    snapshot.isDraining = replica.isDraining
   }
 }

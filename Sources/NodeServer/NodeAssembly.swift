@@ -53,7 +53,7 @@ struct NodeAssembly: Sendable {
     if recovered.wasVouchedFor, recovered.isBehindSigned { try startupEvidence.disownNewest() }
     corrected.setLogTime(nanoseconds: recovered.ledgerTime.wallNanoseconds)
     try await awaitPossibleClock(clock, isAlone: recovered.members.count < 2, loop, logger)
-    let environment = makeEnvironment(
+    let environment = ServerEnvironment(
       settings, &recovered, startupEvidence, loop: loop, pools: pools, clock: corrected, tls: tls,
       counters: counters, logger: logger)
     environment.results.start(with: recovered.lostResults)
@@ -80,52 +80,6 @@ struct NodeAssembly: Sendable {
     try await running.serveTime()
     await server.close()
     return running
-  }
-
-  /// Creates the services that the node's driver uses. Takes the storage worker from `recovered`.
-  private static func makeEnvironment(
-    _ settings: NodeSettings, _ recovered: inout NodeRecovery<PosixFileSystem>,
-    _ startupEvidence: StartupEvidence, loop: any EventLoop, pools: NodePools,
-    clock corrected: CorrectedClock, tls: PeerTLS?, counters: NodeCounters, logger: Logger
-  ) -> ServerEnvironment {
-    let clock = corrected.host
-    let transport = PeerTransport(
-      settings, recovered.members, loop: loop, tls: tls,
-      credentials: startupEvidence.credentials(
-        directoryID: recovered.directoryID, start: recovered.start),
-      starts: PeerStartCounters(settings.dataDirectory, pool: pools.evidence, logger: logger),
-      clock: clock, logger: logger, counters: counters, openers: pools.batches)
-    let timeServers = NTPClient(
-      loop: loop, servers: settings.timeServers, clock: clock, logger: logger)
-    let reader = recovered.reader
-    let storage = StorageQueue(
-      loop: loop, pool: pools.storage, indexer: pools.indexer, worker: recovered.takeWorker(),
-      counters: counters)
-    let scrub = ScrubService(
-      settings, loop: loop, pool: pools.background, storage: storage, transport: transport,
-      clock: clock, last: recovered.positions.last?.index ?? .zero, counters: counters,
-      logger: logger)
-    let catchUp = CatchUpReader(
-      loop: loop, pool: pools.catchUp, reader: reader, transport: transport, logger: logger,
-      met: { scrub.met($0) })
-    let results = ResultsRepair(
-      recovered.results, reader: reader, settings,
-      transport: transport, pools: (pools.results, pools.catchUp), counters: counters,
-      logger: logger,
-      met: { scrub.met($0) })
-    let disk = DiskWatch(settings, loop: loop, pool: pools.readers, logger: logger)
-    let evidence = ReceiptService(
-      startupEvidence, witnesses: settings.witnesses, reader: reader, pool: pools.evidence,
-      proofs: pools.proofs, logger: logger,
-      met: { scrub.met($0) })
-    let names = MemberNames(recovered.formerMembers + recovered.members)
-    let journal = JournalService(settings, loop: loop, pool: pools.evidence, logger: logger)
-    return ServerEnvironment(
-      corrected: corrected, transport: transport, storage: storage,
-      stages: pools.stages(loop), reader: reader, readers: pools.readers, scans: pools.scans,
-      catchUp: catchUp, scrub: scrub, results: results, disk: disk, evidence: evidence,
-      timeServers: timeServers, journal: journal, logger: logger, names: names, counters: counters,
-      directory: settings.dataDirectory)
   }
 
   private static func loopGroup(_ counters: NodeCounters) -> MultiThreadedEventLoopGroup {

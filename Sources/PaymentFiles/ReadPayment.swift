@@ -50,8 +50,7 @@ package struct ReadPayment: Sendable {
   /// The same for `POST /v1/operations`. `hasMetadata`: with that of its ``transfer``.
   package func operation(hasMetadata: Bool) -> [UInt8] {
     request { json in
-      json.key("type")
-      json.string("payment")
+      json.member("type", "payment")
       guard hasMetadata, let transfer else { return }
       json.key("metadata")
       json.beginObject()

@@ -12,7 +12,7 @@ package struct ReplicaConfiguration: Sendable {
   /// The initial members with their addresses; empty on a node that will be added to a cluster.
   package var members: [ClusterMember]
   /// The random number created with this node's data directory; 0 if there is none.
-  package var directoryID: UInt64
+  package var directoryID: UInt64 = 0
   /// Number of times a node was started on this data directory, including this start.
   package var start: UInt64 = 0
   /// The Ed25519 public key of this node's signatures, 32 bytes; empty if it signs nothing.
@@ -34,16 +34,16 @@ package struct ReplicaConfiguration: Sendable {
   /// the log or in ``members`` must prove this one, and a leader writes it into the log.
   package var earlierKeys: [NodeID: [UInt8]] = [:]
   /// Most events in one batch.
-  package var batchEventsMax: Int
+  package var batchEventsMax = 8192
   /// Most bytes of uncompressed records in one batch. Invariant: at most the segment format's
   /// limit.
-  package var batchByteCountMax: Int
+  package var batchByteCountMax = 1 << 20
   /// Most batches that the leader has proposed and that are not committed yet. More of them overlap
   /// disk and network better; fewer make larger batches.
-  package var batchesInFlightMax: Int
+  package var batchesInFlightMax = 2
   /// Most batches that the leader has proposed and that its own disk has not made durable. If the
   /// disk hangs while the followers continue, this limits the leader's memory.
-  package var batchesUnsyncedMax: Int
+  package var batchesUnsyncedMax = 256
   /// Most batches that the leader has proposed and that its own ledger has not applied. If the
   /// ledger falls behind, this limits the leader's memory.
   package var batchesUnappliedMax = 256
@@ -58,36 +58,36 @@ package struct ReplicaConfiguration: Sendable {
   package var inlineStepCountMax = 512
   /// Most batches that wait to be proposed. Further events from other nodes are dropped; their
   /// senders send them again.
-  package var openBatchesMax: Int
+  package var openBatchesMax = 64
   /// Most bytes in a segment. A batch that would exceed the limit starts a new one.
-  package var segmentByteCountMax: Int
+  package var segmentByteCountMax = 64 << 20
   /// LZ4 compression level of new batches (0 = fast, 3 and more = high compression).
-  package var compressionLevel: Int
+  package var compressionLevel = 0
   /// Most pending payments of this node's clients.
-  package var pendingPaymentsMax: Int
+  package var pendingPaymentsMax = 20_000
   /// Most pending linearizable reads of this node's clients.
-  package var pendingReadsMax: Int
+  package var pendingReadsMax = 20_000
   /// Ticks after which a read that could not be confirmed is refused.
-  package var readTicksMax: Int
+  package var readTicksMax = 300
   /// Ticks after which a payment without a result is answered as in doubt.
-  package var answerTicksMax: Int
+  package var answerTicksMax = 500
   /// Most ticks that the end of a change of members waits for signatures of the old voters. Voters
   /// that leave the cluster cannot sign afterwards.
   package var successionTicksMax = 300
   /// Ticks after which a forwarded payment without a result is sent again.
-  package var resendTicks: Int
+  package var resendTicks = 100
   /// Ticks between two reports of this node's ledger digest to the other nodes.
-  package var digestTicks: Int
+  package var digestTicks = 100
   /// Ticks between two updates of the commit index in the hard state.
-  package var recordCommitTicks: Int
+  package var recordCommitTicks = 100
   /// Ticks without a new batch after which the leader writes an empty one, whose header says that
   /// the last events are committed.
-  package var quietTicks: Int
+  package var quietTicks = 25
   /// Most nanoseconds that hybrid time may be ahead of corrected time.
-  package var hybridAheadNanosecondsMax: Int64
+  package var hybridAheadNanosecondsMax: Int64 = 500_000_000
   /// Most bytes of batches in memory. Above it, applied batches are evicted; followers that need
   /// them are then served from disk.
-  package var cacheByteCountMax: Int
+  package var cacheByteCountMax = 32 << 20
   /// Whether the lookup keys of a segment are collected while it is applied. If not, they are read
   /// from its file when it is sealed.
   package var collectsKeys = true
@@ -116,24 +116,6 @@ package struct ReplicaConfiguration: Sendable {
   package init(cluster: ClusterID, raft: RaftConfiguration) {
     self.cluster = cluster
     self.raft = raft
-    directoryID = 0
     members = raft.initial.members.map { ClusterMember(id: $0) }
-    batchEventsMax = 8192
-    batchByteCountMax = 1 << 20
-    batchesInFlightMax = 2
-    batchesUnsyncedMax = 256
-    openBatchesMax = 64
-    segmentByteCountMax = 64 << 20
-    compressionLevel = 0
-    pendingPaymentsMax = 20_000
-    pendingReadsMax = 20_000
-    readTicksMax = 300
-    answerTicksMax = 500
-    resendTicks = 100
-    quietTicks = 25
-    digestTicks = 100
-    recordCommitTicks = 100
-    hybridAheadNanosecondsMax = 500_000_000
-    cacheByteCountMax = 32 << 20
   }
 }

@@ -9,7 +9,19 @@ import PlainText
 package struct TextLine {
   private(set) var bytes: [UInt8] = []
 
+  /// The widths of an amount and of its currency's code. They only grow.
+  package private(set) var moneyWidths = (amount: 12, code: 3)
+
   package init() {}
+
+  /// Makes room for the amounts of these currencies, up to billions.
+  package mutating func widen(for currencies: CurrencyList) {
+    guard currencies.wideCount > 0 else { return }
+    for currency in currencies.all where currency.isWide {
+      moneyWidths.amount = max(moneyWidths.amount, 11 + currency.exponent)
+      moneyWidths.code = max(moneyWidths.code, currency.code.utf8.count)
+    }
+  }
 
   package mutating func removeAll(keepingCapacity: Bool) {
     bytes.removeAll(keepingCapacity: keepingCapacity)
@@ -98,10 +110,10 @@ extension TextLine {
     _ minorUnits: Int128, _ currency: Currency, _ partiesWidth: Int,
     parties: (inout [UInt8]) -> Void
   ) {
-    cell(width: 12, alignsRight: true, gap: 1) {
+    cell(width: moneyWidths.amount, alignsRight: true, gap: 1) {
       Amount.append(minorUnits: minorUnits, exponent: currency.exponent, to: &$0)
     }
-    cell(width: 3) { currency.appendCode(to: &$0) }
+    cell(width: moneyWidths.code) { currency.appendCode(to: &$0) }
     cell(width: partiesWidth, gap: partiesWidth == 0 ? 0 : 2, parties)
   }
 }

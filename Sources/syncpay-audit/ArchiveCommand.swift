@@ -55,8 +55,6 @@ struct ArchiveCommand: ParsableCommand {
         directory, into: archive, level: level, in: hostFiles, meter: Terminal.meter())
     }
     Terminal.endProgress()
-    try syncpay_audit.run { () throws(AuditError) in
-      try report.write(format, to: text.writer())
-    }
+    try text.write(report, as: format)
   }
 }

@@ -34,32 +34,13 @@ struct ConsistencyCommand: ParsableCommand {
   @Argument(help: "The proof, which contains the newer checkpoint.")
   var proof: String
 
-  @Option(help: ArgumentHelp("Trust policy: whose signatures count.", valueName: "file"))
-  var policy: String
-
-  @Option(
-    help: ArgumentHelp(
-      "Signed changes of members since the policy: a file (GET /v1/succession), a node's data"
-        + " directory or a backup. Repeatable.", valueName: "file"))
-  var succession: [String] = []
-
-  @Option(help: "Output format: table, json, csv or html.")
-  var format = ReportFormat.table
-
-  @OptionGroup var text: TextOptions
+  @OptionGroup var trust: ProofOptions
 
   func run() throws {
-    let report: ConsistencyReport
-    do throws(AuditError) {
-      report = try ConsistencyReport(
-        from: old, proofPath: proof, policyPath: policy, successionPaths: succession,
+    _ = try trust.show { () throws(AuditError) in
+      try ConsistencyReport(
+        from: old, proofPath: proof, policyPath: trust.policy, successionPaths: trust.succession,
         in: GivenFiles())
-    } catch {
-      Terminal.complain(error.description)
-      throw ExitCode(error.proofStatus.rawValue)
-    }
-    try syncpay_audit.run { () throws(AuditError) in
-      try report.write(format, to: text.writer())
     }
   }
 }

@@ -65,10 +65,10 @@ struct LedgerCommand: ParsableCommand {
     options.includesUncommitted = includeUncommitted
     let log = try shared.open()
     defer { printNotes(log) }
-    let summary = try syncpay_audit.run { () throws(AuditError) in
+    let isBalanced = try syncpay_audit.run { () throws(AuditError) in
       try log.writeLedger(options, to: shared.text.writer())
     }
-    if !summary.isBalanced { throw ExitCode(AuditStatus.fault) }
+    if !isBalanced { throw ExitCode(AuditStatus.fault) }
   }
 }
 

@@ -140,9 +140,7 @@ struct SkewCommand: ParsableCommand {
         throw ExitCode(AuditStatus.unreadable)
       }
     }
-    try syncpay_audit.run { () throws(AuditError) in
-      try report.write(shared.format, to: shared.text.writer())
-    }
+    try shared.text.write(report, as: shared.format)
     switch failOn {
     case .violation? where report.verdict.isViolation:
       throw ExitCode(AuditStatus.boundContradicted)

@@ -84,6 +84,11 @@ struct TextOptions: ParsableArguments {
     writer.isTextRaw = rawText
     return writer
   }
+
+  /// Writes a report to standard output.
+  func write(_ report: some Report, as format: ReportFormat) throws {
+    try run { () throws(AuditError) in try report.write(format, to: writer()) }
+  }
 }
 
 /// Options that most commands share.

@@ -101,10 +101,7 @@ struct VerifyCommand: ParsableCommand {
     }
     Terminal.endProgress()
     report.elapsed = ContinuousClock.now - start
-    let result = report
-    try syncpay_audit.run { () throws(AuditError) in
-      try result.write(shared.format, to: shared.text.writer())
-    }
+    try shared.text.write(report, as: shared.format)
     if report.status != .intact { throw ExitCode(report.status.rawValue) }
   }
 }

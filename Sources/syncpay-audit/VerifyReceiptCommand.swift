@@ -35,6 +35,19 @@ struct VerifyReceiptCommand: ParsableCommand {
   @Argument(help: "The receipt.")
   var file: String
 
+  @OptionGroup var trust: ProofOptions
+
+  func run() throws {
+    let report = try trust.show { () throws(AuditError) in
+      try ReceiptReport(
+        file, policyPath: trust.policy, successionPaths: trust.succession, in: GivenFiles())
+    }
+    if report.isNotApplied { throw ExitCode(AuditStatus.notApplied.rawValue) }
+  }
+}
+
+/// Options of the commands that check a proof.
+struct ProofOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Trust policy: whose signatures count.", valueName: "file"))
   var policy: String
 
@@ -49,19 +62,14 @@ struct VerifyReceiptCommand: ParsableCommand {
 
   @OptionGroup var text: TextOptions
 
-  func run() throws {
-    let report: ReceiptReport
-    do throws(AuditError) {
-      report = try ReceiptReport(
-        file, policyPath: policy, successionPaths: succession,
-        in: GivenFiles())
-    } catch {
+  /// Checks the proof, and prints the report.
+  func show<Checked: Report>(_ check: () throws(AuditError) -> Checked) throws -> Checked {
+    let report: Checked
+    do { report = try check() } catch {
       Terminal.complain(error.description)
       throw ExitCode(error.proofStatus.rawValue)
     }
-    try syncpay_audit.run { () throws(AuditError) in
-      try report.write(format, to: text.writer())
-    }
-    if report.isNotApplied { throw ExitCode(AuditStatus.notApplied.rawValue) }
+    try text.write(report, as: format)
+    return report
   }
 }

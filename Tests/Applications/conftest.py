@@ -20,6 +20,7 @@ from pathlib import Path
 
 import httpx
 import pytest
+from node_process import NodeProcess
 
 BIN = os.environ["SYNCPAY_BIN"]
 ROOT = Path(__file__).resolve().parents[2]
@@ -129,22 +130,18 @@ class Cluster:
         peers = ",".join(f"{m + 1}=127.0.0.1:{p}" for m, p in enumerate(self.ports[self.count :]))
         settings = [
             f"node.id={n + 1}", f"node.data_directory={self.directory}/node{n}",
-            f"cluster.members={peers}", f"http.port={self.ports[n]}", "time.kernel=false",
+            f"cluster.members={peers}", f"http.port={self.ports[n]}",
             *(setting.replace("{n}", str(n)) for setting in self.settings),
         ]  # fmt: skip
-        with open(f"{self.directory}/node{n}.log", "a") as log:
-            command = [f"{BIN}/{program}", *flags, *(f"--set={setting}" for setting in settings)]
-            # SIGXFSZ stays ignored, so that a limit of file sizes makes writes fail.
-            options = {"env": {}, "restore_signals": False}
-            self.processes[n] = subprocess.Popen(command, stdout=log, stderr=log, **options)
+        log = f"{self.directory}/node{n}.log"
+        self.processes[n] = NodeProcess([f"{BIN}/{program}", *flags], settings, log, {})
 
     def http(self, n=0, key=None):
         headers = {"Authorization": f"Bearer {key}"} if key else {}
         return httpx.Client(base_url=self.urls[n], headers=headers, trust_env=False, timeout=300)
 
     def kill(self, n):
-        self.processes[n].kill()
-        self.processes[n].wait()
+        self.processes[n].end()
 
     def restart(self, n=0):
         self.kill(n)

@@ -93,13 +93,16 @@ def test_entries_and_statements_show_the_reference_of_the_original(start, tmp_pa
             {"type": "void", "hold": "dropped", "metadata": {"why": "late"}},
             {"type": "refund", "payment": "ship", "metadata": {"why": "broken"}},
             {"type": "refund", "payment": "sale"},
+            hold("plain"), {"type": "capture", "hold": "plain", "transaction_id": "quiet"},
+            {"type": "refund", "payment": "quiet"},
             hold("late", timeout_seconds=1),
         ],
     )  # fmt: skip
     assert {one["code"] for one in made} == {"applied"} and "original_ref" not in json.dumps(made)
     assert (made[3]["reference"], made[5]["metadata"]) == ("shipped", {"why": "broken"})
     eventually(lambda: http.get("/v1/holds/late").json()["state"] == "expired")
-    expected = [None] * 5 + ["taken", "dropped", "shipped", "sale", "goods", None, "late"]
+    expected = [None] * 5 + ["taken", "dropped", "shipped", "sale", "goods"]
+    expected += [None, "plain", "plain", None, "late"]
     for limit in 1, 100:
         found, query = [], {"limit": limit}
         while query.get("cursor", True):

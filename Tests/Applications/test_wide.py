@@ -204,6 +204,19 @@ do { try log.forEachPayment { _ in true } } catch { print(error) }
 
 
 @pytest.mark.slow
+def test_the_tables_of_the_audit_keep_their_columns(start):
+    cluster = start(1)
+    currencies = [("ETH", 18), ("GOLD_999", 0)]
+    made = [{"type": "define_currency", "currency": c, "decimals": d} for c, d in currencies]
+    amounts = [("1.5", "EUR"), ("1.5", "ETH"), ("150000", "ETH"), ("7", "GOLD_999")]
+    operate(cluster.http(), made + [payment("bank", "ann", a, currency=c) for a, c in amounts])
+    cluster.back_up()
+    for words in ["timeline"], ["ledger", "--account=ann"]:
+        lines = run(f"{BIN}/syncpay-audit", *words, cluster.directory / "backup").splitlines()
+        places = [line.index(" bank ") for line in lines if " bank " in line]
+        assert len(places) == 4 and len(set(places)) == 1, lines
+
+
 def test_the_swift_libraries_are_exact_or_refuse(ledger, tmp_path):
     program = swift_program(SWIFT, tmp_path)
     said = run(program, ledger.url, ledger.cluster.directory / "node0", env=ENVIRONMENT)

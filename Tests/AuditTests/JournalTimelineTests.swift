@@ -194,7 +194,7 @@ import Testing
       #expect(transcript.events.count > 0)
       let measured = Transcript()
       let journal = try openLog(["\(cluster.data(2))/journal"])
-      _ = try journal.writeMeasurements(format, to: measured.writer)
+      try journal.writeMeasurements(format, to: measured.writer)
       #expect(measured.lines.count >= 9)
     }
     #expect(report.page.hasSuffix("</html>\n") && !report.page.contains("nan"))

@@ -57,9 +57,12 @@ func `balances equal a model's, sum to zero, and end at the requested time`(
     options.moment = moment
     options.includesUncommitted = true
     let transcript = Transcript()
-    let summary = try openLog(cluster.all).writeLedger(options, to: transcript.writer)
+    let isBalanced = try openLog(cluster.all).writeLedger(options, to: transcript.writer)
     let expected = model(cluster.payments, where: passes)
-    #expect(summary.isBalanced && summary.accountCount == expected.count, "seed \(seed)")
+    let rowCount = transcript.lines.dropFirst().prefix { !$0.isEmpty }.count {
+      !$0.hasPrefix("─") && !$0.hasPrefix("-")
+    }
+    #expect(isBalanced && rowCount == expected.count, "seed \(seed)")
     let words = transcript.lines.map { $0.split(separator: " ").joined(separator: " ") }
     for (key, minorUnits) in expected {
       let currency = String(key.suffix(3))

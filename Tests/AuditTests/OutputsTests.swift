@@ -228,7 +228,7 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     #expect(find == ["provenance.made_at"])
     let journal = try openLog([cluster.data(1) + "/journal"])
     let measurements = try check(page, ["measurements"]) {
-      _ = try journal.writeMeasurements(.json, to: $0, showsProvenance: true)
+      try journal.writeMeasurements(.json, to: $0, showsProvenance: true)
     }
     #expect(measurements == ["provenance.made_at"])
     var sealed = TestCluster(nodeCount: 1, clocks: TestCluster.plainClocks)

@@ -68,7 +68,7 @@ import Testing
       ("skew", false, { try log().skew(skewOptions).write(format, to: $0) }),
       (
         "measurements", false,
-        { _ = try log().writeMeasurements(format, to: $0, showsProvenance: true) }
+        { try log().writeMeasurements(format, to: $0, showsProvenance: true) }
       ),
     ]
   }

@@ -12,10 +12,10 @@ import Testing
 @Suite(.serialized) struct `The benchmarks` {
   @Test(
     .enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"),
-    arguments: [BatchForm.packed, .operations])
+    arguments: [BatchForm.packed, .operations, .ndjson])
   func `batches are acknowledged and on all nodes`(_ form: BatchForm) async throws {
     var settings = BatchesSettings.toy
-    settings.form = form
+    (settings.form, settings.isWide) = (form, form == .ndjson)
     settings.daemon = Self.daemon
     let section = try await BatchesBenchmark(settings).run()
     #expect(section.failures.isEmpty)

@@ -4,7 +4,7 @@ import Evidence
 import Glibc
 import HostFiles
 import Ledger
-import NodeRuntime
+@testable import NodeRuntime
 import Raft
 import Replica
 import SegmentLog

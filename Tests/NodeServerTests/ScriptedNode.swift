@@ -2,6 +2,7 @@ import Bytes
 import Evidence
 import HybridTime
 import NIOCore
+import NodeRuntime
 import Replica
 import SegmentLog
 import Telemetry

@@ -52,12 +52,8 @@ import Testing
 @Suite struct `Answers of nodes` {
   @Test(arguments: [
     #"{"balances":{"alice":-1},"balances_by_currency":{"USD":{"alice":-150.75}}}"#,
-    #"{"balances":{"alice":{"USD":"-150.75"}}}"#, #"{"balances":{"alice":{"USD":-150.75}}}"#,
     #"{"balances":{"alice":"-150.75"}}"#, #"{"balances":{"alice":-150.75},"total":1}"#,
-    #"{"balances":{"alice":{"USD":{"balance":"-150.75"}}}}"#,
-    #"[{"account":"alice","currency":"USD","balance":"-150.75"}]"#,
-    #"{"accounts":[{"account":"alice","balances":{"USD":"-150.75"}}]}"#,
-    #"{"account":"alice","currency":"USD","balance":-150.75}"#,
+    #"{"accounts":[{"account":"alice","currency":"USD","balance":-150.75}]}"#,
   ])
   func `balances are read in every known shape`(_ text: String) throws {
     let rows = LedgerRow.all(in: try JSONDocument(parsing: text))

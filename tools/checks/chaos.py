@@ -34,6 +34,7 @@ import time
 
 import chaos_operations
 import chaos_readers
+from node_process import NodeProcess, flattened
 
 FIRST = 3  # Number of voters that start the cluster.
 LAST = 9  # Highest number that a new member can get.
@@ -209,26 +210,23 @@ class Node:
             file.write(f"{seconds:+d}s\n")
         os.rename(self.clock + ".new", self.clock)
 
-    def configure(self):
+    def settings(self):
         network, rng = self.chaos.network, self.chaos.random
         known = [m for m in self.chaos.nodes if m <= FIRST or m == self.n]
         members = [
             f"{m}={network.host()}:{RELAY + m}" if self.n == 1 and m != 1 else f"{m}={network.address(m)}:{PEER}"
             for m in sorted(known)]
-        settings = {
+        return {
             "node": {"id": self.n, "data_directory": self.data},
             "cluster": {"name": "chaos", "members": members, "join": self.n > FIRST},
             "http": {"host": network.address(self.n), "port": HTTP},
             "peer": self.chaos.certificates.settings(self.n),
             "payment": {"amount_max_by_currency": ["ETH=1000000000000"]},
-            "time": {"kernel": False},
             "segment": {"bytes_max": rng.choice([65_536, 1 << 20, 8 << 20])},
             "batch": {"in_flight_max": rng.choice([1, 4, 16])},
             "ledger": {"payments_in_memory": rng.choice([1000, 20_000, 2 << 20])},
             "raft": {"heartbeat_milliseconds": rng.choice([40, 50, 60])},
         }
-        with open(f"{self.home}.json", "w") as file:
-            json.dump(settings, file)
 
     def program(self):
         """The words that run the node, and their environment."""
@@ -243,11 +241,8 @@ class Node:
         return ["ip", "netns", "exec", space, "/usr/bin/env", f"{self.chaos.bin}/syncpayd"], environment
 
     def start(self, *flags):
-        self.configure()
         words, environment = self.program()
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                [*words, "--config", f"{self.home}.json", *flags], stdout=log, stderr=log, env=environment)
+        self.process = NodeProcess([*words, *flags], flattened(self.settings()), self.log, environment)
 
     def send(self, number):
         if self.process and self.process.poll() is None:
@@ -256,13 +251,8 @@ class Node:
     def end(self, number=signal.SIGKILL):
         if self.process is None:
             return
-        self.send(number)
-        try:
-            self.process.wait(30)
-        except subprocess.TimeoutExpired:
+        if not self.process.end(number):
             self.chaos.fail(f"node {self.n} did not end within 30 s after signal {number}")
-            self.process.kill()
-            self.process.wait()
         if number == signal.SIGTERM and self.process.returncode not in (0, -signal.SIGKILL):
             self.chaos.fail(f"node {self.n} ended with {self.process.returncode} after SIGTERM")
         self.process = None

@@ -13,5 +13,5 @@ environment=$PWD/.build/console
 python_environment "$environment" pytest==9.2.0 httpx==0.28.1 playwright==1.66.1 \
   axe-playwright-python==0.1.8
 
-SYNCPAY_BIN=$BIN PYTHONPATH=$PWD/Tests PYTHONDONTWRITEBYTECODE=1 exec "$environment/bin/pytest" -q \
+SYNCPAY_BIN=$BIN PYTHONPATH=$PWD/tools/checks:$PWD/Tests PYTHONDONTWRITEBYTECODE=1 exec "$environment/bin/pytest" -q \
   -p no:cacheprovider -p Applications.conftest --tb=short Tests/Console "$@"

@@ -40,6 +40,6 @@ if [ "${1:-}" = --slow ]; then
   fi
 fi
 
-SYNCPAY_BIN=$BIN PYTHONPATH=$PWD/Tests:$PWD/Tests/Deployment PYTHONDONTWRITEBYTECODE=1 \
+SYNCPAY_BIN=$BIN PYTHONPATH=$PWD/tools/checks:$PWD/Tests:$PWD/Tests/Deployment PYTHONDONTWRITEBYTECODE=1 \
   exec pytest -q -p no:cacheprovider \
   -p Applications.conftest --tb=short -o tmp_path_retention_policy=failed "${tests[@]}" "$@"

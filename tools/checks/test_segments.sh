@@ -27,5 +27,5 @@ rm -rf "$environment/source" && cp -R tools/python "$environment/source"
 "$environment/bin/pip" install --quiet --disable-pip-version-check --no-deps --force-reinstall \
   "$environment/source"
 
-SYNCPAY_BIN=$BIN SYNCPAY_PYTHON_BIN=$environment/bin PYTHONPATH=$PWD/Tests PYTHONDONTWRITEBYTECODE=1 \
+SYNCPAY_BIN=$BIN SYNCPAY_PYTHON_BIN=$environment/bin PYTHONPATH=$PWD/tools/checks:$PWD/Tests PYTHONDONTWRITEBYTECODE=1 \
   exec "$environment/bin/pytest" -q -p no:cacheprovider --tb=short "$tests" "$@"

@@ -13,7 +13,6 @@ import subprocess
 import threading
 import time
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 from chaos_operations import Customer
@@ -65,19 +64,17 @@ class Node(chaos.Node):  # type: ignore[misc]
         """Where a node of this cluster listens for its peers."""
         return f"{self.chaos.network.address(number)}:{chaos.PEER}"
 
-    def configure(self) -> None:
+    def settings(self) -> dict[str, dict[str, object]]:
         """Small limits make the node write every kind of file during the test."""
         members = [f"{m}={self.peer_address(m)}" for m in sorted({*FOUNDERS, self.n})]
-        settings = {
+        return {
             "node": {"id": self.n, "data_directory": self.data},
             "cluster": {"name": "chaos", "members": members, "join": self.n not in FOUNDERS},
             "http": {"host": self.chaos.network.address(self.n), "port": chaos.HTTP},
             "peer": self.chaos.certificates.settings(self.n),
-            "time": {"kernel": False},
             "segment": {"bytes_max": 65_536},
             "ledger": {"payments_in_memory": 1000},
         }
-        Path(f"{self.home}.json").write_text(json.dumps(settings))
 
     def program(self) -> tuple[list[str], None]:
         """The node runs in the network and the environment of the test."""

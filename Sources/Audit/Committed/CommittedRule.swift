@@ -146,12 +146,6 @@ package struct PendingReason: Hashable, Sendable {
   /// Why the election rule does not apply; nil if it could not be evaluated.
   package let election: ElectionShortfall?
 
-  /// Creates a reason from its parts.
-  package init(majority: MajorityShortfall, election: ElectionShortfall?) {
-    self.majority = majority
-    self.election = election
-  }
-
   /// Both reasons, as a clause.
   package var sentence: String {
     guard let election else { return majority.sentence }

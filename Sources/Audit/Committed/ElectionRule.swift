@@ -16,11 +16,6 @@ package struct ElectionRule {
     /// The batch's hash. Hashes are chained, so it identifies all earlier batches too.
     package let hash: Digest256
 
-    /// Creates an entry from its parts.
-    package init(term: Term, hash: Digest256) {
-      self.term = term
-      self.hash = hash
-    }
   }
 
   /// How recent a log is, as a vote compares it (Raft §5.4.1).
@@ -29,12 +24,6 @@ package struct ElectionRule {
     package let term: Term
     /// The index of the last batch.
     package let index: LogIndex
-
-    /// Creates a recency from its parts.
-    package init(term: Term, index: LogIndex) {
-      self.term = term
-      self.index = index
-    }
 
     /// Whether `right` is more recent than `left`.
     package static func < (left: Recency, right: Recency) -> Bool {
@@ -50,27 +39,14 @@ package struct ElectionRule {
     /// Recency of the whole log.
     package let recency: Recency
     /// The batches after the start; empty if the log does not reach the start.
-    package let entries: [Entry]
+    package var entries: [Entry] = []
     /// The voter configurations in these batches, ascending by index.
-    package let configurations: [VoterConfiguration]
+    package var configurations: [VoterConfiguration] = []
     /// Nil if the log holds the batch at the start. Otherwise the least recent log that the node
     /// can end up with when a winner's batches replace its own up to the first difference.
-    package let floor: Recency?
+    package var floor: Recency?
     /// Whether more batches follow that are unknown except for the recency of the last one.
-    package let isOpenEnded: Bool
-
-    /// Creates a log from its parts.
-    package init(
-      member: NodeID, recency: Recency, entries: [Entry] = [],
-      configurations: [VoterConfiguration] = [], floor: Recency? = nil, isOpenEnded: Bool = false
-    ) {
-      self.isOpenEnded = isOpenEnded
-      self.member = member
-      self.recency = recency
-      self.entries = entries
-      self.configurations = configurations
-      self.floor = floor
-    }
+    package var isOpenEnded = false
 
     var holdsStart: Bool { floor == nil }
   }

@@ -13,6 +13,8 @@ struct AccountStatement {
   private let writer: BufferedOutput
   private var json = JSONWriter(capacity: 512)
   private var csv: CSVLine
+  /// An empty line of the table, with the widths of its columns.
+  var blank = TextLine()
   private(set) var count: UInt64 = 0
 
   init(_ options: LedgerOptions, _ writer: BufferedOutput) {
@@ -26,8 +28,8 @@ struct AccountStatement {
   mutating func take(
     _ timed: TimedEntry, _ certainty: MomentCertainty, balance: Int128
   ) throws(OutputError) {
-    let posting = Posting(timed: timed, certainty: certainty, balance: balance)
-    if count == 0 && format == .table { writer.row(Posting.heading) }
+    let posting = Posting(timed: timed, certainty: certainty, balance: balance, blank: blank)
+    if count == 0 && format == .table { writer.row(posting.heading) }
     if count == 0 && format == .csv { try writeCSVHeading() }
     count += 1
     switch format {
@@ -95,6 +97,7 @@ private struct Posting {
   let certainty: MomentCertainty
   /// Balance after the posting, in minor units, from the certain postings alone.
   let balance: Int128
+  let blank: TextLine
 
   private var amount: Int128 { timed.named.entry.change }
   private var otherParty: [UInt8] { timed.named.otherAccount.name }
@@ -113,33 +116,34 @@ private struct Posting {
   }
 
   /// The first line of the table.
-  static var heading: TextLine {
+  var heading: TextLine {
     line(
       "time (corrected)", "sequence", amount: "amount", "currency", balance: "balance",
       "other party",
       "transaction")
   }
 
-  private static func line(
+  private func line(
     _ time: String, _ sequence: String, amount: String, _ currency: String, balance: String,
     _ otherParty: String, _ rest: String
   ) -> TextLine {
-    var line = TextLine()
+    var line = blank
+    let (amountWidth, codeWidth) = (blank.moneyWidths.amount + 2, max(blank.moneyWidths.code, 8))
     func cell(_ text: String, _ width: Int, right: Bool = false, gap: Int = 2) {
       line.cell(width: width, alignsRight: right, gap: gap) { $0.append(contentsOf: text.utf8) }
     }
     cell(time, 27)
     cell(sequence, 8, right: true)
-    cell(amount, 14, right: true, gap: 1)
-    cell(currency, 8)
-    cell(balance, 14, right: true)
+    cell(amount, amountWidth, right: true, gap: 1)
+    cell(currency, codeWidth)
+    cell(balance, amountWidth, right: true)
     cell(otherParty, 20)
     line.append(rest + "\n")
     return line
   }
 
   func writeLine(to writer: BufferedOutput) throws(OutputError) {
-    let line = Self.line(
+    let line = line(
       TimeText.text(nanoseconds: timed.stamp.correctedNanoseconds),
       String(timed.sequence.rawValue), amount: (amount > 0 ? "+" : "") + money(amount),
       timed.currency.code, balance: remark == nil ? money(balance) : "–",

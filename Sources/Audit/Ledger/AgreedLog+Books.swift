@@ -47,26 +47,31 @@ extension AgreedLog {
   package func addOriginalReferences(to statement: inout Statement) throws(AuditError) {
     let named = (statement.entries + statement.uncertain).filter { $0.original != nil }
     guard let last = named.map(\.sequence).max() else { return }
-    var (ids, events) = (
-      Set(named.compactMap { $0.original?.id }), Set(named.compactMap { $0.original?.sequence })
-    )
-    var (byID, byEvent) = ([TransactionID: ClientOperation](), [EventSequence: ClientOperation]())
-    try forEachBatch(through: committed) { header, records in
-      var (cursor, sequence) = (RecordCursor(records), header.firstSequence)
-      while let record = try? cursor.next(in: records) {
-        defer { sequence = sequence.next }
-        guard let client = try? ClientRecord(record, in: records) else { continue }
-        // Only the first record of an id takes effect.
-        if let id = ids.remove(client.id(in: records)) { byID[id] = client.operation(in: records) }
-        if events.remove(sequence) != nil { byEvent[sequence] = client.operation(in: records) }
+    var (originals, expired) = (Originals(), [EventSequence: TransactionID]())
+    var events = Set(named.compactMap { $0.original?.sequence })
+    func name(_ entry: BookEntry) -> StepName? {
+      let id = entry.original?.id ?? entry.original?.sequence.flatMap { expired[$0] }
+      return id.map { StepName($0, member: entry.original?.member) }
+    }
+    for _ in 0..<Originals.depthMax {
+      var ids = originals.missing(for: named.compactMap(name))
+      guard !ids.isEmpty || !events.isEmpty else { break }
+      try forEachBatch(through: committed) { header, records in
+        var (cursor, sequence) = (RecordCursor(records), header.firstSequence)
+        while let record = try? cursor.next(in: records) {
+          defer { sequence = sequence.next }
+          guard let client = try? ClientRecord(record, in: records) else { continue }
+          let id = client.id(in: records)
+          if events.remove(sequence) != nil { (expired[sequence], _) = (id, ids.insert(id)) }
+          // Only the first record of an id takes effect.
+          if ids.remove(id) != nil { originals.add([client.operation(in: records)]) }
+        }
+        return ids.isEmpty && events.isEmpty || sequence.rawValue > last ? .stop : .proceed
       }
-      return ids.isEmpty && events.isEmpty || sequence.rawValue > last ? .stop : .proceed
     }
     func completed(_ entry: BookEntry) -> BookEntry {
       var entry = entry
-      let operation =
-        entry.original?.id.flatMap { byID[$0] } ?? entry.original?.sequence.flatMap { byEvent[$0] }
-      if let operation { entry.take(original: operation) }
+      if let name = name(entry) { entry.takeReference(of: name, from: originals) }
       return entry
     }
     statement.entries = statement.entries.map(completed)

@@ -32,7 +32,6 @@ struct BalanceSheet {
   let rows: [Row]
   /// Totals of all accounts, one for each currency.
   let totals: [Total]
-  private let accountCount: Int
   private let paymentCount: UInt64
   private let past: BalancesAtTime
   private let lastIndex: LogIndex
@@ -60,7 +59,6 @@ struct BalanceSheet {
     self.statement = statement
     self.isWhole = isWhole
     self.provenance = provenance
-    accountCount = rows.count
     var byCurrency: [Currency: Total] = [:]
     for row in rows {
       let currency = row.key.currency
@@ -74,15 +72,7 @@ struct BalanceSheet {
     totals = byCurrency.values.sorted { $0.currency < $1.currency }
   }
 
-  var summary: LedgerSummary {
-    var summary = LedgerSummary()
-    summary.accountCount = accountCount
-    summary.paymentCount = paymentCount
-    summary.astrideCount = past.astride.count
-    summary.undatableCount = past.undatable.count
-    summary.isBalanced = totals.allSatisfy(\.isBalanced)
-    return summary
-  }
+  var isBalanced: Bool { totals.allSatisfy(\.isBalanced) }
 
   /// Whether the balances are for a point in time. Then each balance is a range.
   private var isTime: Bool {
@@ -203,7 +193,7 @@ extension BalanceSheet: Report {
         + row.range.members(row.key.currency, isTime: isTime)
     }
     return momentMembers + ["payment_count": paymentCount, "accounts": accounts]
-      + ["totals": totals, "balanced": summary.isBalanced] + past.uncertainMembers
+      + ["totals": totals, "balanced": isBalanced] + past.uncertainMembers
       + ["provenance": provenance]
   }
 }

@@ -29,30 +29,14 @@ package struct LedgerOptions: Sendable {
   package init() {}
 }
 
-/// The result of a ledger report.
-package struct LedgerSummary: Hashable, Sendable {
-  /// Number of accounts. A name with two currencies counts twice.
-  package var accountCount = 0
-  /// Number of applied payments that were certainly made by the requested moment.
-  package var paymentCount: UInt64 = 0
-  /// Number of payments that may have been made before or after the requested time.
-  package var astrideCount: UInt64 = 0
-  /// Number of payments whose time no stamp proves.
-  package var undatableCount: UInt64 = 0
-  /// Whether the balances of every currency sum to zero, as double entry requires.
-  package var isBalanced = true
-
-  /// An empty ledger.
-  package init() {}
-}
-
 extension AgreedLog {
   /// Writes balances and totals, and for a single account its postings, from the segments alone.
   ///
-  /// Throws if the requested event is not in the log, and the errors of a replay.
+  /// Returns whether the balances of every currency sum to zero. Throws if the requested event is
+  /// not in the log, and the errors of a replay.
   package func writeLedger(
     _ options: LedgerOptions, to writer: BufferedOutput
-  ) throws(AuditError) -> LedgerSummary {
+  ) throws(AuditError) -> Bool {
     if case .sequence(let asked) = options.moment, asked > lastSequence {
       try requireEnd()
       throw .beyondLastEvent(asked: asked, last: lastSequence)
@@ -65,6 +49,7 @@ extension AgreedLog {
     let whole = try replay(through: limit, listing: needsEntries ? .all : .none) {
       header, records, outcomes, ledger throws(AuditError) in
       guard needsEntries else { return .proceed }
+      statement.blank.widen(for: ledger.currencyList)
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
         try take(event, of: header, records, ledger, options.account, &past, &statement)
@@ -82,7 +67,7 @@ extension AgreedLog {
         try writer.flush()
       }
     }
-    return sheet.summary
+    return sheet.isBalanced
   }
 
   /// Adds the entries of an event to the balances and the statement. For the end of the log the

@@ -289,16 +289,20 @@ package final class AgreedLog<Files: LogFileSystem> {
 /// in O(log n).
 func firstDivergence(_ left: LogSurvey, _ right: LogSurvey) -> LogIndex? {
   guard !left.isEmpty, !right.isEmpty else { return nil }
-  var low = max(left.firstIndex, right.firstIndex).rawValue
-  var high = min(left.lastIndex, right.lastIndex).rawValue
-  guard low <= high else { return nil }
-  let differs = { (index: UInt64) in
-    left.place(LogIndex(index))?.hash != right.place(LogIndex(index))?.hash
+  return firstIndex(
+    from: max(left.firstIndex, right.firstIndex), through: min(left.lastIndex, right.lastIndex)
+  ) {
+    left.place($0)?.hash != right.place($0)?.hash
   }
-  guard differs(high) else { return nil }
-  while low < high {
-    let middle = low + (high - low) / 2
-    if differs(middle) { high = middle } else { low = middle + 1 }
+}
+
+/// The first index at which something differs that differs from then on.
+func firstIndex(from low: LogIndex, through high: LogIndex, _ differs: (LogIndex) -> Bool)
+  -> LogIndex?
+{
+  guard low <= high, differs(high) else { return nil }
+  let count = partition(Int(high.rawValue - low.rawValue)) {
+    !differs(LogIndex(low.rawValue + UInt64($0)))
   }
-  return LogIndex(low)
+  return LogIndex(low.rawValue + UInt64(count))
 }

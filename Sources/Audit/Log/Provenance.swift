@@ -33,16 +33,6 @@ package struct Provenance: Hashable, Sendable {
     /// SHA-256 of a file; nil for a directory.
     package var fileHash: Digest256?
 
-    /// Creates the description of a directory.
-    package init(
-      directory: String, clusterID: ClusterID?, indexes: ClosedRange<LogIndex>?,
-      chainHash: Digest256?
-    ) {
-      self.directory = directory
-      self.clusterID = clusterID
-      self.indexes = indexes
-      self.chainHash = chainHash
-    }
   }
 
   /// All inputs, in the order given.
@@ -67,14 +57,7 @@ package struct Provenance: Hashable, Sendable {
       var input = Input(directory: path, clusterID: nil, indexes: nil, chainHash: nil)
       // An evidence directory may be given instead of a file.
       if (try? files.list(path)) == nil {
-        var hasher = Digest256Hasher()
-        try filing { () throws(FileError) in
-          try files.forEachPiece(of: path) { piece, _ throws(FileError) in
-            hasher.update(piece.span.bytes)
-            return true
-          }
-        }
-        input.fileHash = hasher.finalize()
+        input.fileHash = try filing { () throws(FileError) in try files.digest(path) }
       }
       inputs.append(input)
     }

@@ -119,8 +119,7 @@ package struct SearchReport: Sendable {
 
   private func appendTable(_ event: FoundEvent, to writer: BufferedOutput) throws(DecodeError) {
     let records = event.record.span.bytes
-    var cursor = RecordCursor(records)
-    guard let record = try cursor.next(in: records) else { return }
+    let record = try Record(firstOf: records)
     var line = TextLine()
     line.time(event.stamp.reading.correctedNanoseconds)
     line.cell(width: 10, alignsRight: true) {
@@ -146,8 +145,7 @@ package struct SearchReport: Sendable {
 
   private func appendCSV(_ event: FoundEvent, to writer: BufferedOutput) throws(DecodeError) {
     let records = event.record.span.bytes
-    var cursor = RecordCursor(records)
-    guard let record = try cursor.next(in: records) else { return }
+    let record = try Record(firstOf: records)
     var csv = CSVLine(for: writer)
     csv.field(time: event.stamp.correctedNanoseconds)
     csv.field(event.sequence.rawValue)
@@ -163,8 +161,7 @@ package struct SearchReport: Sendable {
 
   private func appendJSON(_ event: FoundEvent, to writer: BufferedOutput) throws(DecodeError) {
     let records = event.record.span.bytes
-    var cursor = RecordCursor(records)
-    guard let record = try cursor.next(in: records) else { return }
+    let record = try Record(firstOf: records)
     var json = JSONWriter(capacity: 512)
     json.beginObject()
     json.key("sequence")

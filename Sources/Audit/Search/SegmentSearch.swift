@@ -157,7 +157,8 @@ package struct SegmentSearch<Files: LogFileSystem> {
     for stretch in stretches where found.count < limit {
       var part: [FoundEvent] = []
       try lookup.visit(stretch) { batch in
-        batch.append(subject, id, stretch, &trail, to: &part)
+        let bytes = batch.records
+        FoundEvent.append(batch.header, bytes.span.bytes, subject, id, stretch, &trail, to: &part)
         note(batch.header, batch.records)
         return newestFirst || found.count + part.count < limit
       }
@@ -252,17 +253,6 @@ extension SearchSubject {
       guard let client = try? ClientRecord(record, in: records) else { return false }
       return trail.follows(client, record, of: name, in: records)
     }
-  }
-}
-
-extension Batch {
-  /// Appends the matching events of a stretch.
-  fileprivate func append(
-    _ subject: SearchSubject, _ segment: SegmentID, _ stretch: ClosedRange<EventSequence>,
-    _ trail: inout AccountTrail, to found: inout [FoundEvent]
-  ) {
-    let bytes = records
-    FoundEvent.append(header, bytes.span.bytes, subject, segment, stretch, &trail, to: &found)
   }
 }
 

@@ -192,7 +192,7 @@ struct EventRows {
   private static func request(_ operation: ClientOperation) -> [UInt8] {
     var json = JSONWriter(capacity: 256)
     json.beginObject()
-    operation.content.write(to: &json, amounts: .text, moved: nil)
+    operation.content.write(to: &json, ShownFields(.text))
     json.endObject()
     return json.bytes
   }

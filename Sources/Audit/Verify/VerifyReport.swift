@@ -372,18 +372,11 @@ package struct VerifyReport: Sendable {
 /// The first index at which two logs hold different batches; nil if there is none. Hashes are
 /// chained, so all later batches differ too: binary search, O(log n).
 private func firstDivergence(_ left: LogVerification, _ right: LogVerification) -> LogIndex? {
-  var low = max(left.firstIndex, right.firstIndex).rawValue
-  var high = min(left.lastIndex, right.lastIndex).rawValue
-  guard low <= high, left.hash(LogIndex(high)) != right.hash(LogIndex(high)) else { return nil }
-  while low < high {
-    let middle = low + (high - low) / 2
-    if left.hash(LogIndex(middle)) != right.hash(LogIndex(middle)) {
-      high = middle
-    } else {
-      low = middle + 1
-    }
+  firstIndex(
+    from: max(left.firstIndex, right.firstIndex), through: min(left.lastIndex, right.lastIndex)
+  ) {
+    left.hash($0) != right.hash($0)
   }
-  return LogIndex(low)
 }
 
 /// The first offset at which two files differ, including a difference in length; nil if they are

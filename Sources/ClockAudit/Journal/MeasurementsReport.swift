@@ -7,15 +7,6 @@ import PlainText
 package import Reports
 import SegmentLog
 
-/// The result of writing a journal's measurements.
-package struct MeasurementsSummary: Hashable, Sendable {
-  /// Number of measurements written.
-  package var count: UInt64 = 0
-
-  /// An empty summary.
-  package init() {}
-}
-
 extension AgreedLog {
   /// Writes a journal's clock measurements in the journal's order, one line each, in constant
   /// memory.
@@ -24,8 +15,7 @@ extension AgreedLog {
   /// last line, with the single member `provenance`.
   package func writeMeasurements(
     _ format: ReportFormat, to writer: BufferedOutput, showsProvenance: Bool = false
-  ) throws(AuditError) -> MeasurementsSummary {
-    var summary = MeasurementsSummary()
+  ) throws(AuditError) {
     var line = TextLine()
     var json = JSONWriter(capacity: 512)
     var csv = CSVLine(for: writer)
@@ -47,7 +37,6 @@ extension AgreedLog {
         let measurement = try decoding(header.index) { () throws(DecodeError) in
           try ClockMeasurement(record.body, in: records)
         }
-        summary.count += 1
         switch format {
         case .json:
           json.removeAll()
@@ -70,7 +59,6 @@ extension AgreedLog {
       if showsProvenance { try provenance.write(format, to: summary) }
       try summary.flush()
     }
-    return summary
   }
 }
 

@@ -156,6 +156,7 @@ struct TimelinePass<Files: LogFileSystem> {
       members = Set(change.voters + change.outgoing + change.learners)
       membersEver.formUnion(members)
     }
+    printer.widen(for: ledger.currencyList)
     var events = AppliedEvents(records, outcomes)
     while let event = events.next(in: records, of: ledger) {
       try take(

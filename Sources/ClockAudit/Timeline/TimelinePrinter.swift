@@ -37,6 +37,8 @@ struct TimelinePrinter {
   /// Whether the maximum number of events has been shown, and there is at least one more.
   var isFull: Bool { summary.hasMore }
 
+  mutating func widen(for currencies: CurrencyList) { line.widen(for: currencies) }
+
   mutating func begin() throws(AuditError) {
     if options.format == .csv {
       let columns = (options.groupsUncertain ? ["group"] : []) + Self.columns
@@ -265,7 +267,7 @@ struct TimelinePrinter {
     if let (payment, step) = line.row {
       json.key("kind")
       json.string(Payment.name)
-      ClientOperation(payment).write(to: &json, amounts: .number)
+      ClientOperation(payment).write(to: &json, ShownFields(.number))
       step.write(to: &json)
     } else {
       try record.write(to: &json, in: records, moved: line.entry.payload.moved)

@@ -83,10 +83,12 @@ extension LedgerState {
   ) throws(DecodeError) -> DecodedEvent {
     guard kind == .payment else {
       if kind.isFromClient { return try gatheredOperation(record, kind, in: records) }
-      let event = try record.content(in: records)
-      if kind.type.changesCluster { changes.append((decoded.count, event)) }
-      guard let expiry = event as? HoldExpiry else { return .noted }
-      expiries.append(expiry)
+      guard kind == .expiry else {
+        let event = try record.content(in: records)
+        if kind.type.changesCluster { changes.append((decoded.count, event)) }
+        return .noted
+      }
+      expiries.append(try HoldExpiry(record.body, in: records))
       var decoded = DecodedEvent.noted
       (decoded.isExpiry, decoded.amount) = (true, Int64(expiries.count - 1))
       return decoded

@@ -30,7 +30,7 @@ struct StoredTerms: BitwiseCopyable {
   /// `rest`: nil unless it ``isWide``.
   @inline(__always)
   func terms(_ rest: Rest?) -> AccountTerms {
-    func joined(_ lower: Int64, _ upper: Int64?) -> Int128 {
+    @inline(__always) func joined(_ lower: Int64, _ upper: Int64?) -> Int128 {
       Int128(upper ?? lower >> 63) << 64 | Int128(UInt64(bitPattern: lower))
     }
     var terms = AccountTerms()

@@ -107,12 +107,7 @@ struct RecentTransactions: ~Copyable {
 
   /// Number of entries of events up to `sequence`.
   func count(through sequence: EventSequence) -> Int {
-    var (low, high) = (0, count)
-    while low < high {
-      let middle = (low + high) / 2
-      if entry(at: middle).sequence <= sequence { low = middle + 1 } else { high = middle }
-    }
-    return low
+    partition(count) { entry(at: $0).sequence <= sequence }
   }
 
   /// Appends an entry and returns the lowest bits of its number.

@@ -26,6 +26,9 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
   /// Most holds that may be open at once. Each takes memory.
   case openHoldsMax = 12
 
+  /// The rules that a strict cluster sets to no.
+  package static let strict: [PolicyKey] = [.accountsOpen, .overdraft]
+
   /// Orders by number.
   public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 

@@ -152,11 +152,8 @@ package import JSONText
 
   /// Writes what marks its row in a list of payments: `operation_type`, and `member` in a group.
   package func write(to json: inout JSONWriter) {
-    json.key("operation_type")
-    json.string(type.name)
-    guard let member else { return }
-    json.key("member")
-    json.integer(member)
+    json.member("operation_type", type.name)
+    json.member("member", member)
   }
 
   /// Writes five varints: type, 0 or 1 + member, sender, receiver, and the held change (zigzag).

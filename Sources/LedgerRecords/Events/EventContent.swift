@@ -71,7 +71,7 @@ extension Record {
       try TransferView(self, in: records).write(to: &json, in: records)
     } else if let operation = try ClientRecord(self, in: records)?.operation(in: records) {
       json.string(operation.typeName)
-      operation.write(to: &json, amounts: .number, moved: moved)
+      operation.write(to: &json, ShownFields(.number, moved: moved))
     } else {
       let event = try content(in: records)
       json.string(event.jsonKind)

@@ -46,11 +46,8 @@ extension HoldExpiry: EventContent {
   }
 
   package func write(to json: inout JSONWriter) {
-    json.key("hold_sequence")
-    json.integer(hold.sequence.rawValue)
-    guard let member = hold.member else { return }
-    json.key("member")
-    json.integer(member)
+    json.member("hold_sequence", hold.sequence.rawValue)
+    json.member("member", hold.member)
   }
 
   package static func samples(_ stamp: Stamp) -> [HoldExpiry] {

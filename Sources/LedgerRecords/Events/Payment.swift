@@ -46,20 +46,10 @@ extension Payment: EventContent {
 
   package func encode(into writer: inout ByteWriter) { draft.encode(stamp: stamp, into: &writer) }
 
-  package var text: String {
-    let amount = Amount.text(minorUnits: draft.amountMinorUnits, currency: draft.currency)
-    return
-      "\(draft.id.text): \(ReportText.safe(draft.sender)) pays \(ReportText.safe(draft.receiver)) "
-      + "\(amount) \(draft.currency.code)"
-  }
+  package var text: String { "\(draft.id.text): \(PaymentOperation(draft).text)" }
 
   package func write(to json: inout JSONWriter) {
-    var writer = ByteWriter(capacity: 256)
-    encode(into: &writer)
-    let bytes = writer.bytes.span.bytes
-    guard let view = try? TransferView(payment: Record.headerByteCount..<writer.count, in: bytes)
-    else { preconditionFailure("an encoded payment cannot be decoded") }
-    view.write(to: &json, in: bytes)
+    ClientOperation(draft).write(to: &json, ShownFields(.number))
   }
 
   package static func samples(_ stamp: Stamp) -> [Payment] {

@@ -20,7 +20,7 @@ package struct CaptureOperation {
   package init(_ hold: StepName) { self.hold = hold }
 }
 
-extension CaptureOperation: OperationContent {
+extension CaptureOperation: MoneyOperation {
   package static var kind: EventKind { .capture }
   package static var name: String { StepType.capture.name }
   package static let fieldNames = ["hold", "member", "amount", "final", "reference", "metadata"]
@@ -33,19 +33,12 @@ extension CaptureOperation: OperationContent {
     (reference, metadata) = (try fields.reference(), try fields.givenMetadata())
   }
 
-  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    let step = try Self.step(from: &reader, in: bytes)
+  init(_ step: OperationStep, in bytes: borrowing RawSpan) {
     (hold, amount, isFinal) = (StepName(step, in: bytes), step.part, step.isFinal)
     (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
 
-  package static func readSteps(
-    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
-  ) throws(DecodeError) {
-    take(try step(from: &reader, in: bytes))
-  }
-
-  private static func step(
+  static func step(
     from reader: inout ByteReader, in bytes: borrowing RawSpan
   ) throws(DecodeError) -> OperationStep {
     var step = try StepName.step(.capture, from: &reader, in: bytes)
@@ -64,17 +57,12 @@ extension CaptureOperation: OperationContent {
     "capture \(amount?.text ?? "the rest") of \(hold.text)" + (isFinal ? "" : ", not final")
   }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
-    write(to: &json, amounts: amounts, steps: [])
-  }
-
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     hold.write("hold", to: &json)
-    if steps.isEmpty { amount?.write(to: &json, as: amounts) }
-    json.members(ofSteps: steps, as: amounts)
-    json.key("final")
-    json.boolean(isFinal)
-    json.member(reference: reference)
+    if shown.steps.isEmpty { amount?.write(to: &json, as: shown.amounts) }
+    json.members(ofSteps: shown.steps, as: shown.amounts)
+    json.member("final", isFinal)
+    json.member("reference", utf8: reference)
     metadata?.write(to: &json)
   }
 

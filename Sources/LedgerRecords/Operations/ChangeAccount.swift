@@ -24,7 +24,8 @@ package struct ChangeAccount {
   package init(_ account: AccountKey) { self.account = account }
 }
 
-extension ChangeAccount: OperationContent {
+extension ChangeAccount: EntrylessOperation {
+  static var action: OperationStep.Action { .changeAccount }
   package static var kind: EventKind { .changeAccount }
   package static var name: String { "change_account" }
   package static let fieldNames = [
@@ -63,12 +64,6 @@ extension ChangeAccount: OperationContent {
     writer.optional(expectedVersion) { $0.varint($1) }
   }
 
-  package static func readSteps(
-    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
-  ) throws(DecodeError) {
-    take(try OperationStep(.changeAccount, Self.self, from: &reader, in: bytes))
-  }
-
   package var text: String {
     var words = ["change \(ReportText.safe(account.name)) in \(account.currency.code)"]
     words += AccountTerms.words(floor: floor, ceiling: ceiling, account.currency)
@@ -77,19 +72,13 @@ extension ChangeAccount: OperationContent {
     return words.joined(separator: ", ")
   }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     json.members(of: account)
-    if let floor { json.member(floor: floor, account.currency, as: amounts) }
-    if let ceiling { json.member(ceiling: ceiling, account.currency, as: amounts) }
-    if let status {
-      json.key("state")
-      json.string(status.name)
-    }
+    if let floor { json.member(floor: floor, account.currency, as: shown.amounts) }
+    if let ceiling { json.member(ceiling: ceiling, account.currency, as: shown.amounts) }
+    json.member("state", status?.name)
     metadata?.write(to: &json)
-    if let expectedVersion {
-      json.key("expected_version")
-      json.integer(expectedVersion)
-    }
+    json.member("expected_version", expectedVersion)
   }
 
   package static var samples: [ChangeAccount] {

@@ -25,7 +25,8 @@ package struct CheckOperation {
   }
 }
 
-extension CheckOperation: OperationContent {
+extension CheckOperation: EntrylessOperation {
+  static var action: OperationStep.Action { .check }
   package static var kind: EventKind { .check }
   package static var name: String { "check" }
   package static let fieldNames = ["account", "currency"] + fields.map(\.name)
@@ -70,12 +71,6 @@ extension CheckOperation: OperationContent {
     for field in Self.fields { writer.optional(values[field]) { $0.signedVarint128($1) } }
   }
 
-  package static func readSteps(
-    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
-  ) throws(DecodeError) {
-    take(try OperationStep(.check, Self.self, from: &reader, in: bytes))
-  }
-
   package var text: String {
     let words = conditions.map { field, value in
       "\(field.name) "
@@ -86,14 +81,14 @@ extension CheckOperation: OperationContent {
       .joined(separator: ", ")
   }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     json.members(of: account)
     for (field, value) in conditions {
       json.key(utf8: Array(field.name.utf8))
       if field == .entryCount {
         json.integer(UInt64(value))
       } else {
-        json.amount(value, account.currency, as: amounts)
+        json.amount(value, account.currency, as: shown.amounts)
       }
     }
   }

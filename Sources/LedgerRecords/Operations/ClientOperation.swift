@@ -150,24 +150,11 @@ public struct ClientOperation: Hashable, Sendable {
     return plain.map { Payment(draft: $0, stamp: stamp) } ?? event(content)
   }
 
-  /// Writes `transaction_id`, the fields, and `principal` if there is one. `steps`: one entry of
-  /// each step, if they are known; otherwise `moved` may be the amount of the first.
-  package func write(
-    to json: inout JSONWriter, amounts: AmountStyle, moved: Int128? = nil, steps: [NamedEntry] = [],
-    hiddenMembers: Set<Int> = []
-  ) {
-    json.key("transaction_id")
-    json.string(utf8: id.bytes)
-    if !hiddenMembers.isEmpty, let group = content as? GroupOperation {
-      group.write(to: &json, amounts: amounts, steps: steps, hiding: hiddenMembers)
-    } else if steps.isEmpty {
-      content.write(to: &json, amounts: amounts, moved: moved)
-    } else {
-      content.write(to: &json, amounts: amounts, steps: steps)
-    }
-    guard let principal else { return }
-    json.key("principal")
-    json.string(principal)
+  /// Writes `transaction_id`, the fields, and `principal` if there is one.
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
+    json.member("transaction_id", utf8: id.bytes)
+    content.write(to: &json, shown)
+    json.member("principal", principal)
   }
 
   /// The name under which a segment's index has the operations whose records do not name their
@@ -202,16 +189,6 @@ public struct ClientOperation: Hashable, Sendable {
     member.flatMap { content.members.dropFirst($0).first?.reference } ?? content.reference
   }
 
-  /// The free text of the step that a later one ends or refunds. `member`: as the later one names
-  /// it. `accounts`: those of the later step, its receiver first.
-  package func reference(member: Int?, returnedBetween accounts: [AccountKey]) -> [UInt8]? {
-    guard member == nil, isGroup else { return reference(member: member) }
-    // The refund of a whole group does not say which member each of its steps returns.
-    let fitting = members.indices.filter { members[$0].accounts == accounts }
-    let texts = Set(fitting.map { reference(member: $0) })
-    return texts.count == 1 ? texts.first ?? nil : content.reference
-  }
-
   /// How the step of an entry names its hold or its payment; nil if it has none.
   package func original(of entry: Entry) -> StepName? {
     members.dropFirst(entry.step?.member ?? 0).first?.references.first?.name
@@ -240,7 +217,7 @@ struct OperationEvent<Content: OperationContent>: EventContent {
 
   func encode(into writer: inout ByteWriter) { operation.encode(stamp: stamp, into: &writer) }
 
-  func write(to json: inout JSONWriter) { operation.write(to: &json, amounts: .number, moved: nil) }
+  func write(to json: inout JSONWriter) { operation.write(to: &json, ShownFields(.number)) }
 
   static func samples(_ stamp: Stamp) -> [OperationEvent] {
     guard kind.standsAlone else { return [] }

@@ -12,10 +12,12 @@ package struct DefineCurrency {
   package init(_ currency: Currency) { self.currency = currency }
 }
 
-extension DefineCurrency: OperationContent {
+extension DefineCurrency: EntrylessOperation {
+  static var action: OperationStep.Action { .defineCurrency }
   package static var kind: EventKind { .defineCurrency }
   package static var name: String { "define_currency" }
   package static let fieldNames = ["currency", "decimals"]
+  package var definedCurrency: Currency? { currency }
   package var rights: [OperationRight] {
     [OperationRight(role: .accounts, account: nil, field: "currency")]
   }
@@ -43,19 +45,11 @@ extension DefineCurrency: OperationContent {
 
   package func encode(into writer: inout ByteWriter) { writer.currency(currency) }
 
-  package static func readSteps(
-    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
-  ) throws(DecodeError) {
-    take(try OperationStep(.defineCurrency, Self.self, from: &reader, in: bytes))
-  }
-
   package var text: String { "define \(currency.code) with \(currency.exponent) decimals" }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
-    json.key("currency")
-    json.string(currency.code)
-    json.key("decimals")
-    json.integer(currency.exponent)
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
+    json.member("currency", currency.code)
+    json.member("decimals", currency.exponent)
   }
 
   package static var samples: [DefineCurrency] {

@@ -120,34 +120,16 @@ extension GroupOperation: OperationContent {
 
   package var text: String { "group: " + members.map(\.text).joined(separator: "; ") }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
-    write(to: &json, amounts: amounts, steps: [])
-  }
-
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
-    write(to: &json, amounts: amounts, steps: steps, hiding: [])
-  }
-
-  /// Writes the fields without the members at some positions.
-  func write(
-    to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry], hiding hidden: Set<Int>
-  ) {
-    json.key("operations")
-    json.beginArray()
-    for (place, member) in members.enumerated() {
-      guard !hidden.contains(place) else {
-        json.hidden()
-        continue
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
+    json.member("operations", list: members.enumerated()) { json, member in
+      guard !shown.hiddenMembers.contains(member.offset) else { return json.hidden() }
+      let steps = shown.steps.filter { $0.entry.step?.member == member.offset }
+      json.object {
+        $0.member("type", type(of: member.element).name)
+        member.element.write(to: &$0, ShownFields(shown.amounts, steps: steps))
       }
-      json.beginObject()
-      json.key("type")
-      json.string(type(of: member).name)
-      member.write(
-        to: &json, amounts: amounts, steps: steps.filter { $0.entry.step?.member == place })
-      json.endObject()
     }
-    json.endArray()
-    json.member(reference: reference)
+    json.member("reference", utf8: reference)
     metadata?.write(to: &json)
   }
 

@@ -20,7 +20,7 @@ package struct HoldOperation {
   }
 }
 
-extension HoldOperation: OperationContent {
+extension HoldOperation: MoneyOperation {
   package static var kind: EventKind { .hold }
   package static var name: String { StepType.hold.name }
   package static let fieldNames = PaymentOperation.fieldNames + ["timeout_seconds"]
@@ -36,19 +36,12 @@ extension HoldOperation: OperationContent {
       .map { UInt32($0) }
   }
 
-  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    let step = try Self.step(from: &reader, in: bytes)
+  init(_ step: OperationStep, in bytes: borrowing RawSpan) {
     payment = PaymentOperation(step, in: bytes)
     timeoutSeconds = step.timeoutSeconds == 0 ? nil : step.timeoutSeconds
   }
 
-  package static func readSteps(
-    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
-  ) throws(DecodeError) {
-    take(try step(from: &reader, in: bytes))
-  }
-
-  private static func step(
+  static func step(
     from reader: inout ByteReader, in bytes: borrowing RawSpan
   ) throws(DecodeError) -> OperationStep {
     var step = try PaymentOperation.step(.hold, from: &reader, in: bytes)
@@ -69,11 +62,9 @@ extension HoldOperation: OperationContent {
     "hold: \(payment.text)" + (timeoutSeconds.map { ", for \($0) s" } ?? "")
   }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
-    payment.write(to: &json, amounts: amounts, moved: moved)
-    guard let timeoutSeconds else { return }
-    json.key("timeout_seconds")
-    json.integer(timeoutSeconds)
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
+    payment.write(to: &json, shown)
+    json.member("timeout_seconds", timeoutSeconds)
   }
 
   package static var samples: [HoldOperation] {

@@ -19,7 +19,8 @@ package struct OpenAccount {
   package init(_ account: AccountKey) { self.account = account }
 }
 
-extension OpenAccount: OperationContent {
+extension OpenAccount: EntrylessOperation {
+  static var action: OperationStep.Action { .openAccount }
   package static var kind: EventKind { .openAccount }
   package static var name: String { "open_account" }
   package static let fieldNames = ["account", "currency", "floor", "ceiling", "metadata"]
@@ -51,12 +52,6 @@ extension OpenAccount: OperationContent {
     (metadata ?? Metadata()).encode(into: &writer)
   }
 
-  package static func readSteps(
-    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
-  ) throws(DecodeError) {
-    take(try OperationStep(.openAccount, Self.self, from: &reader, in: bytes))
-  }
-
   package var text: String {
     let limits = AccountTerms.words(
       floor: floor == .byRule ? nil : floor, ceiling: ceiling.map { $0 }, account.currency)
@@ -64,10 +59,10 @@ extension OpenAccount: OperationContent {
       .joined(separator: ", ")
   }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     json.members(of: account)
-    json.member(floor: floor, account.currency, as: amounts)
-    json.member(ceiling: ceiling, account.currency, as: amounts)
+    json.member(floor: floor, account.currency, as: shown.amounts)
+    json.member(ceiling: ceiling, account.currency, as: shown.amounts)
     metadata?.write(to: &json)
   }
 

@@ -43,6 +43,8 @@ package protocol OperationContent: Hashable, Sendable {
   var limits: [Int128] { get }
   /// The operation, if it is a payment outside a group.
   var asPayment: PaymentOperation? { get }
+  /// The currency that it adds.
+  var definedCurrency: Currency? { get }
   /// The members of a group; otherwise the operation itself.
   var members: [any OperationContent] { get }
 
@@ -51,40 +53,23 @@ package protocol OperationContent: Hashable, Sendable {
 
   /// A short description for people.
   var text: String { get }
-  /// Writes the fields. `moved`: the minor units that the ledger moved, if they are known.
-  func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?)
-  /// Writes the fields of an answer. `steps`: one entry of each step that it has made.
-  func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry])
+  /// Writes the fields.
+  func write(to json: inout JSONWriter, _ shown: ShownFields)
 }
 
 extension OperationContent {
-  /// The operation itself.
   package var asRequested: Self { self }
-
-  /// None.
   package var accounts: [AccountKey] { [] }
   /// None: the ledger checks the ``OperationScope``.
   package var rights: [OperationRight] { [] }
-  /// None.
   package var metadata: Metadata? { nil }
-  /// None.
   package var reference: [UInt8]? { nil }
-  /// None.
   package var references: [OperationReference] { [] }
-  /// None.
   package var limits: [Int128] { [] }
-  /// Nil.
   package var asPayment: PaymentOperation? { nil }
-  /// The operation itself.
+  package var definedCurrency: Currency? { nil }
   package var members: [any OperationContent] { [self] }
-
-  /// One.
   package var stepCountMax: Int { 1 }
-
-  /// Writes the fields with the amount of the first step.
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
-    write(to: &json, amounts: amounts, moved: steps.first?.entry.statedUnits)
-  }
 
   /// The lowest level of the log at which its steps may be logged.
   var stepsLevel: Int64 {
@@ -104,6 +89,39 @@ extension OperationContent {
   }
 }
 
+/// An operation that is one step with entries. Its record is read once, in place.
+protocol MoneyOperation: OperationContent {
+  static func step(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
+    -> OperationStep
+  /// Copies the operation out of its record.
+  init(_ step: OperationStep, in bytes: borrowing RawSpan)
+}
+
+extension MoneyOperation {
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    self.init(try Self.step(from: &reader, in: bytes), in: bytes)
+  }
+
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try step(from: &reader, in: bytes))
+  }
+}
+
+/// An operation that makes no entries. Its rule decodes the record again.
+protocol EntrylessOperation: OperationContent {
+  static var action: OperationStep.Action { get }
+}
+
+extension EntrylessOperation {
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try OperationStep(action, Self.self, from: &reader, in: bytes))
+  }
+}
+
 /// A role that a client needs for an operation.
 package struct OperationRight: Hashable, Sendable {
   /// The role.
@@ -112,80 +130,6 @@ package struct OperationRight: Hashable, Sendable {
   package let account: [UInt8]?
   /// The field of the request that needs it.
   package let field: String
-}
-
-/// How JSON has amounts.
-package enum AmountStyle: Sendable {
-  /// As numbers, in the audit's reports.
-  case number
-  /// As strings, in answers: browsers and generated clients round long numbers.
-  case text
-}
-
-extension JSONWriter {
-  /// Writes an amount with the decimals of its currency.
-  package mutating func amount(_ minorUnits: Int128, _ currency: Currency, as style: AmountStyle) {
-    switch style {
-    case .number: decimal(minorUnits, decimals: currency.exponent)
-    case .text: quoted(minorUnits, decimals: currency.exponent)
-    }
-  }
-
-  /// Writes the members `account` and `currency`.
-  package mutating func members(of account: AccountKey) {
-    key("account")
-    string(utf8: account.name)
-    key("currency")
-    string(account.currency.appendCode)
-  }
-
-  /// Writes `sender` and `receiver` if there is one step, and `amount` and `currency` if the steps
-  /// have one currency.
-  package mutating func members(ofSteps steps: [NamedEntry], as style: AmountStyle) {
-    guard let first = steps.first, case let currency = first.sender.currency else { return }
-    if steps.count == 1 {
-      key("sender")
-      string(utf8: first.sender.name)
-      key("receiver")
-      string(utf8: first.receiver.name)
-    }
-    guard steps.allSatisfy({ $0.sender.currency == currency }) else { return }
-    key("amount")
-    amount(steps.reduce(0) { $0 + $1.entry.statedUnits }, currency, as: style)
-    key("currency")
-    string(currency.appendCode)
-  }
-
-  /// Writes what stands for a member or a step that the client may not see.
-  package mutating func hidden() {
-    beginObject()
-    key("hidden")
-    boolean(true)
-    endObject()
-  }
-
-  /// Writes the member `reference`, if there is one.
-  package mutating func member(reference: [UInt8]?) {
-    guard let reference else { return }
-    key("reference")
-    string(utf8: reference)
-  }
-
-  /// Writes the member `floor`.
-  package mutating func member(floor: AccountFloor, _ currency: Currency, as style: AmountStyle) {
-    key("floor")
-    switch floor {
-    case .byRule: null()
-    case .unlimited: string("unlimited")
-    case .amount(let units): amount(units, currency, as: style)
-    }
-  }
-
-  /// Writes the member `ceiling`.
-  package mutating func member(ceiling: Int128?, _ currency: Currency, as style: AmountStyle) {
-    key("ceiling")
-    if let ceiling { amount(ceiling, currency, as: style) } else { null() }
-  }
 }
 
 extension ByteWriter {

@@ -63,7 +63,7 @@ package struct PaymentOperation {
   }
 }
 
-extension PaymentOperation: OperationContent {
+extension PaymentOperation: MoneyOperation {
   package static var kind: EventKind { .detailedPayment }
   package static var name: String { Payment.name }
   package static let fieldNames = [
@@ -116,14 +116,10 @@ extension PaymentOperation: OperationContent {
     metadata = try fields.givenMetadata()
   }
 
-  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    self.init(try Self.step(.pay, from: &reader, in: bytes), in: bytes)
-  }
-
-  package static func readSteps(
-    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
-  ) throws(DecodeError) {
-    take(try step(.pay, from: &reader, in: bytes))
+  static func step(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
+    -> OperationStep
+  {
+    try step(.pay, from: &reader, in: bytes)
   }
 
   /// Reads the fields, which a hold has too.
@@ -178,19 +174,16 @@ extension PaymentOperation: OperationContent {
       + (balancing == nil ? "" : "at most ") + "\(amount) \(sender.currency.code)"
   }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
-    json.key("sender")
-    json.string(utf8: sender.name)
-    json.key("receiver")
-    json.string(utf8: receiver.name)
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
+    json.member("sender", utf8: sender.name)
+    json.member("receiver", utf8: receiver.name)
     json.key("amount")
-    json.amount(moved ?? minorUnits, sender.currency, as: amounts)
+    json.amount(shown.moved ?? minorUnits, sender.currency, as: shown.amounts)
     json.key("currency")
     json.string(sender.currency.appendCode)
-    json.member(reference: reference)
+    json.member("reference", utf8: reference)
     if let balancing {
-      json.key("balancing")
-      json.string(balancing.name)
+      json.member("balancing", balancing.name)
     }
     metadata?.write(to: &json)
   }

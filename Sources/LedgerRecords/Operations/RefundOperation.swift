@@ -21,7 +21,7 @@ package struct RefundOperation {
   package init(_ payment: StepName) { self.payment = payment }
 }
 
-extension RefundOperation: OperationContent {
+extension RefundOperation: MoneyOperation {
   package static var kind: EventKind { .refund }
   package static var name: String { StepType.refund.name }
   package static let fieldNames = ["payment", "member", "amount", "reference", "metadata"]
@@ -38,19 +38,12 @@ extension RefundOperation: OperationContent {
     metadata = try fields.givenMetadata()
   }
 
-  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    let step = try Self.step(from: &reader, in: bytes)
+  init(_ step: OperationStep, in bytes: borrowing RawSpan) {
     (payment, amount) = (StepName(step, in: bytes), step.part)
     (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
 
-  package static func readSteps(
-    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
-  ) throws(DecodeError) {
-    take(try step(from: &reader, in: bytes))
-  }
-
-  private static func step(
+  static func step(
     from reader: inout ByteReader, in bytes: borrowing RawSpan
   ) throws(DecodeError) -> OperationStep {
     var step = try StepName.step(.refund, from: &reader, in: bytes)
@@ -70,15 +63,11 @@ extension RefundOperation: OperationContent {
 
   package var text: String { "refund \(amount?.text ?? "the rest") of \(payment.text)" }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
-    write(to: &json, amounts: amounts, steps: [])
-  }
-
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     payment.write("payment", to: &json)
-    if steps.isEmpty { amount?.write(to: &json, as: amounts) }
-    json.members(ofSteps: steps, as: amounts)
-    json.member(reference: reference)
+    if shown.steps.isEmpty { amount?.write(to: &json, as: shown.amounts) }
+    json.members(ofSteps: shown.steps, as: shown.amounts)
+    json.member("reference", utf8: reference)
     metadata?.write(to: &json)
   }
 

@@ -68,11 +68,8 @@ package struct StepName: Hashable, Sendable {
 
   /// Writes the id as `field`, and `member` if there is one.
   package func write(_ field: StaticString, to json: inout JSONWriter) {
-    json.key(field)
-    json.string(utf8: id.bytes)
-    guard let member else { return }
-    json.key("member")
-    json.integer(member)
+    json.member(field, utf8: id.bytes)
+    json.member("member", member)
   }
 
   static var samples: [StepName] {

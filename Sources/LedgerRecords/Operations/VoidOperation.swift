@@ -16,7 +16,7 @@ package struct VoidOperation {
   package init(_ hold: StepName) { self.hold = hold }
 }
 
-extension VoidOperation: OperationContent {
+extension VoidOperation: MoneyOperation {
   package static var kind: EventKind { .void }
   package static var name: String { StepType.void.name }
   package static let fieldNames = ["hold", "member", "reference", "metadata"]
@@ -27,16 +27,15 @@ extension VoidOperation: OperationContent {
     (reference, metadata) = (try fields.reference(), try fields.givenMetadata())
   }
 
-  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    let step = try StepName.step(.void, from: &reader, in: bytes)
+  init(_ step: OperationStep, in bytes: borrowing RawSpan) {
     hold = StepName(step, in: bytes)
     (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
 
-  package static func readSteps(
-    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
-  ) throws(DecodeError) {
-    take(try StepName.step(.void, from: &reader, in: bytes))
+  static func step(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
+    -> OperationStep
+  {
+    try StepName.step(.void, from: &reader, in: bytes)
   }
 
   package func encode(into writer: inout ByteWriter) {
@@ -45,14 +44,10 @@ extension VoidOperation: OperationContent {
 
   package var text: String { "void \(hold.text)" }
 
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, moved: Int128?) {
-    write(to: &json, amounts: amounts, steps: [])
-  }
-
-  package func write(to json: inout JSONWriter, amounts: AmountStyle, steps: [NamedEntry]) {
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     hold.write("hold", to: &json)
-    json.members(ofSteps: steps, as: amounts)
-    json.member(reference: reference)
+    json.members(ofSteps: shown.steps, as: shown.amounts)
+    json.member("reference", utf8: reference)
     metadata?.write(to: &json)
   }
 

@@ -156,16 +156,17 @@ package struct PackedPayments: Sendable {
     guard flags & ~(TransferView.flagTextID | TransferView.flagReference) == 0,
       let currency = Self.currency(payload, rules, in: bytes)
     else { return .malformed }
-    var amount = ByteReader(payload)
-    guard currency.isNarrow((try? amount.varint128(in: bytes)) ?? 0) else {
-      return currency.isStandard ? .malformed : .tooWide
-    }
+    guard !currency.isWide else { return .tooWide }
     let exponent = UInt8(truncatingIfNeeded: currency.exponent) << TransferView.exponentShift
     flags |= exponent
     guard
       let view = try? TransferView(
         payload: ByteReader(payload), flags: flags, .unset, in: bytes)
     else {
+      var amount = ByteReader(payload)
+      guard currency.isNarrow((try? amount.varint128(in: bytes)) ?? 0) else {
+        return currency.isStandard ? .malformed : .tooWide
+      }
       guard let compact = Self.withCompactID(payload, flags, in: bytes) else { return .malformed }
       return take(0..<compact.count, in: compact.span.bytes, rules, principal, mayPay)
     }
@@ -211,9 +212,8 @@ package struct PackedPayments: Sendable {
     _ payload: Range<Int>, _ rules: PaymentRules, in bytes: borrowing RawSpan
   ) -> Currency? {
     var reader = ByteReader(payload)
-    guard (try? reader.varint128(in: bytes)) != nil,
-      let code = try? reader.skip(Currency.codeByteCount)
-    else { return nil }
+    while let byte = try? reader.integer(UInt8.self, in: bytes), byte >= 0x80 {}
+    guard let code = try? reader.skip(Currency.codeByteCount) else { return nil }
     return (try? Currency(iso4217: bytes.extracting(code)))
       ?? rules.currency(bytes.extracting(code).withUnsafeBytes { [UInt8]($0) })
   }

@@ -220,9 +220,7 @@ extension EndpointRequest {
       let text = query["after"].map { String(decoding: $0, as: UTF8.self) } ?? "0"
       guard text != "end" else { return nil }
       guard let position = EventPosition(text) else {
-        throw HTTPProblem(
-          400, "parameter_invalid", "after must be a whole number, a position, or end",
-          field: "after")
+        throw .parameter("after", "after must be a whole number, a position, or end")
       }
       return position
     }
@@ -237,10 +235,8 @@ extension QueryText {
       guard let seconds = Int(String(decoding: text, as: UTF8.self)),
         (0...Endpoint.feedWaitSecondsMax).contains(seconds)
       else {
-        throw HTTPProblem(
-          400, "parameter_invalid",
-          "wait must be a whole number of seconds from 0 to \(Endpoint.feedWaitSecondsMax)",
-          field: "wait")
+        throw .parameter(
+          "wait", "wait must be a whole number of seconds from 0 to \(Endpoint.feedWaitSecondsMax)")
       }
       return seconds
     }

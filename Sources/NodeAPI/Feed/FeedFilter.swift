@@ -26,10 +26,10 @@ struct FeedFilter: Sendable {
     types = query["type"]?.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
       .map { String(decoding: $0, as: UTF8.self) }
     guard types?.allSatisfy(Self.typeNames.contains) ?? true else {
-      throw HTTPProblem(
-        400, "parameter_invalid",
+      throw .parameter(
+        "type",
         "type must be one or more of these, with commas between them: "
-          + Self.typeNames.joined(separator: ", "), field: "type")
+          + Self.typeNames.joined(separator: ", "))
     }
   }
 

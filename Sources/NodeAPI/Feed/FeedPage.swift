@@ -153,29 +153,19 @@ struct FeedPage: Sendable {
 
   /// The body of the answer.
   func body(markedIDsAfter: EventSequence?) -> [UInt8] {
-    var json = JSONWriter(capacity: parts.reduce(512 + 40 * count) { $0 + $1.count + 1 })
-    json.beginObject()
-    json.key("events")
-    json.beginArray()
-    for part in parts { json.verbatim(part) }
-    json.endArray()
-    json.key("position")
-    json.string(position.marked.description)
-    json.key("positions")
-    json.beginArray()
-    for position in positions { json.string(position.description) }
-    json.endArray()
-    let rights = request.rights.map { $0.map { String(decoding: $0, as: UTF8.self) } }
-    json.key("rights")
-    json.value(["events": rights[0], "entries": rights[1]] as JSONMembers)
-    json.key("position_ids_after")
-    json.value(markedIDsAfter?.rawValue)
-    json.key("next")
-    json.integer(position.next.rawValue)
-    json.key("watermark")
-    json.value(watermark)
-    json.endObject()
-    return json.bytes
+    JSONWriter.object(capacity: parts.reduce(512 + 40 * count) { $0 + $1.count + 1 }) { json in
+      json.member("events", list: parts) { $0.verbatim($1) }
+      json.member("position", position.marked.description)
+      json.member("positions", list: positions) { $0.string($1.description) }
+      let rights = request.rights.map { $0.map { String(decoding: $0, as: UTF8.self) } }
+      json.key("rights")
+      json.value(["events": rights[0], "entries": rights[1]] as JSONMembers)
+      json.key("position_ids_after")
+      json.value(markedIDsAfter?.rawValue)
+      json.member("next", position.next.rawValue)
+      json.key("watermark")
+      json.value(watermark)
+    }
   }
 
   /// The next piece of a stream. It has an event `progress` if it has no other, or if
@@ -214,14 +204,10 @@ extension JSONWriter {
         continue
       }
       beginObject()
-      key("type")
-      string(step.entry.type.name)
-      if let member = step.entry.step?.member {
-        key("member")
-        integer(member)
-      }
+      member("type", step.entry.type.name)
+      member("member", step.entry.step?.member)
       members(ofSteps: [step], as: .text)
-      member(reference: operation.reference(member: step.entry.step?.member))
+      member("reference", utf8: operation.reference(member: step.entry.step?.member))
       endObject()
     }
     endArray()

@@ -58,39 +58,31 @@ extension BalanceQuery {
 
 extension QueryText {
   func limit(default usual: Int, max most: Int) throws(HTTPProblem) -> Int {
-    guard let bytes = self["limit"] else { return usual }
-    guard let limit = Int(String(decoding: bytes, as: UTF8.self)), (1...most).contains(limit) else {
-      throw HTTPProblem(
-        400, "parameter_invalid", "limit must be a whole number from 1 to \(most)", field: "limit")
+    try integer("limit", in: 1...most) ?? usual
+  }
+
+  func integer(_ name: String, in range: ClosedRange<Int>) throws(HTTPProblem) -> Int? {
+    try value(name, mustBe: "a whole number from \(range.lowerBound) to \(range.upperBound)") {
+      Int($0).flatMap { range.contains($0) ? $0 : nil }
     }
-    return limit
   }
 
   /// The value of a parameter that must be one of `words`; nil if it is absent.
   func choice(_ name: String, _ words: [String]) throws(HTTPProblem) -> String? {
-    guard let word = self[name].map({ String(decoding: $0, as: UTF8.self) }) else { return nil }
-    guard words.contains(word) else {
-      throw HTTPProblem(
-        400, "parameter_invalid", "\(name) must be " + words.joined(separator: " or "), field: name)
-    }
-    return word
+    try value(name, mustBe: words.joined(separator: " or ")) { words.contains($0) ? $0 : nil }
   }
 
   func sequence(_ name: String) throws(HTTPProblem) -> EventSequence? {
-    guard let bytes = self[name] else { return nil }
-    guard let number = UInt64(String(decoding: bytes, as: UTF8.self)) else {
-      throw HTTPProblem(400, "parameter_invalid", "\(name) must be a whole number", field: name)
-    }
-    return EventSequence(number)
+    try value(name, mustBe: "a whole number") { UInt64($0).map { EventSequence($0) } }
   }
 
   func account() throws(HTTPProblem) -> [UInt8]? {
     guard let bytes = self["account"] else { return nil }
     do { return try NameText.accountName(bytes) } catch {
-      throw HTTPProblem(
-        400, "parameter_invalid",
+      throw .parameter(
+        "account",
         "account must be 1 to \(NameText.nameScalarCountMax) characters of UTF-8 without control "
-          + "characters", field: "account")
+          + "characters")
     }
   }
 
@@ -99,9 +91,7 @@ extension QueryText {
     do {
       return try TimeText.nanoseconds(bytes)
     } catch {
-      throw HTTPProblem(
-        400, "parameter_invalid",
-        "\(name): \(error.sentence(String(decoding: bytes, as: UTF8.self)))", field: name)
+      throw .parameter(name, "\(name): \(error.sentence(String(decoding: bytes, as: UTF8.self)))")
     }
   }
 }

@@ -140,7 +140,7 @@ package struct MemberStatus: Sendable {
   /// Address of its HTTP listener, `host:port`; nil if unknown.
   package var clientAddress: String?
   /// Whether it answers this node.
-  package var health: PeerStatus.Health
+  package var health: PeerHealth
   /// Highest index known to be on its disk; nil if this node does not lead.
   package var matchIndex: LogIndex?
   /// Number of batches it is behind the leader; nil if this node does not lead.
@@ -149,7 +149,7 @@ package struct MemberStatus: Sendable {
   package var featureLevel: Int64?
 
   /// A member with unknown addresses and progress.
-  package init(id: NodeID, role: Role, health: PeerStatus.Health) {
+  package init(id: NodeID, role: Role, health: PeerHealth) {
     self.id = id
     self.role = role
     self.health = health
@@ -158,20 +158,11 @@ package struct MemberStatus: Sendable {
 
 /// State of another node, as this node observes it.
 package struct PeerStatus: Sendable {
-  /// Whether a peer answers.
-  package enum Health: String, Sendable {
-    /// It answers.
-    case healthy
-    /// It has been silent for longer than `health.suspect_milliseconds`.
-    case suspect
-    /// It has been silent for longer than `health.down_milliseconds`.
-    case down
-  }
 
   /// The peer's number.
   package var node: NodeID
   /// Whether it answers.
-  package var health: Health
+  package var health: PeerHealth
   /// Time of its last message, corrected nanoseconds since 1970; nil if there was none.
   package var lastSeenNanoseconds: Int64?
   /// Highest index known to be on its disk; nil if this node does not lead.
@@ -189,7 +180,7 @@ package struct PeerStatus: Sendable {
   package var clockOffsetBoundNanoseconds: Int64?
 
   /// A peer without measurements.
-  package init(node: NodeID, health: Health) {
+  package init(node: NodeID, health: PeerHealth) {
     self.node = node
     self.health = health
   }

@@ -38,6 +38,17 @@ struct QueryText {
     pairs.first { $0.name == name }?.value
   }
 
+  /// A parameter as `parse` reads it; nil if it is absent. `expected` completes "NAME must be".
+  func value<Value>(
+    _ name: String, mustBe expected: @autoclosure () -> String, _ parse: (String) -> Value?
+  ) throws(HTTPProblem) -> Value? {
+    guard let bytes = self[name] else { return nil }
+    guard let value = parse(String(decoding: bytes, as: UTF8.self)) else {
+      throw .parameter(name, "\(name) must be \(expected())")
+    }
+    return value
+  }
+
   /// Decodes percent escapes; nil if a % is not followed by two hexadecimal digits.
   static func decoded(_ text: Substring, plusIsSpace: Bool = true) -> [UInt8]? {
     var decoded: [UInt8] = []
@@ -58,5 +69,11 @@ struct QueryText {
 
   private static func hexadecimal(_ digit: UInt8) -> UInt8? {
     Character(Unicode.Scalar(digit)).hexDigitValue.map { UInt8($0) }
+  }
+}
+
+extension HTTPProblem {
+  static func parameter(_ name: String, _ sentence: String) -> HTTPProblem {
+    HTTPProblem(400, "parameter_invalid", sentence, field: name)
   }
 }

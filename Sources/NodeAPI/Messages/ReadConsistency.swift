@@ -14,12 +14,7 @@ package enum ReadConsistency: String, Hashable, Sendable {
 extension QueryText {
   /// The value of the parameter `consistency`, or `usual` if it is absent.
   func consistency(default usual: ReadConsistency) throws(HTTPProblem) -> ReadConsistency {
-    guard let bytes = self[ReadConsistency.parameter] else { return usual }
-    guard let consistency = ReadConsistency(rawValue: String(decoding: bytes, as: UTF8.self)) else {
-      throw HTTPProblem(
-        400, "parameter_invalid", "consistency must be local or linearizable",
-        field: ReadConsistency.parameter)
-    }
-    return consistency
+    try value(ReadConsistency.parameter, mustBe: "local or linearizable", ReadConsistency.init)
+      ?? usual
   }
 }

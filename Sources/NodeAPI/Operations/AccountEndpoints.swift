@@ -37,7 +37,7 @@ extension Endpoint {
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let (sequence, time) = (try request.query.sequence("at_sequence"), try request.query.time("at"))
     guard sequence == nil || time == nil else {
-      throw HTTPProblem(400, "parameter_invalid", "Give at or at_sequence, not both", field: "at")
+      throw .parameter("at", "Give at or at_sequence, not both")
     }
     let (key, state) = try await node.account(named: request)
     if let sequence { return try await node.sums(of: key, after: sequence) }
@@ -70,18 +70,16 @@ extension Endpoint {
       }
       let metadata = try await node.metadata(of: page.accounts, isLong: true)
       return {
-        var json = JSONWriter(capacity: 320 * page.accounts.count)
-        json.beginObject()
-        json.key("accounts")
-        json.beginArray()
-        for (account, metadata) in zip(page.accounts, metadata) {
-          json.account(account.key, account.state, metadata)
+        JSONWriter.object(capacity: 320 * page.accounts.count) { json in
+          json.key("accounts")
+          json.beginArray()
+          for (account, metadata) in zip(page.accounts, metadata) {
+            json.account(account.key, account.state, metadata)
+          }
+          json.endArray()
+          json.key("next_cursor")
+          json.optional(page.next) { $0.string(CursorText.text($1)) }
         }
-        json.endArray()
-        json.key("next_cursor")
-        json.optional(page.next) { $0.string(CursorText.text($1)) }
-        json.endObject()
-        return json.bytes
       }
     }
   }
@@ -94,11 +92,9 @@ extension Endpoint {
     return try await node.page { () async throws(HTTPProblem) in
       let totals = try await node.withLedger(isLong: true) { $0.totals(prefixes: prefixes) }
       return {
-        var json = JSONWriter(capacity: 256)
-        json.beginObject()
-        json.member(totals: totals)
-        json.endObject()
-        return json.bytes
+        JSONWriter.object(capacity: 256) { json in
+          json.member(totals: totals)
+        }
       }
     }
   }
@@ -120,24 +116,20 @@ extension Endpoint {
         $0.branches(of: prefix, within: allowed, after: cursor, limit: limit)
       }
       return {
-        var json = JSONWriter(capacity: 256 * page.branches.count)
-        json.beginObject()
-        json.key("branches")
-        json.beginArray()
-        for branch in page.branches {
-          json.beginObject()
-          json.key("name")
-          json.string(utf8: branch.name)
-          json.key("is_account")
-          json.boolean(branch.isAccount)
-          json.member(totals: branch.totals)
-          json.endObject()
+        JSONWriter.object(capacity: 256 * page.branches.count) { json in
+          json.key("branches")
+          json.beginArray()
+          for branch in page.branches {
+            json.beginObject()
+            json.member("name", utf8: branch.name)
+            json.member("is_account", branch.isAccount)
+            json.member(totals: branch.totals)
+            json.endObject()
+          }
+          json.endArray()
+          json.key("next_cursor")
+          json.optional(page.next) { $0.string(CursorText.text(account: $1)) }
         }
-        json.endArray()
-        json.key("next_cursor")
-        json.optional(page.next) { $0.string(CursorText.text(account: $1)) }
-        json.endObject()
-        return json.bytes
       }
     }
   }
@@ -242,10 +234,8 @@ extension JSONWriter {
     beginArray()
     for total in totals {
       beginObject()
-      key("currency")
-      string(total.currency.code)
-      key("accounts")
-      integer(total.accountCount)
+      member("currency", total.currency.code)
+      member("accounts", total.accountCount)
       members(of: total.sums, total.currency)
       endObject()
     }
@@ -259,12 +249,9 @@ extension JSONWriter {
     members(of: state.sums, key.currency)
     member(floor: state.terms.floor, key.currency, as: .text)
     member(ceiling: state.terms.ceiling, key.currency, as: .text)
-    self.key("state")
-    string(state.terms.status.name)
-    self.key("version")
-    integer(state.terms.version)
-    self.key("entry_count")
-    integer(state.sums.entryCount)
+    member("state", state.terms.status.name)
+    member("version", state.terms.version)
+    member("entry_count", state.sums.entryCount)
     metadata.write(to: &self)
     endObject()
   }

@@ -141,15 +141,12 @@ private struct BalanceAtTime: Sendable {
     let (least, greatest) = (certain - astride.sent, certain + astride.received)
     json.beginObject()
     json.members(of: key)
-    json.key("at")
-    json.string(TimeText.exact(time))
+    json.member("at", TimeText.exact(time))
     json.member("balance_least", least, key.currency)
     json.member("balance_greatest", greatest, key.currency)
-    json.key("astride_count")
-    json.integer(astride.count)
+    json.member("astride_count", astride.count)
     json.entries(listed)
-    json.key("undatable_count")
-    json.integer(undatable.count)
+    json.member("undatable_count", undatable.count)
     json.member("balance_least_with_undatable", least - undatable.sent, key.currency)
     json.member("balance_greatest_with_undatable", greatest + undatable.received, key.currency)
     json.endObject()
@@ -227,23 +224,18 @@ extension NodeResources {
   {
     let last = try await withLedger { $0.lastSequence }
     guard sequence <= last else {
-      throw HTTPProblem(
-        400, "parameter_invalid", "at_sequence must be at most \(last.rawValue), the last event",
-        field: "at_sequence")
+      throw .parameter(
+        "at_sequence", "at_sequence must be at most \(last.rawValue), the last event")
     }
     return try await page { () async throws(HTTPProblem) in
       let sums = try await sums(of: key, after: [sequence])[0]
       return {
-        var json = JSONWriter(capacity: 256)
-        json.beginObject()
-        json.members(of: key)
-        json.key("at_sequence")
-        json.integer(sequence.rawValue)
-        json.members(of: sums, key.currency)
-        json.key("entry_count")
-        json.integer(sums.entryCount)
-        json.endObject()
-        return json.bytes
+        JSONWriter.object(capacity: 256) { json in
+          json.members(of: key)
+          json.member("at_sequence", sequence.rawValue)
+          json.members(of: sums, key.currency)
+          json.member("entry_count", sums.entryCount)
+        }
       }
     }
   }

@@ -34,7 +34,8 @@ extension Endpoint {
   @Sendable private static func hold(
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
-    let (id, member) = (try TransactionID(given: request.name), try request.query.member)
+    let id = try TransactionID(given: request.name)
+    let member = try request.query.integer("member", in: 0...GroupOperation.memberCountMax - 1)
     try await node.confirm(request.query)
     guard let known = try await node.lookup(id, for: request.party)?.known else {
       throw .operationInDoubt(id)
@@ -76,35 +77,15 @@ extension Endpoint {
       }
       let operations = try await node.operations(of: page.holds)
       return {
-        var json = JSONWriter(capacity: 320 * page.holds.count)
-        json.beginObject()
-        json.key("holds")
-        json.beginArray()
-        for (hold, operation) in zip(page.holds, operations) { json.hold(hold, of: operation) }
-        json.endArray()
-        json.key("next_cursor")
-        json.optional(page.next) { $0.string(CursorText.text(EventSequence($1.rawValue), mark)) }
-        json.endObject()
-        return json.bytes
+        JSONWriter.object(capacity: 320 * page.holds.count) { json in
+          json.key("holds")
+          json.beginArray()
+          for (hold, operation) in zip(page.holds, operations) { json.hold(hold, of: operation) }
+          json.endArray()
+          json.key("next_cursor")
+          json.optional(page.next) { $0.string(CursorText.text(EventSequence($1.rawValue), mark)) }
+        }
       }
-    }
-  }
-}
-
-extension QueryText {
-  /// The parameter `member`.
-  fileprivate var member: Int? {
-    get throws(HTTPProblem) {
-      guard let text = self["member"] else { return nil }
-      guard let member = Int(String(decoding: text, as: UTF8.self)),
-        (0..<GroupOperation.memberCountMax).contains(member)
-      else {
-        throw HTTPProblem(
-          400, "parameter_invalid",
-          "member must be a whole number from 0 to \(GroupOperation.memberCountMax - 1)",
-          field: "member")
-      }
-      return member
     }
   }
 }
@@ -146,8 +127,7 @@ extension NodeResources {
     json.beginArray()
     for (step, units) in zip(steps, refunded) {
       json.beginObject()
-      json.key("member")
-      json.integer(step.entry.step?.member ?? 0)
+      json.member("member", step.entry.step?.member ?? 0)
       json.member("refunded", units, step.sender.currency)
       json.endObject()
     }
@@ -160,16 +140,11 @@ extension JSONWriter {
     let (facts, currency) = (hold.facts, hold.sender.currency)
     beginObject()
     StepName(operation.id, member: facts.id.member).write("hold", to: &self)
-    key("transaction_id")
-    string(utf8: operation.id.bytes)
-    key("state")
-    string(facts.state.name)
-    key("sender")
-    string(utf8: hold.sender.name)
-    key("receiver")
-    string(utf8: hold.receiver.name)
-    key("currency")
-    string(currency.code)
+    member("transaction_id", utf8: operation.id.bytes)
+    member("state", facts.state.name)
+    member("sender", utf8: hold.sender.name)
+    member("receiver", utf8: hold.receiver.name)
+    member("currency", currency.code)
     member("amount", facts.minorUnits, currency)
     member("captured", facts.usedUnits, currency)
     member("remaining", facts.remainingUnits, currency)
@@ -177,9 +152,8 @@ extension JSONWriter {
     optional(facts.deadlineNanoseconds) { $0.string(TimeText.text(nanoseconds: $1, decimals: 6)) }
     key("timeout_seconds")
     optional(facts.timeoutSeconds == 0 ? nil : facts.timeoutSeconds) { $0.integer($1) }
-    member(reference: operation.reference(member: facts.id.member))
-    key("sequence")
-    integer(facts.id.sequence.rawValue)
+    member("reference", utf8: operation.reference(member: facts.id.member))
+    member("sequence", facts.id.sequence.rawValue)
     endObject()
   }
 }

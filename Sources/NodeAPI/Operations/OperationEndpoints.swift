@@ -123,11 +123,7 @@ extension Endpoint {
             try fields.add("transaction_id", id, from: "the header Idempotency-Key")
           }
           // Later elements may use it. If the ledger has other decimals, it rejects them.
-          if type(of: operation.content).kind == .defineCurrency,
-            let new = operation.content as? DefineCurrency
-          {
-            rules.definedCurrencies.insert(new.currency)
-          }
+          if let new = operation.content.definedCurrency { rules.definedCurrencies.insert(new) }
           list.operations.append(operation)
         } catch {
           list.refused.append(

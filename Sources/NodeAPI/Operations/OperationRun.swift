@@ -37,7 +37,8 @@ final class OperationRun: Sendable {
       let results =
         if let dry { try await dry.next(requests, node) } else { try await settled(part) }
       let shown = try await node.concealingForeignOriginals(in: results, from: requests)
-      guard wantsEntries else { return shown }
+      let isRejected = shown.contains { (try? $0.get().rejection) != nil }
+      guard wantsEntries, isRejected else { return shown }
       var named = await node.accounts.withFaultyAccounts(shown.compactMap { try? $0.get() })[...]
       return shown.map { $0.map { named.popFirst() ?? $0 } }
     } catch {

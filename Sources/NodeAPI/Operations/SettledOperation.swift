@@ -166,8 +166,7 @@ extension AnswerText {
     hiding hidden: HiddenParts = HiddenParts(), into json: inout JSONWriter
   ) {
     let operation = settled.operation
-    json.key("type")
-    json.string(settled.expired == nil ? operation.typeName : StepType.expiry.name)
+    json.member("type", settled.expired == nil ? operation.typeName : StepType.expiry.name)
     json.status(settled.brief)
     if let rejection = settled.rejection {
       json.key("error")
@@ -178,35 +177,26 @@ extension AnswerText {
       json.string("The operation is rejected\(place): \(rejection.reason(naming: account))")
       // The other types have this member among their fields.
       if let account, operation.isGroup || operation.content.accounts.count != 1 {
-        json.key("account")
-        json.string(utf8: account.name)
+        json.member("account", utf8: account.name)
       }
       if let field = rejection.field ?? (rejection.code == .unknownAccount ? "account" : nil) {
-        json.key("field")
-        json.string(field)
+        json.member("field", field)
       }
-      if let member = rejection.member {
-        json.key("member")
-        json.integer(member)
-      }
+      json.member("member", rejection.member)
     }
     if let hold = settled.expired {
-      json.key("transaction_id")
-      json.string(utf8: operation.id.bytes)
+      json.member("transaction_id", utf8: operation.id.bytes)
       StepName(operation.id, member: hold.member).write("hold", to: &json)
       json.members(ofSteps: settled.steps, as: .text)
     } else {
-      operation.write(
-        to: &json, amounts: .text, steps: hidden.stated(settled.steps),
-        hiddenMembers: hidden.members)
+      let steps = hidden.stated(settled.steps)
+      operation.write(to: &json, ShownFields(.text, steps: steps, hiddenMembers: hidden.members))
     }
     if let sequence = settled.sequence, let place = settled.place {
       json.key("event")
       json.beginObject()
-      json.key("sequence")
-      json.integer(sequence.rawValue)
-      json.key("index")
-      json.integer(place.index.rawValue)
+      json.member("sequence", sequence.rawValue)
+      json.member("index", place.index.rawValue)
       json.key("stamp")
       stamp(place.stamp, into: &json)
       json.endObject()
@@ -226,30 +216,22 @@ extension AnswerText {
 extension JSONWriter {
   /// Writes the members of an operation's answer in a list without entries.
   mutating func members(of outcome: BriefOutcome, id: TransactionID) {
-    key("transaction_id")
-    string(utf8: id.bytes)
+    member("transaction_id", utf8: id.bytes)
     status(outcome)
     member(unchecked: outcome.unchecked)
     guard let sequence = outcome.sequence else { return }
-    key("sequence")
-    integer(sequence.rawValue)
+    member("sequence", sequence.rawValue)
   }
 
   fileprivate mutating func member(unchecked names: [[UInt8]]) {
     guard !names.isEmpty else { return }
-    key("unchecked")
-    beginArray()
-    for name in names { string(utf8: name) }
-    endArray()
+    member("unchecked", list: names) { $0.string(utf8: $1) }
   }
 
   fileprivate mutating func status(_ outcome: BriefOutcome) {
-    key("status")
-    string(outcome.code == .applied ? "applied" : "rejected")
-    key("code")
-    string(outcome.code.name)
-    key("duplicate")
-    boolean(outcome.isDuplicate)
+    member("status", outcome.code == .applied ? "applied" : "rejected")
+    member("code", outcome.code.name)
+    member("duplicate", outcome.isDuplicate)
   }
 
   /// Writes an entry that an operation made. `id`: the text of the operation's id, if the caller
@@ -261,33 +243,19 @@ extension JSONWriter {
     let (entry, account, other) = (named.entry, named.account, named.otherAccount)
     beginObject()
     members(of: account)
-    key("number")
-    integer(entry.number)
+    member("number", entry.number)
     if time != nil {
-      key("sequence")
-      integer(entry.sequence.rawValue)
+      member("sequence", entry.sequence.rawValue)
     }
-    key("transaction_id")
-    string(utf8: id ?? operation.id.bytes)
-    key("type")
-    string(entry.type.name)
-    if let member = entry.step?.member {
-      key("member")
-      integer(member)
-    }
-    key("other_account")
-    string(utf8: other.name)
+    member("transaction_id", utf8: id ?? operation.id.bytes)
+    member("type", entry.type.name)
+    member("member", entry.step?.member)
+    member("other_account", utf8: other.name)
     member("amount", entry.change, account.currency)
     members(of: entry.sums, account.currency)
-    member(reference: operation.reference(member: entry.step?.member))
-    if let originalReference {
-      key("original_reference")
-      string(utf8: originalReference)
-    }
-    if let time {
-      key("time")
-      string(utf8: time)
-    }
+    member("reference", utf8: operation.reference(member: entry.step?.member))
+    member("original_reference", utf8: originalReference)
+    member("time", utf8: time)
     endObject()
   }
 

@@ -20,7 +20,7 @@ extension Endpoint {
     guard let from = try request.query.time("from"), let to = try request.query.time("to"),
       from < to
     else {
-      throw HTTPProblem(400, "parameter_invalid", "Give from, and a later to", field: "from")
+      throw .parameter("from", "Give from, and a later to")
     }
     let asked = node.wallNanoseconds()
     let key = try await node.account(named: request).key

@@ -51,7 +51,7 @@ extension NodeResources {
     own.now = Double(status.clock.correctedNanoseconds) / 1e9
     own.clock = (status.clock.status.name, status.clock.reference.name)
     own.exposure = identity.exposure
-    own.lenientRules = [PolicyKey.accountsOpen, .overdraft].filter { status.policy[$0] == 1 }.map(
+    own.lenientRules = PolicyKey.strict.filter { status.policy[$0] == 1 }.map(
       \.name)
     let silent = status.members.filter { $0.health == .down }.map {
       ExaminedNode(identity.name(of: $0.id), silence: "\(identity.name) does not hear it")

@@ -30,7 +30,7 @@ extension Endpoint {
     Endpoint(
       "GET", "/v1/consistency", for: [.readEvents, .audit, .backup],
       "proves that an earlier checkpoint's log is the beginning of the newest checkpoint's log",
-      parameters: [ConsistencyQuery.parameter], consistency),
+      parameters: ["from"], consistency),
     Endpoint(
       "GET", "/v1/trust-policy", for: [.readEvents, .audit, .backup],
       "returns the public keys whose signatures count"
@@ -76,9 +76,12 @@ extension Endpoint {
     },
     Endpoint(
       "GET", "/v1/log/{name}", for: [.audit, .backup], "returns part of a segment's file",
-      parameters: [SegmentQuery.parameter]
+      parameters: ["offset"]
     ) { request, node async throws(HTTPProblem) in
-      let offset = try SegmentQuery(request.query).offset
+      let offset =
+        try request.query.value("offset", mustBe: "a whole number of bytes") {
+          DecimalLine.number($0)
+        } ?? 0
       guard let id = SegmentID(fileName: request.name) else { throw .segmentUnknown(request.name) }
       let bytes: [UInt8]?
       do throws(ReadProblem) { bytes = try await node.log.bytes(of: id, from: offset) } catch {
@@ -135,7 +138,13 @@ extension Endpoint {
   @Sendable private static func consistency(
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
-    let oldSize = try ConsistencyQuery(request.query).from
+    let given = try request.query.value("from", mustBe: "a checkpoint's size, a whole number") {
+      DecimalLine.number($0)
+    }
+    guard let oldSize = given else {
+      throw HTTPProblem(
+        400, "parameter_missing", "from must be the size of an earlier checkpoint", field: "from")
+    }
     guard let newest = node.evidence.checkpoint(), let checkpoint = try? LogCheckpoint(newest)
     else { throw .unsigned }
     let size = checkpoint.lastSequence.rawValue

@@ -28,8 +28,7 @@ extension Endpoint {
       case "json": return HTTPAnswer(200, node.metricsText(families, isSummary: false))
       case "summary": return HTTPAnswer(200, node.metricsText(families, isSummary: true))
       default:
-        throw HTTPProblem(
-          400, "parameter_invalid", "format must be prometheus, json or summary", field: "format")
+        throw .parameter("format", "format must be prometheus, json or summary")
       }
     }
   ]

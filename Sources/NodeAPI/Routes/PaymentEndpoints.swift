@@ -8,7 +8,7 @@ extension Endpoint {
   static let payments =
     ["/payment", "/pay"].map { path in
       Endpoint(
-        "POST", path, for: [.pay], "makes a payment", parameters: [PaymentWaitOption.parameter],
+        "POST", path, for: [.pay], "makes a payment", parameters: ["time"],
         pay)
     } + [
       Endpoint(
@@ -24,9 +24,7 @@ extension Endpoint {
       return try await operate(PaymentOperation.self, request, node)
     }
     guard try !request.query.isDryRun else {
-      throw HTTPProblem(
-        400, "parameter_invalid", "Send the dry run of a list to POST /v1/operations", field: dryRun
-      )
+      throw .parameter(dryRun, "Send the dry run of a list to POST /v1/operations")
     }
     return request.content == .packedPayments
       ? try await payPacked(request, node) : try await payList(request, node)
@@ -87,12 +85,7 @@ extension Endpoint {
     }
     let results = try await node.submit(list.submissions).results
     let rejections = await node.rejections(among: results)
-    let body = list.answer(results, isLines: isLines) { result, id in
-      guard case .rejected(let code, let sequence, _) = result, code != .idReused,
-        let problem = rejections[sequence]
-      else { return node.problem(result, id) }
-      return problem
-    }
+    let body = list.answer(results, isLines: isLines) { node.problem($0, $1, rejections) }
     var answer = HTTPAnswer(200, body)
     answer.contentType = request.content.mediaType
     return answer
@@ -101,7 +94,9 @@ extension Endpoint {
   @Sendable private static func pay(
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
-    let wait = try PaymentWaitOption(request.query)
+    let waits = try request.query.value("time", mustBe: "certain, or absent") {
+      $0 == "certain" ? true : nil
+    }
     var (fields, ignored) = try request.read { body throws(HTTPProblem) in
       try PaymentBody.request(body)
     }
@@ -123,17 +118,11 @@ extension Endpoint {
         throw .recordUnreadable(sequence)
       }
       (record, isDuplicate) = (first, true)
-    case .rejected(let code, let sequence, _):
-      let rejection = await node.rejection(code, at: sequence)
-      throw .rejected(
-        rejection, of: rejection.account(in: ClientOperation(draft)), sequence: sequence)
-    case .refused: throw node.problem(result, draft.id) ?? .outcomeUnknown(draft.id)
+    case .rejected, .refused:
+      throw node.problem(result, draft.id, await node.rejections(among: [result]))
+        ?? .outcomeUnknown(draft.id)
     }
-    let isCertain: Bool? =
-      switch wait {
-      case .none: nil
-      case .certain: await node.payments.awaitPassed(record.stamp)
-      }
+    let isCertain = waits == nil ? nil : await node.payments.awaitPassed(record.stamp)
     var answer = HTTPAnswer(
       200,
       node.text.settled(record, duplicate: isDuplicate, isTimeCertain: isCertain, ignored: ignored))
@@ -156,20 +145,14 @@ extension NodeResources {
     return answer
   }
 
-  /// A payment's rejection. The results say which account is at fault, if its code does not.
-  fileprivate func rejection(_ code: OutcomeCode, at sequence: EventSequence) async -> Rejection {
-    guard [.unknownAccount, .accountFrozen, .accountClosed].contains(code) else {
-      return Rejection(code)
-    }
-    let found = try? await settled([DecidedOperation(sequence: sequence, code: code)])
-    return found?.first?.rejection ?? Rejection(code)
-  }
-
   /// Why a payment was not made, or may not have been; nil if it was made.
-  fileprivate func problem(_ result: SubmissionResult, _ id: TransactionID) -> HTTPProblem? {
+  fileprivate func problem(
+    _ result: SubmissionResult, _ id: TransactionID, _ rejections: [EventSequence: HTTPProblem]
+  ) -> HTTPProblem? {
     switch result {
     case .applied, .duplicate: nil
-    case .rejected(let code, let sequence, _): .rejected(code, sequence: sequence)
+    case .rejected(let code, let sequence, _):
+      (code == .idReused ? nil : rejections[sequence]) ?? .rejected(code, sequence: sequence)
     case .refused(.inDoubt): .outcomeUnknown(id)
     case .refused(.idReused): .idReused
     case .refused(.unavailable(let obstacle)): HTTPProblem(notRecorded: status.explain(obstacle))

@@ -30,8 +30,6 @@ package struct HealthThresholds: Hashable, Sendable {
 package struct PeerLiveness: Hashable, Sendable {
   /// The peer's id.
   package let id: NodeID
-  /// Whether a connection to the peer is established.
-  package internal(set) var isConnected = false
   /// Time of the last message; `nil` if there was none since the start.
   package internal(set) var heard: HostTime?
   /// The peer's health at the last evaluation.
@@ -57,11 +55,6 @@ struct PeerTable {
   mutating func heard(_ id: NodeID, at time: HostTime) {
     guard let position = position(of: id) else { return }
     peers[position].heard = time
-  }
-
-  mutating func setConnected(_ id: NodeID, _ isConnected: Bool) {
-    guard let position = position(of: id) else { return }
-    peers[position].isConnected = isConnected
   }
 
   /// Evaluates every peer and returns those whose health changed.

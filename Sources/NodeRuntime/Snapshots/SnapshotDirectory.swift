@@ -21,12 +21,6 @@ package struct WrittenSnapshot: Hashable, Sendable {
   /// The last event in the snapshot.
   package let lastSequence: EventSequence
 
-  /// Creates a description from its fields.
-  package init(id: SnapshotID, byteCount: UInt64, lastSequence: EventSequence) {
-    self.id = id
-    self.byteCount = byteCount
-    self.lastSequence = lastSequence
-  }
 }
 
 /// A node's snapshots, in `snapshots/` in its data directory.

@@ -162,11 +162,6 @@ package struct LoadedSnapshot: ~Copyable {
   /// The ledger at the recovery point.
   var ledger: LedgerState
 
-  init(point: RecoveryPoint, ledger: consuming LedgerState) {
-    self.point = point
-    self.ledger = ledger
-  }
-
   /// Creates a recovery that continues from this snapshot.
   package consuming func recovery(
     _ configuration: ReplicaConfiguration, knownCommitted: LogIndex

@@ -100,11 +100,8 @@ final class ArchiveService: @unchecked Sendable {
     pool.submit { [loop] state in
       guard case .active = state else { return }
       HostThread.giveWay()
-      let result: Result<[MovedSegment], LogError>
-      do throws(LogError) {
-        result = .success(try mover.move(before: time, expiry: expiry, countMax: Self.stepCount))
-      } catch {
-        result = .failure(error)
+      let result = Result { () throws(LogError) in
+        try mover.move(before: time, expiry: expiry, countMax: Self.stepCount)
       }
       loop.execute { self.moved(result) }
     }

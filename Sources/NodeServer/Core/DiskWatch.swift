@@ -24,16 +24,13 @@ final class DiskWatch: @unchecked Sendable {
   /// Called on the loop when a limit was crossed.
   var changed: ((DiskRoom) -> Void)?
 
-  /// Watches the file system that holds `directory`. `pool` must be started.
-  init(
-    loop: any EventLoop, pool: NIOThreadPool, directory: String, reserveByteCount: UInt64,
-    logger: Logger
-  ) {
+  /// Watches the file system of the data directory. `pool` must be started.
+  init(_ settings: NodeSettings, loop: any EventLoop, pool: NIOThreadPool, logger: Logger) {
     self.loop = loop
     self.pool = pool
-    self.directory = directory
+    directory = settings.dataDirectory
     self.logger = logger
-    room = DiskRoom(reserveByteCount: reserveByteCount)
+    room = DiskRoom(reserveByteCount: UInt64(settings[.storageReserve]))
     published = Mutex(room)
   }
 

@@ -45,20 +45,13 @@ extension NodeGateway: LogResource {
   private func reading<T: Sendable>(
     _ body: @escaping @Sendable (LogReader<PosixFileSystem>) throws(LogError) -> T
   ) async throws(ReadProblem) -> T {
-    let result: Result<T, LogError>
     do {
-      result = try await environment.scans.runBelowPayments {
-        [reader = environment.reader] () -> Result<T, LogError> in
-        do throws(LogError) { return .success(try body(reader)) } catch { return .failure(error) }
+      return try await environment.scans.runBelowPayments { [reader = environment.reader] in
+        try body(reader)
       }
-    } catch {
-      throw .stopping
-    }
-    switch result {
-    case .success(let value): return value
-    case .failure(let error):
+    } catch let error as LogError {
       environment.scrub.met(error)
       throw .unreadable(reason: "\(error)")
-    }
+    } catch { throw .stopping }
   }
 }

@@ -330,13 +330,7 @@ extension NodeGateway: StatusResource {
   }
 
   private func peer(_ liveness: PeerLiveness, _ snapshot: RuntimeStatus) -> PeerStatus {
-    let health: PeerStatus.Health =
-      switch liveness.health {
-      case .healthy: .healthy
-      case .suspect: .suspect
-      case .down: .down
-      }
-    var peer = PeerStatus(node: liveness.id, health: health)
+    var peer = PeerStatus(node: liveness.id, health: liveness.health)
     peer.lastSeenNanoseconds = liveness.heard.map {
       $0.rawNanoseconds + snapshot.clock.reading.correctionNanoseconds
     }

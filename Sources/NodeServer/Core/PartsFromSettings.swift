@@ -21,37 +21,6 @@ extension CorrectedClock {
   }
 }
 
-extension DiskWatch {
-  /// A disk watch with these settings.
-  convenience init(
-    _ settings: NodeSettings, loop: any EventLoop, pool: NIOThreadPool, logger: Logger
-  ) {
-    self.init(
-      loop: loop, pool: pool, directory: settings.dataDirectory,
-      reserveByteCount: UInt64(settings[.storageReserve]), logger: logger)
-  }
-}
-
-extension ScrubService {
-  /// A scrub service with these settings. The first pass starts at a random index up to `last`, the
-  /// end of the log.
-  convenience init(
-    _ settings: NodeSettings, loop: any EventLoop, pool: NIOThreadPool,
-    storage: StorageQueue<PosixFileSystem>, transport: PeerTransport, clock: HostClock,
-    last: LogIndex, counters: NodeCounters, logger: Logger
-  ) {
-    self.init(
-      loop: loop, pool: pool, storage: storage, transport: transport, clock: clock,
-      logDirectory: settings.dataDirectory + "/log",
-      plan: ScrubPlan(
-        bytesPerSecond: UInt64(settings[.scrubBytes]),
-        pauseNanoseconds: Int64(settings[.scrubPause]) * 1_000_000_000,
-        position: LogIndex(UInt64.random(in: 0...last.rawValue)),
-        at: clock.now().monotonicNanoseconds),
-      counters: counters, logger: logger)
-  }
-}
-
 extension NodeSettings {
   /// Peer addresses of `members`. An address in this node's configuration takes precedence over the
   /// log, because an operator can change it.

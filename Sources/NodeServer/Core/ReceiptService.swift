@@ -393,20 +393,12 @@ final class ReceiptService: Sendable {
   private func proving<Proof: Sendable>(
     _ body: @escaping @Sendable (EventProver<PosixFileSystem>) throws(LogError) -> Proof
   ) async throws(EvidenceRefusal) -> Proof {
-    let result: Result<Proof, LogError>
     do {
-      result = try await proofs.runBelowPayments { [prover] () -> Result<Proof, LogError> in
-        do throws(LogError) { return .success(try body(prover)) } catch { return .failure(error) }
-      }
-    } catch {
-      throw .stopping
-    }
-    switch result {
-    case .success(let proof): return proof
-    case .failure(let error):
+      return try await proofs.runBelowPayments { [prover] in try body(prover) }
+    } catch let error as LogError {
       met(error)
       throw .unreadable(error)
-    }
+    } catch { throw .stopping }
   }
 }
 

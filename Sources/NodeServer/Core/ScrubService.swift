@@ -30,12 +30,11 @@ final class ScrubService: @unchecked Sendable {
   private var segment: SealedSegment?
   private let published = Mutex(ScrubProgress())
 
-  /// Creates the service. `pool` must be started.
+  /// `pool` must be started. The first pass starts at a random index up to `last`, the log's end.
   init(
-    loop: any EventLoop, pool: NIOThreadPool, storage: StorageQueue<PosixFileSystem>,
-    transport: PeerTransport, clock: HostClock, logDirectory: String, plan: ScrubPlan,
-    counters: NodeCounters,
-    logger: Logger
+    _ settings: NodeSettings, loop: any EventLoop, pool: NIOThreadPool,
+    storage: StorageQueue<PosixFileSystem>, transport: PeerTransport, clock: HostClock,
+    last: LogIndex, counters: NodeCounters, logger: Logger
   ) {
     self.counters = counters
     self.loop = loop
@@ -44,8 +43,13 @@ final class ScrubService: @unchecked Sendable {
     self.transport = transport
     self.clock = clock
     self.logger = logger
-    self.plan = plan
-    scrubber = ScrubberBox(SegmentScrubber(PosixFileSystem(), logDirectory: logDirectory))
+    plan = ScrubPlan(
+      bytesPerSecond: UInt64(settings[.scrubBytes]),
+      pauseNanoseconds: Int64(settings[.scrubPause]) * 1_000_000_000,
+      position: LogIndex(UInt64.random(in: 0...last.rawValue)),
+      at: clock.now().monotonicNanoseconds)
+    scrubber = ScrubberBox(
+      SegmentScrubber(PosixFileSystem(), logDirectory: settings.dataDirectory + "/log"))
   }
 
   /// The present progress, from any thread.
@@ -118,10 +122,7 @@ final class ScrubService: @unchecked Sendable {
     pool.submit { [scrubber, loop] state in
       guard case .active = state else { return }
       HostThread.giveWay()
-      let result: Result<ScrubFinding, LogError>
-      do throws(LogError) { result = .success(try body(scrubber)) } catch {
-        result = .failure(error)
-      }
+      let result = Result { () throws(LogError) in try body(scrubber) }
       loop.execute {
         switch result {
         case .success(let finding): then(finding)

@@ -70,36 +70,48 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   /// Maximum age of a complete snapshot, nanoseconds. Its progress counters are updated more often.
   private static let snapshotAgeMax: Int64 = 100_000_000
 
+  /// Creates the services that the node's driver uses. Takes the storage worker from `recovered`.
   init(
-    corrected: CorrectedClock, transport: PeerTransport,
-    storage: StorageQueue<PosixFileSystem>, stages: NodeStages,
-    reader: LogReader<PosixFileSystem>,
-    readers: NIOThreadPool, scans: NIOThreadPool, catchUp: CatchUpReader<PosixFileSystem>,
-    scrub: ScrubService, results: ResultsRepair,
-    disk: DiskWatch, evidence: ReceiptService,
-    timeServers: NTPClient, journal: JournalService?, logger: Logger,
-    names: MemberNames, counters: NodeCounters,
-    directory: String
+    _ settings: NodeSettings, _ recovered: inout NodeRecovery<PosixFileSystem>,
+    _ startupEvidence: StartupEvidence, loop: any EventLoop, pools: NodePools,
+    clock corrected: CorrectedClock, tls: PeerTLS?, counters: NodeCounters, logger: Logger
   ) {
-    self.corrected = corrected
     clock = corrected.host
-    self.transport = transport
-    self.storage = storage
-    self.stages = stages
-    self.reader = reader
-    self.readers = readers
-    self.scans = scans
-    self.catchUp = catchUp
-    self.scrub = scrub
-    self.results = results
-    self.disk = disk
-    self.evidence = evidence
-    self.timeServers = timeServers
-    self.journal = journal
-    self.logger = logger
-    self.names = names
-    self.counters = counters
-    self.directory = directory
+    transport = PeerTransport(
+      settings, recovered.members, loop: loop, tls: tls,
+      credentials: startupEvidence.credentials(
+        directoryID: recovered.directoryID, start: recovered.start),
+      starts: PeerStartCounters(settings.dataDirectory, pool: pools.evidence, logger: logger),
+      clock: clock, logger: logger, counters: counters, openers: pools.batches)
+    timeServers = NTPClient(
+      loop: loop, servers: settings.timeServers, clock: clock, logger: logger)
+    reader = recovered.reader
+    storage = StorageQueue(
+      loop: loop, pool: pools.storage, indexer: pools.indexer, worker: recovered.takeWorker(),
+      counters: counters)
+    scrub = ScrubService(
+      settings, loop: loop, pool: pools.background, storage: storage, transport: transport,
+      clock: clock, last: recovered.positions.last?.index ?? .zero, counters: counters,
+      logger: logger)
+    let met: @Sendable (LogError) -> Void = { [scrub] in scrub.met($0) }
+    catchUp = CatchUpReader(
+      loop: loop, pool: pools.catchUp, reader: reader, transport: transport, logger: logger,
+      met: met)
+    results = ResultsRepair(
+      recovered.results, reader: reader, settings,
+      transport: transport, pools: (pools.results, pools.catchUp), counters: counters,
+      logger: logger,
+      met: met)
+    disk = DiskWatch(settings, loop: loop, pool: pools.readers, logger: logger)
+    evidence = ReceiptService(
+      startupEvidence, witnesses: settings.witnesses, reader: reader, pool: pools.evidence,
+      proofs: pools.proofs, logger: logger,
+      met: met)
+    names = MemberNames(recovered.formerMembers + recovered.members)
+    journal = JournalService(settings, loop: loop, pool: pools.evidence, logger: logger)
+    (self.corrected, self.logger, self.counters) = (corrected, logger, counters)
+    (stages, readers, scans) = (pools.stages(loop), pools.readers, pools.scans)
+    directory = settings.dataDirectory
   }
 
   // Called by the node, on the loop.

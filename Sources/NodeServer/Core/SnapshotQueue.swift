@@ -87,12 +87,8 @@ final class SnapshotQueue: @unchecked Sendable {
       guard case .active = state else { return }
       HostThread.giveWay()
       let start = ContinuousClock.now
-      let result: Result<WrittenSnapshot?, SnapshotProblem>
-      do throws(SnapshotProblem) {
-        result = .success(
-          try directory.write(image) { self.isGivenUp.load(ordering: .relaxed) })
-      } catch {
-        result = .failure(error)
+      let result = Result { () throws(SnapshotProblem) -> WrittenSnapshot? in
+        try directory.write(image) { self.isGivenUp.load(ordering: .relaxed) }
       }
       let took = ContinuousClock.now - start
       loop.execute { self.finish(result, took) }

@@ -201,12 +201,7 @@ final class JournalService: @unchecked Sendable {
     pool.submit { [loop, writer, logger] state in
       guard case .active = state else { return }
       let isFirst = writer.setAside == nil
-      let result: Result<Void, LogError>
-      do throws(LogError) {
-        result = .success(try writer.write(batch))
-      } catch {
-        result = .failure(error)
-      }
+      let result = Result { () throws(LogError) in try writer.write(batch) }
       if let path = writer.setAside, isFirst {
         logger.error(
           "the journal was changed on disk; it was renamed, and a new one begun",

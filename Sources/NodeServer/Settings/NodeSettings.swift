@@ -48,10 +48,10 @@ package struct NodeSettings: Sendable {
   package var timeServers: [HostPort]
   /// Address for answering NTP requests; nil if the node does not answer any.
   package var timeBind: HostPort?
-  /// Whether the node keeps a journal.
-  package var keepsJournal: Bool
   /// Whether the kernel's clock estimate is a time source.
   package var usesKernelClock: Bool
+  /// Whether the node keeps a journal.
+  package var keepsJournal: Bool
   /// Lowest level that is logged.
   package var logLevel: Logger.Level
   /// Whether each line of the log is a JSON object.
@@ -73,36 +73,10 @@ package struct NodeSettings: Sendable {
   package var isForced = false
   /// Error that a test adds to this node's system clock; nil if there is none.
   package var distortion: ClockDistortion?
-  private var integers: [String: Int]
+  var integers: [String: Int]
 
   /// Length of a consensus tick, milliseconds.
   package static let tickMilliseconds = 10
-
-  init(
-    id: NodeID, name: String, dataDirectory: String, archiveDirectory: String, clusterName: String,
-    members: [(id: NodeID, address: HostPort)], isJoining: Bool, peerBind: HostPort,
-    timeServers: [HostPort],
-    timeBind: HostPort?, usesKernelClock: Bool, keepsJournal: Bool, logLevel: Logger.Level,
-    httpHost: String, clientAddress: HostPort,
-    integers: [String: Int]
-  ) {
-    self.id = id
-    self.name = name
-    self.dataDirectory = dataDirectory
-    self.archiveDirectory = archiveDirectory
-    self.clusterName = clusterName
-    self.members = members
-    self.isJoining = isJoining
-    self.peerBind = peerBind
-    self.timeServers = timeServers
-    self.timeBind = timeBind
-    self.usesKernelClock = usesKernelClock
-    self.keepsJournal = keepsJournal
-    self.logLevel = logLevel
-    self.httpHost = httpHost
-    self.clientAddress = clientAddress
-    self.integers = integers
-  }
 
   /// The address that the node announces to clients: `host:port`, or `https://host:port`.
   var announcedAddress: String { (httpTLS == nil ? "" : "https://") + "\(clientAddress)" }

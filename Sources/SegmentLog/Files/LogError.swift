@@ -86,8 +86,7 @@ package enum DamageProof: Hashable, Sendable {
 
 /// Why a log could not be opened, read or written.
 ///
-/// Every error after which ``isFatal`` is true closes the store. The others are refused operations
-/// that change nothing.
+/// A failed write closes the store. A refused operation changes nothing.
 package enum LogError: Error, Sendable {
   /// A file operation failed.
   case file(FileError)
@@ -140,19 +139,6 @@ package enum LogError: Error, Sendable {
   /// The data directory belongs to a node with another number.
   case directoryOfOtherNode(path: String, owner: NodeID)
 
-  /// Whether the files are in an unknown state after this error.
-  var isFatal: Bool {
-    switch self {
-    case .outOfOrder, .brokenChain, .beforeStart, .ended, .sealed, .notSealable, .sealMismatch,
-      .notCuttable:
-      false
-    case .file, .damaged, .wrongCluster, .missingSegment, .brokenSegmentChain, .lost,
-      .otherHistory, .contradicted, .notSegmentStart, .stopped, .failed, .hardStateDamaged,
-      .hardStateMissing,
-      .hardStateOfOtherCluster, .directoryOfOtherNode:
-      true
-    }
-  }
 }
 
 extension LogError {

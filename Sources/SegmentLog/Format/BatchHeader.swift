@@ -107,13 +107,6 @@ package struct BatchHeader: Sendable, Hashable {
   /// Length of the following LZ4 frame in bytes. Invariant: zero if and only if `count` is zero.
   package let frameByteCount: Int
 
-  init(fields: BatchFields, recordsByteCount: Int, hash: Digest256, frameByteCount: Int) {
-    self.fields = fields
-    self.recordsByteCount = recordsByteCount
-    self.hash = hash
-    self.frameByteCount = frameByteCount
-  }
-
   /// ``BatchFields/startsSegment``.
   package var startsSegment: Bool { fields.startsSegment }
   /// ``BatchFields/changesMembers``.

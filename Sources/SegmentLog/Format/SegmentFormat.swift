@@ -101,7 +101,7 @@ extension RawSpan {
 
 extension Digest256 {
   /// The first eight bytes as a little-endian integer, used as the check of headers.
-  var check: UInt64 {
+  package var check: UInt64 {
     withBytes { UInt64(littleEndian: $0.loadUnaligned(fromByteOffset: 0, as: UInt64.self)) }
   }
 }

@@ -77,12 +77,7 @@ struct WholeRun: Hashable, Sendable {
   /// Returns the offset of the batch at `index`, or of an earlier one. Precondition: the run
   /// contains `index`.
   func mark(before index: LogIndex) -> Int {
-    var (low, high) = (0, marks.count)
-    while high - low > 1 {
-      let middle = (low + high) / 2
-      if marks[middle].index <= index { low = middle } else { high = middle }
-    }
-    return marks[low].offset
+    marks[max(partition(marks.count) { marks[$0].index <= index } - 1, 0)].offset
   }
 
   func holds(_ index: LogIndex) -> Bool { first.index <= index && index <= last.index }

@@ -130,7 +130,7 @@ package struct SegmentStore<FS: LogFileSystem>: ~Copyable {
       for batch in batches { try enqueue(batch) }
       try flush()
     } catch {
-      hasFailed = hasFailed || error.isFatal
+      hasFailed = true
       throw error
     }
   }

@@ -47,8 +47,6 @@ extension World {
     trace.note(now, "node \(host.id.rawValue): \(note)")
     // A voter may leave before it has signed the change that removes it.
     if case .successionBroken = note { return }
-    check { () throws(Violation) in
-      throw Violation("checkpoints agree", "node \(host.id.rawValue): \(note)")
-    }
+    fail("checkpoints agree", "node \(host.id.rawValue): \(note)")
   }
 }

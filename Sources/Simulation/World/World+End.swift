@@ -61,9 +61,7 @@ extension World {
     let lag = commits.reduce(0) { $0 + (commits.max() ?? 0) - $1 }
     if lag < settling.lag, workload.operations[probe].isDone { settling = (lag, since) }
     guard since - settling.since < Self.settlingNanosecondsMax else {
-      return check { () throws(Violation) in
-        throw Violation("liveness after the faults", restlessness)
-      }
+      return fail("liveness after the faults", restlessness)
     }
     if since / Self.settleCheckInterval % 10 == 0 { stepLogTime() }
     schedule(.settleCheck, in: Self.settleCheckInterval)

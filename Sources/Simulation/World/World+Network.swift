@@ -57,16 +57,12 @@ extension World {
     do {
       message = try PeerFrame.decode(frame.bytes.span.bytes, opener: &opener)
     } catch {
-      return check { () throws(Violation) in
-        throw Violation("frames decode", "from node \(frame.ids.from.rawValue): \(error)")
-      }
+      return fail("frames decode", "from node \(frame.ids.from.rawValue): \(error)")
     }
     guard message.version <= host.peerVersion else {
       // A late copy that was sent to an earlier process, before the machine was taken back.
       guard network[side: frame.to, frame.from].connection == frame.connection else { return }
-      return check { () throws(Violation) in
-        throw Violation("frames have the agreed version", "from node \(frame.ids.from.rawValue)")
-      }
+      return fail("frames have the agreed version", "from node \(frame.ids.from.rawValue)")
     }
     if host.repair != nil { return receiveInRepair(message, from: frame.ids.from, at: host) }
     if case .operatorRequest(_, let request) = message, !isBearable(request, at: host) { return }

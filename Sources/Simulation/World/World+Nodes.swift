@@ -68,10 +68,8 @@ extension World {
     }
     readGranted(host, process)
     if let reason = process.environment.haltReason {
-      check { () throws(Violation) in
-        throw Violation(
-          "a node halts only after a fault", "node \(host.id.rawValue) halted: \(reason)")
-      }
+      fail(
+        "a node halts only after a fault", "node \(host.id.rawValue) halted: \(reason)")
     }
     if host.crashesSoon {
       host.crashesSoon = false
@@ -186,12 +184,5 @@ extension World {
         "clock of node \(host.id.rawValue): \(clock.reading.status.name), reference "
           + "\(clock.reading.reference.name), bound \(clock.reading.boundNanoseconds) ns")
     }
-  }
-}
-
-extension Digest256 {
-  /// The first eight bytes, as a little-endian integer.
-  var check: UInt64 {
-    withBytes { UInt64(littleEndian: $0.loadUnaligned(fromByteOffset: 0, as: UInt64.self)) }
   }
 }

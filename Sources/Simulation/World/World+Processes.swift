@@ -145,9 +145,7 @@ extension World {
   }
 
   func refuseToFail(_ host: SimulatedHost, _ error: LogError) {
-    check { () throws(Violation) in
-      throw Violation("an undamaged node starts", "node \(host.id.rawValue): \(error)")
-    }
+    fail("an undamaged node starts", "node \(host.id.rawValue): \(error)")
   }
 
   func planStart(_ host: SimulatedHost, in delay: Int64) {

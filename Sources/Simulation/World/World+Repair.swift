@@ -51,11 +51,9 @@ extension World {
       leaveRepair(host)
       start(host)
     case .unrecoverable(let index):
-      check { () throws(Violation) in
-        throw Violation(
-          "damage on a minority of the nodes is repaired",
-          "node \(host.id.rawValue) finds no copy of batch \(index.rawValue)")
-      }
+      fail(
+        "damage on a minority of the nodes is repaired",
+        "node \(host.id.rawValue) finds no copy of batch \(index.rawValue)")
     case .underway:
       for sending in repair.log.tick() { send(sending.message, from: host, to: sending.to) }
       schedule(.repairTick(host.position, life: life), in: Self.tickNanoseconds)

@@ -35,10 +35,8 @@ extension World {
       runStorage(host)
     } catch {
       guard host.disk.takeHit() || host.disk.isDamaged else {
-        return check { () throws(Violation) in
-          throw Violation(
-            "storage succeeds on a working disk", "node \(host.id.rawValue): \(error)")
-        }
+        return fail(
+          "storage succeeds on a working disk", "node \(host.id.rawValue): \(error)")
       }
       // Storage work that failed half-way is not repeated when the process ends.
       process.isStoring = false
@@ -99,10 +97,8 @@ extension World {
       trace.note(now, "node \(host.id.rawValue) cannot read batches for a peer: \(error)")
       met(error, at: host)
       guard host.disk.takeHit() || host.disk.isDamaged else {
-        return check { () throws(Violation) in
-          throw Violation(
-            "reading succeeds on a working disk", "node \(host.id.rawValue): \(error)")
-        }
+        return fail(
+          "reading succeeds on a working disk", "node \(host.id.rawValue): \(error)")
       }
     }
   }

@@ -144,6 +144,11 @@ package final class World {
     }
   }
 
+  /// Records that a property is violated.
+  func fail(_ property: String, _ detail: @autoclosure () -> String) {
+    check { () throws(Violation) in throw Violation(property, detail()) }
+  }
+
   private func begin() {
     for host in hosts where !host.isSpare {
       schedule(.start(host.position), in: faultRandom.span(0...200 * Span.millisecond))

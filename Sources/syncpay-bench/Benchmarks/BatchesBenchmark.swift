@@ -18,6 +18,7 @@ struct BatchesSettings: Sendable {
   var accounts: Int?
   /// Whether every account has a floor, which no payment reaches.
   var hasFloors = false
+  var isWide = false
   var warmupSeconds = 1.0
   var runSeconds = 3.0
   var runs = 3
@@ -50,6 +51,7 @@ struct BatchesBenchmark: Sendable {
   init(_ settings: BatchesSettings) {
     var workload = Workload(settings.load, accounts: settings.accounts, seed: settings.seed)
     workload.hasFloors = workload.hasFloors || settings.hasFloors
+    workload.isWide = settings.isWide
     (self.settings, self.workload) = (settings, workload)
   }
 
@@ -73,6 +75,7 @@ struct BatchesBenchmark: Sendable {
       settings: [
         .count("replicas", settings.replicas), .count("batch_events", settings.batchEvents),
         .text("form", settings.form.rawValue), .count("singles", settings.singles),
+        .flag("wide", settings.isWide),
         .flag("tls", settings.hasTLS || settings.load == .real),
         .count("runs", settings.runs), .real("run_seconds", settings.runSeconds, decimals: 2),
       ] + workload.fields)

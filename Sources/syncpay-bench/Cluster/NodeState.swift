@@ -13,30 +13,14 @@ struct NodeState: Equatable, Sendable {
 
   /// Parses the body of the answer. Nil if it is not valid or lacks a field.
   init?(json: [UInt8]) {
-    let bytes = json.span.bytes
-    var scanner = JSONScanner(bytes)
-    do {
-      guard case .object = try scanner.value(in: bytes) else { return nil }
-      var found = 0
-      while let key = try scanner.member(in: bytes) {
-        found += 1
-        if key.equals("is_leader", in: bytes) {
-          isLeader = try scanner.value(in: bytes) == .boolean(true)
-        } else if key.equals("leader", in: bytes) {
-          if case .string = try scanner.value(in: bytes) { hasLeader = true }
-        } else if key.equals("term", in: bytes) {
-          term = try scanner.value(in: bytes).unsigned(in: bytes)
-        } else if key.equals("transaction_count", in: bytes) {
-          transactionCount = try scanner.value(in: bytes).unsigned(in: bytes)
-        } else {
-          found -= 1
-          try scanner.skip(in: bytes)
-        }
-      }
-      guard found == 4 else { return nil }
-    } catch {
-      return nil
-    }
+    guard let status = try? JSONDocument(parsing: json),
+      let leader = status["leader"],
+      let leads = status["is_leader"]?.bool, let term = status["term"]?.integer,
+      let count = status["transaction_count"]?.integer
+    else { return nil }
+    (isLeader, hasLeader, self.term, transactionCount) = (
+      leads, leader != .null, UInt64(clamping: term), UInt64(clamping: count)
+    )
   }
 
   /// The greatest value of a metric without labels among the nodes.
@@ -102,13 +86,6 @@ struct NodeState: Equatable, Sendable {
       if isEqual || ContinuousClock.now > deadline { return states }
       try await Task.sleep(for: .milliseconds(50))
     }
-  }
-}
-
-extension JSONValue {
-  fileprivate func unsigned(in bytes: borrowing RawSpan) -> UInt64 {
-    guard case .number(let number) = self else { return 0 }
-    return UInt64(String(decoding: number.text(in: bytes), as: UTF8.self)) ?? 0
   }
 }
 

@@ -202,6 +202,9 @@ struct BatchesCommand: AsyncParsableCommand {
 
   @OptionGroup var payments: LoadOptions
 
+  @Flag(help: "Pay in ETH, with 18 decimals. The packed form cannot.")
+  var wide = false
+
   @Flag(help: "Every account has a floor.")
   var floors = false
 
@@ -228,6 +231,7 @@ struct BatchesCommand: AsyncParsableCommand {
       (1...64).contains(clients ?? 1)
     else { throw ValidationError("A number is out of range.") }
     guard !form.isSingle else { throw ValidationError("Single payments are measured by http.") }
+    guard !wide || form != .packed else { throw ValidationError("--wide needs another --form.") }
     guard !eachRun || singles == 0 else {
       throw ValidationError("--each-run and --singles cannot be combined.")
     }
@@ -235,7 +239,7 @@ struct BatchesCommand: AsyncParsableCommand {
 
   func run() async throws {
     var settings = shared.toy ? .toy : BatchesSettings()
-    (settings.form, settings.load) = (form, payments.load)
+    (settings.form, settings.load, settings.isWide) = (form, payments.load, wide)
     if !shared.toy {
       settings.singles = singles
       settings.listsRuns = eachRun

@@ -47,6 +47,7 @@ struct BatchRequests {
   private let form: BatchForm
   private let load: PaymentLoad
   private let accounts: Int
+  private let isWide: Bool
   private var request: [UInt8] = []
   private var headByteCount = 0
   private var places: [Places] = []
@@ -55,10 +56,12 @@ struct BatchRequests {
   /// `stream` separates the random choices of different clients.
   init(
     to target: NodeAddress, as form: BatchForm = .packed, load: PaymentLoad = .compact,
-    key: String? = nil, count: Int, accounts: Int, seed: UInt64, stream: UInt64
+    key: String? = nil, count: Int, accounts: Int, seed: UInt64, stream: UInt64,
+    isWide: Bool = false
   ) {
     precondition(count == 1 || !form.isSingle)
     (self.count, self.form, self.load, self.accounts) = (count, form, load, accounts)
+    self.isWide = isWide
     random = SeededGenerator(seed: seed &* 1_000_003 &+ stream)
     var body = ByteWriter(capacity: count * 240)
     if form == .packed {
@@ -123,7 +126,8 @@ struct BatchRequests {
       return body.count - text.utf8.count - 2
     }
     let (units, rest) = cents.quotientAndRemainder(dividingBy: 100)
-    body.append(contentsOf: #""amount":\#(units).\#(rest < 10 ? "0" : "")\#(rest)}"#.utf8)
+    let end = isWide ? #"1234567890123456,"currency":"ETH"}"# : "}"
+    body.append(contentsOf: #""amount":\#(units).\#(rest < 10 ? "0" : "")\#(rest)\#(end)"#.utf8)
     return Places(id: starts[0], texts: (starts[1], starts[2], starts[starts.count - 1]))
   }
 

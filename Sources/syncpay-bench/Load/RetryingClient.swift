@@ -63,30 +63,14 @@ struct RetryingClient {
 
   /// Sends the payment once. Returns the answer's status; nil if there is none.
   private mutating func attempt() async throws -> Int? {
-    do {
-      if connection == nil {
-        connection = try await RequestConnection.open(addresses[position], on: loop)
-      }
-      guard let connection else { return nil }
-      let answer = try await connection.ask(request, within: Self.attemptLimit)
-      if answer.closes || answer.status != 200 { close() }
-      switch answer.status {
-      case 200, 503, 507: return answer.status
-      default:
-        throw PaymentRefused(
-          status: answer.status, body: String(decoding: answer.body, as: UTF8.self))
-      }
-    } catch let refusal as PaymentRefused {
-      throw CommandFailure(.refused, "A node refused a payment: \(refusal.status) \(refusal.body)")
-    } catch {
-      // No answer: try the next node with the same payment.
-      close()
-      return nil
+    if connection == nil {
+      connection = try? await RequestConnection.open(addresses[position], on: loop)
     }
+    // Without an answer, the next node gets the same payment.
+    let answer = try? await connection?.ask(request, within: Self.attemptLimit)
+    if answer?.closes == true || answer?.status != 200 { close() }
+    guard let answer, ![200, 503, 507].contains(answer.status) else { return answer?.status }
+    let body = String(decoding: answer.body, as: UTF8.self)
+    throw CommandFailure(.refused, "A node refused a payment: \(answer.status) \(body)")
   }
-}
-
-private struct PaymentRefused: Error {
-  let status: Int
-  let body: String
 }

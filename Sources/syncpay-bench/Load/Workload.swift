@@ -12,6 +12,8 @@ struct Workload: Sendable {
   var hasFloors: Bool
   /// The clients' API key.
   var key: APIKeyText?
+  /// Whether it pays in ETH, with 18 decimals, instead of USD.
+  var isWide = false
   /// What the key may do with the accounts.
   var roles = ["pay", "read:balance"]
 
@@ -41,7 +43,7 @@ struct Workload: Sendable {
   {
     BatchRequests(
       to: target, as: form, load: load, key: key?.text, count: count, accounts: accounts,
-      seed: seed, stream: stream ?? .random(in: 0...UInt64.max))
+      seed: seed, stream: stream ?? .random(in: 0...UInt64.max), isWide: isWide)
   }
 
   /// A request for the balance of the first account.
@@ -58,6 +60,9 @@ struct Workload: Sendable {
     for (position, address) in nodes.addresses.enumerated() {
       let connection = try await RequestConnection.open(address, on: group.next())
       defer { connection.close() }
+      if position == 0, isWide {
+        _ = try await connection.send("POST /v1/currencies", #"{"currency":"ETH","decimals":18}"#)
+      }
       if position == 0, hasFloors { try await openAccounts(over: connection) }
       _ = try await connection.send("GET /v1/currencies?consistency=linearizable")
     }
@@ -66,7 +71,8 @@ struct Workload: Sendable {
   private func openAccounts(over connection: RequestConnection) async throws {
     for first in stride(from: 0, to: accounts, by: 4096) {
       let list = (first..<min(first + 4096, accounts)).map {
-        #"{"type":"open_account","account":"\#(load.name($0))","floor":-1e12}"#
+        #"{"type":"open_account","account":"\#(load.name($0))","floor":-1e12,"#
+          + #""currency":"\#(isWide ? "ETH" : "USD")"}"#
       }
       let answer = try await connection.send(
         "POST /v1/operations", "[\(list.joined(separator: ","))]")

@@ -57,63 +57,33 @@ struct BenchReport: Sendable {
 extension BenchReport {
   /// One JSON object on one line.
   var json: String {
-    var json = JSONWriter(capacity: 4_096)
-    json.beginObject()
-    json.key("machine")
-    json.object(context.machine)
-    for field in context.run { json.member(field) }
-    json.key("benchmarks")
-    json.beginArray()
-    for section in sections { json.section(section) }
-    json.endArray()
-    json.endObject()
-    return String(decoding: json.bytes, as: UTF8.self)
+    let members = ["machine": context.machine.json] + context.run.json + ["benchmarks": sections]
+    return String(decoding: members.bytes, as: UTF8.self)
   }
 }
 
-extension JSONWriter {
-  fileprivate mutating func section(_ section: BenchSection) {
-    beginObject()
-    key("name")
-    string(section.name)
-    key("settings")
-    object(section.settings)
-    key("results")
-    beginArray()
-    for row in section.results { object(row) }
-    endArray()
-    key("totals")
-    object(section.totals)
-    key("limits")
-    object(section.limits)
-    key("notes")
-    strings(section.notes)
-    key("failures")
-    strings(section.failures)
-    endObject()
+extension BenchSection: JSONObject {
+  var json: JSONMembers {
+    [
+      "name": name, "settings": settings.json, "results": results.map(\.json),
+      "totals": totals.json,
+      "limits": limits.json, "notes": notes, "failures": failures,
+    ]
   }
+}
 
-  private mutating func strings(_ texts: [String]) {
-    beginArray()
-    for text in texts { string(text) }
-    endArray()
-  }
-
-  fileprivate mutating func object(_ fields: [Field]) {
-    beginObject()
-    for field in fields { member(field) }
-    endObject()
-  }
-
-  fileprivate mutating func member(_ field: Field) {
-    key(utf8: Array(field.name.utf8))
-    switch field.value {
-    case .text(let text): string(text)
-    case .count(let count): integer(count)
-    case .flag(let flag): boolean(flag)
-    case .real(let value, let decimals):
-      decimal(scaled(value, decimals: decimals), decimals: decimals)
-    }
+extension [Field] {
+  fileprivate var json: JSONMembers {
+    JSONMembers(
+      map { field in
+        switch field.value {
+        case .text(let text): (field.name, text)
+        case .count(let count): (field.name, count)
+        case .flag(let flag): (field.name, flag)
+        case .real(let value, let decimals):
+          (field.name, ExactNumber(scaled(value, decimals: decimals), decimals: decimals))
+        }
+      })
   }
 }
 

@@ -74,43 +74,20 @@ struct LedgerRow: Equatable, Sendable {
   /// The balance as exact text.
   let balance: String
 
-  /// The balances in a document of any known format:
-  /// `{"balances_by_currency": {"USD": {"alice": -1.50}}}`, which is preferred;
-  /// `{"balances": {"alice": {"USD": "-1.50"}}}` with numbers or strings, with or without
-  /// currencies; or rows with `account`, `currency` and `balance`.
+  /// The balances in an answer of a node or of the earlier system, or in the audit's report.
   static func all(in document: JSONDocument) -> [LedgerRow] {
-    if let rows = document.elements { return rows.flatMap(rows(ofRow:)) }
-    if let currencies = document["balances_by_currency"]?.members {
-      return currencies.flatMap { currency in
-        (currency.value.members ?? []).compactMap { account in
-          account.value.text.map {
-            LedgerRow(account: account.name, currency: currency.name, balance: $0)
-          }
-        }
+    if let rows = document["accounts"]?.elements {
+      return rows.map {
+        LedgerRow(
+          account: $0["account"]?.text ?? "", currency: $0["currency"]?.text ?? "",
+          balance: $0["balance"]?.text ?? "")
       }
     }
-    for name in ["balances", "accounts", "ledger"] {
-      guard let inner = document[name] else { continue }
-      if let rows = inner.elements { return rows.flatMap(Self.rows(ofRow:)) }
-      return (inner.members ?? []).flatMap { rows(account: $0.name, $0.value) }
-    }
-    return rows(ofRow: document)
-  }
-
-  private static func rows(ofRow row: JSONDocument) -> [LedgerRow] {
-    guard let account = row["account"]?.text ?? row["name"]?.text else { return [] }
-    guard let balance = row["balance"] ?? row["balances"] else { return [] }
-    guard let text = balance.text else { return rows(account: account, balance) }
-    return [LedgerRow(account: account, currency: row["currency"]?.text ?? "USD", balance: text)]
-  }
-
-  private static func rows(account: String, _ value: JSONDocument) -> [LedgerRow] {
-    if let text = value.text {
-      return [LedgerRow(account: account, currency: "USD", balance: text)]
-    }
-    return (value.members ?? []).compactMap { member in
-      let text = member.value.text ?? member.value["balance"]?.text
-      return text.map { LedgerRow(account: account, currency: member.name, balance: $0) }
+    let currencies = document["balances_by_currency"] ?? ["USD": document["balances"] ?? .null]
+    return (currencies.members ?? []).flatMap { currency in
+      (currency.value.members ?? []).map {
+        LedgerRow(account: $0.name, currency: currency.name, balance: $0.value.text ?? "")
+      }
     }
   }
 }

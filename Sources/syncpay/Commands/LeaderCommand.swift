@@ -70,6 +70,7 @@ struct LeaderTransfer: OperatorCommand {
     guard let to else {
       return try await nodes.carryOut(Self.request(to: nil), "the leader has handed over")
     }
-    try await nodes.carryOut(on: to, Self.request) { "node \($0.value) leads" }
+    let number = try await nodes.resolve(to)
+    try await nodes.carryOut(Self.request(to: number), "node \(number.value) leads")
   }
 }

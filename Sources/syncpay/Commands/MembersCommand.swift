@@ -67,14 +67,13 @@ enum MemberReference: ExpressibleByArgument, Equatable, Sendable {
 }
 
 extension NodeOptions {
-  /// Resolves a member's number, sends the request for it until it is carried out, and prints the
-  /// result.
-  func carryOut(
-    on member: MemberReference, _ request: (MemberNumber) -> NodeRequest,
-    _ sentence: (MemberNumber) -> String
-  ) async throws {
+
+  /// Carries out an action on a member, and prints the `result`.
+  fileprivate func change(_ member: MemberReference, _ action: String, then result: String)
+    async throws
+  {
     let number = try await resolve(member)
-    try await carryOut(request(number), sentence(number))
+    try await carryOut(.members(action, [("id", number.json)]), "node \(number.value) \(result)")
   }
 
   /// The member's number. Asks the cluster only for a name.
@@ -102,11 +101,7 @@ struct MemberNumber: ExpressibleByArgument, Equatable, Sendable {
 extension NodeRequest {
   /// `POST /v1/members`.
   static func members(_ action: String, _ fields: [(String, JSONDocument?)]) -> NodeRequest {
-    let given = fields.compactMap { name, value in
-      value.map { JSONDocument.Member(name: name, value: $0) }
-    }
-    let members = [JSONDocument.Member(name: "action", value: .string(action))] + given
-    return .post("/v1/members", .object(members))
+    .post("/v1/members", JSONDocument(present: [("action", .string(action))] + fields))
   }
 }
 
@@ -205,11 +200,7 @@ struct MembersPromote: OperatorCommand {
   var node: MemberReference
 
   func perform() async throws {
-    try await nodes.carryOut(on: node) {
-      .members("promote", [("id", $0.json)])
-    } _: {
-      "node \($0.value) is a voter"
-    }
+    try await nodes.change(node, "promote", then: "is a voter")
   }
 }
 
@@ -230,11 +221,7 @@ struct MembersDemote: OperatorCommand {
   var node: MemberReference
 
   func perform() async throws {
-    try await nodes.carryOut(on: node) {
-      .members("demote", [("id", $0.json)])
-    } _: {
-      "node \($0.value) is a learner"
-    }
+    try await nodes.change(node, "demote", then: "is a learner")
   }
 }
 
@@ -257,11 +244,7 @@ struct MembersRemove: OperatorCommand {
   var node: MemberReference
 
   func perform() async throws {
-    try await nodes.carryOut(on: node) {
-      .members("remove", [("id", $0.json)])
-    } _: {
-      "node \($0.value) is no longer a member"
-    }
+    try await nodes.change(node, "remove", then: "is no longer a member")
   }
 }
 
@@ -316,10 +299,6 @@ struct MembersRotateKey: OperatorCommand {
   var node: MemberReference
 
   func perform() async throws {
-    try await nodes.carryOut(on: node) {
-      .members("rotate_key", [("id", $0.json)])
-    } _: {
-      "node \($0.value) signs with a new key"
-    }
+    try await nodes.change(node, "rotate_key", then: "signs with a new key")
   }
 }

@@ -124,13 +124,12 @@ struct PayCommand: OperatorCommand {
         .run()
     }
     guard let sender, let receiver, let typed = amount else { return }
+    var decimals: Int?
     // Mostly the decimals do not matter.
-    var amount = try? number(typed, decimals: nil)
-    if amount == nil {
-      amount = try number(
-        typed, decimals: await nodes.currencies()[code: (currency ?? "").utf8]?.exponent)
+    if (try? number(typed, decimals: nil)) == nil {
+      decimals = await nodes.currencies()[code: (currency ?? "").utf8]?.exponent
     }
-    guard let amount else { return }
+    let amount = try number(typed, decimals: decimals)
     for name in [sender, receiver] { TypedFields.warn(ofName: name) }
     let order = PaymentOrder(
       id: id ?? TransactionID.random().text, sender: sender, receiver: receiver, amount: amount,

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandKit
+import LedgerRecords
 import PlainText
 
 /// `syncpay policy`: the rules that apply to all nodes.
@@ -116,8 +117,7 @@ struct PolicyStrict: OperatorCommand {
       then rejected as unknown_account. An account that may be negative, such as that of a bank, \
       needs a floor of its own: syncpay accounts set bank --floor unlimited
       """)
-  /// The rules that it sets to no.
-  static let keys = ["accounts.open", "accounts.overdraft"]
+  static let keys = PolicyKey.strict.map(\.name)
 
   @OptionGroup var nodes: NodeOptions
 

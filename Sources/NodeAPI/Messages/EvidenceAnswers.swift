@@ -1,36 +1,8 @@
 import Evidence
+import JSONText
 import Ledger
 import NodeRuntime
 import SegmentLog
-
-/// Query of `GET /v1/consistency`.
-struct ConsistencyQuery: Hashable {
-  static let parameter = "from"
-
-  /// Number of events in the older log.
-  let from: UInt64
-
-  /// Parses the query. `from` is required.
-  init(_ query: QueryText) throws(HTTPProblem) {
-    guard let from = try query.size(Self.parameter) else {
-      throw HTTPProblem(
-        400, "parameter_missing", "from must be the size of an earlier checkpoint", field: "from")
-    }
-    self.from = from
-  }
-}
-
-extension QueryText {
-  fileprivate func size(_ name: String) throws(HTTPProblem) -> UInt64? {
-    guard let bytes = self[name] else { return nil }
-    guard let size = DecimalLine.number(String(decoding: bytes, as: UTF8.self)) else {
-      throw HTTPProblem(
-        400, "parameter_invalid", "\(name) must be a checkpoint's size, a whole number", field: name
-      )
-    }
-    return size
-  }
-}
 
 extension HTTPProblem {
   /// No checkpoint signed by a majority covers the requested part of the log yet.
@@ -64,5 +36,20 @@ extension HTTPProblem {
     HTTPProblem(
       400, "parameter_invalid",
       "from must be at most \(size), the size of the newest checkpoint", field: "from")
+  }
+
+  static func segmentUnknown(_ name: String) -> HTTPProblem {
+    HTTPProblem(
+      404, "segment_unknown", "There is no segment \(name.prefix(40)) here; GET /v1/log lists them")
+  }
+}
+
+extension AnswerText {
+  /// Answer to `GET /v1/log`.
+  func segments(_ extents: [SegmentExtent]) -> JSONMembers {
+    let list = extents.map { extent -> JSONMembers in
+      ["name": extent.id.fileName, "bytes": extent.byteCount, "sealed": extent.isSealed]
+    }
+    return ["segments": list]
   }
 }

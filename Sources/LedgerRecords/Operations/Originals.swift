@@ -1,0 +1,54 @@
+/// The operations that captures, voids and refunds name, for answers and statements.
+package struct Originals: Sendable {
+  /// A refund names a capture, and that names a hold.
+  package static let depthMax = 2
+
+  private var byID: [TransactionID: ClientOperation] = [:]
+
+  package init() {}
+
+  package mutating func add(_ operations: [ClientOperation]) {
+    for operation in operations { byID[operation.id] = operation }
+  }
+
+  /// The ids that it lacks to follow these names.
+  package func missing(for names: [StepName]) -> Set<TransactionID> {
+    Set((names + names.flatMap(holds)).map(\.id).filter { byID[$0] == nil })
+  }
+
+  private func members(_ name: StepName) -> ArraySlice<any OperationContent> {
+    let all = byID[name.id]?.members ?? []
+    return name.member.map { all.dropFirst($0).prefix(1) } ?? all[...]
+  }
+
+  /// The holds that an original has ended.
+  private func holds(of name: StepName) -> [StepName] {
+    members(name).flatMap(\.references).filter { !$0.mayBePayment }.map(\.name)
+  }
+
+  /// The free text of an original; of a capture without one, that of its hold. `accounts`: those of
+  /// the step that names it, its receiver first.
+  package func reference(of name: StepName, returnedBetween accounts: [AccountKey]) -> [UInt8]? {
+    guard let operation = byID[name.id] else { return nil }
+    var texts = Set([operation.reference(member: name.member)])
+    if name.member == nil, operation.isGroup {
+      // The refund of a whole group does not say which member each of its steps returns.
+      let all = operation.members
+      let fitting = all.indices.filter { parties(of: all[$0], depth: 1).contains(accounts) }
+      texts = Set(fitting.map { operation.reference(member: $0) })
+    }
+    if let own = texts.count == 1 ? texts.first ?? nil : operation.content.reference { return own }
+    texts = Set(holds(of: name).map { byID[$0.id]?.reference(member: $0.member) })
+    return texts.count == 1 ? texts.first ?? nil : nil
+  }
+
+  /// The sender and the receiver of each step that a member may make; empty if they are not known.
+  package func parties(of content: any OperationContent, depth: Int = 0) -> [[AccountKey]] {
+    guard let reference = content.references.first else {
+      return content.accounts.count == 2 ? [content.accounts] : []
+    }
+    guard depth < Self.depthMax, byID[reference.id] != nil else { return [[]] }
+    let pairs = members(reference.name).flatMap { parties(of: $0, depth: depth + 1) }
+    return reference.mayBePayment ? pairs.map { $0.reversed() } : pairs
+  }
+}
