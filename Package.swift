@@ -111,6 +111,7 @@ let package = Package(
       "Ledger", ["CCacheLine", "Bytes", "Evidence", "HybridTime", "LedgerRecords", "PlainText"]),
     library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
     library("SharedLibrary"),
+    library("SQLite", ["SharedLibrary"]),
     library(
       "PaymentFiles",
       [
@@ -118,6 +119,7 @@ let package = Package(
         "LedgerRecords",
       ]),
     library("Books", ["Bytes", "HybridTime", "JSONText", "PlainText", "Ledger"]),
+    library("BookStore", ["Books", "Bytes", "Ledger", "SQLite"]),
     library("LedgerModel", ["Bytes", "HybridTime", "Ledger"]),
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
     library("FormatOne", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
@@ -176,7 +178,8 @@ let package = Package(
     library(
       "NodeAPI",
       [
-        "Books", "Bytes", "Certificates", "ClockSync", "Console", "Diagnosis", "Evidence",
+        "BookStore", "Books", "Bytes", "Certificates", "ClockSync", "Console", "Diagnosis",
+        "Evidence",
         "HostFiles", "HybridTime", "JSONText", "Ledger", "NodeRuntime", "PlainText", "Raft",
         "Replica", "SegmentLog", "Telemetry", "Trust", jwt, logging, nioCore, nioPosix, lifecycle,
       ]),
@@ -191,14 +194,15 @@ let package = Package(
     library(
       "Simulation",
       [
-        "Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog", "Trust",
+        "Books", "Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
+        "Trust",
         "LedgerModel", "Replica", "NodeRuntime", "Audit",
       ]),
     library(
       "Fuzzing",
       [
         "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
-        "FormatOne", "PaymentFiles", "Replica", "NodeServer", "NodeAPI",
+        "FormatOne", "PaymentFiles", "Replica", "NodeServer", "NodeAPI", "Books",
       ]),
     library(
       "NodeCommand",
@@ -221,7 +225,7 @@ let package = Package(
       "syncpay-audit",
       [
         "Bytes", "HybridTime", "JSONText", "Audit", "HostFiles", "CommandKit", "Books", "Evidence",
-        "SegmentLog", "SharedLibrary", "Reports", "Backups", "ClockAudit", "LedgerRecords",
+        "SegmentLog", "SQLite", "Reports", "Backups", "ClockAudit", "LedgerRecords",
         arguments,
       ]),
     command(

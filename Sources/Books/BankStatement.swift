@@ -71,7 +71,8 @@ struct BankStatement {
     let references = element(
       "Refs", reference, element("EndToEndId", fitted(given ?? entry.id, 35)),
       given == nil ? "" : element("TxId", fitted(entry.id, 35)))
-    let (party, day) = (entry.change < 0 ? "Cdtr" : "Dbtr", zone.day(entry.time.corrected))
+    let party = entry.change < 0 ? "Cdtr" : "Dbtr"
+    let day = entry.date?.description ?? zone.day(entry.time.corrected)
     let details = element(
       "NtryDtls/TxDtls", references,
       element(
@@ -82,7 +83,8 @@ struct BankStatement {
       isUncertain ? element("AddtlTxInf", Self.uncertain) : "")
     return element(
       "Ntry", element("NtryRef", "\(entry.number)"), try amount(entry.change),
-      element("Sts/Cd", "BOOK"), element("BookgDt/Dt", day), element("ValDt/Dt", day), reference,
+      element("Sts/Cd", "BOOK"), element("BookgDt/Dt", day),
+      element("ValDt/Dt", entry.valueDate?.description ?? day), reference,
       element("BkTxCd/Prtry/Cd", entry.type), details,
       element("AddtlNtryInf", Escaping.markup(entry.id + " " + entry.other))) + "\n"
   }
@@ -105,7 +107,8 @@ struct BankStatement {
     }
     // Importers drop a statement whose id they know.
     let sums = [statement.opening.balance, closing.balance, closing.heldOut]
-    let state = statement.logEnd.map { _ in " \(statement.entries.count) \(sums)" } ?? ""
+    let isUsual = statement.logEnd == nil && statement.byDate == nil
+    let state = isUsual ? "" : " \(statement.entries.count) \(sums)"
     let id = fitted("~\(key.text) \(key.currency.code) \(period)\(state)", 0)
     let creation = element("CreDtTm", zone.text(created, decimals: 0))
     let (from, to) = (period.lowerBound, period.upperBound)
@@ -118,7 +121,9 @@ struct BankStatement {
       + element("Acct", account(key.text), element("Ccy", key.currency.code)) + "\n"
     body += try balance("OPBD", statement.opening.balance, from)
     body += try balance("CLBD", closing.balance, last)
-    body += try balance("CLAV", closing.balance - closing.heldOut, last)
+    if statement.byDate == nil {
+      body += try balance("CLAV", closing.balance - closing.heldOut, last)
+    }
     let uncertain = Set(statement.uncertain.map(\.number))
     var sequence: UInt64?
     for one in statement.entries where one.change != 0 {

@@ -46,6 +46,8 @@ extension BookEntry: JSONRepresentable {
         json.string(cell)
       }
     }
+    json.member("value_date", valueDate?.description)
+    json.member("date", date?.description)
   }
 
   /// Reads the object of a statement. `cell` returns a member's text. Nil if it is no entry.
@@ -60,6 +62,8 @@ extension BookEntry: JSONRepresentable {
     (id, type) = (cell("transaction_id") ?? "", cell("type") ?? "")
     (other, reference) = (cell("other_account") ?? "", cell("reference") ?? "")
     originalReference = cell(Self.originalKey) ?? ""
+    valueDate = cell("value_date").flatMap { Day(text: $0.utf8) }
+    date = cell("date").flatMap { Day(text: $0.utf8) }
     time = (corrected, moment("earliest"), moment("latest"))
     metadata = cell(Self.endToEndKey).map { [(Self.endToEndKey, $0)] } ?? []
   }

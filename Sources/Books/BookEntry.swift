@@ -31,6 +31,10 @@ package struct BookEntry: Sendable {
   /// Its corrected time, and the interval that stamps prove; nanoseconds since 1970.
   package var time: (corrected: Int64, earliest: Int64?, latest: Int64?) = (0, nil, nil)
 
+  /// The date that the client gave.
+  package var valueDate: Day?
+  /// Its day in the books, where a ``BookCalendar`` was asked.
+  package var date: Day?
   /// The hold that it makes or changes, and the signed change of what that reserves.
   var held: (name: StepName?, id: StepID?, change: Int128)?
 
@@ -62,7 +66,7 @@ package struct BookEntry: Sendable {
     if let expired { original = (nil, expired.sequence, expired.member) }
     guard let operation, entry.type != .expiry else { return }
     original = operation.original(of: entry).map { ($0.id, nil, $0.member) }
-    id = operation.id.text
+    (id, valueDate) = (operation.id.text, operation.valueDate)
     reference = String(
       decoding: operation.reference(member: entry.step?.member) ?? [], as: UTF8.self)
     metadata = operation.content.metadata?.texts ?? []
@@ -81,6 +85,24 @@ package struct BookEntry: Sendable {
     let text = originals.reference(
       of: name, returnedBetween: change > 0 ? accounts : accounts.reversed())
     originalReference = String(decoding: text ?? [], as: UTF8.self)
+  }
+
+  /// Sets its ``date``.
+  package mutating func takeDate(from calendar: BookCalendar) {
+    date = valueDate ?? calendar.day(of: EventSequence(sequence), time: time.corrected)
+  }
+
+  /// Whether it is of a payment, a capture or a refund.
+  package var isMovement: Bool { StepType.allCases.contains { $0.movesMoney && $0.name == type } }
+
+  /// The names of ``dateCells``.
+  package static let dateColumns = ["value_date", "date"]
+  package var dateCells: [String] { [valueDate, date].map { $0?.description ?? "" } }
+
+  /// ``shownReference``, with its value date if it has one.
+  var datedReference: String {
+    [shownReference, valueDate.map { "(dated \($0))" } ?? ""].filter { !$0.isEmpty }.joined(
+      separator: " ")
   }
 
   /// Its reference for people: its own, or else its original's.

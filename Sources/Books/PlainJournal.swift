@@ -2,7 +2,7 @@ import Bytes
 import HybridTime
 import Ledger
 
-/// Writes entries as a journal of hledger, in which each posting asserts its account's balance.
+/// Writes entries as a journal of hledger.
 package struct PlainJournal {
   /// The first lines of a file.
   package static let header = "decimal-mark .\n"
@@ -15,6 +15,10 @@ package struct PlainJournal {
   /// back.
   private var time = Int64.min
   private var debit: BookEntry?
+  /// Whether each posting asserts its account's balance. That needs dates in the order of the log.
+  package var asserts = true
+  /// Whether money that an account has sent is positive, as accountants' debits are.
+  package var isInverted = false
 
   /// An empty journal. `offset`: the seconds that the zone of its dates is ahead of UTC at a time.
   package init(offset: @escaping (Int64) -> Int) { zone = Zone(offset: offset) }
@@ -35,15 +39,20 @@ package struct PlainJournal {
       var (key, code) = (side.account, side.account.currency.code)
       if !code.utf8.allSatisfy({ $0 &- 65 < 26 }) { code = "\"\(code)\"" }
       let name = Self.escaped(key.text, keeping: "/").utf8.map { $0 == 0x2f ? 0x3a : $0 }
-      return "    \(String(decoding: name, as: UTF8.self))  \(key.money(side.change)) \(code)"
-        + " = \(key.money(side.sums.balance)) \(code)\n"
+      let sign: Int128 = isInverted ? -1 : 1
+      return
+        "    \(String(decoding: name, as: UTF8.self))  \(key.money(sign * side.change)) \(code)"
+        + (asserts ? " = \(key.money(sign * side.sums.balance)) \(code)\n" : "\n")
     }
     let note = entry.reference.isEmpty ? "" : " | " + Self.escaped(entry.reference, keeping: " /")
     let tags = entry.metadata.map { key, value in
       (Self.ownTags.contains(key) ? ", metadata-" : ", ")
         + "\(Self.escaped(key, keeping: "")):\(Self.escaped(value, keeping: " /"))"
     }
-    return "\n\(TimeText.text(nanoseconds: time).prefix(10)) (\(entry.sequence)) "
+    let date =
+      (entry.date ?? entry.valueDate)?.description
+      ?? String(TimeText.text(nanoseconds: time).prefix(10))
+    return "\n\(date) (\(entry.sequence)) "
       + "\(Self.escaped(entry.id, keeping: "/"))\(note)  ; step:\(entry.type)"
       + tags.joined() + "\n" + postings.joined()
   }

@@ -30,6 +30,26 @@ package struct Statement: Sendable {
   /// Whether an entry at or after the period's end was taken.
   package private(set) var isOver = false
 
+  /// Of a statement by dates: its days, and whether they are all closed.
+  package private(set) var byDate: (days: Range<Day>, isFinal: Bool)?
+
+  /// A statement by dates. It lists the entries that moved money and whose dates are among the
+  /// days, by date and then by number, with the balances in that order. It knows no held sums.
+  package init(
+    of account: AccountKey, days: Range<Day>, isFinal: Bool, opening balance: Int128,
+    _ all: [BookEntry]
+  ) {
+    self.init(of: account, period: days.lowerBound.start..<days.upperBound.start)
+    (byDate, opening.balance) = ((days, isFinal), balance)
+    entries = all.filter { $0.isMovement && $0.date.map(days.contains) == true }
+      .sorted { ($0.date ?? .first, $0.number) < ($1.date ?? .first, $1.number) }
+    var sums = opening
+    for place in entries.indices {
+      sums.balance += entries[place].change
+      entries[place].sums = sums
+    }
+  }
+
   /// `opening`: the sums before the first entry that it will take.
   package init(of account: AccountKey, period: Range<Int64>, opening: BookSums = BookSums()) {
     (self.account, self.period, self.opening) = (account, period, opening)
@@ -70,15 +90,18 @@ package struct Statement: Sendable {
     _ format: Format, created: Int64, guardsFormulas: Bool = true,
     offset: @escaping (Int64) -> Int = { _ in 0 }
   ) throws(StatementProblem) -> [UInt8] {
-    let zone = Zone(offset: offset)
+    let zone = Zone(offset: byDate == nil ? offset : { _ in 0 })
     switch format {
     case .table: return Array(page(zone).text.utf8)
     case .html: return Array(page(zone).html.utf8)
     case .camt053: return Array(try BankStatement(self, zone).xml(created: created).utf8)
     case .csv:
-      let header = Array((BookEntry.columns + [BookEntry.originalKey]).joined(separator: ",").utf8)
+      let more = [BookEntry.originalKey] + BookEntry.dateColumns.prefix(byDate == nil ? 1 : 2)
+      let header = Array((BookEntry.columns + more).joined(separator: ",").utf8)
       let lines = entries.map {
-        $0.csv(guardsFormulas: guardsFormulas, more: [$0.originalReference])
+        $0.csv(
+          guardsFormulas: guardsFormulas,
+          more: [$0.originalReference] + $0.dateCells.prefix(more.count - 1))
       }
       return ([header] + lines).flatMap { $0 + [0x0d, 0x0a] }
     case .json:
@@ -88,9 +111,11 @@ package struct Statement: Sendable {
         "to": TimeText.exact(period.upperBound), "opening": opening.json(account),
         "entries": entries, "closing": closing.json(account), "uncertain": uncertain,
         "undatable_count": undatableCount, "open_holds": openHolds.map(\.json),
-        "held_unlisted": account.money(unlistedHeld), "complete": logEnd == nil,
+        "held_unlisted": account.money(unlistedHeld),
+        "complete": byDate?.isFinal ?? (logEnd == nil),
       ]
-      return members.bytes + [0x0a]
+      let dated: JSONMembers = byDate.map { ["dates": "value", "final": $0.isFinal] } ?? [:]
+      return (members + dated).bytes + [0x0a]
     }
   }
 }

@@ -8,6 +8,7 @@ struct StatementPage {
     /// Those that begin with `>` are aligned to the right.
     var titles: [String] = []
     var rows: [[String]] = []
+    var endsWithTotal = false
   }
 
   let title: String
@@ -37,7 +38,8 @@ struct StatementPage {
       }
       let heading = section.heading.isEmpty ? "" : "<p>\(Escaping.markup(section.heading))</p>\n"
       guard !section.rows.isEmpty else { return heading }
-      return heading + "<table><thead>" + row("th", section.titles.map { $0.filter { $0 != ">" } })
+      let table = section.endsWithTotal ? "<table class=\"sum\">" : "<table>"
+      return heading + table + "<thead>" + row("th", section.titles.map { $0.filter { $0 != ">" } })
         + "<tbody>" + section.rows.map { row("td", $0) }.joined() + "</table>\n"
     }
     return """
@@ -49,6 +51,7 @@ struct StatementPage {
       td, th { padding: .25em .4em; text-align: left; vertical-align: top; unicode-bidi: isolate }
       td { border-top: 1px solid #ccc; overflow-wrap: anywhere } th { border-bottom: 1px solid }
       tr { break-inside: avoid }
+      .sum tbody tr:last-child td { font-weight: bold; border-color: #000 }
       .n { text-align: right; white-space: nowrap; font-variant-numeric: tabular-nums }
       </style><h1>\(Escaping.markup(title))</h1>
       \(parts.joined())
@@ -60,10 +63,32 @@ extension Statement {
   static let interimNote =
     "The log ends before the period does: the closing figures are those so far."
 
+  private func money(_ units: Int128) -> String {
+    ReportText.grouped(units, decimals: account.currency.exponent)
+  }
+
+  private var title: String { "Statement of \(account.text) in \(account.currency.code)" }
+
+  private func page(of days: Range<Day>, isFinal: Bool) -> StatementPage {
+    let ends = [
+      ["Before", "\(days.lowerBound)", money(opening.balance)],
+      ["Through", "\(days.upperBound + -1)", money(closing.balance)],
+    ]
+    let listed = StatementPage.Section(
+      heading: isFinal
+        ? "These days are closed." : "These days are not all closed, and may change.",
+      titles: [">date", ">no.", "operation", "type", "with", "reference", ">amount", ">balance"],
+      rows: entries.map {
+        [$0.date?.description ?? "", "\($0.number)", $0.id, $0.type, $0.other, $0.shownReference]
+          + [money($0.change), money($0.sums.balance)]
+      })
+    return StatementPage(
+      title: title + ", by date",
+      sections: [.init(titles: ["", "date", ">balance"], rows: ends), listed])
+  }
+
   func page(_ zone: Zone) -> StatementPage {
-    func money(_ units: Int128) -> String {
-      ReportText.grouped(units, decimals: account.currency.exponent)
-    }
+    if let (days, isFinal) = byDate { return page(of: days, isFinal: isFinal) }
     func sums(_ name: String, _ time: Int64, _ sums: BookSums) -> [String] {
       [name, zone.text(time)] + [sums.heldIn, sums.heldOut, sums.balance].map(money)
     }
@@ -82,7 +107,7 @@ extension Statement {
         titles: [">no.", ">time", "operation", "type", "with", "reference", ">amount", ">balance"],
         rows: entries.map {
           ["\($0.number)", zone.text($0.time.corrected, decimals: 0), $0.id, $0.type, $0.other]
-            + [$0.shownReference, $0.change == 0 ? "" : money($0.change), money($0.sums.balance)]
+            + [$0.datedReference, $0.change == 0 ? "" : money($0.change), money($0.sums.balance)]
         }),
     ]
     if logEnd != nil { sections.insert(.init(heading: Self.interimNote), at: 1) }
@@ -120,6 +145,6 @@ extension Statement {
         .init(heading: "Entries whose time only an unconfirmed clock gives: \(undatableCount)."))
     }
     return StatementPage(
-      title: "Statement of \(account.text) in \(account.currency.code)", sections: sections)
+      title: title, sections: sections)
   }
 }

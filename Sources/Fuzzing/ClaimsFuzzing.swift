@@ -9,6 +9,7 @@ enum ClaimsFuzzing {
     [
       #""a","type":"payment","sender":"ann","receiver":"bob","amount":"9""#,
       #""b","type":"hold","sender":"ann","receiver":"bob","amount":"9","timeout_seconds":5"#,
+      #""z","type":"close_period","through":"1999-12-31""#,
       #""c","type":"open_account","account":"eve","floor":"0","ceiling":"50""#,
       #""w","type":"payment","sender":"ann","receiver":"bob","amount":"1e12","currency":"WETH_2""#,
     ],
@@ -18,6 +19,7 @@ enum ClaimsFuzzing {
       #""f","type":"payment","sender":"bob","receiver":"eve","amount":"all","balancing":"sender""#,
       #""g","type":"change_account","account":"eve","state":"closed""#,
       #""x","type":"refund","payment":"w""#,
+      #""v","type":"refund","payment":"a","value_date":"1999-12-31""#,
       #""y","type":"group","operations":[{"type":"check","account":"ann","entry_count":1}]"#,
     ],
   ]

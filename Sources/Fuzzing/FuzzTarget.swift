@@ -21,6 +21,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
   case results
   /// The ledger's part of a segment's claims.
   case claims
+  /// A file of the system's table of time zones.
+  case zoneFile = "zone-file"
 
   /// Decodes `bytes` and checks the properties that must hold for every input.
   public func run(_ bytes: UnsafeRawBufferPointer) {
@@ -35,6 +37,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .paymentFile: PaymentFileFuzzing.run(input)
     case .results: ResultsFuzzing.run(input)
     case .claims: ClaimsFuzzing.run(input)
+    case .zoneFile: ZoneFuzzing.run(input)
     }
   }
 
@@ -50,6 +53,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .paymentFile: PaymentFileSeeds.all
     case .results: ResultsFuzzing.seeds
     case .claims: ClaimsFuzzing.seeds
+    case .zoneFile: ZoneFuzzing.seeds
     }
   }
 }

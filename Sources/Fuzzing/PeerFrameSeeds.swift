@@ -113,7 +113,7 @@ enum PeerFrameSeeds {
     let requests: [OperatorRequest] = [
       .addLearner(member), .promote(NodeID(4)), .demote(NodeID(3)), .remove(NodeID(1023)),
       .replace(NodeID(3), with: NodeID(4)), .transferLeadership(to: nil),
-      .transferLeadership(to: NodeID(2)), .setPolicy(.segmentBytes, to: 1 << 20),
+      .transferLeadership(to: NodeID(2)), .setPolicy(.segmentBytes, to: 1 << 20), .setZone(.sample),
       .rotateKey(NodeID(3), publicKey: [UInt8](repeating: 6, count: 32)),
       .changeAccess(
         .setRules(principal: "shop", [AccessRule(.pay, prefix: Array("shop/".utf8))]),

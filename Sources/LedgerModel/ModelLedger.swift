@@ -76,6 +76,8 @@ package struct ModelLedger {
     package internal(set) var faulty: FaultyField?
     /// The member that a group was rejected for.
     package internal(set) var member: Int?
+    /// Its corrected time, nanoseconds since 1970.
+    package internal(set) var time: Int64 = 0
     /// The entries that it made.
     package internal(set) var lines: [Line] = []
   }
@@ -100,6 +102,10 @@ package struct ModelLedger {
   package internal(set) var openHolds: Set<StepID> = []
   var openHoldsMax = 10_000_000
   private var voterCount: Int?
+  /// The zone of the last closing or change of the rule.
+  var zone = BookZone.utc
+  /// The applied closings with their events.
+  package internal(set) var closings: [(sequence: UInt64, closing: ClosePeriod)] = []
   /// The stamp of the present batch, if timeouts may rest on it.
   var clock: Stamp?
   /// The member that is being applied.
@@ -128,6 +134,7 @@ package struct ModelLedger {
     let span = records.span.bytes
     var cursor = RecordCursor(span)
     var changes: [PolicyChange] = []
+    var newZone: BookZone?
     let isGood = [.synchronized, .holdover].contains(stamp.reading.status)
     clock = isGood && stamp.reading.reference != .local || voterCount == 1 ? stamp : nil
     startTimeouts()
@@ -135,11 +142,13 @@ package struct ModelLedger {
       (undo, lines) = ([], [])
       if let client = try ClientRecord(record, in: span) {
         events.append(settle(client.operation(in: span)))
+        events[events.count - 1].time = client.stamp.correctedNanoseconds
         continue
       }
       var code = OutcomeCode.noted
       switch try LogEvent(record, in: span) {
       case .policy(let change): changes.append(change)
+      case .zone(let change): newZone = change.zone
       case .membership(let change): voterCount = change.voters.count + change.outgoing.count
       case .expiry(let expiry): code = expire(expiry.hold) ? .applied : .noted
       case .payment, .clockReport, .beacon, .leadership, .access, .operation: break
@@ -147,6 +156,7 @@ package struct ModelLedger {
       events.append(Event(operation: nil, code: code, lines: lines))
     }
     // A rule holds from the next batch on.
+    zone = newZone ?? zone
     for change in changes {
       if change.key == .overdraft { mayOverdraw = change.value == 1 }
       if change.key == .accountsOpen { paymentsOpenAccounts = change.value == 1 }
@@ -161,7 +171,8 @@ package struct ModelLedger {
     var event = Event(operation: operation, code: .applied)
     let isPayment = operation.content is PaymentOperation
     if let first = firsts[operation.id], let earlier = events[first].operation {
-      let isSame = operation.content.asks(as: earlier.content)
+      let isSame =
+        operation.content.asks(as: earlier.content) && operation.valueDate == earlier.valueDate
       if isSame, isPayment { duplicateCount += 1 }
       event.code = isSame ? .duplicate : .idReused
       return event
@@ -190,6 +201,7 @@ package struct ModelLedger {
       guard let typed = content as? Content else { preconditionFailure("a kind has one type") }
       return typed
     }
+    if let date = whole.valueDate, isClosed(date) { return fault(.periodClosed) }
     // No `default`: a new kind does not compile without its rule.
     switch type(of: content).kind {
     case .payment, .detailedPayment: return pay(typed())
@@ -201,6 +213,7 @@ package struct ModelLedger {
     case .void: return void(typed(VoidOperation.self).hold, whole.scope)
     case .refund: return refund(typed(), whole.scope)
     case .check: return check(typed())
+    case .closePeriod: return close(typed())
     case .group:
       for (place, content) in content.members.enumerated() {
         member = place
@@ -208,7 +221,7 @@ package struct ModelLedger {
       }
       return nil
     case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
-      .nodeEvent, .access, .expiry:
+      .nodeEvent, .access, .expiry, .zone:
       preconditionFailure("no client sends these")
     }
   }

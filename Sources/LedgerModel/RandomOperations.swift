@@ -83,6 +83,20 @@ package enum RandomOperations {
     return GroupOperation(members)
   }
 
+  /// The operation with a value date near `today`, or a closing with its id.
+  package static func dated(
+    _ operation: ClientOperation, today: Day, zones: [BookZone], using random: inout SeededGenerator
+  ) -> ClientOperation {
+    var dated = operation
+    let day = today + .random(in: -6...2, using: &random)
+    if Int.random(in: 0..<5, using: &random) == 0 {
+      let zone = zones[.random(in: zones.indices, using: &random)]
+      return ClientOperation(id: operation.id, ClosePeriod(through: day, in: zone))
+    }
+    if type(of: operation.content).kind.isDatable { dated.valueDate = day }
+    return dated
+  }
+
   /// A hold, a capture, a void, a refund or a group. It refers to one of the `earlier` operations,
   /// or to itself.
   package static func referring(

@@ -167,8 +167,9 @@ extension NodeAssembly {
     if settings.adminSocket == nil, !HostPort(host: settings.httpHost, port: 0).isLoopback {
       logger.warning("other hosts can change the cluster over HTTP: set admin.socket")
     }
+    let books = BookIndex(in: settings.dataDirectory, of: gateway, logger: logger)
     let node = NodeResources(
-      gateway, payments: gateway, identity: identity, counters: environment.counters,
+      gateway, payments: gateway, identity: identity, books: books, counters: environment.counters,
       wallNanoseconds: { clock.now().rawNanoseconds })
     do {
       try await withThrowingTaskGroup { group in
@@ -186,6 +187,7 @@ extension NodeAssembly {
         if let administration = settings.administration {
           group.addTask { try await serve(node, administration, nil, httpGroup) { _ in } }
         }
+        group.addTask { await books.run() }
         if let tokens { group.addTask { await tokens.watch(logger) } }
         if !settings.witnesses.isEmpty {
           let service = WitnessService(environment.evidence, logger: logger)

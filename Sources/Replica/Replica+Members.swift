@@ -85,7 +85,7 @@ extension Replica {
       let entry = planned.map { propose($0, reading: reading, into: &effects) } ?? raft.last
       let stage: PendingOperatorRequests.Stage
       switch request {
-      case .setPolicy, .raiseLevel: stage = .entry(entry)
+      case .setPolicy, .setZone, .raiseLevel: stage = .entry(entry)
       case .transferLeadership(let target): stage = .transfer(entry, to: target)
       case .changeAccess:
         accessChanged = entry.index
@@ -105,6 +105,7 @@ extension Replica {
     var stamp = batchStamp(reading)
     switch request {
     case .raiseLevel: return nil
+    case .setZone(let zone): return .zone(ZoneChange(stamp: stamp, zone: zone))
     case .setPolicy(let key, let value):
       // The level has a request of its own, which asks the members.
       guard key.range.contains(value), key != .featureLevel else { throw .valueInvalid }
@@ -192,7 +193,7 @@ extension Replica {
       voters.removeAll { $0 == old }
       learners.removeAll { $0 == new }
       voters.append(new)
-    case .transferLeadership, .setPolicy, .changeAccess, .rotateKey, .raiseLevel:
+    case .transferLeadership, .setPolicy, .setZone, .changeAccess, .rotateKey, .raiseLevel:
       preconditionFailure("not a change of members")
     }
     guard voters.sorted() == raft.membership.voters || isSuccessionKept else { throw .notReady }
@@ -428,7 +429,8 @@ extension OperatorRequest {
     switch self {
     case .addLearner(let member): [member.id]
     case .promote(let node), .replace(_, let node): [node]
-    case .demote, .remove, .rotateKey, .transferLeadership, .setPolicy, .changeAccess, .raiseLevel:
+    case .demote, .remove, .rotateKey, .transferLeadership, .setPolicy, .setZone, .changeAccess,
+      .raiseLevel:
       []
     }
   }

@@ -5,7 +5,7 @@ import Glibc
 import HostFiles
 import JSONText
 import LedgerRecords
-import SharedLibrary
+import SQLite
 
 /// Why an export cannot be written.
 struct BookProblem: Error {
@@ -26,12 +26,20 @@ final class TextBook: BookFile {
   private let guardsFormulas: Bool
   private let descriptor: Int32
   private var bytes: [UInt8] = []
-  private var journal = PlainJournal(offset: ZoneOption.offset)
+  private var journal: PlainJournal
   private var json = JSONWriter(capacity: 512)
 
-  init(_ format: ExportCommand.Format, to descriptor: Int32, guardsFormulas: Bool) {
+  init(
+    _ format: ExportCommand.Format, to descriptor: Int32, guardsFormulas: Bool,
+    _ journal: PlainJournal
+  ) {
+    self.journal = journal
     (self.format, self.descriptor, self.guardsFormulas) = (format, descriptor, guardsFormulas)
-    if format == .csv { bytes += (BookEntry.columns.joined(separator: ",") + ",metadata\r\n").utf8 }
+    if format == .csv {
+      bytes +=
+        ((BookEntry.columns + ["metadata"] + BookEntry.dateColumns).joined(separator: ",") + "\r\n")
+        .utf8
+    }
     if format == .hledger { bytes += PlainJournal.header.utf8 }
   }
 
@@ -40,7 +48,10 @@ final class TextBook: BookFile {
     switch format {
     case .hledger: bytes += journal.text(entry).utf8
     case .csv:
-      bytes += entry.csv(guardsFormulas: guardsFormulas, more: [entry.metadataText]) + [0x0d, 0x0a]
+      bytes +=
+        entry.csv(guardsFormulas: guardsFormulas, more: [entry.metadataText] + entry.dateCells) + [
+          0x0d, 0x0a,
+        ]
     case .ndjson, .sqlite:
       json.removeAll()
       entry.export(to: &json)
@@ -58,36 +69,18 @@ final class TextBook: BookFile {
 
 /// An export as a database of SQLite, with the table `entries`.
 final class SQLiteBook: BookFile {
-  private typealias Handle = OpaquePointer
-  private typealias Text = UnsafePointer<CChar>
-  private typealias Made = UnsafeMutablePointer<Handle?>
+  private static let names =
+    BookEntry.columns + ["amount_minor", "metadata"] + BookEntry.dateColumns
+  private static let insertion =
+    "INSERT INTO entries VALUES (\(names.map { _ in "?" }.joined(separator: ", ")))"
 
-  private var database: Handle?
-  private var insertion: Handle?
+  private let database: Database
   /// The codes of the currencies with an amount beyond 64 bits.
   private var wideCurrencies: Set<String> = []
-  private let prepare: @convention(c) (Handle?, Text, Int32, Made, UnsafeRawPointer?) -> Int32
-  private let bind: @convention(c) (Handle?, Int32, Text?, Int32, Int) -> Int32
-  private let message: @convention(c) (Handle?) -> Text
-  private let step, reset, finalize, close: @convention(c) (Handle?) -> Int32
 
   init(_ path: String) throws(BookProblem) {
-    typealias Simple = @convention(c) (Handle?) -> Int32
-    guard let sqlite = SharedLibrary("libsqlite3.so.0"),
-      let open: @convention(c) (Text, Made) -> Int32 = sqlite["sqlite3_open"],
-      let prepare: @convention(c) (Handle?, Text, Int32, Made, UnsafeRawPointer?) -> Int32 = sqlite[
-        "sqlite3_prepare_v2"],
-      let bind: @convention(c) (Handle?, Int32, Text?, Int32, Int) -> Int32 = sqlite[
-        "sqlite3_bind_text"],
-      let message: @convention(c) (Handle?) -> Text = sqlite["sqlite3_errmsg"],
-      let step: Simple = sqlite["sqlite3_step"], let reset: Simple = sqlite["sqlite3_reset"],
-      let finalize: Simple = sqlite["sqlite3_finalize"], let close: Simple = sqlite["sqlite3_close"]
-    else { throw BookProblem(sentence: "it needs the library SQLite: install libsqlite3-0") }
-    (self.prepare, self.bind, self.message) = (prepare, bind, message)
-    (self.step, self.reset, self.finalize, self.close) = (step, reset, finalize, close)
-    try require(open(path, &database) == 0)
-    let names = BookEntry.columns + ["amount_minor", "metadata"]
-    let columns = names.enumerated().map { place, name in
+    do { database = try Database(path) } catch { throw BookProblem(sentence: "\(error)") }
+    let columns = Self.names.enumerated().map { place, name in
       let isInteger = BookEntry.integerColumns.contains(place) || name == "amount_minor"
       return name + (isInteger ? " INTEGER" : " TEXT")
     }
@@ -95,22 +88,10 @@ final class SQLiteBook: BookFile {
     try run("PRAGMA journal_mode = OFF")
     try run("BEGIN")
     try run("CREATE TABLE entries (\(columns.joined(separator: ", ")))")
-    let marks = names.map { _ in "?" }.joined(separator: ", ")
-    try require(
-      prepare(database, "INSERT INTO entries VALUES (\(marks))", -1, &insertion, nil) == 0)
   }
 
-  deinit { _ = (finalize(insertion), close(database)) }
-
-  private func require(_ holds: Bool) throws(BookProblem) {
-    guard holds else { throw BookProblem(sentence: String(cString: message(database))) }
-  }
-
-  /// 100 and 101 are SQLITE_ROW and SQLITE_DONE.
-  private func run(_ text: String) throws(BookProblem) {
-    var statement: Handle?
-    defer { _ = finalize(statement) }
-    try require(prepare(database, text, -1, &statement, nil) == 0 && step(statement) >= 100)
+  private func run(_ text: String, _ values: [Database.Value] = []) throws(BookProblem) {
+    do { try database.run(text, values) } catch { throw BookProblem(sentence: "\(error)") }
   }
 
   func take(_ entry: BookEntry, isNew: Bool) throws(BookProblem) {
@@ -118,14 +99,8 @@ final class SQLiteBook: BookFile {
     // SQLite would turn a longer integer into a float.
     let minorUnits = Int64(exactly: entry.change).map { "\($0)" } ?? ""
     if minorUnits.isEmpty { wideCurrencies.insert(entry.account.currency.code) }
-    for (place, cell) in (entry.cells + [minorUnits, entry.metadataText]).enumerated() {
-      // The last -1 is SQLITE_TRANSIENT: it copies the text.
-      let status = cell.withCString {
-        bind(insertion, Int32(place + 1), cell.isEmpty ? nil : $0, Int32(cell.utf8.count), -1)
-      }
-      try require(status == 0)
-    }
-    try require(step(insertion) == 101 && reset(insertion) == 0)
+    let cells = entry.cells + [minorUnits, entry.metadataText] + entry.dateCells
+    try run(Self.insertion, cells.map { $0.isEmpty ? .null : .text($0) })
   }
 
   func finish() throws(BookProblem) {

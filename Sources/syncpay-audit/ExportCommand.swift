@@ -16,6 +16,10 @@ struct ExportCommand: ParsableCommand {
     case hledger, sqlite, csv, ndjson
   }
 
+  enum Signs: String, CaseIterable, ExpressibleByArgument {
+    case ledger, accountants
+  }
+
   static let configuration = CommandConfiguration(
     commandName: "export",
     abstract: "Write all entries for a bookkeeping tool or a database.",
@@ -45,12 +49,20 @@ struct ExportCommand: ParsableCommand {
   @Option(help: ArgumentHelp("Whose signatures count; default: the log's own.", valueName: "file"))
   var policy: String?
 
+  @Option(
+    help: "For hledger. With accountants, what an account has sent is positive, and so the bank is."
+  )
+  var signs: Signs = .ledger
+
   @OptionGroup var zone: ZoneOption
   @OptionGroup var text: TextOptions
 
   func validate() throws {
     guard zone.name == "UTC" || to == .hledger else {
       throw ValidationError("--zone is for --to hledger; the other formats have times in UTC.")
+    }
+    guard signs == .ledger || to == .hledger else {
+      throw ValidationError("--signs is for --to hledger.")
     }
     for path in [output, output + ".manifest"] where Files.mayExist(path) {
       throw ValidationError("\(path) exists; name another --output.")
@@ -126,13 +138,22 @@ struct ExportCommand: ParsableCommand {
     let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o666)
     guard descriptor >= 0 else { throw systemProblem }
     defer { close(descriptor) }
+    var calendar = try syncpay_audit.run { () throws(AuditError) in
+      try log.calendar(through: end.checkpoint.index)
+    }
+    var journal = PlainJournal(offset: ZoneOption.offset)
+    (journal.asserts, journal.isInverted) = (calendar == nil, signs == .accountants)
+    // Without a calendar, a journal keeps its dates in the order of the log.
+    calendar = to != .hledger ? calendar ?? BookCalendar() : zone.name == "UTC" ? calendar : nil
     let file: any BookFile =
       to == .sqlite
       ? try SQLiteBook(Files.absolute(path))
-      : TextBook(to, to: descriptor, guardsFormulas: !text.rawText)
+      : TextBook(to, to: descriptor, guardsFormulas: !text.rawText, journal)
     var (count, problem) = (0, BookProblem?.none)
     let reached = try syncpay_audit.run { () throws(AuditError) in
-      try log.forEachEntry(through: end.checkpoint.index) { entry, index in
+      try log.forEachEntry(through: end.checkpoint.index) { given, index in
+        var entry = given
+        if let calendar { entry.takeDate(from: calendar) }
         if index > first { count += 1 }
         do throws(BookProblem) { try file.take(entry, isNew: index > first) } catch {
           problem = error

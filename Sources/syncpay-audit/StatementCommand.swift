@@ -30,27 +30,42 @@ struct StatementCommand: ParsableCommand {
     var statement: Statement?
     var holds = OpenHolds()
     let name = Array(options.name.utf8)
+    var dated: (calendar: BookCalendar, opening: Int128, entries: [BookEntry])?
+    let days = try options.days()
     let end = try syncpay_audit.run { () throws(AuditError) in
-      let end = try log.forEachEntry(through: log.committed, of: name) { entry, _ in
+      if days != nil { dated = (try log.calendar(through: log.committed) ?? BookCalendar(), 0, []) }
+      let end = try log.forEachEntry(through: log.committed, of: name) { given, _ in
+        var entry = given
         guard entry.account.currency.code == options.currency else { return .proceed }
+        if let days, let calendar = dated?.calendar {
+          entry.takeDate(from: calendar)
+          if entry.date ?? .first < days.lowerBound { dated?.opening += entry.change }
+          if days.contains(entry.date ?? .first) { dated?.entries.append(entry) }
+          return .proceed
+        }
         if statement == nil { statement = Statement(of: entry.account, period: period) }
         statement?.take(entry)
         if statement?.isOver == false { holds.take(entry) }
         return .proceed
       }
       try log.requireEnd()
-      if var found = statement {
-        try log.addOriginalReferences(to: &found)
-        statement = found
-      }
       return end
     }
     if statement == nil, let currency = end.currencies.first(where: { $0.code == options.currency })
     {
-      statement = Statement(of: AccountKey(name: name, currency: currency), period: period)
+      let key = AccountKey(name: name, currency: currency)
+      statement = Statement(of: key, period: period)
+      if let days, let (calendar, opening, entries) = dated {
+        let isFinal = calendar.closing(of: days.upperBound + -1) != nil
+        statement = Statement(of: key, days: days, isFinal: isFinal, opening: opening, entries)
+      }
     }
-    statement?.finish(at: end.time)
-    statement?.openHolds = holds.all
+    if var found = statement {
+      try syncpay_audit.run { () throws(AuditError) in try log.addOriginalReferences(to: &found) }
+      if days == nil { found.finish(at: end.time) }
+      found.openHolds = holds.all
+      statement = found
+    }
     Terminal.endProgress()
     if log.tailCount > 0 {
       Terminal.complain("note: \(log.tailCount) batches are left out, as not certainly committed.")

@@ -38,7 +38,8 @@ struct SyncpayAudit: AsyncParsableCommand {
     subcommands: [
       TimelineCommand.self, LedgerCommand.self, SkewCommand.self, VerifyCommand.self,
       VerifyReceiptCommand.self, ConsistencyCommand.self, ReplayCommand.self, ArchiveCommand.self,
-      FindCommand.self, MeasurementsCommand.self, StatementCommand.self, ExportCommand.self,
+      FindCommand.self, MeasurementsCommand.self, StatementCommand.self, TrialBalanceCommand.self,
+      ExportCommand.self,
       SegmentCommand.self, CheckpointsCommand.self,
     ])
 }

@@ -118,7 +118,7 @@ import Testing
   @Test(arguments: [
     Canary.fsyncSkipped, .deduplicationOff, .damageTakenForAbsence, .boundTooSmall,
     .downMemberCounted, .levelNotAwaited, .groupAppliedInPart, .expiredEarly, .refundedAgain,
-    .secondLedger,
+    .secondLedger, .datedIntoClosedDay,
   ])
   func `the checkers find deliberate bugs`(canary: Canary) {
     // The command finds all canaries in full-length worlds. These are found within a few short

@@ -25,6 +25,7 @@ simulate_clocks --seeds "$fresh..$((fresh + 299))" --world drawn
 
 for canary in vote-not-persisted commit-of-earlier-term fsync-skipped deduplication-off \
   old-ids-forgotten wrong-file-searched ceiling-unchecked group-applied-in-part expired-early refunded-again \
+  dated-into-closed-day \
   damage-taken-for-absence lost-disk-admitted presence-counts-alone bound-too-small answered-before-commit \
   down-member-counted level-not-awaited second-ledger; do
   say "Checking that the deliberate bug '$canary' is found."

@@ -15,6 +15,89 @@ package struct BooksEnd {
 }
 
 extension AgreedLog {
+  /// The calendar as of `limit`; nil if no event up to there has a value date, sets a zone or
+  /// closes days. Only zones and closings make it replay the log.
+  package func calendar(through limit: LogIndex) throws(AuditError) -> BookCalendar? {
+    var (last, isDated) = (LogIndex.zero, false)
+    try forEachBatch(through: limit) { header, records in
+      var cursor = RecordCursor(records)
+      while let record = try? cursor.next(in: records) {
+        if record.kind == .zone || record.kind == .closePeriod { last = header.index }
+        isDated = isDated || record.hasValueDate(in: records)
+      }
+      return .proceed
+    }
+    var calendar = BookCalendar()
+    guard last > .zero else { return isDated ? calendar : nil }
+    _ = try replay(through: last, listing: .none) { _, records, outcomes, ledger in
+      var events = AppliedEvents(records, outcomes)
+      while let event = events.next(in: records, of: ledger) {
+        if event.record.kind == .zone, let change = try? ZoneChange(event.record.body, in: records)
+        {
+          calendar.zone = change.zone
+        } else if event.record.kind == .closePeriod, event.outcome.code == .applied,
+          let closing = event.operation(in: records)
+        {
+          calendar.take(
+            closing, at: event.sequence, time: event.stamp(in: records).correctedNanoseconds)
+        }
+      }
+      return .proceed
+    }
+    return calendar
+  }
+
+  /// The trial balance of the certainly committed log. `through`: nil for the day of its last event.
+  package func trialBalance(
+    from: Day, through: Day?, prefix: [UInt8], depth: Int?, currency: String?
+  ) throws(AuditError) -> TrialBalance {
+    let calendar = try calendar(through: committed) ?? BookCalendar()
+    var time: Int64 = 0
+    if through == nil {
+      try forEachBatch(through: committed) { header, _ in
+        time = header.stamp.correctedNanoseconds
+        return .proceed
+      }
+    }
+    var balance = TrialBalance(of: from...(through ?? max(calendar.zone.day(at: time), from)))
+    var sums: [AccountKey: PeriodSums] = [:]
+    let end = try replay(through: committed, listing: .all) { _, records, outcomes, ledger in
+      var events = AppliedEvents(records, outcomes)
+      while let event = events.next(in: records, of: ledger) {
+        guard event.movesMoney else { continue }
+        let given =
+          event.record.hasValueDate(in: records) ? event.operation(in: records)?.valueDate : nil
+        let day =
+          given
+          ?? calendar.day(of: event.sequence, time: event.stamp(in: records).correctedNanoseconds)
+        for step in ledger.movements(of: event) {
+          let units = step.entry.minorUnits
+          sums[step.sender, default: PeriodSums()].add(
+            received: 0, sent: units, on: day, in: balance.period)
+          sums[step.receiver, default: PeriodSums()].add(
+            received: units, sent: 0, on: day, in: balance.period)
+        }
+      }
+      return .proceed
+    }
+    try requireEnd()
+    var (rows, totals) = (RowCollector(depth: depth), RowCollector(depth: 0))
+    for (key, sums) in sums.sorted(by: { $0.key < $1.key })
+    where key.name.starts(with: prefix) && currency ?? key.currency.code == key.currency.code {
+      rows.take(key, sums)
+      totals.take(key, sums)
+    }
+    rows.finish()
+    totals.finish()
+    (balance.rows, balance.totals, balance.sequence) = (
+      rows.rows, totals.rows, end.state.lastSequence.rawValue
+    )
+    balance.closedBy = calendar.closing(of: balance.period.upperBound).map {
+      ($0.id, $0.sequence.rawValue)
+    }
+    return balance
+  }
+
   /// Replays the log up to `limit`. `visit` gets the entries in order, each with its batch: all, or
   /// those of the accounts with one name.
   package func forEachEntry(

@@ -11,6 +11,7 @@ struct ProvenReplay {
   /// The ledger's digest and the members after the last one.
   var digest = Digest256.zero
   var members: [ClusterMember]?
+  var closedThrough: Day?
 }
 
 /// Verifies the segments of a log on several threads, each from its claims, and proves the claims
@@ -108,12 +109,17 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
     guard check.fault == nil, check.failure == nil, replay.fault == nil else { return false }
 
     let use = SegmentUse(ledger.state, from: segment.header.firstSequence)
+    let closedThrough = ledger.closedThrough
     let (result, digest, members) = (
       SegmentResult.read(check, replay), ledger.digest, ledger.members
     )
     turns[position].wait()
     let known = joined.withLock { joined in
-      if successor == nil { (joined.proven.digest, joined.proven.members) = (digest, members) }
+      if successor == nil {
+        (joined.proven.digest, joined.proven.members, joined.proven.closedThrough) = (
+          digest, members, closedThrough
+        )
+      }
       joined.proven.results.append(result)
       return joined.join.take(use, at: position)
     }

@@ -92,6 +92,7 @@ struct LedgerCheck: ~Copyable {
 
   /// The members after the last change in the log; nil if the log has none.
   var members: [ClusterMember]? { state.cluster.membership?.members }
+  var closedThrough: Day? { state.cluster.closedThrough }
 
   /// Begins the next segment.
   mutating func begin(_ segment: ScannedSegment) {

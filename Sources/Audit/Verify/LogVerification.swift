@@ -30,6 +30,8 @@ package struct LogVerification: Sendable {
   package private(set) var commit = LogIndex.zero
   /// The ledger's digest after ``lastIndex``; nil if no ledger was rebuilt.
   package private(set) var ledgerDigest: Digest256?
+  /// The last closed day of that ledger. It has rejected all that was dated into a closed day.
+  private(set) var closedThrough: Day?
   /// The members after ``lastIndex``; nil if no ledger was rebuilt or the log names none.
   package private(set) var members: [ClusterMember]?
   /// The log's cluster; nil if the log is empty.
@@ -212,7 +214,9 @@ package struct LogVerification: Sendable {
       log.merge(result, scanner)
       guard !log.isStopped else { return false }
     }
-    (log.ledgerDigest, log.members) = (proven.digest, proven.members)
+    (log.ledgerDigest, log.members, log.closedThrough) = (
+      proven.digest, proven.members, proven.closedThrough
+    )
     self = log
     return true
   }
@@ -268,7 +272,7 @@ package struct LogVerification: Sendable {
   /// Adds the state of the ledger after the last segment.
   mutating func finish(_ ledger: borrowing LedgerCheck) {
     guard !isStopped else { return }
-    (ledgerDigest, members) = (ledger.digest, ledger.members)
+    (ledgerDigest, members, closedThrough) = (ledger.digest, ledger.members, ledger.closedThrough)
     resultsFault = ledger.results?.fault
   }
 

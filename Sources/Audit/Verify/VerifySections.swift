@@ -2,6 +2,7 @@ import Bytes
 import Evidence
 import HybridTime
 package import JSONText
+import Ledger
 import PlainText
 package import Reports
 import SegmentLog
@@ -66,6 +67,11 @@ extension VerifyReport: Report {
     for log in [node.log, node.journal].compactMap({ $0 }) {
       if let fault = log.fault { lines.append(line(fault, fault.sentence)) }
       lines += log.notes.map { "note: \($0)" }
+    }
+    if let log = node.log, let day = log.closedThrough, log.fault == nil {
+      lines.append(
+        "\(log.directory): closed through \(day); no operation after a closing is dated into its days"
+      )
     }
     if let fault = node.originals?.fault { lines.append(line(fault, fault.sentence)) }
     lines += (node.originals?.notes ?? []).map { "note: \($0)" }
@@ -212,7 +218,7 @@ extension LogVerification: JSONObject {
     ]
     return read
       + [
-        "ledger_digest": ledgerDigest, "fault": fault,
+        "ledger_digest": ledgerDigest, "closed_through": closedThrough, "fault": fault,
         "invalid_end_bytes": invalidEnd?.byteCount ?? 0, "checkpoints": confirmed.count,
         "newest_checkpoint": newest, "notes": notes, "segment_threads": spreadThreadCount ?? 1,
       ]

@@ -2,7 +2,7 @@ import ArgumentParser
 package import Books
 import Glibc
 import HybridTime
-import LedgerRecords
+package import LedgerRecords
 
 /// What both commands for statements are asked.
 package struct StatementOptions: ParsableArguments {
@@ -27,6 +27,14 @@ package struct StatementOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Its end, which is no part of it.", valueName: "time"))
   private var to: String
 
+  private enum Dates: String, CaseIterable, ExpressibleByArgument {
+    case time, value
+  }
+
+  @Option(
+    help: "With value, entries are chosen and ordered by their dates; --from and --to are days.")
+  private var dates = Dates.time
+
   @OptionGroup private var zone: ZoneOption
 
   @Flag(help: "In CSV, put no apostrophe before texts that begin with = + - or @.")
@@ -41,7 +49,16 @@ package struct StatementOptions: ParsableArguments {
   /// Checks the account and the period.
   package func validate() throws {
     guard !name.isEmpty else { throw ValidationError("name an account.") }
-    _ = try period()
+    _ = try (period(), days())
+  }
+
+  /// The days of a statement by dates; nil for one by times.
+  package func days() throws -> Range<Day>? {
+    guard dates == .value else { return nil }
+    guard zone.name == "UTC" else {
+      throw ValidationError("--dates value takes the zone of the books, not --zone.")
+    }
+    return try Day.typed(from)..<Day.typed(to)
   }
 
   /// Nanoseconds since 1970.

@@ -1,6 +1,6 @@
 import Bytes
 
-/// The rules of accounts and currencies.
+/// The rules of accounts, currencies and periods.
 extension Overlay {
   mutating func openAccount(_ opening: OpenAccount, over ledger: borrowing LedgerState)
     throws(Rejection)
@@ -62,10 +62,23 @@ extension Overlay {
         case .balanceMax: sums.balance <= value
         case .availableMin: sums.available >= value
         case .availableMax: sums.available <= value
-        case .sender, .receiver: true
+        case .sender, .receiver, .through: true
         }
       guard holds else { throw Rejection(.checkFailed, of: field) }
     }
+  }
+
+  mutating func close(_ closing: ClosePeriod, over ledger: borrowing LedgerState) throws(Rejection)
+  {
+    if let closed = ledger.cluster.closedThrough, closing.through <= closed {
+      throw Rejection(.periodClosed, of: .through)
+    }
+    guard closing.zone.name == ledger.cluster.zoneName else { throw Rejection(.zoneDiffers) }
+    guard let now = ledger.batchTime.proven, closing.zone.day(at: now.earliest) > closing.through
+    else {
+      throw Rejection(.periodNotOver)
+    }
+    closedThrough = closing.through
   }
 
   /// Rejects a currency whose code has other decimals, and a new one that has no room.

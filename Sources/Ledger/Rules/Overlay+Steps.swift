@@ -15,6 +15,11 @@ extension Overlay {
       return try apply(payment, of: event.key, in: records, over: ledger)
     }
     let operation = ledger.operations[Int(event.amount)]
+    if let date = operation.valueDate, let closed = ledger.cluster.closedThrough, date <= closed,
+      !ledger.canary.contains(.datesIntoClosedDays)
+    {
+      throw Rejection(.periodClosed)
+    }
     if !operation.scope.isEmpty { scope = OperationScope(operation.scope, in: records) }
     for place in operation.steps {
       let step = ledger.decodedSteps[place]
@@ -48,6 +53,7 @@ extension Overlay {
     case .changeAccount: try change(step.decoded(in: records), over: ledger)
     case .defineCurrency: try define(step.decoded(in: records), over: ledger)
     case .check: try check(step.decoded(in: records), over: ledger)
+    case .closePeriod: try close(step.decoded(in: records), over: ledger)
     }
   }
 

@@ -45,6 +45,8 @@ struct Overlay: Sendable {
   /// The change of the number of open holds.
   private var holdCountChange = 0
 
+  /// The last day that the operation closes.
+  var closedThrough: Day?
   /// The position of the present member in its group; nil outside a group.
   var member: Int?
   /// The accounts whose holds and payments the present operation may refer to; nil for all.
@@ -58,6 +60,7 @@ struct Overlay: Sendable {
   /// Drops all changes, and keeps the memory.
   mutating func reset(for sequence: EventSequence) {
     (self.sequence, member, scope, holdCountChange) = (sequence, nil, nil, 0)
+    closedThrough = nil
     slots.removeAll(keepingCapacity: true)
     entries.removeAll(keepingCapacity: true)
     steps.removeAll(keepingCapacity: true)
@@ -232,6 +235,7 @@ struct Overlay: Sendable {
 extension LedgerState {
   /// Takes the changes of an overlay.
   mutating func commit(_ overlay: borrowing Overlay) {
+    if let day = overlay.closedThrough { cluster.closedThrough = day }
     for currency in overlay.currencies { currencyList.insert(currency) }
     for (currency, total) in overlay.turnovers { turnovers[currency] = total }
     for slot in overlay.opened {

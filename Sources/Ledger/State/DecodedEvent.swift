@@ -36,10 +36,12 @@ struct DecodedOperation: BitwiseCopyable {
   let kind: EventKind
   /// Its ``OperationScope``; empty if it has none.
   let scope: RecordRange
+  let valueDate: Day?
   private let firstStep, stepCount: Int
 
   init(_ view: OperationView, steps: Range<Int>) {
     (kind, scope, firstStep, stepCount) = (view.kind, view.scope, steps.lowerBound, steps.count)
+    valueDate = view.valueDate
   }
 
   /// Its indexes in ``LedgerState/decodedSteps``.

@@ -22,4 +22,6 @@ package struct LedgerCanary: OptionSet, Sendable {
   package static let expiresEarly = LedgerCanary(rawValue: 32)
   /// A refund does not count those before it.
   package static let refundsAgain = LedgerCanary(rawValue: 64)
+  /// A value date in a closed day is not rejected.
+  package static let datesIntoClosedDays = LedgerCanary(rawValue: 128)
 }

@@ -26,6 +26,11 @@ package struct ClusterFacts: Hashable, Sendable {
   /// Whether the policy forbids overdrafts.
   package private(set) var needsFunds = false
 
+  /// The last day that is closed. Unlike the other facts it changes within a batch.
+  package var closedThrough: Day?
+  /// The name of the zone of the books.
+  package var zoneName: String { policy.zoneName ?? BookZone.utc.name }
+
   /// The facts before the first event.
   package init() {}
 
@@ -51,16 +56,24 @@ package struct ClusterFacts: Hashable, Sendable {
     opensAccounts = policy[.accountsOpen] == 1
   }
 
+  mutating func setZone(_ name: String) { policy.zoneName = name }
+
   mutating func changeAccess(_ action: AccessAction) { access.apply(action) }
 
   /// Appends all facts, for a snapshot. Policy: u8 count, then each rule that is set as u16 key and
   /// zigzag varint. Then ``markedIDsAfter`` as u64, if there is one. Then what clients may do
   /// (``AccessTable``). Then u16, the greatest member number. If there was a change of members: its
   /// sequence as u64, u8 count of former members, each of these with its name, and the change's
-  /// record.
+  /// record. If bit 7 of the first count is set, the zone's name (empty if it is not set) and the
+  /// last closed day (optional) precede the rules.
   package func encode(into writer: inout ByteWriter) {
     let set = PolicyKey.allCases.filter { policy.isSet($0) }
-    writer.integer(UInt8(set.count))
+    let hasBooks = policy.zoneName != nil || closedThrough != nil
+    writer.integer(UInt8(set.count) | (hasBooks ? 0x80 : 0))
+    if hasBooks {
+      ClusterMember.encode(policy.zoneName ?? "", into: &writer)
+      writer.optional(closedThrough) { $1.encode(into: &$0) }
+    }
     for key in set {
       writer.integer(key.rawValue)
       writer.signedVarint(policy[key])
@@ -81,7 +94,16 @@ package struct ClusterFacts: Hashable, Sendable {
   /// Reads what ``encode(into:)`` wrote, which must fill `bytes`.
   package init(decoding bytes: borrowing RawSpan) throws(DecodeError) {
     var reader = ByteReader(bytes)
-    for _ in 0..<(try reader.integer(UInt8.self, in: bytes)) {
+    let count = try reader.integer(UInt8.self, in: bytes)
+    if count >= 0x80 {
+      let name = try ClusterMember.text(from: &reader, in: bytes)
+      if !name.isEmpty { setZone(name) }
+      if try reader.isPresent(in: bytes) { closedThrough = try Day(from: &reader, in: bytes) }
+      guard name.isEmpty ? closedThrough != nil : BookZone.isName(name) else {
+        throw .invalidField("facts.books", offset: 0)
+      }
+    }
+    for _ in 0..<count & 0x7f {
       let start = reader.offset
       let key = PolicyKey(rawValue: try reader.integer(UInt16.self, in: bytes))
       let value = try reader.signedVarint(in: bytes)

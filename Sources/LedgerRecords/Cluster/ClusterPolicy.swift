@@ -101,6 +101,9 @@ public struct ClusterPolicy: Hashable, Sendable {
   /// The values that events have set; all other rules have their defaults.
   private var values: [PolicyKey: Int64] = [:]
 
+  /// The rule `books.zone`; nil if no event has set it.
+  package internal(set) var zoneName: String?
+
   /// The defaults.
   public init() {}
 

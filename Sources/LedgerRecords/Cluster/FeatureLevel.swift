@@ -11,7 +11,7 @@
 /// | 3 | every node checks records against the log's level, and takes requests to raise it |
 /// | 4 | addresses and principals of over 64 bytes; all operations but plain payments |
 /// | 5 | checkpoints cover outcomes; nodes sign their plain form for witnesses |
-/// | 6 | the `webhook-id` of an event names its history; wide currencies and amounts; conditions |
+/// | 6 | the `webhook-id` of an event names its history; wide amounts; conditions; dates |
 public enum FeatureLevel {
   /// The level of this version.
   public static let current: Int64 = 6
@@ -34,6 +34,8 @@ public enum FeatureLevel {
   package static let wide: Int64 = 6
   /// Checks, members of 0, and the texts of captures, voids and refunds.
   package static let conditions: Int64 = 6
+  /// Value dates, the zone of the books, and closings.
+  package static let dates: Int64 = 6
 
   /// The limits of addresses, names and principals, ascending, each with the level that allows it.
   private static let textLimits: [(byteCountMax: Int, level: Int64)] = [

@@ -46,6 +46,10 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
   case expiry = 20
   /// A condition (``CheckOperation``); only as a member of a group.
   case check = 21
+  /// A new zone of the books (``ZoneChange``).
+  case zone = 22
+  /// Closes days (``ClosePeriod``).
+  case closePeriod = 23
 
   /// The type that holds an event of this kind.
   package var type: any EventContent.Type {
@@ -71,6 +75,8 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
     case .group: OperationEvent<GroupOperation>.self
     case .expiry: HoldExpiry.self
     case .check: OperationEvent<CheckOperation>.self
+    case .zone: ZoneChange.self
+    case .closePeriod: OperationEvent<ClosePeriod>.self
     }
   }
 
@@ -80,6 +86,9 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
 
   /// Whether a record may have this kind. Otherwise only a member of a group may.
   @inlinable package var standsAlone: Bool { self != .check }
+
+  /// Whether an operation of this kind may have a value date.
+  package var isDatable: Bool { self == .detailedPayment || movesMoneyInSteps }
 
   /// All types of whole operations.
   package static let operationTypes = allCases.filter(\.standsAlone).compactMap(\.operationType)
@@ -95,6 +104,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
       .refund, .group, .expiry:
       FeatureLevel.accounts
     case .check: FeatureLevel.conditions
+    case .zone, .closePeriod: FeatureLevel.dates
     }
   }
 
@@ -102,10 +112,10 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
   @inlinable public var isFromClient: Bool {
     switch self {
     case .payment, .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .hold, .capture,
-      .void, .refund, .group, .check:
+      .void, .refund, .group, .check, .closePeriod:
       true
     case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
-      .nodeEvent, .access, .expiry:
+      .nodeEvent, .access, .expiry, .zone:
       false
     }
   }

@@ -22,6 +22,8 @@ public enum LogEvent: Hashable, Sendable {
   case operation(ClientOperation, Stamp)
   /// A hold's time is over.
   case expiry(HoldExpiry)
+  /// A new zone of the books.
+  case zone(ZoneChange)
 
   /// The event as the protocol that all kinds share.
   package var content: any EventContent {
@@ -34,6 +36,7 @@ public enum LogEvent: Hashable, Sendable {
     case .leadership(let event): event
     case .access(let event): event
     case .expiry(let event): event
+    case .zone(let event): event
     case .operation(let operation, let stamp): operation.event(stamp: stamp)
     }
   }
@@ -69,8 +72,9 @@ public enum LogEvent: Hashable, Sendable {
     case .leadership: self = .leadership(try LeadershipTransfer(body, in: records))
     case .access: self = .access(try AccessChange(body, in: records))
     case .expiry: self = .expiry(try HoldExpiry(body, in: records))
+    case .zone: self = .zone(try ZoneChange(body, in: records))
     case .clockMeasurement, .logProgress, .nodeEvent, .openAccount, .changeAccount, .defineCurrency,
-      .detailedPayment, .hold, .capture, .void, .refund, .group, .check, nil:
+      .detailedPayment, .hold, .capture, .void, .refund, .group, .check, .closePeriod, nil:
       throw .invalidField("record.kind", offset: body.lowerBound - 1)
     }
   }

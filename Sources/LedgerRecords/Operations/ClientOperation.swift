@@ -8,11 +8,12 @@ package import JSONText
 ///
 /// | field | form |
 /// | --- | --- |
-/// | flags | u8: bit 0 text id, 1 scope, 5 principal; others zero |
+/// | flags | u8: bit 0 text id, 1 scope, 2 value date, 5 principal; others zero |
 /// | stamp | `Stamp` |
 /// | id | 16 bytes big-endian; or u8 length and 1–100 visible ASCII bytes |
 /// | principal | as in a payment; only where flagged |
 /// | scope | ``OperationScope``; only where flagged |
+/// | value date | ``Day``; only where flagged, and if ``EventKind/isDatable`` |
 /// | content | see each ``OperationContent`` |
 public struct ClientOperation: Hashable, Sendable {
   /// Most bytes of a record. The limits of the fields keep every record below it.
@@ -21,7 +22,9 @@ public struct ClientOperation: Hashable, Sendable {
   /// The idempotency key.
   package let id: TransactionID
   /// What is asked.
-  package let content: any OperationContent
+  package var content: any OperationContent
+  /// The day that it belongs to in the books, if the client has named one.
+  package var valueDate: Day?
   /// The principal for whom the client acted; nil if it was not authenticated. A repetition by
   /// another principal is the same operation.
   package var principal: String?
@@ -42,6 +45,7 @@ public struct ClientOperation: Hashable, Sendable {
   ) throws(OperationProblem) {
     content = try fields.content(
       of: RequestType.operations, rules: rules)
+    valueDate = try fields.day("value_date", upTo: rules.valueDateMax)
     let text = try fields.text("transaction_id")
     let given: TransactionID?
     do { given = try PaymentDraft.id(text) } catch { throw .payment(error) }
@@ -69,21 +73,23 @@ public struct ClientOperation: Hashable, Sendable {
 
   /// The payment whose record it has; nil unless it is a plain payment.
   private var plain: PaymentDraft? {
-    content.asPayment?.isPlain == true ? payment() : nil
+    content.asPayment?.isPlain == true && valueDate == nil ? payment() : nil
   }
 
   /// Two operations with one id ask for the same only if their fingerprints are equal.
   package var fingerprint: UInt64 {
     if let identity = plain?.unstamped.identity { return identity.fingerprint }
     let payload = content.asRequested.payload
-    return Self.fingerprint(of: type(of: content).kind, 0..<payload.count, in: payload.span.bytes)
+    return Self.fingerprint(
+      of: type(of: content).kind, valueDate, 0..<payload.count, in: payload.span.bytes)
   }
 
   /// The fingerprint of the encoded content at `range`.
   static func fingerprint(
-    of kind: EventKind, _ range: Range<Int>, in bytes: borrowing RawSpan
+    of kind: EventKind, _ date: Day?, _ range: Range<Int>, in bytes: borrowing RawSpan
   ) -> UInt64 {
-    HashMixer.hash(range, in: bytes, seed: HashMixer.multiplier2 &* UInt64(kind.rawValue))
+    let word = UInt64(kind.rawValue) | UInt64(date.map { $0.number + 1 } ?? 0) << 8
+    return HashMixer.hash(range, in: bytes, seed: HashMixer.multiplier2 &* word)
   }
 
   /// The lowest level of the log at which it may be logged.
@@ -92,7 +98,8 @@ public struct ClientOperation: Hashable, Sendable {
       plain == nil
       ? max(type(of: content).kind.featureLevel, content.stepsLevel)
       : EventKind.payment.featureLevel
-    return max(own, FeatureLevel.of(texts: principal ?? ""))
+    let dated = valueDate == nil ? FeatureLevel.first : FeatureLevel.dates
+    return max(own, dated, FeatureLevel.of(texts: principal ?? ""))
   }
 
   /// The parts of the record besides the stamp.
@@ -102,12 +109,14 @@ public struct ClientOperation: Hashable, Sendable {
     id.encode(into: &writer)
     if let principal { ClusterMember.encode(principal, into: &writer) }
     scope?.encode(into: &writer)
+    valueDate?.encode(into: &writer)
     content.encode(into: &writer)
     assert(writer.count + 5 + Stamp.encodedByteCountMax <= Self.recordByteCountMax)
     let flags =
       (id.compactBits == nil ? TransferView.flagTextID : 0)
       | (principal == nil ? 0 : TransferView.flagPrincipal)
       | (scope == nil ? 0 : OperationView.flagScope)
+      | (valueDate == nil ? 0 : OperationView.flagDate)
     return (type(of: content).kind, flags, writer.bytes)
   }
 
@@ -139,7 +148,7 @@ public struct ClientOperation: Hashable, Sendable {
     if !view.principal.isEmpty {
       principal = String(decoding: view.principal.array(in: bytes), as: UTF8.self)
     }
-    scope = OperationScope(view.scope, in: bytes)
+    (scope, valueDate) = (OperationScope(view.scope, in: bytes), view.valueDate)
   }
 
   /// The operation with a stamp, as an event.
@@ -154,6 +163,7 @@ public struct ClientOperation: Hashable, Sendable {
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     json.member("transaction_id", utf8: id.bytes)
     content.write(to: &json, shown)
+    json.member("value_date", valueDate?.description)
     json.member("principal", principal)
   }
 
@@ -213,7 +223,10 @@ struct OperationEvent<Content: OperationContent>: EventContent {
   static var name: String { Content.name }
   static var writer: EventWriter { .client }
   var featureLevel: Int64 { operation.featureLevel }
-  var text: String { "\(operation.id.text): \(operation.content.text)" }
+  var text: String {
+    "\(operation.id.text): \(operation.content.text)"
+      + (operation.valueDate.map { ", dated \($0)" } ?? "")
+  }
 
   func encode(into writer: inout ByteWriter) { operation.encode(stamp: stamp, into: &writer) }
 
@@ -228,6 +241,7 @@ struct OperationEvent<Content: OperationContent>: EventContent {
       if id != nil, !content.references.isEmpty {
         operation.scope = OperationScope(paying: [Array("shop".utf8)], capturing: [[]])
       }
+      if number == 1, kind.isDatable { operation.valueDate = Day(20_787) }
       return OperationEvent(operation: operation, stamp: stamp)
     }
   }

@@ -16,7 +16,7 @@ package struct GroupOperation {
     \.operationType)
 
   private static func mayBeMember(_ kind: EventKind) -> Bool {
-    kind != .group && kind != .defineCurrency
+    kind != .group && kind != .defineCurrency && kind != .closePeriod
   }
 
   /// 1 to ``memberCountMax`` operations of ``memberTypes``.

@@ -43,6 +43,8 @@ package protocol OperationContent: Hashable, Sendable {
   var limits: [Int128] { get }
   /// The operation, if it is a payment outside a group.
   var asPayment: PaymentOperation? { get }
+  /// The operation, if it closes days.
+  var closing: ClosePeriod? { get }
   /// The currency that it adds.
   var definedCurrency: Currency? { get }
   /// The members of a group; otherwise the operation itself.
@@ -67,6 +69,7 @@ extension OperationContent {
   package var references: [OperationReference] { [] }
   package var limits: [Int128] { [] }
   package var asPayment: PaymentOperation? { nil }
+  package var closing: ClosePeriod? { nil }
   package var definedCurrency: Currency? { nil }
   package var members: [any OperationContent] { [self] }
   package var stepCountMax: Int { 1 }

@@ -261,6 +261,15 @@ package struct OperationFields: Sendable {
     return flag
   }
 
+  /// A day from 1970 on; nil if it is absent or null.
+  func day(_ name: String, upTo last: Day) throws(OperationProblem) -> Day? {
+    guard let text = try text(name) else { return nil }
+    guard let day = Day(text: text), day <= last else {
+      throw .invalid(name, "a day such as 2026-11-30, from \(Day.first) to \(last)")
+    }
+    return day
+  }
+
   /// The field `reference`; nil if it is absent, null or empty.
   func reference() throws(OperationProblem) -> [UInt8]? {
     let text = try text("reference")

@@ -6,6 +6,7 @@ import Bytes
   /// The rule that decides a step.
   @usableFromInline package enum Action: Sendable, BitwiseCopyable {
     case pay, hold, capture, void, refund, openAccount, changeAccount, defineCurrency, check
+    case closePeriod
   }
 
   /// Minor units of a payment or a hold. With balancing it is the most to move. Of a step
@@ -38,8 +39,8 @@ import Bytes
 
   package init(_ action: Action) { self.action = action }
 
-  /// The step of an operation that makes no entries, and whose record begins with a currency. Its
-  /// rule decodes ``content`` again.
+  /// The step of an operation that makes no entries. If it names an account, its record begins
+  /// with that. Its rule decodes ``content`` again.
   init<Content: OperationContent>(
     _ action: Action, _ type: Content.Type, from reader: inout ByteReader,
     in bytes: borrowing RawSpan
@@ -50,8 +51,9 @@ import Bytes
     let decoded = try Content(from: &reader, in: bytes)
     content = RecordRange(start..<reader.offset)
     minorUnits = decoded.limits.map(abs).max() ?? 0
-    currency = try head.currency(in: bytes)
-    if !decoded.accounts.isEmpty { sender = try head.name(in: bytes) }
+    currency = decoded.definedCurrency ?? currency
+    guard !decoded.accounts.isEmpty else { return }
+    (currency, sender) = (try head.currency(in: bytes), try head.name(in: bytes))
   }
 
   /// The lowest level of the log at which it may be logged, whatever its record's kind is.
@@ -62,7 +64,7 @@ import Bytes
       case .pay: minorUnits == 0
       case .capture, .void: !reference.isEmpty || !metadata.isEmpty
       case .refund: !metadata.isEmpty
-      case .hold, .openAccount, .changeAccount, .defineCurrency: false
+      case .hold, .openAccount, .changeAccount, .defineCurrency, .closePeriod: false
       }
     let isWide = !currency.isNarrow(minorUnits) || part?.isWide == true
     return max(

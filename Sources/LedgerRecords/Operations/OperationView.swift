@@ -5,6 +5,7 @@ package import HybridTime
 /// format.
 package struct OperationView: Sendable {
   static let flagScope: UInt8 = 2
+  static let flagDate: UInt8 = 4
 
   package let kind: EventKind
   /// The node that accepted it, and when.
@@ -16,6 +17,7 @@ package struct OperationView: Sendable {
   package private(set) var principal = RecordRange()
   /// The ``OperationScope``; empty if there is none.
   package private(set) var scope = RecordRange()
+  package private(set) var valueDate: Day?
   /// What follows the envelope.
   let content: RecordRange
   /// Whether a step asks for `"all"`.
@@ -40,8 +42,9 @@ package struct OperationView: Sendable {
   ) throws(DecodeError) {
     (self.kind, self.stamp) = (kind, stamp)
     var reader = payload
+    let known = TransferView.flagTextID | Self.flagScope | TransferView.flagPrincipal
     guard let type = kind.operationType, kind.standsAlone,
-      flags & ~(TransferView.flagTextID | Self.flagScope | TransferView.flagPrincipal) == 0
+      flags & ~known == 0 || flags & ~known == Self.flagDate && kind.isDatable
     else { throw .invalidField("operation.flags", offset: reader.offset) }
     if flags & TransferView.flagTextID == 0 {
       idHigh = try reader.integer(UInt64.self, in: bytes).byteSwapped
@@ -60,14 +63,16 @@ package struct OperationView: Sendable {
       try OperationScope.read(&reader, in: bytes) { _, _ in }
       scope = RecordRange(start..<reader.offset)
     }
+    let isDated = flags & Self.flagDate != 0
+    if isDated { valueDate = try Day(from: &reader, in: bytes) }
     content = RecordRange(reader.offset..<reader.end)
-    var (isAll, isValid, level) = (false, true, FeatureLevel.first)
+    var (isAll, isValid, level) = (false, true, isDated ? FeatureLevel.dates : FeatureLevel.first)
     try type.readSteps(from: &reader, in: bytes) { step in
       (isAll, level) = (isAll || step.isAll, max(level, step.featureLevel))
       if kind == .detailedPayment {
         let isPlain =
           step.balancing == nil && step.metadata.isEmpty && step.currency.isNarrow(step.minorUnits)
-        isValid = !isPlain && step.minorUnits > 0
+        isValid = (!isPlain || isDated) && step.minorUnits > 0
       }
       take(step)
     }
@@ -85,12 +90,23 @@ package struct OperationView: Sendable {
 
   /// The same as ``ClientOperation/fingerprint``.
   package func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
-    guard !asksForAll else { return ClientOperation(self, in: bytes).fingerprint }
-    return ClientOperation.fingerprint(of: kind, content.range, in: bytes)
+    guard !asksForAll, kind != .closePeriod else {
+      return ClientOperation(self, in: bytes).fingerprint
+    }
+    return ClientOperation.fingerprint(of: kind, valueDate, content.range, in: bytes)
   }
 
   /// The lowest level of the log at which it may be logged.
   package var featureLevel: Int64 {
     max(kind.featureLevel, stepsLevel, FeatureLevel.ofText(byteCount: principal.count))
+  }
+}
+
+extension Record {
+  /// Whether it is an operation with a value date. Reads only its flags.
+  package func hasValueDate(in records: borrowing RawSpan) -> Bool {
+    kind?.isDatable == true && !body.isEmpty
+      && records.unsafeLoad(fromByteOffset: body.lowerBound, as: UInt8.self)
+        & OperationView.flagDate != 0
   }
 }

@@ -58,6 +58,12 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   case checkFailed = 40
   /// The ledger has the maximum number of wide currencies.
   case currenciesFull = 41
+  /// The value date, or the last day to close, is closed.
+  case periodClosed = 42
+  /// The last day to close is not certainly over.
+  case periodNotOver = 43
+  /// The zone of the books has changed since a node received the closing.
+  case zoneDiffers = 44
 
   /// Whether the ledger rejected the payment.
   @inlinable public var isRejection: Bool { rawValue >= 16 }
@@ -94,6 +100,9 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case .holdsOpen: "holds_open"
     case .checkFailed: "check_failed"
     case .currenciesFull: "currencies_full"
+    case .periodClosed: "period_closed"
+    case .periodNotOver: "period_not_over"
+    case .zoneDiffers: "zone_differs"
     }
   }
 }

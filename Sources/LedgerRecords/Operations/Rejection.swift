@@ -5,6 +5,7 @@ import PlainText
 package enum FaultyField: UInt8, Sendable, BitwiseCopyable {
   case sender = 1
   case receiver, entryCount, balanceMin, balanceMax, availableMin, availableMax
+  case through
 
   /// Its name in requests.
   package var name: String {
@@ -16,6 +17,7 @@ package enum FaultyField: UInt8, Sendable, BitwiseCopyable {
     case .balanceMax: "balance_max"
     case .availableMin: "available_min"
     case .availableMax: "available_max"
+    case .through: "through"
     }
   }
 }
@@ -59,7 +61,8 @@ package struct Rejection: Error, Hashable, Sendable {
   /// The account at fault, if the operation itself names it.
   package func account(in operation: ClientOperation) -> AccountKey? {
     let named = operation.members.dropFirst(member ?? 0).first?.accounts ?? []
-    if [.accountsFull, .holdsFull, .exponentMismatch, .currenciesFull].contains(code) {
+    if [.accountsFull, .holdsFull, .exponentMismatch, .currenciesFull, .periodClosed].contains(code)
+    {
       return nil
     }
     return named.count == 1 || party == .sender ? named.first : party == nil ? nil : named.last
@@ -115,6 +118,15 @@ package struct Rejection: Error, Hashable, Sendable {
       (nil, "the account\(name) does not meet \(faulty?.name ?? "a condition"); read it again")
     case .currenciesFull:
       ("currency", "the ledger has 10,000 currencies with long codes or many decimals")
+    case .periodClosed:
+      (
+        "value_date",
+        faulty == .through
+          ? "that day is closed already" : "its date is closed; give it an open day, and a new id"
+      )
+    case .periodNotOver:
+      ("through", "that day is not certainly over; close it later, with a new id")
+    case .zoneDiffers: (nil, "the rule books.zone has just changed; close it again, with a new id")
     case .applied, .duplicate, .noted, .idReused: (nil, code.name)
     }
   }

@@ -28,7 +28,9 @@ struct FieldName: Equatable, Sendable {
 /// A type of operation with the fields that its requests may have.
 final class RequestType: Sendable {
   /// The types of whole operations.
-  static let operations = EventKind.operationTypes.map { RequestType($0, ["transaction_id"]) }
+  static let operations = EventKind.operationTypes.map {
+    RequestType($0, ($0.kind.isDatable ? ["value_date"] : []) + ["transaction_id"])
+  }
   /// The types of a group's members.
   static let members = GroupOperation.memberTypes.map { RequestType($0, []) }
 

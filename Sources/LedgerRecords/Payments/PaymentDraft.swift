@@ -35,6 +35,8 @@ public struct PaymentRules: Hashable, Sendable {
   public static let unitsMaxMax: Int64 = Int64.max / 10_000
   /// The currencies that the ledger has besides those of ISO 4217.
   package var definedCurrencies = CurrencyList()
+  /// The latest day that an operation may be dated.
+  package var valueDateMax = Day.last
   /// The limits that replace ``amountUnitsMax``, by the ``Currency/codeBits`` of their currencies.
   private var limits: [UInt128: DecimalAmount] = [:]
   private var isUnlimited = false

@@ -5,7 +5,7 @@ import Ledger
 package struct ListenerAccess: Sendable {
   /// Whether requests that change the cluster are served. If not, an administration socket serves
   /// them.
-  var servesAdministration = true
+  package var servesAdministration = true
   /// Whether payments are accepted. The administration socket accepts none.
   var servesPayments = true
   /// Whether clients must present a certificate, or an API key that an ``Authenticator`` checks.
@@ -66,7 +66,7 @@ package struct ListenerAccess: Sendable {
 }
 
 extension HTTPProblem {
-  fileprivate static var administrationElsewhere: HTTPProblem {
+  static var administrationElsewhere: HTTPProblem {
     HTTPProblem(
       403, "administration_elsewhere",
       "The cluster is changed only through a node's administration socket (admin.socket)")

@@ -12,6 +12,8 @@ package struct RequestParty: Equatable, Sendable {
 
   /// Whether the request came through an administration socket.
   var isLocal = false
+  /// False if only the administration socket serves changes of the cluster.
+  package var mayAdminister = true
 
   /// Everybody, with access to all accounts.
   package static let anyone = RequestParty()

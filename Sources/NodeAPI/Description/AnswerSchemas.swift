@@ -36,7 +36,7 @@ extension APISchema {
       "floor?": string().orNull, "ceiling?": string().orNull, "state?": string(),
       "expected_version?": integer(), "decimals?": integer(), "entry_count?": integer(),
       "balance_min?": money, "balance_max?": money, "available_min?": money,
-      "available_max?": money,
+      "available_max?": money, "value_date?": day, "through?": day, "zone?": string(),
     ])
 
   private static var ledger: [(String, APISchema)] {
@@ -65,7 +65,7 @@ extension APISchema {
         "account": string(), "number": integer("1, 2, 3, … without gaps"), "sequence?": integer(),
         "transaction_id": string(), "type": stepType, "member?": integer(),
         "other_account": string(), "amount": money.described("The signed change of the balance"),
-        "reference?": string(), "time?": moment,
+        "reference?": string(), "time?": moment, "value_date?": day,
         "original_reference?": string("In lists: that of the hold or the payment that it names"),
       ])
     let hold = object(
@@ -153,6 +153,32 @@ extension APISchema {
     ]
   }
 
+  private static var dates: [(String, APISchema)] {
+    let isFinal = boolean("Whether the day is closed, so that the figures never change")
+    let onDay = object(
+      "The operations of an account that are dated up to a day",
+      [
+        "account": string(), "currency": string(), "on": day, "received": money, "sent": money,
+        "balance": money, "final": isFinal,
+      ])
+    let event = object("", ["transaction_id": string(), "sequence": integer()])
+    let closing = event.adding("A closing", ["through": day, "zone": string(), "time": moment])
+    let periods = object(
+      "",
+      ["zone": string(), "today": day, "closed_through": day.orNull, "closings": array(closing)])
+    let total = object(
+      "",
+      ["currency": string(), "opening": money, "received": money, "sent": money, "closing": money])
+    let balance = object(
+      "A page of the trial balance",
+      [
+        "from": day, "through": day, "rows": array(total.adding("", ["name": string()])),
+        "totals": array(total, "Of all pages"), "final": isFinal, "closed_by": event.orNull,
+        "sequence": integer("The last event that all pages include"), "next_cursor": cursor,
+      ])
+    return [("AccountOnDay", onDay), ("Periods", periods), ("TrialBalance", balance)]
+  }
+
   private static var statement: APISchema {
     let sums = object("", ["balance": money, "held_in": money, "held_out": money])
     let entry = sums.adding(
@@ -161,7 +187,8 @@ extension APISchema {
         "account": string(), "currency": string(), "number": integer(), "sequence": integer(),
         "transaction_id": string().orNull, "type": stepType, "other_account": string(),
         "amount": money, "reference": string().orNull, "time": moment, "earliest": moment.orNull,
-        "latest": moment.orNull, "end_to_end_id?": string("From a pain.001"),
+        "latest": moment.orNull, "end_to_end_id?": string("From a pain.001"), "value_date?": day,
+        "date?": day.described("With dates=value"),
         "original_reference?": string("That of the hold or the payment that it names").orNull,
       ])
     return object(
@@ -174,7 +201,8 @@ extension APISchema {
         "open_holds": array(
           object("", ["entry": entry, "remaining": money]),
           "The holds that reserve money at the end; negative if it is the account's"),
-        "held_unlisted": money,
+        "held_unlisted": money, "dates?": word("", ["value"]),
+        "final?": boolean("With dates=value: whether its days are closed"),
         "complete?": boolean("False if the log ends before the period does"),
       ])
   }
@@ -339,6 +367,8 @@ extension APISchema {
         "field?": string("The field, parameter or header at fault"), "member?": integer(),
         "account?": string("The account at fault in a rejection"),
         "nearest?": string("With nearest=true: a name like that of an unknown account"),
+        "indexed_sequence?": integer("With index_building: the events that the index has"),
+        "last_sequence?": integer("And those that the answer needs"),
         "currencies?": array(string(), "Those that an unknown account's name has"),
         "consistency?": consistency,
       ])
@@ -348,7 +378,7 @@ extension APISchema {
         "status": word("", ["error"]), "http_status": integer("What it would have got alone"),
         "transaction_id?": string(),
       ])
-    return ledger + accounts + payments + nodes + cluster + [
+    return ledger + accounts + dates + payments + nodes + cluster + [
       ("Problem", problem), ("ItemProblem", item),
     ]
   }

@@ -70,6 +70,7 @@ struct EndpointDescription {
       case "POST /v1/currencies": Self("define_currency", making: DefineCurrency.self)
       case "POST /v1/payments/{payment}/refund": Self("refund", making: RefundOperation.self)
       case "POST /v1/groups": Self("group", making: GroupOperation.self)
+      case "POST /v1/periods/close": Self("close_period", making: ClosePeriod.self)
       case "POST /v1/holds": Self("hold", making: HoldOperation.self)
       case "POST /v1/holds/{hold}/capture": Self("capture", making: CaptureOperation.self)
       case "POST /v1/holds/{hold}/void": Self("void", making: VoidOperation.self)
@@ -89,8 +90,11 @@ struct EndpointDescription {
     case "GET /v1/accounts/{account}":
       Self(
         "get_account",
-        .anyOf(["Account", "AccountAfterEvent", "AccountAtTime"].map(APISchema.named)))
+        .anyOf(
+          ["Account", "AccountAfterEvent", "AccountAtTime", "AccountOnDay"].map(APISchema.named)))
     case "GET /v1/accounts": Self("list_accounts", "AccountPage")
+    case "GET /v1/periods": Self("get_periods", "Periods")
+    case "GET /v1/trial-balance": Self("get_trial_balance", "TrialBalance")
     case "GET /v1/totals": Self("get_totals", "Totals")
     case "GET /v1/branches": Self("list_branches", "BranchPage")
     case "GET /v1/currencies": Self("list_currencies", "Currencies")

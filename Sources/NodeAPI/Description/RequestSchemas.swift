@@ -18,6 +18,8 @@ extension APISchema {
     .with("maxLength", NameText.referenceScalarCountMax).example("books")
   private static let time = string("RFC 3339, a date, or seconds since 1970")
     .example("2026-01-02T03:04:05Z")
+  static let day = string("A day").with("pattern", "^[0-9]{4}-[0-9]{2}-[0-9]{2}$").example(
+    "2026-11-30")
   private static let member = integer(
     "The position of the original in its group", 0...GroupOperation.memberCountMax - 1)
 
@@ -65,6 +67,7 @@ extension APISchema {
       case "reference": reference
       case "balancing": choice("Whose limit lowers the amount", Balancing.allCases.map(\.name))
       case "timeout_seconds": integer("When it expires", 1...Int(HoldOperation.timeoutSecondsMax))
+      case "through": day.described("The last day to close")
       case "member": member
       case "final": boolean("Whether it releases the rest; true by default")
       case "operations":
@@ -73,7 +76,8 @@ extension APISchema {
       default: nil
       }
     let isRequired =
-      ["account", "sender", "receiver", "hold", "payment", "decimals", "operations"].contains(name)
+      ["account", "sender", "receiver", "hold", "payment", "decimals", "operations", "through"]
+      .contains(name)
       || name == "amount" && isPaying || name == "currency" && type.kind == .defineCurrency
     return schema.map { isRequired ? Field(name, $0) : Field(name + "?", $0.orNull) }
   }
@@ -100,6 +104,10 @@ extension APISchema {
     var fields = type.fieldNames.filter { place != .route || !inPath.contains($0) }
       .compactMap { field($0, of: type, place) }
     if place != .route { fields.insert(Field("type", choice("", [type.name])), at: 0) }
+    if place != .group, type.kind.isDatable {
+      fields.append(
+        Field("value_date?", day.described("Its day in the books, up to 366 days ahead").orNull))
+    }
     if place != .group { fields.append(Field("transaction_id?", id.orNull)) }
     return APISchema(.object(fields, isClosed: true))
   }
@@ -155,7 +163,8 @@ extension APISchema {
     let rule = object(
       "A rule with its new value",
       [
-        "key": choice("", PolicyKey.allCases.filter { $0 != .featureLevel }.map(\.name)),
+        "key": choice(
+          "", PolicyKey.allCases.filter { $0 != .featureLevel }.map(\.name) + [BookZone.ruleName]),
         "value": anyOf([string(), number()], "GET /v1/policy says which values a rule takes"),
       ])
     return operations + [
@@ -173,6 +182,7 @@ extension APISchema {
       switch path {
       case "/v1/events": FeedPage.Request.limitMax
       case "/get_ledger": BalanceQuery.limitMax
+      case "/v1/trial-balance": TrialBalanceQuery.limitMax
       default: TransactionQuery.limitMax
       }
     let isStatement = path.hasSuffix("/statement")
@@ -181,6 +191,14 @@ extension APISchema {
     let schema: APISchema? =
       switch name {
       case "from" where path == "/v1/consistency": count.described("An earlier checkpoint's size")
+      case "from" where path == "/v1/trial-balance":
+        day.described("The first day; by default the earliest")
+      case "through": day.described("The last day; by default today")
+      case "on": day.described("The sums of the operations dated up to and including this day")
+      case "depth":
+        integer("Add up accounts by so many parts of their names", 1...NameText.nameScalarCountMax)
+      case "dates":
+        choice("value: by dates, with from and to as days; time by default", ["time", "value"])
       case "from": time.described("From this corrected time on: " + time.text)
       case "to": time.described("Before this corrected time: " + time.text)
       case "at": time.described("The range of the balance at this time: " + time.text)

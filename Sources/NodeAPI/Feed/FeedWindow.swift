@@ -84,6 +84,8 @@ struct FeedWindow: Sendable {
   /// The event before its first one.
   let after: EventSequence
   private(set) var events: [FeedEvent] = []
+  /// The changes of the rule `books.zone`, which are no events of the feed.
+  private(set) var zones: [(sequence: EventSequence, zone: BookZone)] = []
   /// The position at the end of each batch, ascending. Only a batch with events has a mark.
   private var ends: [FeedPosition] = []
   /// The first event of the first batch.
@@ -128,7 +130,8 @@ struct FeedWindow: Sendable {
     }
     guard let header = read.0.last else { return }
     first = read.0[0].firstSequence
-    let (records, cut) = read.1
+    let (records, cut, changes) = read.1
+    zones = changes
     end = AppliedEnd(index: header.index, sequence: cut ?? max(header.lastSequence, after))
     guard let start = records.first?.sequence else { return }
     events = try await Self.decide(records, in: start...end.sequence, node)
@@ -149,9 +152,10 @@ struct FeedWindow: Sendable {
 
   /// The records after an event. `cut`: the last one's event, if the window ends early.
   private static func records(of batches: [Batch], after: EventSequence) throws -> (
-    records: [Candidate], cut: EventSequence?
+    records: [Candidate], cut: EventSequence?, zones: [(EventSequence, BookZone)]
   ) {
     var (found, stepCount, byteCount) = ([Candidate](), 0, 0)
+    var zones: [(EventSequence, BookZone)] = []
     found.reserveCapacity(min(batches.dropFirst().reduce(0) { $0 + $1.header.count }, stepCountMax))
     for batch in batches where batch.header.lastSequence > after {
       let (bytes, index) = (batch.records, batch.header.index)
@@ -169,15 +173,17 @@ struct FeedWindow: Sendable {
           stepCount += logged.operation.content.stepCountMax
           byteCount += record.body.count
           guard stepCount < stepCountMax, byteCount < recordByteCountMax else {
-            return (found, sequence)
+            return (found, sequence, zones)
           }
         } else if record.kind == .expiry, case .expiry(let expiry) = try LogEvent(record, in: span)
         {
           found.append(.expiry(expiry, sequence, index))
+        } else if record.kind == .zone {
+          zones.append((sequence, try ZoneChange(record.body, in: span).zone))
         }
       }
     }
-    return (found, nil)
+    return (found, nil, zones)
   }
 
   /// Adds their outcomes to records, and leaves out repetitions and expiries without effect.

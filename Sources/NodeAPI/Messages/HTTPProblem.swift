@@ -29,6 +29,8 @@ package struct HTTPProblem: Error, Hashable {
   var nearest: [UInt8]?
   /// The position of the member of a group that is at fault.
   var member: Int?
+  /// Of an index: the events that it has, and those that the answer needs.
+  var progress: [UInt64]?
 
   init(
     _ status: Int, _ code: String, _ sentence: String, field: String? = nil,
@@ -74,6 +76,8 @@ extension HTTPProblem {
       json.key("nearest")
       json.string(utf8: nearest)
     }
+    json.member("indexed_sequence", progress?.first)
+    json.member("last_sequence", progress?.last)
     if let consistency { json.consistency(consistency) }
     if let currencies {
       json.key("currencies")

@@ -179,8 +179,16 @@ package struct OperatorBody {
 
   private func policyRequest() throws(HTTPProblem) -> OperatorRequest {
     let name = try text("key")
+    if name == BookZone.ruleName {
+      guard let zone = BookZone.ofHost(try text("value")) else {
+        throw HTTPProblem(
+          400, OperatorRefusal.valueInvalid.name,
+          "\(name) must be a zone of this host's tzdata, such as Europe/Berlin", field: "value")
+      }
+      return .setZone(zone)
+    }
     guard let key = PolicyKey(name: name) else {
-      let names = PolicyKey.allCases.map(\.name).joined(separator: ", ")
+      let names = (PolicyKey.allCases.map(\.name) + [BookZone.ruleName]).joined(separator: ", ")
       throw HTTPProblem(
         404, "policy_unknown", "There is no rule \(name.prefix(64)); there are \(names)",
         field: "key")

@@ -31,7 +31,13 @@ extension AnswerText {
         "set": status.policy.isSet(key), "values": key.valuesText,
       ]
     }
-    return ["node_id": identity.name, "applied_index": status.appliedIndex, "policy": rules]
+    let zone: JSONMembers = [
+      "key": BookZone.ruleName, "value": status.policy.zoneName ?? BookZone.utc.name,
+      "set": status.policy.zoneName != nil, "values": "an IANA name",
+    ]
+    return [
+      "node_id": identity.name, "applied_index": status.appliedIndex, "policy": rules + [zone],
+    ]
       + members(consistency)
   }
 

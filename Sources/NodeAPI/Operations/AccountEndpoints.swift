@@ -12,11 +12,13 @@ extension Endpoint {
     Endpoint(
       "GET", "/v1/accounts/{account}/statement", for: [.readBalances],
       "returns the statement of an account for a period",
-      parameters: ["currency", "from", "to", "format", ReadConsistency.parameter], statement),
+      parameters: ["currency", "from", "to", "dates", "format", ReadConsistency.parameter],
+      statement),
     Endpoint(
       "GET", "/v1/accounts/{account}", for: [.readBalances],
       "reports an account, now or in the past",
-      parameters: ["currency", "at_sequence", "at", "nearest", ReadConsistency.parameter], account),
+      parameters: ["currency", "at_sequence", "at", "on", "nearest", ReadConsistency.parameter],
+      account),
     Endpoint(
       "GET", "/v1/accounts", for: [.readBalances], "lists accounts",
       parameters: ["prefix", "currency", "limit", "cursor", ReadConsistency.parameter], list),
@@ -39,7 +41,12 @@ extension Endpoint {
     guard sequence == nil || time == nil else {
       throw .parameter("at", "Give at or at_sequence, not both")
     }
+    let day = try request.query.day("on")
+    guard day == nil || sequence == nil && time == nil else {
+      throw .parameter("on", "Give on without at and at_sequence")
+    }
     let (key, state) = try await node.account(named: request)
+    if let day { return try await node.sums(of: key, on: day) }
     if let sequence { return try await node.sums(of: key, after: sequence) }
     if let time { return try await node.balance(of: key, at: time) }
     let metadata = try await node.metadata(of: [(key, state)], isLong: false)
@@ -260,12 +267,12 @@ extension JSONWriter {
 extension CursorText {
   /// The currency's code and decimals, and the cursor of the name. If the currency is wide, a point
   /// precedes each of these.
-  fileprivate static func text(_ key: AccountKey) -> String {
+  static func text(_ key: AccountKey) -> String {
     let parts = [key.currency.code, "\(key.currency.exponent)", text(account: key.name)]
     return parts.map { key.currency.isWide ? "." + $0 : $0 }.joined()
   }
 
-  fileprivate static func accountKey(_ bytes: [UInt8]) -> AccountKey? {
+  static func accountKey(_ bytes: [UInt8]) -> AccountKey? {
     let point = UInt8(ascii: ".")
     let parts =
       bytes.first == point

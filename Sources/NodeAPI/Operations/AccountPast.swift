@@ -177,7 +177,7 @@ extension NodeResources {
   }
 
   func entries(
-    _ numbers: Range<UInt64>, of key: AccountKey
+    _ numbers: some RandomAccessCollection<UInt64> & Sendable, of key: AccountKey
   ) async throws(HTTPProblem) -> [LoggedEntry] {
     let found = try await read(key, at: numbers.map { .number($0) }) { entries, reader in
       try zip(numbers, entries).map { number, entry in

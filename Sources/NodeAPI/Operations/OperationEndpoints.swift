@@ -183,6 +183,7 @@ extension RequestParty {
     } catch {
       throw HTTPProblem(error)
     }
+    guard mayAdminister || operation.content.closing == nil else { throw .administrationElsewhere }
     // Without a principal there are no rules.
     guard principal != nil else { return operation }
     for right in operation.content.rights { try require(right) }

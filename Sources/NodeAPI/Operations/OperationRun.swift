@@ -106,9 +106,10 @@ extension NodeResources {
   /// Applies operations in order, or (`isDry`) finds what that would do. Throws if none was
   /// recorded, all for the same reason.
   func operate(
-    _ operations: [ClientOperation], isDry: Bool, wantsEntries: Bool = true,
+    _ given: [ClientOperation], isDry: Bool, wantsEntries: Bool = true,
     for party: RequestParty
   ) async throws(HTTPProblem) -> OperationRun {
+    let operations = try await withZones(given)
     guard !isDry else {
       try await confirm(.linearizable)
       let dry = try await DryRun.begin(operations, checkedPrefixes: party.checkedPrefixes, self)

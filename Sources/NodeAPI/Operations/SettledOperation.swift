@@ -254,6 +254,7 @@ extension JSONWriter {
     member("amount", entry.change, account.currency)
     members(of: entry.sums, account.currency)
     member("reference", utf8: operation.reference(member: entry.step?.member))
+    if entry.type != .expiry { member("value_date", operation.valueDate?.description) }
     member("original_reference", utf8: originalReference)
     member("time", utf8: time)
     endObject()

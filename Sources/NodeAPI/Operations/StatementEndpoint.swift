@@ -5,7 +5,7 @@ import Ledger
 
 extension Endpoint {
   /// Most entries that a node reads for one statement.
-  private static let statementCountMax: UInt64 = 100_000
+  fileprivate static let statementCountMax: UInt64 = 100_000
   /// The media types of the forms of a statement.
   static let statementTypes: [(format: Statement.Format, type: String)] = [
     (.json, "application/json"), (.table, "text/plain"), (.csv, "text/csv"), (.html, "text/html"),
@@ -22,11 +22,22 @@ extension Endpoint {
     else {
       throw .parameter("from", "Give from, and a later to")
     }
+    var days: Range<Day>?
+    if try request.query.choice("dates", ["time", "value"]) == "value",
+      let first = try request.query.day("from"), let end = try request.query.day("to")
+    {
+      days = first..<end
+    }
     let asked = node.wallNanoseconds()
     let key = try await node.account(named: request).key
     var answer = try await node.page { () async throws(HTTPProblem) in
-      var found = try await statement(of: key, from..<to, node)
-      found.finish(at: asked)
+      var found: Statement
+      if let days {
+        found = try await node.statement(of: key, in: days, countMax: Int(statementCountMax))
+      } else {
+        found = try await statement(of: key, from..<to, node)
+        found.finish(at: asked)
+      }
       let statement = found
       let created = node.wallNanoseconds()
       let text = try await node.readFiles(isLong: true) { _ in
@@ -64,10 +75,7 @@ extension Endpoint {
     let sums = try await node.sums(of: key, after: [first, last])
     var numbers = sums[0].entryCount + 1..<sums[1].entryCount + 1
     guard numbers.count <= statementCountMax else {
-      throw HTTPProblem(
-        422, "statement_too_long",
-        "The period has more than \(statementCountMax) entries; choose a shorter one, or use "
-          + "syncpay-audit statement", field: "to")
+      throw .statementTooLong
     }
     var statement = Statement(of: key, period: period, opening: BookSums(sums[0]))
     var holds = OpenHolds()
@@ -97,10 +105,17 @@ extension Endpoint {
 }
 
 extension BookEntry {
-  fileprivate init(_ item: LoggedEntry) {
+  init(_ item: LoggedEntry) {
     self.init(
       item.named, of: item.logged.operation, expired: item.logged.expired,
       corrected: item.logged.stamp.correctedNanoseconds, item.moment)
     originalReference = String(decoding: item.originalReference ?? [], as: UTF8.self)
   }
+}
+
+extension HTTPProblem {
+  static let statementTooLong = HTTPProblem(
+    422, "statement_too_long",
+    "The period has more than \(Endpoint.statementCountMax) entries; choose a shorter one, or use "
+      + "syncpay-audit statement", field: "to")
 }

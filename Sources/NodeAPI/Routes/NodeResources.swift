@@ -22,6 +22,7 @@ package final class NodeResources: Sendable {
   let ledger: any LedgerResource
   let accounts: any AccountResource
   let feed: Feed
+  let books: BookIndex?
   let ledgerIdentity: LedgerIdentity
   package let status: any StatusResource
   package let administration: any AdministrationResource
@@ -42,10 +43,11 @@ package final class NodeResources: Sendable {
     _ node: some LedgerResource & FeedResource & StatusResource & AdministrationResource
       & EvidenceResource
       & LogResource & MetricsResource, payments: any PaymentResource, identity: NodeIdentity,
-    counters: NodeCounters, wallNanoseconds: @escaping @Sendable () -> Int64
+    books: BookIndex? = nil, counters: NodeCounters,
+    wallNanoseconds: @escaping @Sendable () -> Int64
   ) {
     self.identity = identity
-    self.payments = payments
+    (self.payments, self.books) = (payments, books)
     ledger = node
     accounts = node
     feed = Feed(node, readerCountMax: identity.feedReadersMax)

@@ -44,15 +44,19 @@ final class HTTPResponder: Sendable {
     let client = await certificates?.client(of: channel)
     facts.check(access, client, isKeyChecked: authenticator != nil)
     guard let authenticator, case .success(let target) = facts.target else {
-      return access.isLocal ? .local : .anyone
+      var party: RequestParty = access.isLocal ? .local : .anyone
+      party.mayAdminister = access.servesAdministration
+      return party
     }
     do throws(HTTPProblem) {
-      return try await authenticator.party(
+      var party = try await authenticator.party(
         for: target.endpoint,
         Authenticator.Credentials(
           certificate: client, authorization: facts.authorization,
           address: channel.remoteAddress?.ipAddress),
         node.status.access(), catchUp: node.confirmAccess)
+      party.mayAdminister = access.servesAdministration
+      return party
     } catch {
       facts.target = .failure(error)
       return .anyone

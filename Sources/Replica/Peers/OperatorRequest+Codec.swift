@@ -6,7 +6,7 @@ extension OperatorRequest {
   private enum Form: UInt8 {
     case addLearner = 1
     case promote, demote, remove, replace, transferLeadership, setPolicy, changeAccess, rotateKey
-    case raiseLevel
+    case raiseLevel, setZone
   }
 
   /// Appends the request: its form number, then its fields.
@@ -33,6 +33,9 @@ extension OperatorRequest {
       write(.setPolicy)
       writer.integer(key.rawValue)
       writer.integer(value)
+    case .setZone(let zone):
+      write(.setZone)
+      zone.encode(into: &writer)
     case .changeAccess(let action, let requester):
       write(.changeAccess)
       ClusterMember.encode(requester, into: &writer)
@@ -73,6 +76,7 @@ extension OperatorRequest {
         throw .invalidField("request.policy", offset: start)
       }
       self = .setPolicy(key, to: try reader.integer(Int64.self, in: bytes))
+    case .setZone: self = .setZone(try BookZone(from: &reader, in: bytes))
     case .changeAccess:
       let requester = try ClusterMember.text(from: &reader, in: bytes)
       guard ClusterMember.isText(requester) else {

@@ -11,7 +11,7 @@ package enum PeerVersion {
   package static let levelRequests: UInt16 = 12
   /// The term in which requested batches were committed, leap seconds, and long client addresses.
   package static let additions: UInt16 = 13
-  /// Files of results. Without them, a node replays its own log.
+  /// Files of results. Without them, a node replays its own log. The request to set a zone.
   package static let results: UInt16 = 14
   /// The newest version that this build supports.
   package static let newest = results
@@ -62,6 +62,7 @@ extension OperatorRequest {
   fileprivate var version: UInt16 {
     switch self {
     case .raiseLevel: PeerVersion.levelRequests
+    case .setZone: PeerVersion.results
     case .addLearner, .promote, .demote, .remove, .replace, .rotateKey, .transferLeadership,
       .setPolicy, .changeAccess:
       PeerVersion.oldest

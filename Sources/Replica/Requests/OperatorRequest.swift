@@ -21,6 +21,8 @@ package enum OperatorRequest: Hashable, Sendable {
   case transferLeadership(to: NodeID?)
   /// Set a policy value for all nodes.
   case setPolicy(PolicyKey, to: Int64)
+  /// Set the zone of the books.
+  case setZone(BookZone)
   /// Change what clients may do. `requester`: the principal who requests it; empty for a request
   /// through an administration socket.
   case changeAccess(AccessAction, requester: String)
@@ -36,6 +38,7 @@ extension OperatorRequest: FeatureGated {
     switch self {
     case .addLearner(let member): member.featureLevel
     case .setPolicy(let key, _): key.featureLevel
+    case .setZone: FeatureLevel.dates
     case .changeAccess(let action, let requester):
       max(action.featureLevel, FeatureLevel.of(texts: requester))
     case .raiseLevel(let level): level ?? FeatureLevel.first

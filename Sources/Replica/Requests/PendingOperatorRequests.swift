@@ -35,7 +35,7 @@ struct PendingOperatorRequests {
         guard membership.voters.contains(old), membership.learners.contains(new) else { return nil }
         (leaving, successor) = (old, new)
       case .addLearner, .promote, .demote, .rotateKey: return nil
-      case .transferLeadership, .setPolicy, .changeAccess, .raiseLevel: return nil
+      case .transferLeadership, .setPolicy, .setZone, .changeAccess, .raiseLevel: return nil
       }
     }
 

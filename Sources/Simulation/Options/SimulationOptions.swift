@@ -24,6 +24,8 @@ package enum Canary: String, Sendable, CaseIterable {
   case expiredEarly = "expired-early"
   /// A refund does not count those before it.
   case refundedAgain = "refunded-again"
+  /// An operation is applied although its date is closed.
+  case datedIntoClosedDay = "dated-into-closed-day"
   /// A damaged log is truncated at the damage, as if the later batches had never existed.
   case damageTakenForAbsence = "damage-taken-for-absence"
   /// Peers accept a node that lost its disk under its old number.
@@ -318,7 +320,7 @@ package struct SimulationOptions: Sendable {
     case .expiredEarly:
       (workload.otherPermille, clock.serverCount) = (600, 3)
       clock.serverErrorNanoseconds = 20 * Span.millisecond
-    case .groupAppliedInPart, .refundedAgain: workload.otherPermille = 600
+    case .groupAppliedInPart, .refundedAgain, .datedIntoClosedDay: workload.otherPermille = 600
     case .ceilingUnchecked: (workload.otherPermille, workload.accountCount) = (300, 5)
     case .deduplicationOff: workload.twicePermille = 300
     case .oldIDsForgotten, .wrongFileSearched:

@@ -68,6 +68,20 @@ struct Workload {
     accounts = (0..<options.accountCount).map { Array("account\($0)".utf8) }
   }
 
+  private static let today = Day(at: SimulatedClock.worldStartNanoseconds)
+
+  /// UTC, and a zone in two editions. In these a day ends within the first seconds of a world, and
+  /// the clocks are then set back across midnight and forward again.
+  static let zones: [BookZone] =
+    [.utc]
+    + [3, 5].compactMap { (seconds: Int64) in
+      let midnight = SimulatedClock.worldStartNanoseconds / 1_000_000_000 + seconds
+      let offset = -Int(midnight % 86_400)
+      let changes = [(midnight + 2, offset - 3600), (midnight + 5, offset)].map(
+        BookZone.Change.init)
+      return BookZone("Simulated/Town", offset: offset, changes: changes)
+    }
+
   mutating func thinkTime() -> Int64 {
     random.span(options.thinkNanoseconds / 4...2 * options.thinkNanoseconds)
   }
@@ -91,6 +105,9 @@ struct Workload {
       if variant == 0 { request = ClientOperation(draft) }
       if variant == 2 || variant == 3 {
         request = ClientOperation(id: draft.id, RandomOperations.conditional(draft, using: &own))
+      }
+      if variant > 10 {
+        request = RandomOperations.dated(request, today: Self.today, zones: Self.zones, using: &own)
       }
     }
     operations.append(Operation(client: client, draft: draft, request: request, isExtra: isExtra))

@@ -29,6 +29,7 @@ extension World {
     if options.canary == .groupAppliedInPart { configuration.ledgerCanary = .appliesPartOfGroup }
     if options.canary == .expiredEarly { configuration.ledgerCanary = .expiresEarly }
     if options.canary == .refundedAgain { configuration.ledgerCanary = .refundsAgain }
+    if options.canary == .datedIntoClosedDay { configuration.ledgerCanary = .datesIntoClosedDays }
     if options.canary == .oldIDsForgotten { configuration.ledgerCanary = .forgetsOldIDs }
     if options.canary == .wrongFileSearched { configuration.ledgerCanary = .searchesWrongFile }
     configuration.appliesUncommitted = options.canary == .answeredBeforeCommit

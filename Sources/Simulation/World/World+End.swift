@@ -118,6 +118,7 @@ extension World {
         throw violation
       }
     }
+    try checks.ledger.checkClosedDays(checks.committed.entries.map(\.batch))
     try checkRefused()
     try checkHistory()
     try checkReads()

@@ -73,7 +73,8 @@ extension World {
     guard let node = host.process?.node.snapshot(), node.role == .leader else { return true }
     var voters = node.membership.voters
     switch request {
-    case .addLearner, .setPolicy, .changeAccess, .transferLeadership, .rotateKey, .raiseLevel:
+    case .addLearner, .setPolicy, .setZone, .changeAccess, .transferLeadership, .rotateKey,
+      .raiseLevel:
       return true
     case .promote(let number): voters.append(number)
     case .demote(let number), .remove(let number): voters.removeAll { $0 == number }
@@ -113,6 +114,7 @@ extension World {
     case 3: .setPolicy(.clockEra, to: nextEra)
     case 6: .setPolicy(.overdraft, to: faultRandom.pick([0, 1]))
     case 7: .setPolicy(.accountsOpen, to: faultRandom.pick([0, 1]))
+    case 4 where options.workload.otherPermille > 0: .setZone(faultRandom.pick(Workload.zones))
     default: .setPolicy(.retainDays, to: Int64(faultRandom.number(0...36_500)))
     }
   }

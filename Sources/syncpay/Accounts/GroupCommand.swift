@@ -39,6 +39,7 @@ struct GroupCommand: OperatorCommand {
       "A pair of texts. Repeatable. It can never be erased.", valueName: "key=value"))
   var metadata: [String] = []
 
+  @OptionGroup var date: DateOption
   @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
@@ -58,6 +59,7 @@ struct GroupCommand: OperatorCommand {
     if let pairs = try JSONDocument(metadata: metadata) {
       body = body.setting(["metadata"], to: pairs)
     }
+    if case (let name, let day?) = date.field { body = body.setting([name], to: day) }
     let stated = body["transaction_id"]?.text
     guard stated == nil || operation.id ?? stated == stated else {
       throw ValidationError("--id differs from the file's transaction_id; give only one.")

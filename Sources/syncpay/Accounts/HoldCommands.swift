@@ -99,13 +99,14 @@ struct CaptureCommand: OperatorCommand {
   var notFinal = false
 
   @OptionGroup var texts: StepTexts
+  @OptionGroup var date: DateOption
   @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
     try await operation.make(
       "POST", "/v1/holds/\(hold.original.queryEncoded)/capture",
-      [hold.field, ("amount", amount.map { .string($0) }), ("final", .bool(!notFinal))]
+      [date.field, hold.field, ("amount", amount.map { .string($0) }), ("final", .bool(!notFinal))]
         + texts.fields(),
       amounts: amounts, original: hold.original)
   }
@@ -139,13 +140,15 @@ struct RefundCommand: OperatorCommand {
   var amount: String?
 
   @OptionGroup var texts: StepTexts
+  @OptionGroup var date: DateOption
   @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
     try await operation.make(
       "POST", "/v1/payments/\(payment.original.queryEncoded)/refund",
-      [payment.field, ("amount", amount.map { .string($0) })] + texts.fields(), amounts: amounts,
+      [date.field, payment.field, ("amount", amount.map { .string($0) })] + texts.fields(),
+      amounts: amounts,
       original: payment.original)
   }
 }

@@ -23,12 +23,13 @@ struct StatementCommand: OperatorCommand {
   var form: Statement.Format?
 
   func perform() async throws {
-    let period = try options.period()
+    let (period, days) = (try options.period(), try options.days())
     let found = try await reading.get(
       "/v1/accounts/\(options.name.queryEncoded)/statement",
       [
-        ("currency", options.currency), ("from", TimeText.exact(period.lowerBound)),
-        ("to", TimeText.exact(period.upperBound)),
+        ("currency", options.currency), ("dates", days.map { _ in "value" }),
+        ("from", days?.lowerBound.description ?? TimeText.exact(period.lowerBound)),
+        ("to", days?.upperBound.description ?? TimeText.exact(period.upperBound)),
       ])
     let unreadable = CommandFailure(.refused, "the node's answer is no statement.")
     guard let decimals = found["decimals"]?.integer,
@@ -42,6 +43,14 @@ struct StatementCommand: OperatorCommand {
         return entry
       }
     }
+    let format = form ?? (reading.nodes.format == .json ? .json : .table)
+    if let days {
+      let isFinal = found["final"]?.bool == true
+      return try options.show(
+        Statement(
+          of: key, days: days, isFinal: isFinal, opening: opening.balance, try entries("entries")),
+        as: format)
+    }
     var statement = Statement(of: key, period: period, opening: opening)
     (statement.entries, statement.uncertain) = (try entries("entries"), try entries("uncertain"))
     statement.openHolds = try (found["open_holds"]?.elements ?? []).map { row in
@@ -53,6 +62,6 @@ struct StatementCommand: OperatorCommand {
     let now = Int64(time(nil)) * 1_000_000_000
     let isComplete = found["complete"]?.bool ?? (period.upperBound <= now)
     statement.finish(at: isComplete ? .max : min(now, period.upperBound - 1))
-    try options.show(statement, as: form ?? (reading.nodes.format == .json ? .json : .table))
+    try options.show(statement, as: format)
   }
 }

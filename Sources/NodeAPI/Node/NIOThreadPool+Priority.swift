@@ -1,10 +1,12 @@
 import HostFiles
-import NIOPosix
+package import NIOPosix
 
 extension NIOThreadPool {
   /// Runs work below the priority of payments. The thread keeps that priority, so the pool must not
   /// do anything that new payments wait for.
-  func runBelowPayments<T: Sendable>(_ body: @escaping @Sendable () throws -> T) async throws -> T {
+  package func runBelowPayments<T: Sendable>(_ body: @escaping @Sendable () throws -> T)
+    async throws -> T
+  {
     try await runIfActive {
       HostThread.giveWay()
       return try body()

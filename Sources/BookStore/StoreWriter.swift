@@ -1,0 +1,147 @@
+import Books
+import Bytes
+package import Ledger
+import SQLite
+
+/// Adds movements to the sums by account and day. It changes no row of any other day.
+///
+/// `@unchecked Sendable`: its owner makes one call at a time, and waits for its end.
+package final class StoreWriter: @unchecked Sendable {
+  private struct Key: Hashable {
+    let account: AccountKey
+    let day: Day
+  }
+
+  private struct Change {
+    var received: Int128 = 0
+    var sent: Int128 = 0
+    /// Ascending, except where a new zone has moved events.
+    var displaced: [UInt64] = []
+  }
+
+  /// Most changes and displaced events in memory, about 30 MB. Then they are written.
+  private static let pendingCountMax = 150_000
+
+  private let database: Database
+  private var pending: [Key: Change] = [:]
+  private var displacedCount = 0
+  private var isInTransaction = false
+  /// As of the movements that were added.
+  package var state: StoreState
+
+  /// Opens the store, or makes an empty one.
+  package init(_ path: String) throws {
+    database = try Database(path)
+    // A power cut may lose the last transactions. The log has them.
+    for setting in [
+      "journal_mode = WAL", "synchronous = NORMAL", "journal_size_limit = 16777216",
+      "cache_size = -16384",
+    ] {
+      try database.run("PRAGMA " + setting)
+    }
+    var version = 0
+    try database.run("PRAGMA user_version") { row in
+      version = row.integer(0)
+      return false
+    }
+    if version == 0 {
+      for text in ["BEGIN"] + StoreFormat.tables + ["PRAGMA user_version = \(StoreFormat.version)"]
+      {
+        try database.run(text)
+      }
+      try StoreState().write(to: database)
+      try database.run("COMMIT")
+    } else if version != StoreFormat.version {
+      throw StoreDamage()
+    }
+    state = try StoreState(in: database)
+  }
+
+  /// Whether a transaction has written enough to be worth its end.
+  package var isCommitDue: Bool { isInTransaction }
+
+  /// Adds a step on a day, or takes it back from there. `time`: the corrected time of its event.
+  package func add(_ step: NamedEntry, on day: Day, time: Int64, takesBack: Bool = false) throws {
+    guard step.entry.type.movesMoney else { return }
+    let units = takesBack ? -step.entry.minorUnits : step.entry.minorUnits
+    // Readers check the day of an event, so it may stay listed under an earlier one.
+    let isDisplaced = !takesBack && !usualTimes(of: day..<day + 1).contains(time)
+    func note(_ change: inout Change, received: Int128, sent: Int128) {
+      (change.received, change.sent) = (change.received + received, change.sent + sent)
+      if isDisplaced { change.displaced.append(step.entry.sequence.rawValue) }
+    }
+    note(&pending[Key(account: step.sender, day: day), default: Change()], received: 0, sent: units)
+    note(
+      &pending[Key(account: step.receiver, day: day), default: Change()], received: units, sent: 0)
+    if isDisplaced { displacedCount += 2 }
+    if pending.count + displacedCount / 16 >= Self.pendingCountMax { try writePending() }
+  }
+
+  /// Shows all that was added to readers, with ``state``.
+  package func commit() throws {
+    try writePending()
+    try state.write(to: database)
+    try database.run("COMMIT")
+    isInTransaction = false
+  }
+
+  /// In the order of the table, so each page is visited once.
+  private func writePending() throws {
+    if !isInTransaction { try database.run("BEGIN") }
+    isInTransaction = true
+    var rest = pending.sorted {
+      $0.key.account == $1.key.account ? $0.key.day < $1.key.day : $0.key.account < $1.key.account
+    }[...]
+    (pending, displacedCount) = ([:], 0)
+    while let first = rest.first?.key {
+      let block = first.day.number >> StoreFormat.blockShift
+      let row = rest.prefix {
+        $0.key.day.number >> StoreFormat.blockShift == block && $0.key.account == first.account
+      }
+      try write(row, of: first.account, block: block)
+      rest = rest.dropFirst(row.count)
+    }
+  }
+
+  private func write(
+    _ changes: ArraySlice<(key: Key, value: Change)>, of account: AccountKey, block: Int
+  ) throws {
+    let key = StoreFormat.key(account)
+    var days = changes.map { (day: $0.key.day, received: $0.value.received, sent: $0.value.sent) }
+    try database.run(
+      "SELECT bytes FROM sums WHERE (name, decimals, code, block) = (?, ?, ?, ?)",
+      key + [.integer(block)]
+    ) { row in
+      try StoreFormat.days(of: row.blob(0), account, block: block) { day, received, sent in
+        guard let place = days.prefix(changes.count).firstIndex(where: { $0.day == day }) else {
+          return days.append((day, received, sent))
+        }
+        days[place] = (day, days[place].received + received, days[place].sent + sent)
+      }
+      return false
+    }
+    var writer = ByteWriter()
+    for (day, received, sent) in days {
+      guard received >= 0, sent >= 0 else { throw StoreDamage() }
+      writer.integer(UInt8(day.number - block << StoreFormat.blockShift))
+      writer.varint128(received)
+      writer.varint128(sent)
+    }
+    let sums = StoreFormat.sealed(writer.bytes, key: account.name, account.salt(block))
+    try database.run("REPLACE INTO sums VALUES (?, ?, ?, ?, ?)", key + [.integer(block), sums])
+    for (place, change) in changes where !change.displaced.isEmpty {
+      try write(displaced: change.displaced.sorted(), of: account, on: place.day)
+    }
+  }
+
+  private func write(displaced events: [UInt64], of account: AccountKey, on day: Day) throws {
+    var writer = ByteWriter()
+    for (event, last) in zip(events, [0] + events) { writer.varint(event - last) }
+    let bytes = StoreFormat.sealed(writer.bytes, key: account.name, account.salt(day.number))
+    let serial = Int(
+      truncatingIfNeeded: HashMixer.hash(0..<writer.count, in: writer.bytes.span.bytes, seed: 0))
+    try database.run(
+      "REPLACE INTO displaced VALUES (?, ?, ?, ?, ?, ?)",
+      StoreFormat.key(account) + [.integer(day.number), .integer(serial), bytes])
+  }
+}

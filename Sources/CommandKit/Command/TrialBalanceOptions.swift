@@ -1,0 +1,59 @@
+package import ArgumentParser
+package import Books
+package import LedgerRecords
+
+/// What both commands for the trial balance are asked.
+package struct TrialBalanceOptions: ParsableArguments {
+  package static let discussion = """
+    It has the sums of each account by the dates of its operations. Debit is what an account sent, \
+    and credit what it received. The figures of closed days never change.
+
+    """
+
+  @Option(
+    help: ArgumentHelp("The first day; default: the earliest.", valueName: "day"),
+    transform: Day.typed)
+  package var from: Day?
+
+  @Option(
+    help: ArgumentHelp("The last day; default: today.", valueName: "day"), transform: Day.typed)
+  package var through: Day?
+
+  @Option(help: "Only accounts whose names begin with this text.")
+  package var prefix: String?
+
+  @Option(help: "Add up accounts by so many parts of their names, between slashes.")
+  package var depth: Int?
+
+  @Option(help: "Only this currency.", transform: { $0.uppercased() })
+  package var currency: String?
+
+  @Flag(help: "In CSV, put no apostrophe before names that begin with = + - or @.")
+  private var rawText = false
+
+  package init() {}
+
+  package func validate() throws {
+    guard from ?? .first <= through ?? .last else {
+      throw ValidationError("--from must not be after --through.")
+    }
+    guard depth ?? 1 > 0 else { throw ValidationError("--depth must be at least 1.") }
+  }
+
+  /// Writes a trial balance to standard output.
+  package func show(_ balance: TrialBalance, as format: TrialBalance.Format) {
+    Terminal.data(lines: balance.text(format, guardsFormulas: !rawText))
+  }
+}
+
+extension TrialBalance.Format: ExpressibleByArgument {}
+
+extension Day {
+  /// Reads a day of a command line.
+  @Sendable package static func typed(_ text: String) throws -> Day {
+    guard let day = Day(text: NameText.trimmed(text).utf8) else {
+      throw ValidationError("write a day from 1970 on as 2026-11-30.")
+    }
+    return day
+  }
+}

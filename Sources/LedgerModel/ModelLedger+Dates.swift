@@ -1,0 +1,32 @@
+import Bytes
+import HybridTime
+package import Ledger
+
+/// The model's rules for dates and closings.
+extension ModelLedger {
+  func isClosed(_ day: Day) -> Bool { closings.contains { day <= $0.closing.through } }
+
+  mutating func close(_ closing: ClosePeriod) -> Fault? {
+    if isClosed(closing.through) { return (.periodClosed, .through) }
+    if closing.zone.name != zone.name { return (.zoneDiffers, nil) }
+    guard let clock, closing.zone.day(at: clock.earliestNanoseconds) > closing.through else {
+      return (.periodNotOver, nil)
+    }
+    closings.append((sequence, closing))
+    zone = closing.zone
+    return nil
+  }
+
+  /// The date of an operation: that of the first closing which takes it, or else an open day.
+  package func date(of sequence: UInt64) -> Day {
+    let event = events[Int(sequence) - 1]
+    if let date = event.operation?.valueDate { return date }
+    var firstOpen = Day.first
+    for (closedAt, closing) in closings {
+      let day = max(closing.zone.day(at: event.time), firstOpen)
+      if closedAt > sequence, day <= closing.through { return day }
+      firstOpen = closing.through + 1
+    }
+    return max(zone.day(at: event.time), firstOpen)
+  }
+}

@@ -1,0 +1,285 @@
+import BookStore
+import Books
+package import Bytes
+import Glibc
+import HybridTime
+import Ledger
+package import Logging
+import NIOPosix
+import NodeRuntime
+import ServiceLifecycle
+import Synchronization
+
+/// Keeps the sums by account and day in `index/`. It follows the log beside the ledger, below the
+/// priority of payments, and makes the store again if that is missing or damaged.
+package final class BookIndex: Sendable {
+  /// How long a read waits for the index.
+  private static let patience = Duration.seconds(3)
+  /// How long changes stay in memory while no read needs them.
+  private static let commitInterval = Duration.seconds(30)
+
+  private struct Progress {
+    /// The last event that readers find in the store; nil while there is none.
+    var committed: EventSequence?
+    /// The last event that was read from the log.
+    var reached = EventSequence.zero
+    /// The event that a read waits for.
+    var wanted = EventSequence.zero
+    /// Why it does not go on.
+    var failure: String?
+    /// Whether a read has found damage.
+    var isDamaged = false
+  }
+
+  private let directory: String
+  private let node: any FeedResource & StatusResource
+  private let logger: Logger
+  private let progress = Mutex(Progress())
+  private let (writers, readers) = (
+    NIOThreadPool(numberOfThreads: 1), NIOThreadPool(numberOfThreads: 2)
+  )
+  private let wakings = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+  /// The totals of the last trial balances, for their further pages.
+  let totals = Mutex<[(key: [UInt8], rows: [TrialBalance.Row])]>([])
+
+  package init(in dataDirectory: String, of node: any FeedResource & StatusResource, logger: Logger)
+  {
+    (directory, self.node, self.logger) = (dataDirectory + "/index", node, logger)
+    writers.start()
+    readers.start()
+  }
+
+  private var path: String { directory + "/books.sqlite" }
+
+  /// The last event that it has read.
+  package var reached: EventSequence { progress.withLock { $0.reached } }
+
+  /// Bytes of its files.
+  package var byteCount: Int {
+    ["", "-wal"].reduce(0) { sum, ending in
+      var status = stat()
+      return sum + (stat(path + ending, &status) == 0 ? status.st_size : 0)
+    }
+  }
+
+  /// Follows the log until graceful shutdown.
+  package func run() async {
+    await cancelWhenGracefulShutdown {
+      async let ticks: Void = self.tick()
+      while !Task.isCancelled {
+        do { try await self.follow() } catch { await self.recover(from: error) }
+      }
+      await ticks
+    }
+    for pool in [writers, readers] { try? await pool.shutdownGracefully() }
+  }
+
+  private func tick() async {
+    while (try? await Task.sleep(for: .seconds(1))) != nil { wakings.continuation.yield() }
+  }
+
+  private func recover(from error: any Error) async {
+    guard !Task.isCancelled else { return }
+    let isDamage = StoreDamage.isShown(by: error)
+    let failure = isDamage ? nil : "\(error)"
+    let isNew = progress.withLock { progress in
+      if isDamage {
+        (progress.committed, progress.reached, progress.isDamaged) = (nil, .zero, false)
+      }
+      return exchange(&progress.failure, with: failure) != failure
+    }
+    if isDamage {
+      logger.warning("the index by date is damaged or of another history; it is made again")
+      for ending in ["-shm", "-wal", ""] { unlink(path + ending) }
+    } else if isNew {
+      logger.error("the index by date does not go on", metadata: ["reason": "\(error)"])
+    }
+    try? await Task.sleep(for: .milliseconds(isDamage ? 100 : 1000))
+  }
+
+  private func follow() async throws {
+    let store = try await writers.runBelowPayments { [self] in
+      mkdir(directory, 0o777)
+      return try StoreWriter(path)
+    }
+    if case let last = store.state.sequence, last > .zero {
+      let hash = try await node.readFiles(isLong: true) { [node] _ in
+        try node.hash(containing: last)
+      }
+      guard hash.map(EventPosition.mark) == store.state.mark else { throw StoreDamage() }
+    }
+    var (committed, commitTime) = (store.state.sequence, ContinuousClock.now)
+    progress.withLock { ($0.committed, $0.reached) = (committed, committed) }
+    var wakings = wakings.stream.makeAsyncIterator()
+    while !Task.isCancelled {
+      let isHeld = node.status().disk.isShort
+      let hasRead = isHeld ? false : try await advance(store)
+      let (reached, now) = (store.state.sequence, progress.withLock { $0 })
+      guard !now.isDamaged, access(path, F_OK) == 0 else { throw StoreDamage() }
+      let isWanted = committed < now.wanted && now.wanted <= reached
+      if isWanted || store.isCommitDue
+        || committed < reached && .now > commitTime + Self.commitInterval
+      {
+        try await writers.runBelowPayments { try store.commit() }
+        (committed, commitTime) = (reached, .now)
+      }
+      progress.withLock {
+        ($0.committed, $0.reached, $0.failure) = (
+          committed, reached, isHeld ? "the disk is nearly full" : nil
+        )
+      }
+      // While few events arrive, they are read once a second.
+      if !hasRead || reached >= now.wanted && reached >= node.publishedEnd().sequence {
+        await wakings.next()
+      }
+    }
+  }
+
+  /// Adds the next window of the log. Returns false if its files have no further event.
+  private func advance(_ store: StoreWriter) async throws -> Bool {
+    let (after, end) = (store.state.sequence, node.publishedEnd())
+    guard after < end.sequence else { return false }
+    let window = try await FeedWindow(after: after, through: end, from: node)
+    guard window.end.sequence > after, let mark = window.mark(of: window.end.sequence) else {
+      return false
+    }
+    var done = after
+    for (sequence, change) in window.calendarChanges + [(window.end.sequence, { _ in })] {
+      try await add(window.events(after: done, through: sequence), to: store)
+      let old = store.state.calendar
+      change(&store.state.calendar)
+      if store.state.calendar.zone != old.zone { try await redate(store, from: old, at: sequence) }
+      done = sequence
+    }
+    (store.state.sequence, store.state.mark) = (window.end.sequence, mark)
+    return true
+  }
+
+  /// With `old`, it moves the events from their days in that calendar.
+  private func add(
+    _ events: ArraySlice<FeedEvent>, to store: StoreWriter, from old: BookCalendar? = nil
+  ) async throws {
+    guard !events.isEmpty else { return }
+    try await writers.runBelowPayments {
+      let calendar = store.state.calendar
+      for event in events where !event.steps.isEmpty {
+        let (day, oldDay) = (event.day(in: calendar), old.map(event.day))
+        let time = event.logged.stamp.correctedNanoseconds
+        for step in event.steps where day != oldDay {
+          if let oldDay { try store.add(step, on: oldDay, time: time, takesBack: true) }
+          try store.add(step, on: day, time: time)
+        }
+      }
+    }
+  }
+
+  /// Moves the events of the days that were open, after the offsets have changed at an event.
+  private func redate(_ store: StoreWriter, from old: BookCalendar, at sequence: EventSequence)
+    async throws
+  {
+    let times = try await node.withLedger(isLong: false) { $0.times }
+    let start = old.closings.last.map { ($0.through + -1).start }
+    let events = try await node.readFiles(isLong: true) { _ in
+      try times?.events(from: start, to: nil)
+    }
+    store.state.redated = sequence
+    guard let first = events?.lowerBound else { return }
+    try await forEachWindow(after: EventSequence(first.rawValue - 1), through: sequence) {
+      try await add($0, to: store, from: old)
+    }
+  }
+
+  /// Calls `take` with the events in a range that the index has read before.
+  func forEachWindow(
+    after first: EventSequence, through last: EventSequence,
+    _ take: (ArraySlice<FeedEvent>) async throws -> Void
+  ) async throws {
+    var after = first
+    while after < last {
+      try Task.checkCancellation()
+      let window = try await FeedWindow(after: after, through: node.publishedEnd(), from: node)
+      guard window.end.sequence > after else { throw ReadProblem.busy(retryAfterSeconds: 1) }
+      try await take(window.events(after: after, through: last))
+      after = window.end.sequence
+    }
+  }
+}
+
+// MARK: - Reading
+
+extension BookIndex {
+  /// The store with at least all that this node has applied. Throws if that takes too long.
+  func snapshot() async throws(HTTPProblem) -> StoreSnapshot {
+    let (wanted, deadline) = (try await appliedSequence(), ContinuousClock.now + Self.patience)
+    while true {
+      let now = progress.withLock { progress in
+        // Later reads must not put off the commit that an earlier one waits for.
+        if progress.wanted <= progress.committed ?? .zero { progress.wanted = wanted }
+        return progress
+      }
+      if let committed = now.committed, committed >= wanted, !now.isDamaged { break }
+      wakings.continuation.yield()
+      guard .now < deadline, (try? await Task.sleep(for: .milliseconds(1))) != nil else {
+        throw building(wanted)
+      }
+    }
+    let snapshot = try await read { [path] in try StoreSnapshot(path) }
+    guard snapshot.state.sequence >= wanted else { throw building(wanted) }
+    return snapshot
+  }
+
+  private func appliedSequence() async throws(HTTPProblem) -> EventSequence {
+    do { return try await node.appliedEnd().sequence } catch { throw HTTPProblem(error) }
+  }
+
+  /// Runs a read of the store on a thread for that.
+  func read<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value)
+    async throws(HTTPProblem) -> Value
+  {
+    do { return try await readers.runBelowPayments(body) } catch {
+      if StoreDamage.isShown(by: error) { progress.withLock { $0.isDamaged = true } }
+      wakings.continuation.yield()
+      throw building(node.publishedEnd().sequence)
+    }
+  }
+
+  private func building(_ wanted: EventSequence) -> HTTPProblem {
+    let now = progress.withLock { $0 }
+    let reached = now.isDamaged ? .zero : min(now.reached, wanted)
+    var problem = HTTPProblem(
+      503, "index_building",
+      "This node's index by date has \(reached.rawValue) of \(wanted.rawValue) events"
+        + (now.failure.map { ", and does not go on: \($0)" } ?? "")
+        + "; ask again, or ask another node",
+      retryAfterSeconds: 1)
+    problem.progress = [reached.rawValue, wanted.rawValue]
+    return problem
+  }
+}
+
+extension FeedEvent {
+  func day(in calendar: BookCalendar) -> Day {
+    (expired == nil ? logged.operation.valueDate : nil)
+      ?? calendar.day(of: logged.sequence, time: logged.stamp.correctedNanoseconds)
+  }
+}
+
+extension FeedWindow {
+  /// The events that change the calendar, ascending.
+  fileprivate var calendarChanges: [(EventSequence, (inout BookCalendar) -> Void)] {
+    var changes: [(EventSequence, (inout BookCalendar) -> Void)] = []
+    for (sequence, zone) in zones { changes.append((sequence, { $0.zone = zone })) }
+    for event in events where event.steps.isEmpty && event.rejection == nil {
+      let logged = event.logged
+      guard logged.operation.content.closing != nil else { continue }
+      changes.append(
+        (
+          logged.sequence,
+          {
+            $0.take(logged.operation, at: logged.sequence, time: logged.stamp.correctedNanoseconds)
+          }
+        ))
+    }
+    return changes.sorted { $0.0 < $1.0 }
+  }
+}

@@ -1,0 +1,38 @@
+import Books
+import Glibc
+import HostFiles
+import Ledger
+
+extension BookZone {
+  /// The zone with this name in the host's table; nil if it has none. Reads a file.
+  static func ofHost(_ name: String) -> BookZone? {
+    guard name != utc.name else { return utc }
+    // The other files of that directory differ from host to host, or are no zones of IANA.
+    guard isName(name), name.first?.isUppercase == true else { return nil }
+    let directory = getenv("TZDIR").map { String(cString: $0) } ?? "/usr/share/zoneinfo"
+    let file = try? PosixFileSystem().content(directory + "/" + name)
+    return file.flatMap { ZoneFile.zone(named: name, $0) }
+  }
+}
+
+extension NodeResources {
+  /// Gives the closings among some operations the zone of the books, with this host's offsets.
+  func withZones(_ operations: [ClientOperation]) async throws(HTTPProblem) -> [ClientOperation] {
+    guard operations.contains(where: { $0.content.closing != nil }) else { return operations }
+    try await confirm(.linearizable)
+    let name = try await withLedger { $0.cluster.zoneName }
+    guard let zone = try await readFiles(isLong: false, { _ in BookZone.ofHost(name) }) else {
+      throw HTTPProblem(
+        503, "zone_unknown",
+        "This request recorded nothing: this host has no table of the zone \(name). Install tzdata, or send it to another node"
+      )
+    }
+    return operations.map { given in
+      var operation = given
+      if let through = given.content.closing?.through {
+        operation.content = ClosePeriod(through: through, in: zone)
+      }
+      return operation
+    }
+  }
+}

@@ -1,0 +1,40 @@
+import ArgumentParser
+import Audit
+import Books
+import CommandKit
+import LedgerRecords
+
+/// `syncpay-audit trial-balance`.
+struct TrialBalanceCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "trial-balance",
+    abstract: "Write the trial balance of a period, from the segments alone.",
+    discussion: TrialBalanceOptions.discussion + """
+
+      The log is replayed as far as it is certainly committed.
+
+      Example: syncpay-audit trial-balance data/node1 --from 2026-11-01 --through 2026-11-30
+      """)
+
+  @OptionGroup var log: LogArguments
+  @OptionGroup var options: TrialBalanceOptions
+
+  @Option(help: "Output format.")
+  var format: TrialBalance.Format = .table
+
+  func run() throws {
+    let log = try log.open()
+    defer { printNotes(log) }
+    let balance = try syncpay_audit.run { () throws(AuditError) in
+      try log.trialBalance(
+        from: options.from ?? .first, through: options.through,
+        prefix: Array((options.prefix ?? "").utf8),
+        depth: options.depth, currency: options.currency)
+    }
+    Terminal.endProgress()
+    if log.tailCount > 0 {
+      Terminal.complain("note: \(log.tailCount) batches are left out, as not certainly committed.")
+    }
+    options.show(balance, as: format)
+  }
+}

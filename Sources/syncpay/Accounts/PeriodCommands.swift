@@ -1,0 +1,159 @@
+import ArgumentParser
+import Books
+import CommandKit
+import LedgerRecords
+import PlainText
+
+/// `--date`.
+struct DateOption: ParsableArguments {
+  @Option(
+    help: ArgumentHelp(
+      "Its day in the books, such as 2026-11-30; default: today.", valueName: "day"),
+    transform: Day.typed)
+  var date: Day?
+
+  var field: (String, JSONDocument?) { ("value_date", date.map { .string($0.description) }) }
+}
+
+/// `syncpay trial-balance`.
+struct TrialBalanceCommand: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "trial-balance", abstract: "Write the trial balance of a period.",
+    discussion: TrialBalanceOptions.discussion + """
+
+      Example: syncpay trial-balance --from 2026-11-01 --through 2026-11-30 --depth 1 --as html
+      """)
+
+  @OptionGroup var reading: ReadOptions
+  @OptionGroup var options: TrialBalanceOptions
+
+  @Option(name: .customLong("as"), help: "Its form, instead of --format.")
+  var form: TrialBalance.Format?
+
+  func perform() async throws {
+    let filters = [
+      ("from", options.from?.description), ("through", options.through?.description),
+      ("prefix", options.prefix),
+      ("depth", options.depth.map { String($0) }), ("currency", options.currency),
+    ]
+    let balance = try await reading.nodes.read {
+      try await $0.trialBalance(filters + [("consistency", reading.consistency.rawValue)])
+    }
+    options.show(balance, as: form ?? (reading.nodes.format == .json ? .json : .table))
+  }
+}
+
+extension Reader {
+  /// Reads all pages of a trial balance.
+  fileprivate func trialBalance(_ filters: [(String, String?)]) async throws -> TrialBalance {
+    let unreadable = CommandFailure(.refused, "the node's answer is no trial balance.")
+    var (all, cursor) = ([TrialBalance.Row](), String?.none)
+    while true {
+      let page = try await get(
+        "/v1/trial-balance", filters + [("limit", "10000"), ("cursor", cursor)])
+      func rows(_ name: String) throws -> [TrialBalance.Row] {
+        try (page[name]?.elements ?? []).map { row in
+          guard let read = TrialBalance.Row({ row[$0]?.text }) else { throw unreadable }
+          return read
+        }
+      }
+      all += try rows("rows")
+      if let next = page["next_cursor"]?.text {
+        guard exchange(&cursor, with: next) != next else { throw unreadable }
+        continue
+      }
+      let days = ["from", "through"].compactMap { page[$0]?.text.flatMap { Day(text: $0.utf8) } }
+      guard days.count == 2, days[0] <= days[1] else { throw unreadable }
+      var balance = TrialBalance(of: days[0]...days[1])
+      (balance.rows, balance.totals) = (all, try rows("totals"))
+      balance.sequence = UInt64(clamping: page["sequence"]?.integer ?? 0)
+      if let id = page["closed_by"]?["transaction_id"]?.text {
+        balance.closedBy = (id, UInt64(clamping: page["closed_by"]?["sequence"]?.integer ?? 0))
+      }
+      return balance
+    }
+  }
+}
+
+/// `syncpay period`.
+struct PeriodCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "period", abstract: "Show which days are closed, and close further ones.",
+    subcommands: [PeriodShow.self, PeriodClose.self], defaultSubcommand: PeriodShow.self)
+}
+
+/// `syncpay period show`.
+struct PeriodShow: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "show", abstract: "Show the zone of the books, and the closings.")
+
+  @OptionGroup var reading: ReadOptions
+
+  func perform() async throws {
+    let periods = try await reading.get("/v1/periods", [])
+    guard reading.nodes.format == .table else { return Terminal.data(periods.description) }
+    let state =
+      periods["closed_through"]?.text.map { "are closed through \($0)" } ?? "have no closed day"
+    Terminal.line("The books \(state). Their zone is \(periods["zone"]?.text ?? "").".printable)
+    guard let closings = periods["closings"]?.elements, !closings.isEmpty else { return }
+    reading.nodes.show(
+      closings, columns: ["through", "zone", "transaction_id", "sequence", "time"])
+  }
+}
+
+/// `syncpay period close`.
+struct PeriodClose: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "close", abstract: "Close all days up to one, for good.",
+    discussion: """
+      Nothing can be dated into a closed day, and it cannot be opened again. The command shows the \
+      trial balance of the days that it closes, and asks first.
+
+      Example: syncpay period close --through 2026-11-30
+
+
+      """ + OperationOptions.discussion)
+
+  @Option(
+    help: ArgumentHelp("The last day to close. It must be over.", valueName: "day"),
+    transform: Day.typed)
+  var through: Day
+
+  @Flag(help: "Do not show the trial balance, and do not ask.")
+  var yes = false
+
+  @OptionGroup var operation: OperationOptions
+
+  func perform() async throws {
+    if !yes, !operation.dryRun { try await ask() }
+    try await operation.make(
+      "POST", "/v1/periods/close", [("through", .string(through.description))])
+  }
+
+  private func ask() async throws {
+    let balance = try await operation.nodes.read { reader -> TrialBalance? in
+      let periods = try await reader.get("/v1/periods")
+      let first =
+        periods["closed_through"]?.text.flatMap { Day(text: $0.utf8) }.map { $0 + 1 } ?? .first
+      // Otherwise this repeats a closing, or the node rejects it.
+      guard first <= through else { return nil }
+      if let today = periods["today"]?.text.flatMap({ Day(text: $0.utf8) }), today <= through {
+        throw CommandFailure(
+          .refused, "\(through) is not over in the zone of the books. Nothing was closed.")
+      }
+      return try await reader.trialBalance([
+        ("from", "\(first)"), ("through", "\(through)"), ("depth", "1"),
+      ])
+    }
+    guard let balance else { return }
+    for line in String(decoding: balance.text(.table), as: UTF8.self).split(
+      separator: "\n", omittingEmptySubsequences: false)
+    {
+      Terminal.note(String(line))
+    }
+    Terminal.note("Close all days through \(through)? This cannot be undone. Answer yes or no.")
+    guard ["y", "yes"].contains(NameText.trimmed(readLine() ?? "").lowercased()) else {
+      throw CommandFailure(.refused, "nothing was closed. Answer yes, or say --yes.")
+    }
+  }
+}
