@@ -2,7 +2,7 @@
 """Reads syncpay segments. It follows only Formats.md and Ledger.md and shares no code with syncpay.
 Verifies every checksum, hash, link and Merkle root, except LZ4's own checksums (use `lz4 -t`).
 Prints each event as JSON. Exit status: 0 no fault, 1 a fault, 2 a file cannot be read."""
-import argparse, hashlib, json, signal, struct, sys
+import argparse, datetime, hashlib, json, signal, struct, sys
 sha = lambda data: hashlib.sha256(data).digest()
 CLOCK, REFERENCE = ["unsynchronized", "synchronized", "holdover", "disrupted"], ["local", "cluster", "external"]
 CROCKFORD, INDEX = "0123456789ABCDEFGHJKMNPQRSTVWXYZ", (b"STXN", b"SACC")
@@ -114,6 +114,7 @@ def operation(content):
         if flags & 32: event["principal"] = fields.name()
         if flags & 2: event["scope"] = {role: [fields.take(fields.varint()).hex() for _ in range(fields.number("B"))]
                                         for role in ("pay", "capture")}
+        if flags & 4: event["value_date"] = day(fields)
         return event | content(fields)
     return decode
 def currency(f): return {"currency": f.text(f.number("B") if f.data[f.at] < 65 else 3), "exponent": f.number("B")}
@@ -140,12 +141,15 @@ def decimal(f): return f"{f.varint()}e{f.signed()}"
 def group(f):
     members = [{"type": (kind := (OPERATIONS | {21: ("check", check)})[f.number("B")])[0]} | kind[1](f) for _ in range(f.number("B"))]
     return {"operations": members} | present(f, reference=string) | {"metadata": metadata(f)}
+def day(f): return str(datetime.date(1970, 1, 1) + datetime.timedelta(f.signed()))
+def zone(f): return {"zone": string(f), "offset": f.signed(), "changes": [[f.varint(), f.signed()] for _ in range(f.varint())]}
 def expiry(f): return {"stamp": f.stamp(), "hold_sequence": (hold := f.varint()) >> 7} | member(hold & 127)
 OPERATIONS = {4: ("open_account", open_account), 12: ("change_account", change_account), 13: ("define_currency", currency),
               14: ("payment", detailed_payment), 15: ("hold", lambda f: detailed_payment(f) | {"timeout_seconds": f.varint()}),
               16: ("capture", lambda f: original(f, "hold") | present(f, amount=decimal) | {"final": f.number("B") == 1}),
               17: ("void", lambda f: original(f, "hold")),
-              18: ("refund", lambda f: original(f, "payment") | present(f, amount=decimal, reference=string)), 19: ("group", group)}
+              18: ("refund", lambda f: original(f, "payment") | present(f, amount=decimal, reference=string)), 19: ("group", group),
+              23: ("close_period", lambda f: {"through": day(f)} | zone(f))}
 KINDS = {1: ("payment", payment), 2: ("clock_report", clock_report), 3: ("beacon", lambda f: {"stamp": f.stamp()}),
          5: ("members", membership), 6: ("policy", lambda f: {"stamp": f.stamp(), "key": f.number("H"), "value": f.signed()}),
          7: ("leadership", lambda f: {"stamp": f.stamp(), "target": f.number("H")}), 8: ("clock_measurement", lambda f: {
@@ -154,7 +158,8 @@ KINDS = {1: ("payment", payment), 2: ("clock_report", clock_report), 3: ("beacon
          9: ("log_progress", log_progress), 10: ("node_event", lambda f: {
              "stamp": f.stamp(), "topic": f.number("B"), "peer": f.varint(), "number": f.varint(),
              "transaction_id": f.text(f.number("B")), "word": f.text(f.number("B"))}),
-         11: ("access", access), 20: ("expiry", expiry), **{n: (name, operation(read)) for n, (name, read) in OPERATIONS.items()}}
+         11: ("access", access), 20: ("expiry", expiry), 22: ("zone", lambda f: {"stamp": f.stamp()} | zone(f)),
+         **{n: (name, operation(read)) for n, (name, read) in OPERATIONS.items()}}
 class Tree:
     """The Merkle tree of RFC 6962 section 2.1, stored as its right edge."""
     def __init__(self): self.size, self.edge, self.tiles = 0, [], []

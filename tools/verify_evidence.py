@@ -313,7 +313,7 @@ def outcome(record, sequence, text):
     """Verifies a receipt's outcome (OutcomeTree.md). Returns its code and a line for each step."""
     body, signatures = note(text)
     heads = [line.split(" ") for line in body.split("\n")[3:] if line.startswith("outcomes ")]
-    if not heads or record[3] not in (1, 4, *range(12, 20)):
+    if not heads or record[3] not in (1, 4, *range(12, 20), 23):
         return None, []
     size, root = int(heads[0][1]), base64.b64decode(heads[0][2], validate=True)
     parts = [raw for name, mark, raw in signatures if (name, mark) == ("syncpay/outcome", b"out1")]

@@ -64,7 +64,8 @@ enum StoreFormat {
     // The events whose times lie outside ``usualTimes(of:)``: varints of their distances. A day may
     // have several rows, which the hashes of their values tell apart.
     """
-    CREATE TABLE displaced (name BLOB, decimals INTEGER, code BLOB, day INTEGER, hash INTEGER, bytes BLOB,
+    CREATE TABLE displaced (name BLOB, decimals INTEGER, code BLOB, day INTEGER, hash INTEGER,
+      bytes BLOB,
     PRIMARY KEY (name, code, decimals, day, hash)) WITHOUT ROWID
     """,
   ]

@@ -45,7 +45,8 @@ package final class StoreSnapshot: @unchecked Sendable {
     ]
     try database.run(
       """
-      SELECT name, decimals, code, block, bytes FROM sums WHERE name >= ? AND name < ? AND block <= ?
+      SELECT name, decimals, code, block, bytes FROM sums
+      WHERE name >= ? AND name < ? AND block <= ?
       ORDER BY name, code, decimals, block
       """, range + [.integer(period.upperBound.number >> StoreFormat.blockShift)]
     ) { row in
@@ -74,7 +75,8 @@ package final class StoreSnapshot: @unchecked Sendable {
   {
     var events: Set<UInt64> = []
     try database.run(
-      "SELECT day, bytes FROM displaced WHERE (name, decimals, code) = (?, ?, ?) AND day >= ? AND day < ?",
+      "SELECT day, bytes FROM displaced WHERE (name, decimals, code) = (?, ?, ?)"
+        + " AND day >= ? AND day < ?",
       StoreFormat.key(account) + [days.lowerBound, days.upperBound].map { .integer($0.number) }
     ) { row in
       let values = try StoreFormat.opened(

@@ -12,6 +12,8 @@ package struct PaymentFile {
   ]
   /// The names of these columns.
   package static let columns = fields.map(\.rawValue)
+  /// The field of the date in the books.
+  package static let dateField = "value_date"
   /// Columns that `syncpay export` adds; they are not read.
   package static let addedColumns = ["timestamp", "sequence", "processed_by"]
 
@@ -55,6 +57,9 @@ package struct PaymentFile {
     let signs = try text.firstSigns(2).text.utf8
     let isJSON = ["{", "[{", "[]"].contains { signs.starts(with: $0.utf8) }
     if signs.first == UInt8(ascii: "<") {
+      guard cells.options.dateColumn == nil else {
+        throw FileFault("a pain.001 has no column of value dates: leave out that --column.")
+      }
       rows = try CreditTransferRows(text, cells.options, isPipe: input.isPipe)
     } else {
       rows = isJSON ? JSONRows(text, cells.options) : try CSVRows(text, cells.options)
@@ -73,6 +78,9 @@ package struct PaymentFile {
 
   /// Whether the file is a pain.001.
   package var isCreditTransfer: Bool { rows is CreditTransferRows }
+
+  /// Whether its value dates are read.
+  package var hasDates: Bool { cells.options.dateColumn != nil }
 
   /// Whether the file has JSON, not CSV.
   package var isJSON: Bool { rows?.isJSON ?? false }

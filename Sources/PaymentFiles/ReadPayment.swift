@@ -76,6 +76,9 @@ package struct ReadPayment: Sendable {
     add("amount", row.amount)
     add("currency", row.currency)
     add("reference", row.reference)
+    if let date = row.date {
+      add("value_date", date.isBlank ? Cell(bytes: Array("null".utf8), kind: .other) : date)
+    }
     more(&json)
     json.endObject()
     return json.bytes
@@ -88,10 +91,11 @@ package struct ReadPayment: Sendable {
     return bytes.text
   }
 
-  /// The payment as a line of CSV with ``PaymentFile/columns``. Formulas are guarded.
+  /// The payment as a line of CSV with ``PaymentFile/columns``, and its date if dates are read.
+  /// Formulas are guarded.
   package var csv: String {
     PaymentFile.fields.map { Escaping.csv([self[$0]], guardsFormulas: $0 != .amount) }
-      .joined(separator: ",")
+      .joined(separator: ",") + (row.date.map { "," + $0.bytes.text } ?? "")
   }
 
   /// The payment as a node would record it. Throws if every node refuses it, whatever its settings.

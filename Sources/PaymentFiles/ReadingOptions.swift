@@ -8,6 +8,8 @@ package struct ReadingOptions: Sendable {
   package var decimalMark: DecimalMark?
   /// The column or key that has a field: its name, or in CSV its number, from 1.
   package var columns: [PaymentField: String] = [:]
+  /// The same for the value date, which is read only if this names it.
+  package var dateColumn: String?
   /// Names or numbers of columns and keys that are not read.
   package var ignoredColumns: [String] = []
   /// The sender of payments that have none.

@@ -135,9 +135,9 @@ extension LedgerClient {
 
   // MARK: Requests
 
-  private static func path(of account: String) -> String { "/v1/accounts/" + account.pathEncoded }
+  static func path(of account: String) -> String { "/v1/accounts/" + account.pathEncoded }
 
-  private func get<Value>(
+  func get<Value>(
     _ path: String, _ query: Query, _ parse: (JSONDocument) -> Value?
   ) async throws(ClientError) -> Value {
     var query = query

@@ -67,6 +67,8 @@ public struct LedgerEntry: Hashable, Sendable {
   public let originalReference: String?
   /// Its corrected time (RFC 3339); nil in a dry run.
   public let time: String?
+  /// The operation's value date, if it has one.
+  public let valueDate: String?
 
   init?(_ json: JSONDocument) {
     guard let account = json["account"]?.text, let currency = json["currency"]?.text,
@@ -78,7 +80,7 @@ public struct LedgerEntry: Hashable, Sendable {
     (self.account, self.currency, self.number, self.type) = (account, currency, number, type)
     (otherAccount, self.amount, self.sums) = (other, amount, sums)
     (transactionID, reference, time) = (id, json["reference"]?.text, json["time"]?.text)
-    originalReference = json["original_reference"]?.text
+    (originalReference, valueDate) = (json["original_reference"]?.text, json["value_date"]?.text)
   }
 }
 

@@ -36,7 +36,7 @@ public struct LedgerOperation: Sendable {
   /// The transaction id: a new one, unless ``with(id:)`` has set the application's own.
   public private(set) var id = TransactionID.random().text
   /// The type and the fields.
-  private let fields: JSONDocument
+  private var fields: JSONDocument
 
   private init(_ type: String, _ fields: KeyValuePairs<String, JSONDocument?>) {
     let given = fields.compactMap { name, value in
@@ -51,6 +51,13 @@ public struct LedgerOperation: Sendable {
     var named = self
     named.id = id
     return named
+  }
+
+  /// The same payment, capture, refund or group, booked on a day such as `2026-11-30`.
+  public func with(valueDate: String) -> LedgerOperation {
+    var dated = self
+    dated.fields = fields.setting(["value_date"], to: .string(valueDate))
+    return dated
   }
 
   var body: JSONDocument { fields.setting(["transaction_id"], to: .string(id)) }
@@ -193,6 +200,11 @@ public struct LedgerOperation: Sendable {
         "ceiling": ceiling?.json, "state": state?.rawValue.json, "metadata": metadata?.json,
         "expected_version": expectedVersion?.json,
       ])
+  }
+
+  /// Closes all days up to and including one, for good.
+  public static func closePeriod(through day: String) -> LedgerOperation {
+    Self("close_period", ["through": day.json])
   }
 
   /// Defines a currency outside ISO 4217.

@@ -89,6 +89,8 @@ public struct LedgerStatement: Hashable, Sendable {
     public let reference: String?
     /// Its corrected time (RFC 3339).
     public let time: String
+    /// In a statement by dates: the day on which it is booked.
+    public let date: String?
 
     init?(_ json: JSONDocument) {
       guard let number = json["number"]?.integer, let id = json["transaction_id"]?.text,
@@ -97,6 +99,7 @@ public struct LedgerStatement: Hashable, Sendable {
         let time = json["time"]?.text
       else { return nil }
       (self.number, transactionID, self.type, otherAccount) = (number, id, type, other)
+      date = json["date"]?.text
       (self.amount, self.balance, reference, self.time) = (
         amount, balance, json["reference"]?.text, time
       )

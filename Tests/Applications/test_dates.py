@@ -4,14 +4,19 @@ import csv
 import datetime
 import json
 import random
+import re
 import shutil
 import sqlite3
 import subprocess
+import sys
 from collections import Counter
 from decimal import Decimal
 from zoneinfo import ZoneInfo
 
-from conftest import BIN, ENVIRONMENT, eventually, group, operate, payment, run
+import pytest
+import syncpay as s
+from conftest import BIN, ENVIRONMENT, ROOT, eventually, group, operate, payment, run
+from servers import postgres
 
 DAY = datetime.timedelta(days=1)
 
@@ -106,12 +111,18 @@ def test_a_closed_day_takes_nothing_and_stays_as_it_is(start):
 
     final = read(http, "/v1/trial-balance", through="2021-11-30")
     assert final["final"] and final["closed_by"]["transaction_id"] == "november"
-    assert [(row["name"], row["closing"]) for row in final["rows"]] == [("a", "-9.00"), ("b", "9.00")]
+    assert [(row["name"], row["closing"]) for row in final["rows"]] == [
+        ("a", "-9.00"),
+        ("b", "9.00"),
+    ]
     assert set_zone(http, "Asia/Tokyo").is_success
     assert close(http, "2021-11-30", transaction_id="november")["duplicate"]
     for n in range(3):
         cluster.restart(n)
-        assert read(cluster.http(n), "/v1/trial-balance", through="2021-11-30")["rows"] == final["rows"]
+        assert (
+            read(cluster.http(n), "/v1/trial-balance", through="2021-11-30")["rows"]
+            == final["rows"]
+        )
         assert operate(cluster.http(n), [late])[0]["code"] == "period_closed"
     assert "closed through 2021-11-30" in audit(cluster, "verify")
     own = json.loads(audit(cluster, "trial-balance", "--through=2021-11-30", "--format=json"))
@@ -182,7 +193,13 @@ def balances(rows):
     return {(row["name"], row["currency"]): Decimal(row["closing"]) for row in rows}
 
 
-def test_node_audit_hledger_and_sqlite_agree_on_every_month(start, tmp_path):
+@pytest.fixture
+def database():
+    with postgres() as server:
+        yield server
+
+
+def test_node_audit_hledger_and_sql_agree_on_every_month(start, relay, database, tmp_path):
     cluster = start(1, "segment.bytes_max=65536")
     http = cluster.http()
     assert set_zone(http, "Europe/Berlin").is_success
@@ -190,14 +207,23 @@ def test_node_audit_hledger_and_sqlite_agree_on_every_month(start, tmp_path):
     assert {one["code"] for one in answers} == {"applied"}
     assert close(http, "2021-12-31")["code"] == "applied"
     audit(cluster, "export", "--to=hledger", "--output", tmp_path / "all.journal")
-    audit(cluster, "export", "--to=hledger", "--signs=accountants", "--output", tmp_path / "a.journal")
+    audit(
+        cluster, "export", "--to=hledger", "--signs=accountants", "--output", tmp_path / "a.journal"
+    )
     audit(cluster, "export", "--to=sqlite", "--output", tmp_path / "all.db")
     exported = sqlite3.connect(tmp_path / "all.db")
+    relay("--to", database.url, "--node", cluster.urls[0])
+    eventually(
+        lambda: database.rows("SELECT 1 FROM syncpay.operations WHERE type = 'close_period'")
+    )
+    relayed = re.search("```sql\n(.*?)```", (ROOT / "Sources/Manual/Feed.md").read_text(), re.S)[1]
 
     def hledger(name, end):
         words = "balance", "--flat", "-N", "-O", "csv", "--layout=bare", f"--end={end + DAY}"
         rows = csv.DictReader(run("hledger", "-f", tmp_path / name, *words).splitlines())
-        return {(r["account"].replace(":", "/"), r["commodity"]): Decimal(r["balance"]) for r in rows}
+        return {
+            (r["account"].replace(":", "/"), r["commodity"]): Decimal(r["balance"]) for r in rows
+        }
 
     for end in month_ends():
         expected = Counter()
@@ -207,14 +233,26 @@ def test_node_audit_hledger_and_sqlite_agree_on_every_month(start, tmp_path):
         query = {"from": str(end.replace(day=1)), "through": str(end)}
         found = read(http, "/v1/trial-balance", **query)
         assert balances(found["rows"]) == expected and found["final"] == (end.year == 2021)
-        assert {(total["opening"], total["closing"]) for total in found["totals"]} == {("0.00", "0.00")}
+        assert {(total["opening"], total["closing"]) for total in found["totals"]} == {
+            ("0.00", "0.00")
+        }
         assert Decimal(on(http, "bank", end)["balance"]) == expected["bank", "USD"]
-        words = "trial-balance", cluster.directory / "backup", *(f"--{k}={v}" for k, v in query.items())
+        words = (
+            "trial-balance",
+            cluster.directory / "backup",
+            *(f"--{k}={v}" for k, v in query.items()),
+        )
         own = json.loads(run(f"{BIN}/syncpay-audit", *words, "--format=json"))
         assert (own["rows"], own["totals"]) == (found["rows"], found["totals"])
         assert Counter(hledger("all.journal", end)) == expected
-        sums = "SELECT account, currency, sum(amount_minor) FROM entries WHERE date <= ? GROUP BY 1, 2"
-        assert {(a, c): Decimal(n) / 100 for a, c, n in exported.execute(sums, [str(end)])} == expected
+        rows = database.rows(relayed.replace("2026-11-30", str(end)))
+        assert Counter({(r["account"], r["currency"]): r["balance"] for r in rows}) == expected
+        sums = (
+            "SELECT account, currency, sum(amount_minor) FROM entries WHERE date <= ? GROUP BY 1, 2"
+        )
+        assert {
+            (a, c): Decimal(n) / 100 for a, c, n in exported.execute(sums, [str(end)])
+        } == expected
     assert hledger("a.journal", end) == {key: -value for key, value in expected.items()}
 
     march = {"from": "2022-03-01", "to": "2022-04-01", "dates": "value"}
@@ -237,7 +275,14 @@ def test_pages_have_one_sequence_on_any_node_while_payments_go_on(start):
         whole = read(http, "/v1/trial-balance", through="2022-06-30", **query)
         rows, more, n, sequences = [], {}, 0, set()
         while more.get("cursor", True):
-            page = read(cluster.http(n % 3), "/v1/trial-balance", through="2022-06-30", limit=3, **query, **more)
+            page = read(
+                cluster.http(n % 3),
+                "/v1/trial-balance",
+                through="2022-06-30",
+                limit=3,
+                **query,
+                **more,
+            )
             assert page["totals"] == whole["totals"] and len(page["rows"]) <= 3
             sequences.add(page["sequence"])
             rows, more, n = rows + page["rows"], {"cursor": page["next_cursor"]}, n + 1
@@ -251,7 +296,9 @@ def test_pages_have_one_sequence_on_any_node_while_payments_go_on(start):
     for query in [*wrong, {"from": "2022-01-02", "through": "2022-01-01"}]:
         assert http.get("/v1/trial-balance", params=query).status_code == 400
     assert set_zone(http, "Asia/Tokyo").is_success
-    assert http.get("/v1/trial-balance", params={"cursor": cursor}).json()["code"] == "cursor_expired"
+    assert (
+        http.get("/v1/trial-balance", params={"cursor": cursor}).json()["code"] == "cursor_expired"
+    )
 
 
 def test_a_lost_or_damaged_index_is_made_again(start):
@@ -285,10 +332,14 @@ def test_rights_decide_who_closes_and_which_rows_are_shown(guarded):
     payer, keeper = cluster.client("payer", "pay"), cluster.client("keeper", "policy")
     operate(payer, history(50))
     assert payer.post("/v1/periods/close", json={"through": "2020-01-01"}).status_code == 403
-    assert operate(payer, [{"type": "close_period", "through": "2020-01-01"}])[0]["http_status"] == 403
+    assert (
+        operate(payer, [{"type": "close_period", "through": "2020-01-01"}])[0]["http_status"] == 403
+    )
     assert cluster.admin("period", "close", "--through=2020-01-01", "--yes").count("applied") == 1
     assert keeper.get("/v1/trial-balance").status_code == 403
-    found = read(cluster.client("shop", "read:balance=shops/"), "/v1/trial-balance", depth=1, currency="EUR")
+    found = read(
+        cluster.client("shop", "read:balance=shops/"), "/v1/trial-balance", depth=1, currency="EUR"
+    )
     assert [row["name"] for row in found["rows"]] == ["shops/"]
     assert found["totals"][0]["closing"] == found["rows"][0]["closing"]
 
@@ -306,7 +357,12 @@ def test_the_commands_date_show_and_ask(start):
     assert "ann 0.00 151.00 1,200.00 1,049.00 Cr bank 0.00 1,200.00 100.00 1,100.00 Dr" in shown
     for form in "table", "csv", "html":
         own = cli(cluster, "trial-balance", "--through=2021-11-30", f"--as={form}")
-        assert own.splitlines()[-3:] == audit(cluster, "trial-balance", "--through=2021-11-30", f"--format={form}").splitlines()[-3:]
+        assert (
+            own.splitlines()[-3:]
+            == audit(
+                cluster, "trial-balance", "--through=2021-11-30", f"--format={form}"
+            ).splitlines()[-3:]
+        )
 
     words = "period", "close", "--through=2021-11-30"
     assert "1,049.00 Cr" in cli(cluster, *words, input="no\n", status=1)
@@ -318,3 +374,103 @@ def test_the_commands_date_show_and_ask(start):
     assert "closed through 2021-11-30" in cli(cluster, "period")
     assert "closed by november" in cli(cluster, "trial-balance", "--through=2021-11-30")
     assert "is closed" in cli(cluster, "refund", "p", date, status=1)
+
+
+def test_a_file_with_dates_is_paid_once_also_through_its_copy(start, tmp_path):
+    cluster, file = start(1), tmp_path / "a.csv"
+    head = "sender,receiver,amount,currency,Date\na,b,5,USD,30.11.2021\na,b,1,USD,\n"
+    words = "pay", "--file", file, "--column=value_date=Date", "--ids=run"
+    file.write_text(head + "a,b,2,USD,01/02/2021\n")
+    assert "line 4: the date '01/02/2021' is ambiguous" in cli(cluster, *words, status=64)
+    file.write_text(head + "a,b,2,USD,1 Dec 2021\n")
+    assert "3 made." in cli(cluster, *words)
+    days = "2021-11-29", "2021-11-30", "2021-12-01", today() + DAY
+    found = [on(cluster.http(), "b", day)["balance"] for day in days]
+    assert found == ["0.00", "5.00", "7.00", "8.00"]
+    close(cluster.http(), "2021-12-31")
+    again = "pay", "--file", f"{file}.with-ids"
+    assert "3 made before" in cli(cluster, *again, "--column=value_date=value_date")
+    forgotten = cli(cluster, *again, status=1)
+    assert "--column 'value_date=value_date'" in forgotten and "0 made, 1 made before" in forgotten
+
+
+def test_the_python_client_dates_reads_and_proves_a_closing(start, tmp_path, monkeypatch):
+    monkeypatch.setattr("syncpay.calls.PAGE_COUNT", 2)
+    day = datetime.date(2021, 11, 30)
+    with s.Client(start(1).urls) as client:
+        client.send_all(s.payment("a", f"b{n}", 5).with_value_date(day) for n in range(4))
+        client.send(s.payment("a", "b0", 1))
+        assert client.closed_through() is None and client.balance_on("b0", day) == 5
+        client.send(s.close_period(day).with_id("closing"))
+        [late] = client.send_all([s.payment("a", "b", 1).with_value_date(day).with_id("late")])
+        assert late.code == "period_closed" and client.closed_through() == day
+        books = client.trial_balance(last=day)
+        assert books.is_final and [row.closing for row in books.rows] == [-20, 5, 5, 5, 5]
+        assert client.statement_by_dates("a", day, day + DAY).closing == -20
+        with pytest.raises(TypeError):
+            client.balance_on("a", datetime.datetime.now())
+        policy = client.trust_policy()
+        assert client.receipt("late", policy, any_outcome=True).outcome == "period_closed"
+        receipt = client.receipt("closing", policy)
+    assert (receipt.transaction_id, receipt.outcome) == ("closing", "applied")
+    files = tmp_path / "receipt", tmp_path / "policy"
+    files[0].write_text(receipt.text)
+    files[1].write_text(policy)
+    second = run(sys.executable, ROOT / "tools/verify_evidence.py", "receipt", *files)
+    assert "outcome: applied" in second
+    own = run(f"{BIN}/syncpay-audit", "verify-receipt", files[0], "--policy", files[1])
+    assert "2021-11-30" in own
+
+
+def test_the_log_has_the_offsets_that_python_has(start):
+    cluster = start(1)
+    http = cluster.http()
+    zones = "Europe/Dublin America/Nuuk Australia/Lord_Howe Africa/Casablanca Pacific/Apia"
+    zones += " Asia/Kathmandu America/Santiago Asia/Gaza Africa/Cairo Antarctica/Troll"
+    for zone in zones.split():
+        assert set_zone(http, zone).is_success
+    operate(http, [payment("a", "b", value_date="2021-11-30")])
+    close(http, "2021-12-31")
+    cluster.back_up()
+    segments = sorted((cluster.directory / "backup").glob("**/log/*.lz4"))
+    lines = run(sys.executable, ROOT / "tools/read_segment.py", *segments).splitlines()
+    events = [json.loads(line) for line in lines if line.startswith("{")]
+    assert [one["value_date"] for one in events if one["kind"] == "payment"] == ["2021-11-30"]
+    logged = [one for one in events if "zone" in one]
+    assert [one["zone"] for one in logged] == [*zones.split(), "Antarctica/Troll"]
+    for event in logged:
+        zone, second, offset = ZoneInfo(event["zone"]), 0, event["offset"]
+        for distance, following in [*event["changes"], (None, None)]:
+            end = 4_102_444_800 if distance is None else second + distance
+            for time in *range(second, end, 20 * 86_400), end - 1:
+                true = datetime.datetime.fromtimestamp(time, zone).utcoffset().total_seconds()
+                assert true == offset, (zone, time)
+            second, offset = end, following
+
+
+@pytest.mark.parametrize("source", [0, 1], ids=["postgresql", "hledger"])
+def test_moving_in_as_the_page_says(start, database, tmp_path, source):
+    database.execute("""
+        CREATE TABLE transfers AS
+        SELECT n AS id, 'customers/' || n % 7 AS payer, 'shops/' || n % 3 AS payee,
+          (n * 37 % 1000 + 1.25)::numeric(12, 2) AS amount, 'EUR' AS currency,
+          'Order, ' || n AS memo, date '2021-01-01' + n * 17 % 1095 AS booked_on
+        FROM generate_series(1, 1500) n""")
+    (tmp_path / "old.journal").write_text(
+        "".join(
+            "{booked_on} {memo}\n  {payer}  {amount} EUR\n  fees  -0.10 EUR\n  {payee}\n\n".format(
+                **row
+            ).replace("/", ":")
+            for row in database.rows("SELECT * FROM transfers")
+        )
+    )
+    page = (ROOT / "Sources/Manual/MovingIn.md").read_text()
+    *sources, moving = re.findall("```sh\n(.*?)```", page, re.S)
+    cluster = start(1)
+    names = {"PATH": f"{BIN}:{ENVIRONMENT['PATH']}", "SYNCPAY_NODES": cluster.urls[0]}
+    options = {"cwd": tmp_path, "env": ENVIRONMENT | names | {"OLD": database.url}}
+    run("bash", "-c", sources[source] + moving, **options)
+    assert len((tmp_path / "new.txt").read_text().splitlines()) == 10 + source
+    assert read(cluster.http(), "/v1/periods")["closed_through"] == "2023-12-31"
+    wrong = "old_balances() { echo shops/0,EUR,1.00; }\n"
+    assert "made before" in run("bash", "-c", wrong + moving, status=1, **options)

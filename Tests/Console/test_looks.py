@@ -65,6 +65,7 @@ def test_axe_finds_nothing_and_nothing_overflows(shop, page, colour, width):
     for view, query in {
         "operation": {"id": rejected["transaction_id"]},
         "accounts": {"prefix": "customers/"},
+        "books": {},
         "feed": {},
         "settings": {},
         "search": {"q": "nothing"},

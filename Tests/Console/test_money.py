@@ -172,3 +172,22 @@ def test_a_new_account_is_announced_and_a_token_is_exact(start, page):
             page.locator(f"dialog [name={name}]").fill(value)
         click(page, "Check")
         expect(page.locator("dialog")).to_contain_text("This opens the account " + words)
+
+
+def test_the_books_open_down_to_entries_and_are_closed(start, page):
+    url = start(1).urls[0]
+    pay(url, "first", receiver="shops/a/till", amount="1200", value_date="2021-11-30")
+    pay(url, "second", receiver="shops/b", amount="5", value_date="2021-10-01")
+    pay(url, "later", receiver="shops/b")
+    visit(page, url, "books", through="2021-11-30")
+    books = card(page, "Trial balance")
+    expect(books).to_contain_text(re.compile("Open.*shops/5.000.001,200.001,205.00 USD"))
+    for name in "shops/", "a/", "shops/a/till":
+        books.get_by_role("link", name=name, exact=True).click()
+    expect(card(page, "Entries by date")).to_contain_text("2021-11-30firstpaymentbank")
+    click(page, "Close a period…")
+    assert "period close --through=2021-11-30" in confirm(page)
+    expect(card(page, "What was asked")).to_contain_text("Closed through2021-11-30ZoneUTC")
+    visit(page, url, "books", through="2021-11-30")
+    expect(books).to_contain_text("never change")
+    expect(card(page, "Closings")).to_contain_text("2021-11-30")

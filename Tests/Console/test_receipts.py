@@ -62,8 +62,12 @@ def test_offline_every_type_verifies_and_no_change_does(start, page):
     wide = "999999.999999999999999999"
     post(url, "/v1/holds", "wide", sender="ann", receiver="shop", amount=wide, currency="WETH")
     post(url, "/v1/holds/wide/void", "wide-void", reference="late")
+    pay(url, "dated", value_date="2021-11-30")
+    post(url, "/v1/periods/close", "closing", through="2021-11-30")
     policy = eventually(lambda: get(url, "/v1/trust-policy").text)
     for id, shown in {
+        "dated": "paymentAmount10.00 USDValue date2021-11-30Frombank",
+        "closing": "close_periodClosed through2021-11-30ZoneUTC",
         made: "paymentAmount5 JPY",
         "open": "open_accountCurrencyKWDAccountzoë",
         "hold": "holdAmount0.07 USDFromannToshop",

@@ -12,7 +12,7 @@ import Testing
     (3, [1, 2, 3, 5, 6, 7, 8, 9, 10, 11], Array(1...11), Array(1...9)),
     (4, Array(1...20), Array(1...12), Array(1...11)),
     (5, Array(1...20), Array(1...12), Array(1...11)),
-    (6, Array(1...21), Array(1...12), Array(1...11)),
+    (6, Array(1...23), Array(1...12), Array(1...11)),
   ]
 
   @Test func `a level allows exactly the kinds, rules and roles that its nodes know`() {

@@ -139,6 +139,8 @@ struct RandomBatches {
   var refers = false
   /// Whether there are wide currencies and amounts, and with ``refers`` also conditions.
   var widens = false
+  /// The day around which operations are dated and days are closed; nil for neither.
+  var today: Day?
   private var recent: [ClientOperation] = []
   private var latest: [ClientOperation] = []
   private var count: UInt64 = 0
@@ -189,6 +191,10 @@ struct RandomBatches {
     if widens, refers, roll % 10 == 3 {
       operation = ClientOperation(
         id: payment.id, RandomOperations.conditional(payment, using: &random))
+    }
+    if let today, roll % 3 == 1 {
+      operation = RandomOperations.dated(
+        operation, today: today, zones: [.utc, .sample], using: &random)
     }
     latest = latest.suffix(40) + [operation]
     if recent.count < 500 {

@@ -63,7 +63,10 @@ import Testing
     #expect(ledger.digest.hexadecimal == pin.digest)
     #expect(ledger.outcomeHead.root.hexadecimal == pin.root)
     let missing = Set(OutcomeCode.allCases).subtracting(outcomes.map(\.code))
-    #expect(missing == [.balanceOverflow, .accountsFull, .checkFailed, .currenciesFull])
+    let later: Set<OutcomeCode> = [
+      .checkFailed, .currenciesFull, .periodClosed, .periodNotOver, .zoneDiffers,
+    ]
+    #expect(missing == later.union([.balanceOverflow, .accountsFull]))
     #expect(ledger.oldTransactionCount > 0 || !pin.evicts)
   }
 }

@@ -32,7 +32,8 @@ if [ "${1:-}" = --slow ]; then
   if [ ! -d "$home/debian" ]; then
     say "test_deployment: making a Debian root file system in $home/debian"
     rm -rf --one-file-system "$home/debian.partial"
-    unshare --mount debootstrap --variant=minbase --include=systemd,adduser bookworm \
+    unshare --mount debootstrap --variant=minbase \
+      --include=systemd,adduser,libsqlite3-0,tzdata bookworm \
       "$home/debian.partial" >"$home/debootstrap.log"
     # Its hosts have no network, so apt must know no package that ours recommends.
     rm -f "$home"/debian.partial/var/lib/apt/lists/*_*

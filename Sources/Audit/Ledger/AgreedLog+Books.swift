@@ -47,7 +47,7 @@ extension AgreedLog {
     return calendar
   }
 
-  /// The trial balance of the certainly committed log. `through`: nil for the day of its last event.
+  /// The trial balance of the certainly committed log. `through`: nil for the day of its end.
   package func trialBalance(
     from: Day, through: Day?, prefix: [UInt8], depth: Int?, currency: String?
   ) throws(AuditError) -> TrialBalance {

@@ -70,7 +70,8 @@ extension VerifyReport: Report {
     }
     if let log = node.log, let day = log.closedThrough, log.fault == nil {
       lines.append(
-        "\(log.directory): closed through \(day); no operation after a closing is dated into its days"
+        "\(log.directory): closed through \(day);"
+          + " no operation after a closing is dated into its days"
       )
     }
     if let fault = node.originals?.fault { lines.append(line(fault, fault.sentence)) }

@@ -20,7 +20,7 @@ import { cause, entryTable } from "./steps.js";
  * The options of the commands that are not named like their fields.
  * @type {Record<string, ?string>}
  */
-const options = { sender: "from", receiver: "to", transaction_id: "id", account: null, state: null };
+const options = { sender: "from", receiver: "to", transaction_id: "id", value_date: "date", account: null, state: null };
 
 const newID = () => `console-${[...crypto.getRandomValues(new Uint8Array(12))]
   .map((byte) => byte.toString(16).padStart(2, "0")).join("")}`;
@@ -126,7 +126,8 @@ const reference = () => field("Reference", input("reference"));
 
 export const pay = (sender = "", currency = "USD") => ask({
   title: "Pay", path: "v1/payments", command: ["pay"],
-  fields: [required("From", "sender", sender), required("To", "receiver"), amount(""), required("Currency", "currency", currency), reference()],
+  fields: [required("From", "sender", sender), required("To", "receiver"), amount(""), required("Currency", "currency", currency), reference(),
+    field("Value date", input("value_date", "", { type: "date" }))],
 });
 
 /** @param {string} prefix */
@@ -134,6 +135,13 @@ export const open = (prefix) => ask({
   title: "Open an account", path: "v1/accounts", command: ["accounts", "open"], subject: (fields) => fields.account,
   fields: [required("Name", "account", prefix), required("Currency", "currency", "USD"),
     field("Floor", input("floor", "0")), field("Ceiling", input("ceiling", "", { placeholder: "none" }))],
+});
+
+/** @param {string} through */
+export const closePeriod = (through) => ask({
+  title: "Close a period", path: "v1/periods/close", command: ["period", "close"],
+  fields: [field("Last day", input("through", through, { type: "date", required: true })),
+    note("Nothing can be dated into this day or an earlier one afterwards. It cannot be undone.")],
 });
 
 /**

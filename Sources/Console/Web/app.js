@@ -3,6 +3,7 @@
 import { account } from "./account.js";
 import { accounts } from "./accounts.js";
 import { Problem, get, hasKey, health, identity, repeat, setKey } from "./api.js";
+import { books } from "./books.js";
 import { address, banner, button, card, field, fill, form, given, h, heading, input, note, refresh, values } from "./dom.js";
 import { feed } from "./feed.js";
 import { operation } from "./operation.js";
@@ -12,7 +13,7 @@ import { search } from "./search.js";
 import { settings } from "./settings.js";
 
 /** @type {Map<string, import("./types.js").View>} */
-const views = new Map(Object.entries({ "": overview, accounts, account, operation, feed, receipt, settings, search }));
+const views = new Map(Object.entries({ "": overview, accounts, account, books, operation, feed, receipt, settings, search }));
 const part = (/** @type {string} */ selector) => /** @type {HTMLElement} */ (document.querySelector(selector));
 
 let shown = new AbortController();

@@ -228,7 +228,7 @@ function decimal(units, decimals) {
 /** @type {Record<number, string>} */
 const types = {
   1: "payment", 4: "open_account", 12: "change_account", 13: "define_currency", 14: "payment", 15: "hold",
-  16: "capture", 17: "void", 18: "refund", 19: "group",
+  16: "capture", 17: "void", 18: "refund", 19: "group", 23: "close_period",
 };
 
 /** @param {Uint8Array} bytes @returns {LoggedRecord} */
@@ -253,7 +253,10 @@ function readRecord(bytes) {
   for (let list = flags & 2 ? 2 : 0; list > 0; list--) {
     for (let count = reader.integer(1); count > 0; count--) reader.text();
   }
-  if ([14, 15].includes(kind)) {
+  const day = () => new Date(Number(reader.varint() >> 1n) * 86400000).toISOString().slice(0, 10);
+  if (flags & 4) facts.push(["Value date", day()]);
+  if (kind === 23) facts.push(["Closed through", day()], ["Zone", reader.text()]);
+  else if ([14, 15].includes(kind)) {
     const [currency, decimals] = reader.currency();
     facts.push(["From", reader.text()], ["To", reader.text()]);
     const amount = `${decimal(reader.varint(), decimals)} ${currency}`;
@@ -338,7 +341,7 @@ async function isIncluded(leaf, index, path, { size, root }) {
 const rejections = `transaction_id_reused balance_overflow same_account currency_exponent_mismatch accounts_full insufficient_funds
   unknown_account account_frozen account_closed above_ceiling account_exists version_differs balance_not_zero currency_exists
   hold_unknown hold_captured hold_voided hold_expired amount_too_precise above_hold payment_unknown above_refundable holds_full
-  holds_open check_failed currencies_full`.split(/\s+/);
+  holds_open check_failed currencies_full period_closed period_not_over zone_differs`.split(/\s+/);
 
 /** @param {Uint8Array} statement @returns {Outcome} */
 function readStatement(statement) {

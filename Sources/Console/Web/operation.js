@@ -107,6 +107,7 @@ export async function operation(query, signal) {
         ["Amount", shown.amount && money(shown.amount, currency)], ["From", named(shown.sender)], ["To", named(shown.receiver)],
         ["Account", named(shown.account)], ["Currency", !shown.amount && currency], ["State", shown.state],
         ["Floor", shown.floor], ["Ceiling", shown.ceiling], ["Members", shown.operations && count(shown.operations.length)],
+        ["Value date", shown.value_date], ["Closed through", shown.through], ["Zone", shown.zone],
         ["Reference", shown.reference && given(shown.reference)],
         ...Object.entries(shown.metadata ?? {}).map(([key, value]) => /** @type {[string, Node]} */ ([key, given(value)])),
         ["Sent by", given(shown.principal ?? "a client without credentials")],

@@ -19,7 +19,7 @@
  *   hidden?: boolean}} Step
  * @typedef {Step & {transaction_id: string, status: string, code: string, error?: string,
  *   duplicate: boolean, principal?: string, event: {sequence: number, stamp: Stamp},
- *   entries?: Entry[], operations?: Step[], refunded?: string,
+ *   entries?: Entry[], operations?: Step[], refunded?: string, value_date?: string, through?: string, zone?: string,
  *   refunded_members?: {member: number, refunded: string}[]}} Operation
  * @typedef {{events: Operation[], next: number}} EventPage
  * @typedef {{name: string, role: string, health: string, client: ?string, lag_batches: ?number}} Member

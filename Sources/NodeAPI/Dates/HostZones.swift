@@ -24,7 +24,8 @@ extension NodeResources {
     guard let zone = try await readFiles(isLong: false, { _ in BookZone.ofHost(name) }) else {
       throw HTTPProblem(
         503, "zone_unknown",
-        "This request recorded nothing: this host has no table of the zone \(name). Install tzdata, or send it to another node"
+        "This request recorded nothing: this host has no table of the zone \(name)."
+          + " Install tzdata, or send it to another node"
       )
     }
     return operations.map { given in

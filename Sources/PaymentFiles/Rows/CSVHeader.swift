@@ -17,8 +17,8 @@ struct CSVHeader {
   init(_ text: [UInt8], line: Int?, separator: UInt8, _ options: ReadingOptions) {
     var cells = CSVRecord(text, separator: separator).cells
     // The first row may lack optional cells.
-    let last =
-      line == nil ? options.columns.values.compactMap { Int($0) }.filter { $0 <= 1000 }.max() : nil
+    let numbers = (options.columns.values + [options.dateColumn ?? ""]).compactMap { Int($0) }
+    let last = line == nil ? numbers.filter { $0 <= 1000 }.max() : nil
     while cells.count < last ?? 0 { cells.append(Cell(bytes: [])) }
     (self.separator, self.line) = (separator, line)
     columns = cells.enumerated().map {
@@ -168,6 +168,9 @@ struct CSVHeader {
         line: line,
         "none of the columns is the \(name): name it with --column \(name)=NAME"
           + (field == .sender ? ", or give the account with --from." : "."))
+    }
+    if let given = options.dateColumn, columns.count(where: \.isValueDate) != 1 {
+      throw FileFault(line: line, "exactly one column must be '\(given)', which --column names.")
     }
     for (position, column) in columns.enumerated() where column.isUnknown {
       if let field = column.nearFields.first(where: { self.position(of: $0) == nil }) {

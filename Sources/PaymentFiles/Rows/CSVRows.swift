@@ -8,6 +8,7 @@ struct CSVRows: RowSource {
   private(set) var remarks = Remarks()
   private var pending: CSVHeader.Text?
   private let amountPosition: Int
+  private let datePosition: Int?
   /// Number of columns up to the last one that has a name.
   private let width: Int
   private let isExported: Bool
@@ -32,6 +33,7 @@ struct CSVRows: RowSource {
     firstFields = columns.map(\.fields.first)
     twins = columns.flatMap { column in column.fields.dropFirst().map { ($0, column.fields[0]) } }
     amountPosition = found.header.position(of: .amount) ?? 0
+    datePosition = columns.firstIndex(where: \.isValueDate)
     let last = columns.lastIndex { !$0.name.isEmpty || !$0.isUnknown } ?? 0
     width = found.header.line == nil ? columns.count : last + 1
     isExported = columns.count(where: \.isAdded) >= PaymentFile.addedColumns.count
@@ -39,7 +41,10 @@ struct CSVRows: RowSource {
       Array($0.name.utf8).shown
     }
     if !unread.isEmpty {
-      remarks.warn("these columns are not read: \(unread.joined(separator: ", ")).")
+      let advice = options.dateColumn == nil ? columns.compactMap(\.dateAdvice).first : nil
+      remarks.warn(
+        "these columns are not read: \(unread.joined(separator: ", "))."
+          + (advice.map { " " + $0 } ?? ""))
     }
     for name in options.ignoredColumns {
       guard Int(name) == nil,
@@ -168,6 +173,7 @@ struct CSVRows: RowSource {
     for position in 0..<width {
       var cell = position < cells.count ? cells[position] : Cell(bytes: [])
       if !cell.isBlank { row.filledCount += 1 }
+      if position == datePosition { row.date = cell }
       guard let field = firstFields[position] else {
         try header.columns[position].requireNoEffect(of: cell, line: line)
         continue

@@ -14,6 +14,8 @@ struct ColumnName {
   let unit: AmountUnit?
   /// Whether it is the `sequence` of an export.
   let isSequence: Bool
+  /// Whether an option says that it has the value date.
+  let isValueDate: Bool
   private let mayChangeEffect: Bool
   /// The local date, if it has the date on which to pay.
   private let today: String?
@@ -46,7 +48,8 @@ struct ColumnName {
     }
     isIgnored = fields.isEmpty && (isNamed || own != nil)
     isAdded = fields.isEmpty && PaymentFile.addedColumns.contains(where: isMeant)
-    let isUnread = fields.isEmpty && !isNamed
+    isValueDate = options.dateColumn.map(isMeant) ?? false
+    let isUnread = fields.isEmpty && !isNamed && !isValueDate
     mayChangeEffect =
       isUnread && (simple == "status" || PaymentField.changesEffect(name, HoldOperation.name))
     today = isUnread && Self.dateNames.contains(simple) ? options.today : nil
@@ -54,7 +57,14 @@ struct ColumnName {
     isSequence = isAdded && simple == "sequence"
   }
 
-  var isUnknown: Bool { fields.isEmpty && !isIgnored && !isAdded }
+  var isUnknown: Bool { fields.isEmpty && !isIgnored && !isAdded && !isValueDate }
+
+  /// How to read it, if it is not read and may have value dates.
+  var dateAdvice: String? {
+    let simple = PaymentField.simpleName(name)
+    guard isUnknown, simple.hasSuffix("date") || simple.hasSuffix("datum") else { return nil }
+    return "To book the payments on their dates, say --column '\(PaymentFile.dateField)=\(name)'."
+  }
 
   /// The fields for which it may have been meant.
   var nearFields: [PaymentField] {

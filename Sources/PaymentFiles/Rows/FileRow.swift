@@ -47,6 +47,8 @@ struct FileRow: Sendable {
   /// A text that was read with an apostrophe which may be a guard.
   var keptGuard: [UInt8]?
   var id, sender, receiver, amount, currency, reference: Cell?
+  /// Its value date; blank if it has none, and nil if the file's dates are not read.
+  var date: Cell?
 
   init(line: Int) { self.line = line }
 
@@ -78,7 +80,7 @@ struct FileRow: Sendable {
   var byteCount: Int {
     func count(_ cell: Cell?) -> Int { cell?.bytes.count ?? 0 }
     return (transfer == nil ? 96 : 512) + count(id) + count(sender) + count(receiver)
-      + count(amount) + count(currency) + count(reference)
+      + count(amount) + count(currency) + count(reference) + (date == nil ? 0 : 48)
   }
 
   /// Takes what the name of the amount's column says of the currency.

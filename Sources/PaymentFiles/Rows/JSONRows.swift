@@ -123,7 +123,12 @@ struct JSONRows: RowSource {
     let keys = members.map { key($0.key) }
     for (member, key) in zip(members, keys) {
       try key.column.requireNoEffect(of: member.cell, line: line)
-      if key.column.isUnknown || key.column.isAdded {
+      if key.column.isValueDate {
+        guard row.date == nil else {
+          throw FileFault(line: line, "the value date is given twice: remove one.")
+        }
+        row.date = member.cell
+      } else if key.column.isUnknown || key.column.isAdded {
         row.others.append(Self.oneLine(object[member.range]))
       }
       for field in key.column.fields
@@ -146,6 +151,9 @@ struct JSONRows: RowSource {
     }
     for field in PaymentFile.fields where row[field] == nil && field != .reference {
       guard let name = options.columns[field] else { continue }
+      throw FileFault(line: line, "the object has no key '\(name)', which --column names.")
+    }
+    if row.date == nil, let name = options.dateColumn {
       throw FileFault(line: line, "the object has no key '\(name)', which --column names.")
     }
     guard row[.amount] != nil || row[.sender] != nil || row[.receiver] != nil else {

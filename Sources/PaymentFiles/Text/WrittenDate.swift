@@ -1,35 +1,69 @@
 import HybridTime
+import LedgerRecords
 
 /// Dates as people write them.
 enum WrittenDate {
-  private static let months = "jan feb mar apr may jun jul aug sep oct nov dec".split(
-    separator: " ")
+  private static let monthNames = """
+    january february march april may june july august september october november december
+    """.split(separator: " ")
+  private static let months = monthNames.map { $0.prefix(3) }
 
   /// The earliest date that a text may mean, as 2026-01-02; nil if it is none.
   static func earliest(_ text: [UInt8]) -> String? {
+    guard let first = days(text).min(), (0..<100_000).contains(first) else { return nil }
+    return Day(first).description
+  }
+
+  /// The one date that a text means, as 2026-01-02. A time of day may follow it.
+  static func day(_ text: [UInt8]) throws(FileFault) -> String {
+    if Day(text: text) != nil { return text.text }
+    var date = Array(text.prefix { $0 != UInt8(ascii: ":") })
+    if date.count < text.count {
+      date = Array(date[..<(date.lastIndex { " T".utf8.contains($0) } ?? 0)])
+    }
+    let parts = date.split { "-./, ".utf8.contains($0) }.map { Array($0).text.lowercased() }
+    let numbers = parts.filter { $0.utf8.allSatisfy(\.isDigit) }.map(\.utf8.count)
+    let names = parts.count { part in part.count >= 3 && monthNames.contains { $0.hasPrefix(part) }
+    }
+    // A short year may also come first, unless points or a month's name show the order.
+    let hasYear = numbers.contains(4) || numbers.last == 2 && (names == 1 || date.contains(0x2e))
+    let isWhole =
+      parts.count == 3
+      ? numbers.count + names == 3 && names < 2 && hasYear : numbers == [8] && parts.count == 1
+    let meant = Set(isWhole ? days(date) : []).sorted()
+    guard let first = meant.first, (0...Day.last.number).contains(first) else {
+      throw FileFault("the date \(text.shown) is no day from 1970 on: write it like 2026-11-30.")
+    }
+    guard meant.count == 1 else {
+      throw FileFault(
+        "the date \(text.shown) is ambiguous: write it as \(Day(first)) or as \(Day(meant[1])).")
+    }
+    return Day(first).description
+  }
+
+  /// The days since 1970 that the beginning of a text may mean.
+  private static func days(_ text: [UInt8]) -> [Int] {
     var parts = text.prefix(40).split { "-./, ".utf8.contains($0) }.prefix(3).map {
       Array($0).text.lowercased()
     }
     if let first = parts.first?.prefix(while: \.isNumber), first.count == 8 {
       parts = [first.prefix(4), first.dropFirst(4).prefix(2), first.suffix(2)].map(String.init)
     }
-    guard parts.count == 3 else { return nil }
+    guard parts.count == 3 else { return [] }
     let named = parts.firstIndex { months.contains($0.prefix(3)) }
     let numbers = parts.compactMap { part in
       months.firstIndex(of: part.prefix(3)).map { $0 + 1 }
         ?? UInt16(part.prefix(while: \.isNumber)).map(Int.init)
     }
-    guard numbers.count == 3 else { return nil }
+    guard numbers.count == 3 else { return [] }
     // The places of the year, the month and the day.
     var orders = text.contains(0x2e) && named == nil ? [[2, 1, 0]] : [[2, 1, 0], [2, 0, 1]]
     if parts[0].count == 4, named != 0 { orders = [[0, 1, 2]] }
-    let days = orders.filter { named ?? $0[1] == $0[1] }.compactMap { order in
+    return orders.filter { named ?? $0[1] == $0[1] }.compactMap { order in
       let year = numbers[order[0]]
       return CivilDate(
         year: year + (year < 70 ? 2000 : 0), month: numbers[order[1]], day: numbers[order[2]])?
         .daysSince1970
     }
-    guard let first = days.min(), (0..<100_000).contains(first) else { return nil }
-    return String(TimeText.text(nanoseconds: Int64(first) * 86_400_000_000_000).prefix(10))
   }
 }

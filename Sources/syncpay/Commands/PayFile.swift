@@ -75,7 +75,7 @@ struct PayFile: Sendable {
         host = try HostInput(copy.target)
         file = try PaymentFile(onHost: host.input, reading.ofCopy)
       }
-      var sender = FileSender(reader)
+      var sender = FileSender(reader, hasDates: file.hasDates)
       if file.isCreditTransfer { try await sender.check(transfers: &file) }
       return try await pay(&file, of: input.isPipe ? nil : host.byteCount ?? 0, sender)
     }

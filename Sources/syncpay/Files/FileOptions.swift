@@ -94,12 +94,16 @@ struct FileOptions: ParsableArguments {
     var options = ReadingOptions()
     for text in column {
       let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
+      if parts.count == 2, parts[0] == PaymentFile.dateField, options.dateColumn == nil {
+        options.dateColumn = parts[1]
+        continue
+      }
       guard parts.count == 2, let field = PaymentField(loosely: parts[0]),
         options.columns.updateValue(parts[1], forKey: field) == nil
       else {
         throw ValidationError(
           "--column '\(text)' must be FIELD=COLUMN, once for each of: "
-            + PaymentFile.columns.joined(separator: ", ") + ".")
+            + (PaymentFile.columns + [PaymentFile.dateField]).joined(separator: ", ") + ".")
       }
     }
     (options.encoding, options.idPrefix, options.ignoredColumns) = (

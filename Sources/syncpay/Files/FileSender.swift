@@ -10,10 +10,12 @@ struct FileSender: Sendable {
   /// By their places in the file.
   private var decided: [Int: FileOutcome] = [:]
 
-  init(_ reader: Reader) {
+  /// `hasDates`: whether the payments have value dates, which lists of payments would ignore.
+  init(_ reader: Reader, hasDates: Bool) {
     self.reader = reader
     payer = BatchPayer(
       client: reader.client, nodes: reader.nodes, policy: RetryPolicy(total: reader.timeout))
+    payer.sendsOperations = hasDates
   }
 
   /// Prepares for a pain.001. Throws if that must not be paid.

@@ -62,7 +62,9 @@ struct IDCopy {
           + " run-\(prefix)-2.")
     }
     try Self.write(&file, to: target)
-    Terminal.note("The payments with their ids are in \(target): use that file from now on.")
+    let dates = file.hasDates ? ", with --column value_date=value_date" : ""
+    Terminal.note(
+      "The payments with their ids are in \(target): use that file from now on\(dates).")
   }
 
   private static func write(_ file: inout PaymentFile, to target: String) throws(FileFault) {
@@ -80,7 +82,8 @@ struct IDCopy {
     }
     // The columns of an export tell a reader that formulas are guarded.
     let added = file.survey.hasFormulas ? PaymentFile.addedColumns : []
-    if !file.isJSON { write((PaymentFile.columns + added).joined(separator: ",")) }
+    let dates = file.hasDates ? [PaymentFile.dateField] : []
+    if !file.isJSON { write((PaymentFile.columns + dates + added).joined(separator: ",")) }
     try file.rewind()
     while case let payments = try file.next(countMax: 1024), !payments.isEmpty {
       for payment in payments {
@@ -99,6 +102,7 @@ extension ReadingOptions {
     var options = ReadingOptions()
     (options.allowsSimilarNames, options.currencies) = (allowsSimilarNames, currencies)
     options.allowsSpreadsheetIDs = true
+    options.dateColumn = dateColumn.map { _ in PaymentFile.dateField }
     return options
   }
 }

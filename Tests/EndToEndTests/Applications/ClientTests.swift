@@ -59,6 +59,31 @@ extension EndToEnd {
       }
     }
 
+    @Test func `operations are dated, days are closed, and the books are read by date`()
+      async throws
+    {
+      try await withCluster(nodes: 1) { cluster in
+        try await LedgerClient.with(options(cluster.nodes[0])) { client in
+          let sale = LedgerOperation.payment(5, from: "a", to: "b").with(valueDate: "2021-11-30")
+          #expect(
+            try await client.send(sale).entries.map(\.valueDate) == ["2021-11-30", "2021-11-30"])
+          #expect(try await client.closedThrough() == nil)
+          let results = await client.send([
+            .closePeriod(through: "2021-11-30"), sale.with(id: "late"),
+            .payment(1, from: "a", to: "b"),
+          ])
+          #expect(results.map(kind) == ["applied", "rejected period_closed", "applied"])
+          #expect(try await client.closedThrough() == "2021-11-30")
+          #expect(try await client.balance(of: "b", on: "2021-11-30") == 5)
+          let books = try await client.trialBalance(through: "2021-11-30")
+          #expect(books.isFinal && books.rows.map(\.closing) == ["-5", "5"])
+          #expect(books.totals.map(\.sent) == [5])
+          let month = try await client.statement(of: "b", datedFrom: "2021-11-01", to: "2021-12-01")
+          #expect(month.lines.map(\.date) == ["2021-11-30"])
+        }
+      }
+    }
+
     @Test func `a list without entries has the outcomes`() async throws {
       try await withCluster(nodes: 1) { cluster in
         try await LedgerClient.with(options(cluster.nodes[0])) { client in

@@ -8,6 +8,7 @@ from .operations import (
     capture,
     change_account,
     check,
+    close_period,
     define_currency,
     group,
     hold,
@@ -18,12 +19,22 @@ from .operations import (
     void,
 )
 from .receipts import Receipt, verify_receipt
-from .reports import BalanceRange, Branch, Currency, Hold, Statement, StatementLine, Total
+from .reports import (
+    BalanceRange,
+    Branch,
+    Currency,
+    Hold,
+    Statement,
+    StatementLine,
+    Total,
+    TrialBalance,
+    TrialBalanceRow,
+)
 
 __all__ = [
     "Account", "AsyncClient", "BalanceRange", "Branch", "Client", "Currency", "Entry", "Event",
     "Hold", "InDoubt", "Operation", "Receipt", "Refused", "Rejected", "Statement", "StatementLine",
-    "Sums", "SyncpayError", "Total", "Trial", "Unavailable", "Unproven", "capture",
-    "change_account", "check", "define_currency", "group", "hold", "open_account", "payment",
-    "refund", "split", "verify_receipt", "void",
+    "Sums", "SyncpayError", "Total", "Trial", "TrialBalance", "TrialBalanceRow", "Unavailable",
+    "Unproven", "capture", "change_account", "check", "close_period", "define_currency", "group",
+    "hold", "open_account", "payment", "refund", "split", "verify_receipt", "void",
 ]  # fmt: skip

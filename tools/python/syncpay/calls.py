@@ -3,17 +3,19 @@
 import contextlib
 import math
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 from datetime import date, datetime
+from decimal import Decimal
 from typing import Any, Literal, NamedTuple
 from urllib.parse import quote
 
 from . import sending
-from .answers import UNREADABLE, Account, Entry, Event, Fields, Sums, Trial
+from .answers import UNREADABLE, Account, Entry, Event, Fields, Sums, Trial, exact
 from .errors import Refused, SyncpayError, Unproven
 from .nodes import Nodes
-from .operations import Operation
+from .operations import Day, Operation, day_text
 from .receipts import Receipt, verify_receipt
-from .reports import BalanceRange, Branch, Currency, Hold, Statement, Total
+from .reports import BalanceRange, Branch, Currency, Hold, Statement, Total, TrialBalance, TrialBalanceRow
 from .transport import Call, Listing, Reply, T
 
 # How long a node waits for an event. A node that hangs is left a little later.
@@ -221,6 +223,52 @@ class Calls:
         query = {"currency": currency, "from": _time(start), "to": _time(end)}
         path = f"/v1/accounts/{_segment(name)}/statement"
         return self._get(path, query, Statement.read)
+
+    def balance_on(self, name: str, day: Day, currency: str | None = None) -> Call[Decimal]:
+        """The balance from the operations that are dated up to and including a day."""
+        query = {"currency": currency, "on": day_text(day)}
+        # A node of an earlier version ignores `on`.
+        path = "/v1/accounts/" + _segment(name)
+        return self._get(path, query, lambda body: exact(body["on"] and body["balance"]))
+
+    def statement_by_dates(
+        self, name: str, start: Day, end: Day, currency: str | None = None
+    ) -> Call[Statement]:
+        """The statement of an account from the day `start` to before the day `end`."""
+        days = {"from": day_text(start), "to": day_text(end)}
+        query = {"currency": currency, "dates": "value", **days}
+        return self._get(f"/v1/accounts/{_segment(name)}/statement", query, Statement.read)
+
+    def trial_balance(
+        self,
+        first: Day | None = None,
+        last: Day | None = None,
+        *,
+        prefix: str | None = None,
+        depth: int | None = None,
+        currency: str | None = None,
+    ) -> Call[TrialBalance]:
+        """Both days count. With `depth`, accounts are added up by so many parts of their names."""
+        query: Fields = {"prefix": prefix, "depth": depth, "currency": currency}
+        query |= {"from": first and day_text(first), "through": last and day_text(last)}
+        query["limit"] = PAGE_COUNT
+        rows: list[TrialBalanceRow] = []
+        while True:
+            page, query["cursor"] = yield from self._read(
+                "/v1/trial-balance", query, lambda one: (TrialBalance.read(one), one["next_cursor"])
+            )
+            rows += page.rows
+            if not query["cursor"]:
+                return replace(page, rows=tuple(rows))
+
+    def closed_through(self) -> Call[date | None]:
+        """The last day that is closed; None if none is."""
+
+        def read(body: Fields) -> date | None:
+            day = body["closed_through"]
+            return date.fromisoformat(day) if day else None
+
+        return self._read("/v1/periods", {}, read)
 
     def totals(self, prefix: str | None = None) -> Call[list[Total]]:
         """The sums of the accounts with a prefix, for each currency."""

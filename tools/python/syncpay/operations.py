@@ -4,6 +4,7 @@ import secrets
 import time
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from datetime import date, datetime
 from decimal import Decimal
 from fractions import Fraction
 from types import EllipsisType
@@ -14,6 +15,14 @@ from .answers import Fields
 Amount = Decimal | int | str
 Balancing = Literal["sender", "receiver", "both"]
 Metadata = Mapping[str, str]
+Day = date | str
+
+
+def day_text(day: Day) -> str:
+    """A day as 2026-11-30. The day of a datetime would depend on a zone."""
+    if isinstance(day, datetime) or not isinstance(day, date | str):
+        raise TypeError(f"a day is a date or a str, and not {day!r}")
+    return str(day)
 
 
 def compact_id(bits: int) -> str:
@@ -44,6 +53,10 @@ class Operation:
     def with_id(self, id: str) -> "Operation":
         """The same with an id that the application can derive again after its own crash."""
         return replace(self, id=id)
+
+    def with_value_date(self, day: Day) -> "Operation":
+        """The same payment, capture, refund or group, booked on a day."""
+        return replace(self, fields=self.fields | {"value_date": day_text(day)})
 
 
 def _exact(amount: Amount | None) -> str | None:
@@ -234,3 +247,8 @@ def change_account(
 def define_currency(currency: str, decimals: int) -> Operation:
     """Defines a currency outside ISO 4217."""
     return _make("define_currency", currency=currency, decimals=decimals)
+
+
+def close_period(through: Day) -> Operation:
+    """Closes all days up to and including one, for good."""
+    return _make("close_period", through=day_text(through))

@@ -14,7 +14,7 @@ CODES = {1: "applied", 2: "duplicate"} | dict(enumerate((
     "above_ceiling", "account_exists", "version_differs", "balance_not_zero", "currency_exists",
     "hold_unknown", "hold_captured", "hold_voided", "hold_expired", "amount_too_precise",
     "above_hold", "payment_unknown", "above_refundable", "holds_full", "holds_open",
-    "check_failed", "currencies_full",
+    "check_failed", "currencies_full", "period_closed", "period_not_over", "zone_differs",
 ), 16))  # fmt: skip
 TYPES = ("payment", "hold", "capture", "void", "expiry", "refund")
 

@@ -131,3 +131,35 @@ class Statement:
             tuple(map(StatementLine.read, given["entries"])), exact(given["closing"]["balance"]),
             given,
         )  # fmt: skip
+
+
+@dataclass(frozen=True)
+class TrialBalanceRow:
+    """The sums of an account in a period, or of those below a name. A total has no name."""
+
+    name: str | None
+    currency: str
+    opening: Decimal
+    received: Decimal
+    sent: Decimal
+    closing: Decimal
+
+    @classmethod
+    def read(cls, given: Fields) -> "TrialBalanceRow":
+        sums = (exact(given[name]) for name in ("opening", "received", "sent", "closing"))
+        return cls(given.get("name"), given["currency"], *sums)
+
+
+@dataclass(frozen=True)
+class TrialBalance:
+    """The sums of accounts in a period, by date. Those of a final one never change."""
+
+    rows: tuple[TrialBalanceRow, ...]
+    totals: tuple[TrialBalanceRow, ...]
+    is_final: bool
+    sequence: int
+
+    @classmethod
+    def read(cls, given: Fields) -> "TrialBalance":
+        rows, totals = (tuple(map(TrialBalanceRow.read, given[key])) for key in ("rows", "totals"))
+        return cls(rows, totals, given["final"], given["sequence"])

@@ -1,0 +1,80 @@
+/// Reads by date. Days are text such as `2026-11-30`.
+extension LedgerClient {
+  /// The last day that is closed; nil if none is.
+  public func closedThrough() async throws(ClientError) -> String? {
+    try await get("/v1/periods", []) { $0["closed_through"].map { [$0.text] } }[0]
+  }
+
+  /// The balance of an account from the operations that are dated up to and including a day.
+  public func balance(
+    of name: String, on day: String, currency: String? = nil
+  ) async throws(ClientError) -> ExactAmount {
+    // A node of an earlier version ignores `on`.
+    try await get(Self.path(of: name), [("currency", currency), ("on", day)]) {
+      $0["on"] == nil ? nil : $0["balance"]?.amount
+    }
+  }
+
+  /// The statement of an account by dates, from the day `start` to before the day `end`.
+  public func statement(
+    of name: String, datedFrom start: String, to end: String, currency: String? = nil
+  ) async throws(ClientError) -> LedgerStatement {
+    let query: Query = [("currency", currency), ("from", start), ("to", end), ("dates", "value")]
+    return try await get(Self.path(of: name) + "/statement", query, LedgerStatement.init)
+  }
+
+  /// The trial balance of a period, whose first and last day both count. With `depth`, accounts are
+  /// added up by so many parts of their names.
+  public func trialBalance(
+    from first: String? = nil, through last: String? = nil, prefix: String? = nil,
+    depth: Int? = nil, currency: String? = nil
+  ) async throws(ClientError) -> LedgerTrialBalance {
+    let query: Query = [
+      ("from", first), ("through", last), ("prefix", prefix), ("depth", depth?.description),
+      ("currency", currency), ("limit", "10000"),
+    ]
+    var whole = try await get("/v1/trial-balance", query, LedgerTrialBalance.init)
+    while let cursor = whole.cursor {
+      let page = try await get(
+        "/v1/trial-balance", query + [("cursor", cursor)], LedgerTrialBalance.init)
+      whole.rows += page.rows
+      whole.cursor = page.cursor
+    }
+    return whole
+  }
+}
+
+/// The sums of accounts in a period, by date.
+public struct LedgerTrialBalance: Hashable, Sendable {
+  /// An account, the accounts below a name, or a total.
+  public struct Row: Hashable, Sendable {
+    /// Empty for a total.
+    public let name: String
+    /// The currency.
+    public let currency: String
+    /// The balance before the period, the sums in it, and the balance after it.
+    public let opening, received, sent, closing: ExactAmount
+
+    init?(_ json: JSONDocument) {
+      let sums = ["opening", "received", "sent", "closing"].compactMap { json[$0]?.amount }
+      guard let currency = json["currency"]?.text, sums.count == 4 else { return nil }
+      (name, self.currency) = (json["name"]?.text ?? "", currency)
+      (opening, received, sent, closing) = (sums[0], sums[1], sums[2], sums[3])
+    }
+  }
+
+  /// By name, then by currency.
+  public fileprivate(set) var rows: [Row]
+  /// One for each currency.
+  public let totals: [Row]
+  /// Whether the period is closed, so that its figures never change.
+  public let isFinal: Bool
+  fileprivate var cursor: String?
+
+  init?(_ json: JSONDocument) {
+    guard let rows = json["rows"]?.all(Row.init), let totals = json["totals"]?.all(Row.init),
+      let isFinal = json["final"]?.bool, let next = json["next_cursor"]
+    else { return nil }
+    (self.rows, self.totals, self.isFinal, cursor) = (rows, totals, isFinal, next.text)
+  }
+}

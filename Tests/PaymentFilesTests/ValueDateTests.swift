@@ -1,0 +1,59 @@
+import PaymentFiles
+import Testing
+
+@Suite struct ValueDateTests {
+  private func file(_ date: String) -> String {
+    "transaction_id,sender,receiver,amount,currency,Booking date\nt,a,b,5,EUR,\"\(date)\"\n"
+  }
+
+  private func opened(_ text: String, column: String?) throws -> PaymentFile {
+    var options = ReadingOptions()
+    (options.dateColumn, options.today) = (column, "2020-01-01")
+    return try PaymentFile(FileInput(Array(text.utf8)), options)
+  }
+
+  private func request(_ text: String, column: String? = "booking_date") throws -> String {
+    var file = try opened(text, column: column)
+    return String(decoding: try file.next(countMax: 1)[0].body, as: UTF8.self)
+  }
+
+  @Test(arguments: [
+    "2026-11-30", " 2026/11/30 ", "20261130", "30.11.2026", "30.11.26", "30/11/2026", "11/30/2026",
+    "30 Nov 2026", "November 30, 2026", "30-NOV-26", "2026-11-30 23:59:00",
+    "2026-11-30T23:30:00-05:00",
+  ])
+  func `a date that has one meaning is read`(written: String) throws {
+    #expect(try request(file(written)).hasSuffix(#""value_date":"2026-11-30"}"#))
+  }
+
+  @Test(arguments: [
+    "30/11/26", "2026-02-30", "1969-12-31", "46356", "2026-11", "2026-11-30x", "1.2.3", "12:30",
+    "2026-11-30 2026-12-01", "3 marks 2026", "9999-01-01", "٣٠.١١.٢٠٢٦",
+  ])
+  func `what is no date is refused by its line`(written: String) {
+    let message = refusal(file(written)) { $0.dateColumn = "6" }
+    #expect(message.hasPrefix("line 2: the date ") && message.contains("is no day"))
+  }
+
+  @Test func `day and month must not be ambiguous`() throws {
+    let message = refusal(file("03/04/2026")) { $0.dateColumn = "6" }
+    #expect(message.hasSuffix("write it as 2026-03-04 or as 2026-04-03."))
+    #expect(try request(file("04/04/2026")).contains("2026-04-04"))
+    #expect(try request(file("03.04.2026")).contains("2026-04-03"))
+  }
+
+  @Test func `only the option makes it read the column, and the warning says so`() throws {
+    #expect(try !request(file("2026-11-30"), column: nil).contains("value_date"))
+    let warnings = try opened(file("2026-11-30"), column: nil).survey.warnings
+    #expect(warnings.contains { $0.hasSuffix("--column 'value_date=Booking date'.") })
+    #expect(try opened(file("2026-11-30"), column: "6").survey.warnings.isEmpty)
+    #expect(refusal(file("2026-11-30")) { $0.dateColumn = "day" }.contains("must be 'day'"))
+  }
+
+  @Test func `a blank cell is no date, and JSON must have the key`() throws {
+    #expect(try request(file(" ")).hasSuffix(#""value_date":null}"#))
+    let object = #"{"transaction_id":"t","sender":"a","receiver":"b","amount":5,"date":"1.2.2026"}"#
+    #expect(try request(object, column: "date").contains("2026-02-01"))
+    #expect(refusal(object) { $0.dateColumn = "day" }.contains("no key 'day'"))
+  }
+}
