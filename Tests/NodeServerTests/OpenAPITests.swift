@@ -17,7 +17,8 @@ import Testing
     }
     for type in EventKind.operationTypes {
       let described = APISchema.operation(type, .list).fields.map(\.name)
-      #expect(described == ["type"] + type.fieldNames + ["transaction_id"])
+      let date: [String] = type.kind.isDatable ? ["value_date"] : []
+      #expect(described == ["type"] + type.fieldNames + date + ["transaction_id"])
     }
   }
 

@@ -118,6 +118,12 @@ extension Endpoint {
         throw .recordUnreadable(sequence)
       }
       (record, isDuplicate) = (first, true)
+    case .rejected(let code, let sequence, _)
+    where ![.idReused, .unknownAccount, .accountFrozen, .accountClosed].contains(code):
+      // The code says which account is at fault, so the log is not read.
+      let rejection = Rejection(code)
+      throw .rejected(
+        rejection, of: rejection.account(in: ClientOperation(draft)), sequence: sequence)
     case .rejected, .refused:
       throw node.problem(result, draft.id, await node.rejections(among: [result]))
         ?? .outcomeUnknown(draft.id)
