@@ -225,10 +225,14 @@ def test_exports_have_every_entry_and_a_true_manifest(shop, start, tmp_path):
     ]
     assert manifest["entries"] == len(rows) > 500
     texts = [{key: "" if value is None else str(value) for key, value in r.items()} for r in rows]
-    assert list(csv.DictReader((tmp_path / "csv").open(newline=""))) == texts
+    assert list(csv.DictReader((tmp_path / "csv").open(newline=""))) == [
+        text | {"value_date": ""} for text in texts
+    ]
+    assert all(row["date"] == row["time"][:10] for row in rows)
     stored = sqlite3.connect(tmp_path / "sqlite").execute("SELECT * FROM entries").fetchall()
     assert stored == [
-        (*list(r.values())[:-1], int(r["amount"].replace(".", "")), None) for r in rows
+        (*list(r.values())[:-2], int(r["amount"].replace(".", "")), None, None, r["date"])
+        for r in rows
     ]
 
     other = start(1).urls[0]

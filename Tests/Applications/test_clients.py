@@ -270,7 +270,7 @@ def test_every_client(name, driver, start):
     with ExitStack() as stack:
         world = World(start, stack, options.get("count", 1), options.get("settings", []))
         command = [*driver, "1.5" if waits else "30", *world.urls]
-        environment = os.environ | {"PYTHONPATH": f"{HERE}:{ROOT}/tools/python"}
+        environment = os.environ | {"PYTHONPATH": f"{HERE}:{ROOT}/tools/checks:{ROOT}/tools/python"}
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
         process = subprocess.Popen(command, text=True, env=environment, **pipes)
         stack.enter_context(process)

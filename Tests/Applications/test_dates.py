@@ -216,7 +216,7 @@ def test_node_audit_hledger_and_sql_agree_on_every_month(start, relay, database,
     eventually(
         lambda: database.rows("SELECT 1 FROM syncpay.operations WHERE type = 'close_period'")
     )
-    relayed = re.search("```sql\n(.*?)```", (ROOT / "Sources/Manual/Feed.md").read_text(), re.S)[1]
+    relayed = re.search("```sql\n(.*?)```", (ROOT / "Sources/Manual/Feed.md").read_text(), re.DOTALL)[1]
 
     def hledger(name, end):
         words = "balance", "--flat", "-N", "-O", "csv", "--layout=bare", f"--end={end + DAY}"
@@ -465,7 +465,7 @@ def test_moving_in_as_the_page_says(start, database, tmp_path, source):
         )
     )
     page = (ROOT / "Sources/Manual/MovingIn.md").read_text()
-    *sources, moving = re.findall("```sh\n(.*?)```", page, re.S)
+    *sources, moving = re.findall("```sh\n(.*?)```", page, re.DOTALL)
     cluster = start(1)
     names = {"PATH": f"{BIN}:{ENVIRONMENT['PATH']}", "SYNCPAY_NODES": cluster.urls[0]}
     options = {"cwd": tmp_path, "env": ENVIRONMENT | names | {"OLD": database.url}}

@@ -15,7 +15,16 @@ from .errors import Refused, SyncpayError, Unproven
 from .nodes import Nodes
 from .operations import Day, Operation, day_text
 from .receipts import Receipt, verify_receipt
-from .reports import BalanceRange, Branch, Currency, Hold, Statement, Total, TrialBalance, TrialBalanceRow
+from .reports import (
+    BalanceRange,
+    Branch,
+    Currency,
+    Hold,
+    Statement,
+    Total,
+    TrialBalance,
+    TrialBalanceRow,
+)
 from .transport import Call, Listing, Reply, T
 
 # How long a node waits for an event. A node that hangs is left a little later.
