@@ -91,6 +91,8 @@ enum RecordFuzzing {
     for (offset, event) in events.enumerated() {
       event.change(&facts, at: EventSequence(UInt64(offset) + 1))
     }
+    // This one depends on the outcomes of closings.
+    facts.closedThrough = ledger.cluster.closedThrough
     precondition(facts == ledger.cluster, "the ledger has the cluster state given by the events")
     var writer = ByteWriter()
     facts.encode(into: &writer)

@@ -17,6 +17,8 @@ BEYOND_SCHEMA = [
     ("parameter_invalid", "not both"),
     ("parameter_invalid", "a later to"),
     ("parameter_invalid", "dry run of a list"),
+    ("parameter_invalid", "Give on without"),
+    ("parameter_invalid", "must not be after"),
     ("value_invalid", ""),
     # It depends on the cluster's state or settings.
     ("transaction_id_reused", ""),
@@ -32,6 +34,7 @@ BEYOND_SCHEMA = [
     ("amount_not_positive", ""),
     ("parameter_invalid", "is not a time"),
     ("field_invalid", "must be a time"),
+    ("_invalid", "must be a day"),
     ("field_invalid", "must be host:port"),
     ("field_invalid", "must be a list of"),
     ("_invalid", "control"),

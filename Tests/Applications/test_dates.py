@@ -216,7 +216,8 @@ def test_node_audit_hledger_and_sql_agree_on_every_month(start, relay, database,
     eventually(
         lambda: database.rows("SELECT 1 FROM syncpay.operations WHERE type = 'close_period'")
     )
-    relayed = re.search("```sql\n(.*?)```", (ROOT / "Sources/Manual/Feed.md").read_text(), re.DOTALL)[1]
+    page = (ROOT / "Sources/Manual/Feed.md").read_text()
+    relayed = re.search("```sql\n(.*?)```", page, re.DOTALL)[1]
 
     def hledger(name, end):
         words = "balance", "--flat", "-N", "-O", "csv", "--layout=bare", f"--end={end + DAY}"

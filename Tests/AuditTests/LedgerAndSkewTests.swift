@@ -59,9 +59,7 @@ func `balances equal a model's, sum to zero, and end at the requested time`(
     let transcript = Transcript()
     let isBalanced = try openLog(cluster.all).writeLedger(options, to: transcript.writer)
     let expected = model(cluster.payments, where: passes)
-    let rowCount = transcript.lines.dropFirst().prefix { !$0.isEmpty }.count {
-      !$0.hasPrefix("─") && !$0.hasPrefix("-")
-    }
+    let rowCount = transcript.lines.count { $0.prefixMatch(of: /account \d/) != nil }
     #expect(isBalanced && rowCount == expected.count, "seed \(seed)")
     let words = transcript.lines.map { $0.split(separator: " ").joined(separator: " ") }
     for (key, minorUnits) in expected {

@@ -30,15 +30,17 @@ package struct Originals: Sendable {
   /// the step that names it, its receiver first.
   package func reference(of name: StepName, returnedBetween accounts: [AccountKey]) -> [UInt8]? {
     guard let operation = byID[name.id] else { return nil }
-    var texts = Set([operation.reference(member: name.member)])
+    var meant = [name.member]
     if name.member == nil, operation.isGroup {
-      // The refund of a whole group does not say which member each of its steps returns.
+      // The refund of a whole group does not say which member each of its steps returns. The texts
+      // of members with other accounts are not for these to read.
       let all = operation.members
-      let fitting = all.indices.filter { parties(of: all[$0], depth: 1).contains(accounts) }
-      texts = Set(fitting.map { operation.reference(member: $0) })
+      meant = all.indices.filter { parties(of: all[$0], depth: 1).contains(accounts) }
     }
+    var texts = Set(meant.map { operation.reference(member: $0) })
     if let own = texts.count == 1 ? texts.first ?? nil : operation.content.reference { return own }
-    texts = Set(holds(of: name).map { byID[$0.id]?.reference(member: $0.member) })
+    let ended = meant.flatMap { holds(of: StepName(name.id, member: $0)) }
+    texts = Set(ended.map { byID[$0.id]?.reference(member: $0.member) })
     return texts.count == 1 ? texts.first ?? nil : nil
   }
 

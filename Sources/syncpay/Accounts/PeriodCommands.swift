@@ -79,13 +79,15 @@ extension Reader {
 struct PeriodCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "period", abstract: "Show which days are closed, and close further ones.",
+    discussion: "The figures of closed days never change.",
     subcommands: [PeriodShow.self, PeriodClose.self], defaultSubcommand: PeriodShow.self)
 }
 
 /// `syncpay period show`.
 struct PeriodShow: OperatorCommand {
   static let configuration = CommandConfiguration(
-    commandName: "show", abstract: "Show the zone of the books, and the closings.")
+    commandName: "show", abstract: "Show the zone of the books, and the closings.",
+    discussion: "Example: syncpay period show")
 
   @OptionGroup var reading: ReadOptions
 
