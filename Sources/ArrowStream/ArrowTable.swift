@@ -14,6 +14,8 @@ package enum ArrowType: Sendable {
   case wholeDecimal
   /// Microseconds since 1970, UTC.
   case time
+  /// Days since 1970.
+  case day
 
   /// The number and the table of the type in `Schema.fbs`.
   fileprivate var description: (number: Int, fields: [FlatValue?]) {
@@ -24,6 +26,7 @@ package enum ArrowType: Sendable {
     case .decimal: (7, [.integer(38), .integer(4), .integer(128)])
     case .wholeDecimal: (7, [.integer(38), .integer(0), .integer(128)])
     case .time: (10, [.integer(2), .string("UTC")])
+    case .day: (8, [.integer(0)])
     }
   }
 }
@@ -71,6 +74,11 @@ package final class ArrowTable {
   /// Adds an integer or a time.
   package func integer(_ value: Int64?) {
     add(isNull: value == nil) { $0.values.integer(value ?? 0) }
+  }
+
+  /// Adds a day.
+  package func day(_ value: Int?) {
+    add(isNull: value == nil) { $0.values.integer(Int32(value ?? 0)) }
   }
 
   /// Adds a decimal, in units of its last place.

@@ -4,7 +4,7 @@ package import JSONText
 package struct Finding: Sendable {
   /// What was checked.
   package enum Check: CaseIterable, Sendable {
-    case members, versions, disks, flushes, log, clocks, certificates, access, backups, rules
+    case members, versions, disks, flushes, log, clocks, certificates, access, backups, rules, index
   }
 
   /// The check that found it.
@@ -33,6 +33,9 @@ package struct Diagnosis {
   /// Less is a problem, whatever the reserve is.
   private static let freeByteCountMin = Double(256 << 20)
 
+  /// An index reads so many events in a few seconds.
+  private static let indexLagCountMax = 200_000.0
+
   /// By node, and then those of the cluster.
   package private(set) var findings: [Finding] = []
   /// The node whose findings are added.
@@ -56,6 +59,7 @@ package struct Diagnosis {
       examineState(node)
       examineStorage(node)
       examineDamage(node)
+      examineIndex(node)
       examineClock(node)
       examineAccess(node)
     }
@@ -145,6 +149,17 @@ package struct Diagnosis {
       warning(
         .disks, "a file was damaged or missing \(Int(max(0, node.now - last) / 3600)) hours ago",
         "The node's log names it. Unless somebody removed it, replace the disk.")
+    }
+  }
+
+  private mutating func examineIndex(_ node: ExaminedNode) {
+    guard let text = node.indexText else { return }
+    if node["index_stopped"] == 1 {
+      warning(.index, "its index does not go on (\(text))", "The node's log says why.")
+    } else if node["index_lag_events"] ?? 0 > Self.indexLagCountMax {
+      warning(
+        .index, "reads by date wait for its index (\(text))",
+        "Ask another node meanwhile. If the lag grows, give this one more cores.")
     }
   }
 

@@ -15,7 +15,7 @@ package struct ExaminedNode: Sendable {
     package init() {}
   }
 
-  let name: String
+  package let name: String
   /// Why it does not answer; nil if it does.
   let silence: String?
   /// Why it takes no payments; nil if it takes them.
@@ -58,6 +58,14 @@ package struct ExaminedNode: Sendable {
 
   /// Whether it leads, by its metrics.
   package var isLeader: Bool { self["raft_is_leader"] == 1 }
+
+  /// The size and the lag of its index; nil if it has none.
+  package var indexText: String? {
+    guard let lag = self["index_lag_events"], let size = self["index_size_bytes"] else {
+      return nil
+    }
+    return "\(Int((size / 1e6).rounded(.up))) MB, \(Int(lag)) events behind"
+  }
 
   /// The greatest sample of a metric.
   subscript(name: String) -> Double? { samples(name).map(\.value).max() }

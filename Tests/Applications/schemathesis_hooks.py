@@ -30,6 +30,7 @@ BEYOND_SCHEMA = [
     ("other_member", ""),
     ("members_malformed", ""),
     ("parameter_invalid", "newest checkpoint"),
+    ("parameter_invalid", "the last event"),
     # It is a number, a time, an address or a rule in a string, or a property of Unicode.
     ("amount_not_positive", ""),
     ("parameter_invalid", "is not a time"),

@@ -395,6 +395,59 @@ def test_a_file_with_dates_is_paid_once_also_through_its_copy(start, tmp_path):
     assert "--column 'value_date=value_date'" in forgotten and "0 made, 1 made before" in forgotten
 
 
+def test_an_export_takes_its_dates_to_another_cluster(start, tmp_path):
+    first = start(1)
+    operate(first.http(), history(40))
+    rows = read(first.http(), "/v1/trial-balance", through="2022-06-30")["rows"]
+
+    def export(*words):
+        command = [f"{BIN}/syncpay", "export", *words, "--node", first.urls[0]]
+        return subprocess.run(command, capture_output=True, text=True, env=ENVIRONMENT, check=True)
+
+    plain, dated = export(), export("--dates")
+    assert "value_date" not in plain.stdout and "--dates adds them" in plain.stderr
+    assert "warning" not in dated.stderr
+    assert export("--dates", "--from=2020-01-01").stdout == dated.stdout
+    for name, text in (
+        ("a.csv", dated.stdout),
+        ("a.ndjson", export("--dates", "--output=ndjson").stdout),
+    ):
+        (tmp_path / name).write_text(text)
+        words, second = ("pay", "--file", tmp_path / name), start(1)
+        cli(second, *words, "--column=value_date=value_date")
+        assert read(second.http(), "/v1/trial-balance", through="2022-06-30")["rows"] == rows
+        assert "0 made," in cli(first, *words, "--column=value_date=value_date")
+        assert "0 made," in cli(first, *words)
+
+
+def test_a_relay_adds_the_dates_to_earlier_tables(start, relay, database):
+    cluster = start(1)
+    words = "--to", database.url, "--node", cluster.urls[0]
+    relay.once(*words)
+    database.execute("ALTER TABLE syncpay.entries DROP value_date")
+    operate(cluster.http(), [payment("a", "b", value_date="2021-11-30")])
+    relay.once(*words)
+    for table in "operations", "entries":
+        rows = database.rows(f"SELECT DISTINCT value_date FROM syncpay.{table}")
+        assert rows == [{"value_date": "2021-11-30"}]
+
+
+def test_metrics_and_the_doctor_report_an_index_that_does_not_go_on(start):
+    cluster = start(1)
+    operate(cluster.http(), history(5))
+    read(cluster.http(), "/v1/periods")
+    assert cluster.metric("index_size_bytes") > 0 == cluster.metric("index_stopped")
+    assert re.search(r"ok +index\n +node1: \d+ MB, \d+ events behind", cli(cluster, "doctor"))
+    cluster.kill(0)
+    shutil.rmtree(folder := cluster.directory / "node0/index")
+    folder.write_text("in the way")
+    cluster.restart()
+    eventually(lambda: cluster.metric("index_stopped"))
+    assert cluster.metric("index_lag_events") > 0 and "does not go on" in cluster.doctor()[1]
+    folder.unlink()
+    eventually(lambda: cluster.metric("index_stopped") == cluster.metric("index_lag_events") == 0)
+
+
 def test_the_python_client_dates_reads_and_proves_a_closing(start, tmp_path, monkeypatch):
     monkeypatch.setattr("syncpay.calls.PAGE_COUNT", 2)
     day = datetime.date(2021, 11, 30)

@@ -63,6 +63,19 @@ import Testing
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
+  func `balances on a day and trial balances are timed`() async throws {
+    for isDated in [true, false] {
+      var settings = DatesSettings.toy
+      (settings.daemon, settings.isDated) = (Self.daemon, isDated)
+      let row = try #require(
+        try await printed(try await DatesBenchmark(settings).run()).results.first)
+      for name in ["busy_balance_ms", "beside_p99_ms", "index_bytes_per_operation"] {
+        #expect(try row.number(name) > 0)
+      }
+    }
+  }
+
+  @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `payments are compared without and with old ids, lists and searches`() async throws {
     for var settings in [BesideSettings.history.toy, BesideSettings.reads.toy] {
       settings.replicas = 1

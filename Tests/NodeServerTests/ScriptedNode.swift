@@ -74,7 +74,7 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
       draft, stamp: stamp, sequence: EventSequence(42), index: LogIndex(9), term: Term(2))
   }
 
-  func metrics(ledger: String?) async -> [MetricFamily] {
+  func metrics(ledger: String?, index: IndexState?) async -> [MetricFamily] {
     let requests = Metric(
       .counter, "requests_total", "Requests",
       labels: [Metric.Label("code", "status codes", atMost: 9)])

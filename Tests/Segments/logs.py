@@ -1,5 +1,6 @@
 """A log with every type of operation in many segments, and forgeries of it."""
 
+import datetime
 import hashlib
 import json
 import os
@@ -73,7 +74,16 @@ class Trader:
         operations += [op("open_account", None, account=f"quiet/{round}", floor="0")]
         operations += [op("payment", None, sender=f"quiet/{round // 2}", receiver="x", amount="1")]
         operations += [op("change_account", None, account=f"quiet/{round // 3}", ceiling="9")]
-        self.send(*operations)
+        # Each round closes a day, so some dates are in days that earlier segments have closed.
+        for one in operations:
+            if one["type"] not in ("hold", "void") and self.random.random() < 0.1:
+                day = day_of(round + self.random.randrange(-20, 40))
+                one |= {"value_date": day} if "account" not in one else {}
+        self.send(*operations, op("close_period", None, through=day_of(round)))
+
+
+def day_of(round):
+    return str(datetime.date(2020, 1, 1) + datetime.timedelta(days=round))
 
 
 def op(type, id, **fields):
@@ -96,6 +106,7 @@ def fill(cluster, backup, between):
     trader.send(
         op("payment", "twice", **rent), op("refund", "second-refund", payment="refunded"),
         op("capture", "late-capture", hold="held"), op("payment", "fresh", **rent),
+        op("payment", "too-late", **rent, value_date=day_of(0)),
     )  # fmt: skip
     # So that these are in a sealed segment, and expiries are over.
     sealed = len(trader.http.get(cluster.urls[0] + "/v1/log").json()["segments"])
@@ -180,10 +191,14 @@ def forge(name, source, copy, answers):
             ACCOUNT, lambda item: item.endswith(b"tenant"), lambda item: item[:8] + b"\7" + item[9:]
         )
         words = "'tenant' in USD opens with another balance"
-    elif name == "rule":
-        # One more rule: accounts.overdraft, number 9, is 0.
-        rules = claims.items[1][1]
-        claims.items[1] = HEAD, bytes([rules[0] + 1]) + b"\x09\0\0" + rules[1:]
+    elif name in ("rule", "closing"):
+        # A count and a flag; no zone, and a closed day of three bytes; the rules.
+        facts = claims.items[1][1]
+        count, books, rules = facts[0], facts[1:6], facts[6:]
+        assert count > 127 and books[:2] == b"\0\1"
+        # One more rule: accounts.overdraft, number 9, is 0. Or no day is closed.
+        start = [count + 1, *books, 9, 0, 0] if name == "rule" else [count - 128]
+        claims.items[1] = HEAD, bytes(start) + rules
         words = "other rules"
     elif name == "hold_unknown":
         claims.change(ID, lambda item: item[:16] == id_key("held"), lambda item: None)
@@ -208,5 +223,5 @@ def forge(name, source, copy, answers):
 
 FORGERIES = [
     "flipped byte", "missing segment", "missing end", "id applied twice", "opening balance", "rule",
-    "hold_unknown", "refund made twice", "false duplicate",
+    "hold_unknown", "refund made twice", "false duplicate", "closing",
 ]  # fmt: skip

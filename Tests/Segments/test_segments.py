@@ -172,7 +172,7 @@ def test_duckdb_reads_every_value_exactly(made, command, tmp_path):
         row = entries[line["account"], line["currency"], int(line["number"])]
         for key in "amount", "balance", "held_in", "held_out":
             assert exact(row, key) == Decimal(line[key])
-        for key in "sequence", "transaction_id", "type", "other_account", "reference":
+        for key in "sequence", "transaction_id", "type", "other_account", "reference", "value_date":
             assert str(row[key] or "") == line[key]
         assert str(row["day"]) == line["time"][:10] and row["corrected"] % 10**9 == int(
             line["time"][20:29]
@@ -188,9 +188,12 @@ def test_duckdb_reads_every_value_exactly(made, command, tmp_path):
         assert [str(row[key]) for key in ("corrected", "bound")] == [
             event["stamp"][key] for key in ("corrected", "bound")
         ]
+        assert str(row["value_date"]) == answer.get("value_date", "None")
         if answer["code"] == "applied" and "sender" in answer:
             assert row["sender"] == answer["sender"]
             assert exact(row, "amount") == Decimal(answer["amount"])
+    assert first["too-late"]["code"] == "period_closed"
+
     newest = "qualify row_number() over (partition by account, currency order by sequence desc) = 1"
     keys = "account", "currency", "balance", "held_in", "held_out"
     balances = {

@@ -4,7 +4,8 @@ import Testing
 @Suite struct DiagnosisTests {
   private static let healthy = [
     #"build_info{version="1.2.0"}"#: 1, "disk_free_bytes": 1e11, "disk_reserve_bytes": 2e8,
-    "clock_bound_seconds": 0.002, "clock_tolerance_seconds": 0.1,
+    "index_lag_events": 3, "index_size_bytes": 1e9, "clock_bound_seconds": 0.002,
+    "clock_tolerance_seconds": 0.1,
     "backup_last_success_timestamp_seconds": 1e9 - 3600, "log_fsync_duration_seconds_count": 1000,
     #"log_fsync_duration_seconds_bucket{le="0.05"}"#: 995,
     #"log_fsync_duration_seconds_bucket{le="+Inf"}"#: 1000,
@@ -34,6 +35,7 @@ import Testing
       ("damage_last_timestamp_seconds", 1e9 - 60, "warning disks"),
       ("api_key_next_expiry_timestamp_seconds", 1e9 + 9e4, "problem access"),
       ("api_key_next_expiry_timestamp_seconds", 1e9 + 9e5, "warning access"),
+      ("index_stopped", 1, "warning index"), ("index_lag_events", 1e6, "warning index"),
       ("clock_bound_seconds", 0.2, "warning clocks"),
       ("clock_correction_seconds", -5, "warning clocks"),
       (

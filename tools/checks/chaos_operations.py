@@ -4,6 +4,7 @@ Each client has accounts of its own and makes one operation at a time, so it kno
 in advance, except whether a hold has expired. It keeps its own list of what moved.
 """
 
+import datetime
 import http.client
 import json
 import random
@@ -15,6 +16,7 @@ from typing import Any
 
 # The ids of these clients begin with it.
 PREFIX = "op-"
+FIRST_DAY = datetime.date(1980, 1, 1)
 Body = dict[str, Any]
 # Id, sender, receiver and amount.
 Movement = tuple[str, str, str, int]
@@ -33,7 +35,7 @@ class Customer:
     def __init__(
         self, number: int, address: Callable[[], tuple[str, int]], mints: bool = False
     ) -> None:
-        self.mints = mints
+        self.mints, self.closes, self.day = mints, mints and number == 0, FIRST_DAY
         self.name = f"{PREFIX}{number}"
         self.address = address
         self.random = random.Random(number)
@@ -140,6 +142,21 @@ class Customer:
             back = self.make({"type": "refund", "payment": original, "metadata": {"why": "test"}})
             self.note(back, sender, receiver, amount)
 
+    def close_day(self) -> None:
+        """Dates a payment and its refund, and closes their day. Only one client may do this."""
+        self.day += datetime.timedelta(days=1)
+        dated = {"value_date": str(self.day)}
+        top_up = self.make(payment("bank", self.wallet, 1) | dated)
+        self.note(top_up, "bank", self.wallet, 1)
+        back = self.make({"type": "refund", "payment": top_up} | dated)
+        self.note(back, self.wallet, "bank", 1)
+        closing = {"type": "close_period", "through": str(self.day)}
+        if self.make(closing, "applied", "period_not_over"):
+            self.make(payment("bank", self.wallet, 1) | dated, "period_closed")
+        sums = self.send("GET", f"/v1/accounts/{self.wallet}?on={self.day}")
+        if Decimal(sums["sent"]) != (self.day - FIRST_DAY).days or Decimal(sums["balance"]):
+            raise StoryError(f"{self.name} has {sums}")
+
     def check_totals(self) -> None:
         """Everything has gone back to the bank, and nothing is reserved."""
         for total in self.send("GET", f"/v1/totals?prefix={self.name}/")["totals"]:
@@ -157,6 +174,8 @@ class Customer:
                 self.buy()
                 if self.mints:
                     self.mint()
+                if self.closes:
+                    self.close_day()
             self.check_totals()
         except StoryError as error:
             fail(str(error))

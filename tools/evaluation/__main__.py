@@ -32,6 +32,7 @@ SECTIONS: dict[str, Callable[[Lab], list[Table]]] = {
     "Clocks": clocks.accuracy,
     "Skew and order": clocks.skew,
     "Accounts": readers.accounts,
+    "Dates": readers.dates,
     "Holds and groups": readers.operations,
     "The feed": readers.feed,
     "Beside other work": readers.beside,

@@ -26,6 +26,23 @@ def accounts(lab: Lab) -> list[Table]:
     ]  # fmt: skip
 
 
+def dates(lab: Lab) -> list[Table]:
+    cases = [(size, 10_000, more) for more in ([], ["--undated"]) for size in (1, 10)]
+    cases.append((1, 1_000_000, []))
+    rows = [
+        row | {"case": f"{millions} million{', undated' * len(more)}", "accounts": count}
+        for millions, count, more in cases
+        for row in lab.whole("dates", "--operations", millions * 10**6, "--accounts", count, *more)
+    ]
+    return [
+        columns(
+            rows, case="payments", accounts="accounts", busy_balance_ms="busy account on a day",
+            quiet_balance_ms="another", trial_balance_ms="trial balance",
+            payment_p99_ms="p99 of payments", beside_p99_ms="beside it", node_mb="node, MB",
+        )
+    ]  # fmt: skip
+
+
 def operations(lab: Lab) -> list[Table]:
     rows = lab.whole("operations")
     return [columns(rows, kind="NDJSON", steps_per_second="steps a second", ratio="ratio")]

@@ -33,14 +33,14 @@ package enum SegmentTable: String, CaseIterable, Sendable {
         [("original_sequence", .integer)], columns("sender receiver", .text),
         [("amount", .decimal)], columns("currency reference principal request", .text),
         [("node", .integer)], columns("clock_status clock_reference", .text), Self.moment,
-        [("decimals", .integer)], exact("amount"),
+        [("decimals", .integer)], exact("amount"), [("value_date", .day)],
       ]
     case .entries:
       parts = [
         columns("account currency", .text), columns("number sequence member", .integer),
         columns("transaction_id type other_account", .text),
         columns("amount balance held_in held_out", .decimal), [("reference", .text)], Self.moment,
-        [("decimals", .integer)], exact("amount balance held_in held_out"),
+        [("decimals", .integer)], exact("amount balance held_in held_out"), [("value_date", .day)],
       ]
     case .accounts:
       parts = [
@@ -187,6 +187,7 @@ struct EventRows {
     table.moment(event.stamp, event.header)
     table.integer(sender.map { Int64($0.currency.exponent) })
     table.decimal(amount)
+    table.day(operation?.valueDate?.number)
   }
 
   private static func request(_ operation: ClientOperation) -> [UInt8] {
@@ -218,5 +219,6 @@ struct EventRows {
     table.decimal(entry.sums.balance)
     table.decimal(entry.sums.heldIn)
     table.decimal(entry.sums.heldOut)
+    table.day(event.operation?.valueDate?.number)
   }
 }

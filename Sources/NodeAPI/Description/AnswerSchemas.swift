@@ -235,7 +235,7 @@ extension APISchema {
       "A payment. Its amount is a JSON number: read it as a decimal",
       [
         "timestamp": number("Corrected time, seconds"), "amount": number(), "sender": string(),
-        "receiver": string(), "currency": string(), "processed_by": string(),
+        "receiver": string(), "currency": string(), "processed_by": string(), "value_date?": day,
         "event": named("Event"),
         "reference?": string(), "principal?": string(), "time_certain?": boolean(),
         "ignored_fields?": array(string()), "id?": string(), "node_id?": string(),

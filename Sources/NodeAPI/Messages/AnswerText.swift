@@ -133,6 +133,7 @@ struct AnswerText {
       json.key("reference")
       json.string(utf8: reference)
     }
+    json.member("value_date", record.valueDate?.description)
     if let step = record.step {
       step.write(to: &json)
       json.key("step")

@@ -28,6 +28,8 @@ package struct PaymentRecord: Hashable, Sendable {
   package var reference: [UInt8]?
   /// The principal for whom the client acted; nil if it was not authenticated.
   package var principal: String?
+  /// The day that its client has given it in the books.
+  package var valueDate: Day?
   /// For a capture, a refund or a member of a group: what it is.
   package var step: EntryStep?
   /// The position of that step among those of its operation, from 0.

@@ -46,7 +46,8 @@ extension NodeResources {
   fileprivate func findings() async -> [Finding] {
     let status = status.status()
     var own = ExaminedNode(
-      identity.name, metrics: MetricText.prometheus(await metrics.metrics(ledger: nil)))
+      identity.name,
+      metrics: MetricText.prometheus(await metrics.metrics(ledger: nil, index: books?.state)))
     own.refusal = status.unavailability?.reason
     own.now = Double(status.clock.correctedNanoseconds) / 1e9
     own.clock = (status.clock.status.name, status.clock.reference.name)

@@ -7,7 +7,7 @@ package import Telemetry
 package protocol MetricsResource: Sendable {
   /// All metrics with their current values. Metrics of libraries come last. `ledger`: the
   /// ledger's identity, if it is known.
-  func metrics(ledger: String?) async -> [MetricFamily]
+  func metrics(ledger: String?, index: IndexState?) async -> [MetricFamily]
 }
 
 extension Endpoint {
@@ -19,7 +19,8 @@ extension Endpoint {
       parameters: ["format"]
     ) { request, node async throws(HTTPProblem) in
       let format = request.query["format"].map { String(decoding: $0, as: UTF8.self) }
-      let families = await node.metrics.metrics(ledger: node.ledgerIdentity.text())
+      let families = await node.metrics.metrics(
+        ledger: node.ledgerIdentity.text(), index: node.books?.state)
       switch format ?? "prometheus" {
       case "prometheus":
         var answer = HTTPAnswer(text: MetricText.prometheus(families))

@@ -204,7 +204,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
 }
 
 extension NodeGateway: MetricsResource {
-  func metrics(ledger: String?) async -> [MetricFamily] {
+  func metrics(ledger: String?, index: IndexState?) async -> [MetricFamily] {
     let scrape = Scrape(
       node: environment.currentSnapshot(), clock: environment.readClock(),
       counters: environment.counters, disk: environment.disk.current,
@@ -214,7 +214,7 @@ extension NodeGateway: MetricsResource {
       },
       witnesses: environment.evidence.witnesses.standings, identity: identity,
       backupSeconds: backups.seconds, ledgerIdentity: ledger,
-      lostResultsCount: environment.results.lostCount,
+      lostResultsCount: environment.results.lostCount, index: index,
       monotonicNanoseconds: environment.hostTime().monotonicNanoseconds)
     return NodeMetrics.families(scrape)
   }

@@ -153,6 +153,7 @@ struct TransactionScan {
             logged.operation.payment(of: step), stamp: logged.stamp, sequence: logged.sequence,
             index: logged.index, term: term)
           (row.step, row.stepPlace) = (step.entry.step, place)
+          row.valueDate = logged.operation.valueDate
           rows.append(row)
         }
       }
@@ -250,8 +251,11 @@ struct TransactionScan {
       else { continue }
       var payment = PaymentRecord(
         draft, stamp: client.stamp, sequence: sequence, index: header.index, term: header.term)
-      payment.isAmountStated =
-        record.kind == .payment || client.operation(in: span).content.asPayment?.balancing == nil
+      if record.kind != .payment {
+        let operation = client.operation(in: span)
+        payment.isAmountStated = operation.content.asPayment?.balancing == nil
+        payment.valueDate = operation.valueDate
+      }
       records.payments.append(payment)
     }
   }

@@ -46,6 +46,17 @@ extension NodeMetrics {
     ) {
       [Sample($0.lostResultsCount)]
     },
+    NodeMetric(.gauge, "index_lag_events", "Applied events that the index has not read yet") {
+      $0.index.map { [Sample($0.lagCount)] } ?? []
+    },
+    NodeMetric(.gauge, "index_size_bytes", unit: "bytes", "Size of the files in index/") {
+      $0.index.map { [Sample($0.byteCount)] } ?? []
+    },
+    NodeMetric(
+      .gauge, "index_stopped", "Whether a failure or a full disk keeps the index from going on"
+    ) {
+      $0.index.map { [Sample($0.isStopped ? 1 : 0)] } ?? []
+    },
     NodeMetric(
       .gauge, "api_key_next_expiry_timestamp_seconds", unit: "seconds",
       "When the next valid API key expires; absent if none does"

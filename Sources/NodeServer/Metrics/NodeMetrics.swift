@@ -33,6 +33,7 @@ struct Scrape: Sendable {
   /// See ``LedgerIdentity``.
   let ledgerIdentity: String?
   let lostResultsCount: Int
+  let index: IndexState?
   /// Monotonic clock at this instant, nanoseconds.
   let monotonicNanoseconds: Int64
 

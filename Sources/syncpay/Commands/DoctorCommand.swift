@@ -12,8 +12,8 @@ struct DoctorCommand: OperatorCommand {
     abstract: "Check a cluster, and say what to mend.",
     discussion: """
       Checks members, versions, disks, the time of a flush, the log, clocks, certificates, who \
-      may use the nodes, the age of the last backup, and the rules of accounts. It needs the role \
-      operate. With --format json: one object for each finding, with check, level, node, finding \
+      may use the nodes, the age of the last backup, the rules of accounts, and the index. It needs \
+      the role operate. With --format json: one object for each finding, with check, level, node, finding \
       and cure.
 
       Exit codes: 0 there is no problem; 1 there is one, or with --strict a warning; 2 no node \
@@ -26,19 +26,20 @@ struct DoctorCommand: OperatorCommand {
   var strict = false
 
   func perform() async throws {
-    let findings = try await nodes.withClient { client in
+    let (findings, indexes) = try await nodes.withClient { client in
       var (examined, voterCount) = try await examine(client)
       // After an election, the old leader may not know of it for some seconds.
       for _ in 0..<2 where examined.count(where: \.isLeader) > 1 {
         try await Task.sleep(for: .seconds(2))
         (examined, voterCount) = try await examine(client)
       }
-      return Diagnosis(examined, voterCount: voterCount).findings
+      let indexes = examined.compactMap { node in node.indexText.map { "\(node.name): \($0)" } }
+      return (Diagnosis(examined, voterCount: voterCount).findings, indexes)
     }
     if nodes.format == .json {
       for finding in findings { Terminal.data(String(decoding: finding.json.bytes, as: UTF8.self)) }
     } else {
-      show(findings)
+      show(findings, indexes: indexes)
     }
     let count = findings.count { strict || $0.isProblem }
     guard count == 0 else {
@@ -81,10 +82,13 @@ struct DoctorCommand: OperatorCommand {
     }
   }
 
-  private func show(_ findings: [Finding]) {
+  private func show(_ findings: [Finding], indexes: [String]) {
     for check in Finding.Check.allCases {
       let found = findings.filter { $0.check == check }
       if found.isEmpty { Terminal.line("ok       \(check)") }
+      if found.isEmpty, check == .index {
+        for line in indexes { Terminal.line("         " + line.printable) }
+      }
       for finding in found {
         let place = finding.node.map { ", \($0)" } ?? ""
         Terminal.line("\(finding.level)  \(check)\(place): \(finding.text)".printable)

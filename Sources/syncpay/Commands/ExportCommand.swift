@@ -39,6 +39,9 @@ struct ExportCommand: OperatorCommand {
   @Flag(help: "In CSV, put no apostrophe before texts that begin with = + - or @.")
   var rawText = false
 
+  @Flag(help: "Add the column value_date.")
+  var dates = false
+
   func validate() throws {
     guard nodes.format == .table else {
       throw ValidationError("--output csv or --output ndjson chooses the form.")
@@ -61,20 +64,23 @@ struct ExportCommand: OperatorCommand {
 
   /// `reached` is called with the cursor after each page.
   private func export(_ reached: (String?) -> Void) async throws {
-    var (count, ids) = (0, ExportIDs())
+    var (count, datedCount, ids) = (0, 0, ExportIDs())
     func write(_ rows: [ExportRow]) {
       var lines: [UInt8] = []
       // Balancing may have moved nothing, and no file can pay that.
       for var row in rows where row.movesMoney {
         row.distinguish(from: &ids)
-        row.append(as: output, guardsFormulas: !rawText, to: &lines)
+        row.append(as: output, guardsFormulas: !rawText, hasDates: dates, to: &lines)
+        if row.isDated { datedCount += 1 }
         count += 1
       }
       Terminal.data(lines: lines)
       Terminal.progress("\(count) payments")
     }
     try await nodes.read { reader in
-      if output == .csv, cursor == nil { Terminal.data(ExportRow.columns.joined(separator: ",")) }
+      if output == .csv, cursor == nil {
+        Terminal.data(ExportRow.columns.dropLast(dates ? 0 : 1).joined(separator: ","))
+      }
       if try await exportFeed(reader, write, reached) { return }
       var next = cursor
       repeat {
@@ -91,6 +97,9 @@ struct ExportCommand: OperatorCommand {
       } while next != nil
     }
     Terminal.note("\(count) payment\(count == 1 ? "" : "s").")
+    if !dates, datedCount > 0 {
+      Terminal.note("warning: the value dates of \(datedCount) are left out; --dates adds them.")
+    }
   }
 
   /// Exports all payments from the feed. Returns false, and writes nothing, if the list of payments

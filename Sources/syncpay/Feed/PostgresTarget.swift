@@ -10,6 +10,8 @@ final class PostgresTarget: RelayTarget {
   private let monitor: RelayMonitor
   /// Whether the table `position` has that column; nil until the relay has tried to add it.
   private var hasDetails: Bool?
+  /// The same for `value_date` in the tables of events.
+  private var hasDates: Bool?
 
   init(url: String, schema: String, skipped: [EventPosition], _ monitor: RelayMonitor)
     throws(CommandFailure)
@@ -53,14 +55,15 @@ final class PostgresTarget: RelayTarget {
     CREATE TABLE \(schema).operations (
       sequence bigint PRIMARY KEY, transaction_id text NOT NULL, type text NOT NULL,
       status text NOT NULL, code text NOT NULL, time timestamptz NOT NULL, sender text,
-      receiver text, amount numeric, currency text, reference text, document jsonb NOT NULL);
+      receiver text, amount numeric, currency text, reference text, document jsonb NOT NULL,
+      value_date date);
     CREATE INDEX ON \(schema).operations (transaction_id);
     CREATE TABLE \(schema).entries (
       account text COLLATE "C", currency text, number bigint, sequence bigint NOT NULL,
       transaction_id text NOT NULL, type text NOT NULL, member integer, other_account text NOT NULL,
       amount numeric NOT NULL, balance numeric NOT NULL, available numeric NOT NULL,
       received numeric NOT NULL, sent numeric NOT NULL, held_in numeric NOT NULL,
-      held_out numeric NOT NULL, reference text, time timestamptz NOT NULL,
+      held_out numeric NOT NULL, reference text, time timestamptz NOT NULL, value_date date,
       PRIMARY KEY (account, currency, number));
     CREATE VIEW \(schema).balances AS
       SELECT DISTINCT ON (account, currency) account, currency, balance, available, received, sent,
@@ -77,6 +80,8 @@ final class PostgresTarget: RelayTarget {
         SELECT to_regclass('\(schema).position') IS NOT NULL AS is_made \\gset
         \\if :is_made
         SELECT to_jsonb(p) FROM \(schema).position p FOR UPDATE;
+        SELECT 'dates ' || count(*) FROM pg_attribute WHERE attname = 'value_date'
+          AND attrelid IN ('\(schema).operations'::regclass, '\(schema).entries'::regclass);
         \\endif
         """)
       guard let line = output.split(separator: "\n").first(where: { $0.hasPrefix("{") }) else {
@@ -90,26 +95,31 @@ final class PostgresTarget: RelayTarget {
       guard row["feed"]?.text == feed else {
         throw CommandFailure.otherFeed(row["feed"]?.text ?? "", in: schema, cure: "--schema")
       }
-      if row["details"] != nil {
-        hasDetails = true
-      } else if hasDetails != false {
-        try await addDetails()
-      }
+      hasDetails = try await complete(
+        ["position"], with: "details jsonb", isThere: row["details"] != nil, was: hasDetails,
+        loss: "a restore between two starts goes unnoticed")
+      hasDates = try await complete(
+        ["operations", "entries"], with: "value_date date",
+        isThere: output.split(separator: "\n").contains("dates 2"), was: hasDates,
+        loss: "value dates are only in operations.document")
       return position
     } catch let refusal as Psql.Refusal { throw failure(refusal) }
   }
 
-  /// Upgrades the table of a relay before 1.3.0.
-  private func addDetails() async throws {
-    let statement = "ALTER TABLE \(schema).position ADD COLUMN IF NOT EXISTS details jsonb;"
-    do {
-      try await psql.run(statement)
-      hasDetails = true
-    } catch let refusal as Psql.Refusal where refusal.state == "42501" {
-      Terminal.complain(
-        "a restore between two starts goes unnoticed until the table's owner runs: \(statement)")
-      hasDetails = false
+  /// Adds a column to the tables of a relay before 1.3.0. Returns whether they have it now.
+  private func complete(
+    _ tables: [String], with column: String, isThere: Bool, was earlier: Bool?, loss: String
+  ) async throws -> Bool {
+    guard !isThere, earlier != false else { return isThere }
+    let statement = tables.map { "ALTER TABLE \(schema).\($0) ADD COLUMN IF NOT EXISTS \(column);" }
+      .joined(separator: " ")
+    do { try await psql.run(statement) } catch let refusal as Psql.Refusal
+      where refusal.state == "42501"
+    {
+      Terminal.complain("\(loss) until the table's owner runs: \(statement)")
+      return false
     }
+    return true
   }
 
   func begin(_ feed: String, at position: RelayPosition) async throws {
@@ -212,25 +222,27 @@ final class PostgresTarget: RelayTarget {
 
   /// Before version 15, a number in the text of an interval has 32 bits.
   private func insert(_ events: String) -> String {
-    """
-    WITH page AS (
-      SELECT d, (d#>>'{event,stamp,corrected}')::bigint / 1000 AS microseconds
-      FROM jsonb_array_elements(\(events)::jsonb) d
-    ), made AS (
-      INSERT INTO \(schema).operations
-        (sequence, transaction_id, type, status, code, time, sender, receiver, amount, currency,
-          reference, document)
-      SELECT (d#>>'{event,sequence}')::bigint, d->>'transaction_id', d->>'type', d->>'status',
-        d->>'code',
-        to_timestamp(microseconds / 1000000) + microseconds % 1000000 * interval '1 microsecond',
-        d->>'sender', d->>'receiver', nullif(d->>'amount', 'all')::numeric,
-        d->>'currency', d->>'reference', d - 'entries'
-      FROM page
-    )
-    INSERT INTO \(schema).entries (\(Self.entryColumns))
-      SELECT \(Self.entryColumns)
-      FROM page, jsonb_populate_recordset(NULL::\(schema).entries, d->'entries') e;
-    """
+    let (column, date) =
+      hasDates == false ? ("", "") : (", value_date", ", (d->>'value_date')::date")
+    return """
+      WITH page AS (
+        SELECT d, (d#>>'{event,stamp,corrected}')::bigint / 1000 AS microseconds
+        FROM jsonb_array_elements(\(events)::jsonb) d
+      ), made AS (
+        INSERT INTO \(schema).operations
+          (sequence, transaction_id, type, status, code, time, sender, receiver, amount, currency,
+            reference, document\(column))
+        SELECT (d#>>'{event,sequence}')::bigint, d->>'transaction_id', d->>'type', d->>'status',
+          d->>'code',
+          to_timestamp(microseconds / 1000000) + microseconds % 1000000 * interval '1 microsecond',
+          d->>'sender', d->>'receiver', nullif(d->>'amount', 'all')::numeric,
+          d->>'currency', d->>'reference', d - 'entries'\(date)
+        FROM page
+      )
+      INSERT INTO \(schema).entries (\(Self.entryColumns)\(column))
+        SELECT \(Self.entryColumns)\(column)
+        FROM page, jsonb_populate_recordset(NULL::\(schema).entries, d->'entries') e;
+      """
   }
 
   /// Events as the text of a JSON array. PostgreSQL cannot store U+0000, which metadata may have:

@@ -6,8 +6,9 @@ import PlainText
 
 /// One movement of money in an export.
 struct ExportRow {
-  /// The names of the columns.
-  static let columns = PaymentFile.columns + PaymentFile.addedColumns
+  /// The names of the columns. Released programs may count them, so the last one is written only
+  /// on request.
+  static let columns = PaymentFile.columns + PaymentFile.addedColumns + [PaymentFile.dateField]
   /// For each column its value, and whether JSON has it as a number.
   private static let values: [(path: any KeyPath<ExportRow, String> & Sendable, isNumber: Bool)] =
     columns.map { column in
@@ -21,6 +22,7 @@ struct ExportRow {
       case "timestamp": (\.seconds, true)
       case "sequence": (\.sequence, true)
       case "processed_by": (\.node, false)
+      case PaymentFile.dateField: (\.valueDate, false)
       default: preconditionFailure("every column has a value")
       }
     }
@@ -28,7 +30,10 @@ struct ExportRow {
   /// Each is empty if it is absent.
   private var id = "", sender = "", receiver = "", amount = "", currency = "", reference = ""
   private var seconds = "", sequence = "", node = "", type = "payment"
+  private var valueDate = ""
   private var isMember = false
+
+  var isDated: Bool { !valueDate.isEmpty }
 
   var movesMoney: Bool {
     amount.utf8.contains { $0 > 48 } && ["payment", "capture", "refund"].contains(type)
@@ -41,7 +46,7 @@ struct ExportRow {
     func text(_ name: String) -> String { row[name]?.text ?? "" }
     (id, sender, receiver) = (text("transaction_id"), text("sender"), text("receiver"))
     (amount, currency, reference) = (text("amount"), text("currency"), text("reference"))
-    (seconds, node) = (text("timestamp"), text("processed_by"))
+    (seconds, node, valueDate) = (text("timestamp"), text("processed_by"), text("value_date"))
     (sequence, isMember) = (row["event"]?["sequence"]?.text ?? "", row["member"] != nil)
     if let step = row["step"]?.integer { distinguish(step: step) }
   }
@@ -63,9 +68,9 @@ struct ExportRow {
   }
 
   /// Appends it as one line.
-  func append(as form: FileForm, guardsFormulas: Bool, to bytes: inout [UInt8]) {
+  func append(as form: FileForm, guardsFormulas: Bool, hasDates: Bool, to bytes: inout [UInt8]) {
     guard form == .ndjson else {
-      for value in Self.values {
+      for value in Self.values.dropLast(hasDates ? 0 : 1) {
         Escaping.appendCSV(self[keyPath: value.path], guardsFormula: guardsFormulas, to: &bytes)
         bytes.append(UInt8(ascii: ","))
       }
@@ -73,11 +78,17 @@ struct ExportRow {
     }
     var json = JSONWriter(capacity: 256)
     json.beginObject()
-    for (column, value) in zip(Self.columns, Self.values) {
+    for (column, value) in zip(Self.columns, Self.values.dropLast(hasDates ? 0 : 1)) {
       let text = self[keyPath: value.path]
-      guard !text.isEmpty else { continue }
+      guard !text.isEmpty || column == PaymentFile.dateField else { continue }
       json.key(utf8: Array(column.utf8))
-      if value.isNumber { json.number(verbatim: text) } else { json.string(text) }
+      if text.isEmpty {
+        json.null()
+      } else if value.isNumber {
+        json.number(verbatim: text)
+      } else {
+        json.string(text)
+      }
     }
     json.endObject()
     json.endLine()
@@ -97,6 +108,7 @@ extension ExportRow {
       (row.id, row.seconds, row.sequence, row.node) = (
         event.id, event.seconds, event.sequence, event.node
       )
+      row.valueDate = event.valueDate
       row.distinguish(step: place)
       return row
     } ?? [event]
@@ -129,6 +141,7 @@ extension ExportRow {
       case 8 where key.equals("receiver", in: bytes): receiver = text()
       case 8 where key.equals("currency", in: bytes): currency = text()
       case 9 where key.equals("reference", in: bytes): reference = text()
+      case 10 where key.equals("value_date", in: bytes): valueDate = text()
       case 14 where key.equals("transaction_id", in: bytes): id = text()
       default: try scanner.skipRest(of: value, in: bytes)
       }

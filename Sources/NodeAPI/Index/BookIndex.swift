@@ -1,6 +1,6 @@
 import BookStore
 import Books
-package import Bytes
+import Bytes
 import Glibc
 import HybridTime
 import Ledger
@@ -29,6 +29,7 @@ package final class BookIndex: Sendable {
     var failure: String?
     /// Whether a read has found damage.
     var isDamaged = false
+    var byteCount = 0
   }
 
   private let directory: String
@@ -51,14 +52,23 @@ package final class BookIndex: Sendable {
 
   private var path: String { directory + "/books.sqlite" }
 
-  /// The last event that it has read.
-  package var reached: EventSequence { progress.withLock { $0.reached } }
+  /// Cheap, and never waits.
+  var state: IndexState {
+    let (now, end) = (progress.withLock { $0 }, node.publishedEnd().sequence)
+    return IndexState(
+      lagCount: end.rawValue - min(now.reached, end).rawValue, byteCount: now.byteCount,
+      isStopped: now.failure != nil)
+  }
 
-  /// Bytes of its files.
-  package var byteCount: Int {
-    ["", "-wal"].reduce(0) { sum, ending in
-      var status = stat()
-      return sum + (stat(path + ending, &status) == 0 ? status.st_size : 0)
+  /// Commits on the writer's thread, and notes the size of the files.
+  private func commit(_ store: StoreWriter) async throws {
+    try await writers.runBelowPayments { [self] in
+      try store.commit()
+      let byteCount = ["", "-wal"].reduce(0) { sum, ending in
+        var status = stat()
+        return sum + (stat(path + ending, &status) == 0 ? status.st_size : 0)
+      }
+      progress.withLock { $0.byteCount = byteCount }
     }
   }
 
@@ -108,6 +118,7 @@ package final class BookIndex: Sendable {
       }
       guard hash.map(EventPosition.mark) == store.state.mark else { throw StoreDamage() }
     }
+    try await commit(store)
     var (committed, commitTime) = (store.state.sequence, ContinuousClock.now)
     progress.withLock { ($0.committed, $0.reached) = (committed, committed) }
     var wakings = wakings.stream.makeAsyncIterator()
@@ -120,7 +131,7 @@ package final class BookIndex: Sendable {
       if isWanted || store.isCommitDue
         || committed < reached && .now > commitTime + Self.commitInterval
       {
-        try await writers.runBelowPayments { try store.commit() }
+        try await commit(store)
         (committed, commitTime) = (reached, .now)
       }
       progress.withLock {
