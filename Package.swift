@@ -287,7 +287,8 @@ let package = Package(
       [
         "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
         "Trust", "Telemetry", "Certificates", "HostFiles", "Replica", "NodeRuntime", "NodeServer",
-        "Audit", "CommandKit", "CHost", "NodeAPI", nioCore, nioPosix, x509, crypto, lifecycle,
+        "Audit", "CommandKit", "CHost", "NodeAPI", "BookStore", "Books", nioCore, nioPosix, x509,
+        crypto, lifecycle,
         logging,
       ]),
     tests("FuzzingTests", ["Bytes", "Fuzzing"]),

@@ -3,7 +3,7 @@ package import Bytes
 package import Ledger
 import SQLite
 
-/// The store is damaged, of another version, or of another history. It must be made again.
+/// The store is damaged, or of another version, history or setting. It must be made again.
 package struct StoreDamage: Error, Sendable {
   package init() {}
 
@@ -20,6 +20,8 @@ package struct StoreState: Sendable {
   package var mark: UInt64 = 0
   /// The last event at which earlier ones may have moved to other days.
   package var redated = EventSequence.zero
+  /// See ``IndexedTerms/mark``.
+  var termsMark: UInt64 = 0
   package var calendar = BookCalendar()
 
   init() {}
@@ -27,7 +29,7 @@ package struct StoreState: Sendable {
   init(in database: Database) throws {
     var found: [UInt8] = []
     try database.run("SELECT bytes FROM state") { row in
-      found = try StoreFormat.opened(row.blob(0), key: [], 0)
+      found = row.blob(0)
       return false
     }
     let bytes = found.span.bytes
@@ -35,22 +37,23 @@ package struct StoreState: Sendable {
     sequence = EventSequence(try reader.varint(in: bytes))
     mark = try reader.varint(in: bytes)
     redated = EventSequence(try reader.varint(in: bytes))
+    termsMark = try reader.varint(in: bytes)
     calendar = try BookCalendar(from: &reader, in: bytes)
   }
 
   func write(to database: Database) throws {
     var writer = ByteWriter()
-    for number in [sequence.rawValue, mark, redated.rawValue] { writer.varint(number) }
+    for number in [sequence.rawValue, mark, redated.rawValue, termsMark] { writer.varint(number) }
     calendar.encode(into: &writer)
     try database.run(
-      "REPLACE INTO state VALUES (1, ?)", [StoreFormat.sealed(writer.bytes, key: [], 0)])
+      "REPLACE INTO state VALUES (1, ?)", [.blob(writer.bytes)])
   }
 }
 
-/// The tables (Ledger's decision 0006). SQLite has no checksums and no integers of 128
-/// bits, so each row has its values in a blob that ends with a hash of them and of its key.
+/// The tables (Ledger's decisions 0006 and 0007). SQLite has no integers of 128 bits, so sums are in
+/// blobs.
 enum StoreFormat {
-  static let version = 1
+  static let version = 2
   /// A row of `sums` has the days of one account whose numbers agree above so many bits.
   static let blockShift = 5
 
@@ -70,6 +73,25 @@ enum StoreFormat {
     """,
   ]
 
+  /// Only with ``IndexedTerms/isOn``.
+  static let searchTables = [
+    // Each operation under its sequence, with the words of its terms. Only their index is kept.
+    "CREATE VIRTUAL TABLE terms USING fts5(words, content='', detail=none, columnsize=0, tokenize=ascii)",
+    // The accounts that have ever had a pair of metadata, by its hash.
+    """
+    CREATE TABLE labels (pair INTEGER, name BLOB, decimals INTEGER, code BLOB,
+    PRIMARY KEY (pair, name, code, decimals)) WITHOUT ROWID
+    """,
+  ]
+
+  /// Opens the database.
+  static func open(_ path: String, mayCreate: Bool) throws -> Database {
+    let database = try Database(path, mayCreate: mayCreate)
+    try database.checkPages()
+    try database.run("PRAGMA busy_timeout = 2000")
+    return database
+  }
+
   /// The values of the columns `name`, `decimals` and `code`.
   static func key(_ account: AccountKey) -> [Database.Value] {
     [
@@ -78,41 +100,25 @@ enum StoreFormat {
     ]
   }
 
-  private static func hash(_ values: [UInt8], _ key: [UInt8], _ number: Int) -> UInt32 {
-    let seed = HashMixer.hash(
-      0..<key.count, in: key.span.bytes, seed: UInt64(truncatingIfNeeded: number))
-    return UInt32(
-      truncatingIfNeeded: HashMixer.hash(0..<values.count, in: values.span.bytes, seed: seed))
-  }
-
-  static func sealed(_ values: [UInt8], key: [UInt8], _ number: Int) -> Database.Value {
-    .blob(values + withUnsafeBytes(of: hash(values, key, number).littleEndian, Array.init))
-  }
-
-  static func opened(_ blob: [UInt8], key: [UInt8], _ number: Int) throws(StoreDamage) -> [UInt8] {
-    let values = Array(blob.dropLast(4))
-    let check = blob.suffix(4).reversed().reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-    guard blob.count >= 4, check == hash(values, key, number) else { throw StoreDamage() }
-    return values
+  /// Reads them from a row that begins with them.
+  static func key(in row: Database.Row) throws(StoreDamage) -> AccountKey {
+    guard let currency = Currency(code: row.blob(2), exponent: row.integer(1)) else {
+      throw StoreDamage()
+    }
+    return AccountKey(name: row.blob(0), currency: currency)
   }
 
   /// Calls `take` with each day of a row of `sums`, and with what the account received and sent.
   static func days(
-    of blob: [UInt8], _ account: AccountKey, block: Int, _ take: (Day, Int128, Int128) -> Void
+    of blob: [UInt8], block: Int, _ take: (Day, Int128, Int128) -> Void
   ) throws {
-    let values = try opened(blob, key: account.name, account.salt(block))
-    let bytes = values.span.bytes
+    let bytes = blob.span.bytes
     var reader = ByteReader(bytes)
     while !reader.isAtEnd {
       let day = Day(block << blockShift + Int(try reader.integer(UInt8.self, in: bytes)))
       take(day, try reader.varint128(in: bytes), try reader.varint128(in: bytes))
     }
   }
-}
-
-extension AccountKey {
-  /// The rest of a row's key, for its hash.
-  func salt(_ number: Int) -> Int { Int(currency.packed) << 20 ^ number }
 }
 
 /// The times that belong to some days in any zone of the world, nanoseconds since 1970.

@@ -7,12 +7,11 @@ import SQLite
 ///
 /// `@unchecked Sendable`: its owner makes one call at a time, and waits for its end.
 package final class StoreSnapshot: @unchecked Sendable {
-  private let database: Database
+  let database: Database
   package let state: StoreState
 
   package init(_ path: String) throws {
-    database = try Database(path, mayCreate: false)
-    try database.run("PRAGMA busy_timeout = 2000")
+    database = try StoreFormat.open(path, mayCreate: false)
     try database.run("BEGIN")
     state = try StoreState(in: database)
   }
@@ -24,7 +23,7 @@ package final class StoreSnapshot: @unchecked Sendable {
       "SELECT block, bytes FROM sums WHERE (name, decimals, code) = (?, ?, ?) AND block <= ?",
       StoreFormat.key(account) + [.integer(period.upperBound.number >> StoreFormat.blockShift)]
     ) { row in
-      try StoreFormat.days(of: row.blob(1), account, block: row.integer(0)) {
+      try StoreFormat.days(of: row.blob(1), block: row.integer(0)) {
         sums.add(received: $1, sent: $2, on: $0, in: period)
       }
       return true
@@ -50,16 +49,13 @@ package final class StoreSnapshot: @unchecked Sendable {
       ORDER BY name, code, decimals, block
       """, range + [.integer(period.upperBound.number >> StoreFormat.blockShift)]
     ) { row in
-      guard let currency = Currency(code: row.blob(2), exponent: row.integer(1)) else {
-        throw StoreDamage()
-      }
-      let key = AccountKey(name: row.blob(0), currency: currency)
+      let key = try StoreFormat.key(in: row)
       if let done = present, done.key != key {
         present = nil
         guard take(done.key, done.sums) else { return false }
       }
       var sums = present?.sums ?? PeriodSums()
-      try StoreFormat.days(of: row.blob(4), key, block: row.integer(3)) {
+      try StoreFormat.days(of: row.blob(4), block: row.integer(3)) {
         sums.add(received: $1, sent: $2, on: $0, in: period)
       }
       present = (key, sums)
@@ -75,12 +71,11 @@ package final class StoreSnapshot: @unchecked Sendable {
   {
     var events: Set<UInt64> = []
     try database.run(
-      "SELECT day, bytes FROM displaced WHERE (name, decimals, code) = (?, ?, ?)"
+      "SELECT bytes FROM displaced WHERE (name, decimals, code) = (?, ?, ?)"
         + " AND day >= ? AND day < ?",
       StoreFormat.key(account) + [days.lowerBound, days.upperBound].map { .integer($0.number) }
     ) { row in
-      let values = try StoreFormat.opened(
-        row.blob(1), key: account.name, account.salt(row.integer(0)))
+      let values = row.blob(0)
       var (reader, event) = (ByteReader(values.span.bytes), UInt64(0))
       while !reader.isAtEnd {
         event &+= try reader.varint(in: values.span.bytes)

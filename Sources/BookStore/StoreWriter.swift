@@ -1,9 +1,11 @@
-import Books
-import Bytes
+import Glibc
+package import Books
+package import Bytes
 package import Ledger
 import SQLite
 
-/// Adds movements to the sums by account and day. It changes no row of any other day.
+/// Adds movements to the sums by account and day, and operations to the index of searches. It changes
+/// no row of any other day.
 ///
 /// `@unchecked Sendable`: its owner makes one call at a time, and waits for its end.
 package final class StoreWriter: @unchecked Sendable {
@@ -22,19 +24,29 @@ package final class StoreWriter: @unchecked Sendable {
   /// Most changes and displaced events in memory, about 30 MB. Then they are written.
   private static let pendingCountMax = 150_000
 
+  /// Most bytes of words in one transaction.
+  private static let wordByteCountMax = 8 << 20
+  /// A longer write-ahead log is moved into the database.
+  private static let logByteCountMax = 4 << 20
+
+  private let path: String
+  private let terms: IndexedTerms
   private let database: Database
   private var pending: [Key: Change] = [:]
   private var displacedCount = 0
   private var isInTransaction = false
+  private var wordByteCount = 0
+  private var hasWrittenSums = false
   /// As of the movements that were added.
   package var state: StoreState
 
   /// Opens the store, or makes an empty one.
-  package init(_ path: String) throws {
-    database = try Database(path)
+  package init(_ path: String, terms: IndexedTerms) throws {
+    (self.path, self.terms) = (path, terms)
+    database = try StoreFormat.open(path, mayCreate: true)
     // A power cut may lose the last transactions. The log has them.
     for setting in [
-      "journal_mode = WAL", "synchronous = NORMAL", "journal_size_limit = 16777216",
+      "journal_mode = WAL", "synchronous = NORMAL", "wal_autocheckpoint = 0",
       "cache_size = -16384",
     ] {
       try database.run("PRAGMA " + setting)
@@ -45,20 +57,66 @@ package final class StoreWriter: @unchecked Sendable {
       return false
     }
     if version == 0 {
-      for text in ["BEGIN"] + StoreFormat.tables + ["PRAGMA user_version = \(StoreFormat.version)"]
-      {
+      let tables = StoreFormat.tables + (terms.isOn ? StoreFormat.searchTables : [])
+      for text in ["BEGIN"] + tables + ["PRAGMA user_version = \(StoreFormat.version)"] {
         try database.run(text)
       }
-      try StoreState().write(to: database)
+      var empty = StoreState()
+      empty.termsMark = terms.mark
+      try empty.write(to: database)
       try database.run("COMMIT")
     } else if version != StoreFormat.version {
       throw StoreDamage()
     }
     state = try StoreState(in: database)
+    guard state.termsMark == terms.mark else { throw StoreDamage() }
   }
 
   /// Whether a transaction has written enough to be worth its end.
-  package var isCommitDue: Bool { isInTransaction }
+  package var isCommitDue: Bool { hasWrittenSums || wordByteCount >= Self.wordByteCountMax }
+
+  /// Size of its files.
+  package var byteCount: Int { byteCount(of: path) + byteCount(of: path + "-wal") }
+
+  private func byteCount(of file: String) -> Int {
+    var status = stat()
+    return stat(file, &status) == 0 ? status.st_size : 0
+  }
+
+  private func begin() throws {
+    if !isInTransaction { try database.run("BEGIN") }
+    isInTransaction = true
+  }
+
+  /// Makes an operation searchable. Precondition: the terms are on, and events ascend.
+  package func add(
+    _ operation: SearchedOperation, at sequence: EventSequence, _ originals: Originals
+  ) throws {
+    var words: [UInt8] = []
+    words.reserveCapacity(128)
+    operation.forEachTerm(originals) {
+      if terms.has($0) { $0.appendWord(at: sequence.rawValue, to: &words) }
+    }
+    try begin()
+    try database.run(
+      "INSERT INTO terms (rowid, words) VALUES (?, ?)",
+      [.integer(Int(sequence.rawValue)), .blob(words)])
+    wordByteCount += words.count
+  }
+
+  /// Notes the metadata that an applied operation gives to accounts. Precondition: the terms are on.
+  package func addLabels(of operation: ClientOperation) throws {
+    for member in operation.members where member.metadata != nil && member.accounts.count == 1 {
+      var pairs: [SearchTerm] = []
+      SearchTerm.forEachText(of: member) { if terms.has($0) { pairs.append($0) } }
+      try begin()
+      for pair in pairs {
+        try database.run(
+          "INSERT OR IGNORE INTO labels VALUES (?, ?, ?, ?)",
+          [.integer(Int(truncatingIfNeeded: pair.hash))] + StoreFormat.key(member.accounts[0]))
+      }
+    }
+  }
 
   /// Adds a step on a day, or takes it back from there. `time`: the corrected time of its event.
   package func add(_ step: NamedEntry, on day: Day, time: Int64, takesBack: Bool = false) throws {
@@ -82,13 +140,18 @@ package final class StoreWriter: @unchecked Sendable {
     try writePending()
     try state.write(to: database)
     try database.run("COMMIT")
-    isInTransaction = false
+    (isInTransaction, hasWrittenSums, wordByteCount) = (false, false, 0)
+    // HAZARD: damage in a log that is already in the database would mix old and new pages at the
+    // next start. So the log is emptied when it is moved.
+    if byteCount(of: path + "-wal") > Self.logByteCountMax {
+      try database.run("PRAGMA wal_checkpoint(TRUNCATE)")
+    }
   }
 
   /// In the order of the table, so each page is visited once.
   private func writePending() throws {
-    if !isInTransaction { try database.run("BEGIN") }
-    isInTransaction = true
+    try begin()
+    hasWrittenSums = true
     var rest = pending.sorted {
       $0.key.account == $1.key.account ? $0.key.day < $1.key.day : $0.key.account < $1.key.account
     }[...]
@@ -112,7 +175,7 @@ package final class StoreWriter: @unchecked Sendable {
       "SELECT bytes FROM sums WHERE (name, decimals, code, block) = (?, ?, ?, ?)",
       key + [.integer(block)]
     ) { row in
-      try StoreFormat.days(of: row.blob(0), account, block: block) { day, received, sent in
+      try StoreFormat.days(of: row.blob(0), block: block) { day, received, sent in
         guard let place = days.prefix(changes.count).firstIndex(where: { $0.day == day }) else {
           return days.append((day, received, sent))
         }
@@ -127,8 +190,8 @@ package final class StoreWriter: @unchecked Sendable {
       writer.varint128(received)
       writer.varint128(sent)
     }
-    let sums = StoreFormat.sealed(writer.bytes, key: account.name, account.salt(block))
-    try database.run("REPLACE INTO sums VALUES (?, ?, ?, ?, ?)", key + [.integer(block), sums])
+    try database.run(
+      "REPLACE INTO sums VALUES (?, ?, ?, ?, ?)", key + [.integer(block), .blob(writer.bytes)])
     for (place, change) in changes where !change.displaced.isEmpty {
       try write(displaced: change.displaced.sorted(), of: account, on: place.day)
     }
@@ -137,11 +200,10 @@ package final class StoreWriter: @unchecked Sendable {
   private func write(displaced events: [UInt64], of account: AccountKey, on day: Day) throws {
     var writer = ByteWriter()
     for (event, last) in zip(events, [0] + events) { writer.varint(event - last) }
-    let bytes = StoreFormat.sealed(writer.bytes, key: account.name, account.salt(day.number))
     let serial = Int(
       truncatingIfNeeded: HashMixer.hash(0..<writer.count, in: writer.bytes.span.bytes, seed: 0))
     try database.run(
       "REPLACE INTO displaced VALUES (?, ?, ?, ?, ?, ?)",
-      StoreFormat.key(account) + [.integer(day.number), .integer(serial), bytes])
+      StoreFormat.key(account) + [.integer(day.number), .integer(serial), .blob(writer.bytes)])
   }
 }

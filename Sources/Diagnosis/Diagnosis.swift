@@ -158,7 +158,7 @@ package struct Diagnosis {
       warning(.index, "its index does not go on (\(text))", "The node's log says why.")
     } else if node["index_lag_events"] ?? 0 > Self.indexLagCountMax {
       warning(
-        .index, "reads by date wait for its index (\(text))",
+        .index, "searches and reads by date wait for its index (\(text))",
         "Ask another node meanwhile. If the lag grows, give this one more cores.")
     }
   }

@@ -16,6 +16,17 @@ enum BodyFuzzing {
     OperationFuzzing.run(bytes)
     for action in OperatorAction.allCases { checkOperator(action, bytes) }
     checkFields(String(decoding: bytes, as: UTF8.self))
+    checkSearch(String(decoding: bytes, as: UTF8.self))
+  }
+
+  /// Parses the same text as the query of a search.
+  private static func checkSearch(_ text: String) {
+    do {
+      let mark = try SearchQuery(text: text[...]).mark
+      let turned = text.split(separator: "&").reversed().joined(separator: "&")
+      let other = try? SearchQuery(text: turned[...])
+      precondition(other?.mark ?? mark == mark, "the order of parameters does not count")
+    } catch { precondition(error.status == 400, "an invalid query gives 400") }
   }
 
   /// Parses the same text as the header fields `Last-Event-ID` and `Retry-After`.
@@ -197,6 +208,8 @@ enum BodySeeds {
     #"{"action":"rotate_key","id":3}"#, "{}", #"{"to":2}"#,
     #"{"key":"clock.policy","value":"refuse"}"#, #"{"key":"segment.bytes","value":1048576}"#,
     #"{"key":"accounts.overdraft","value":"no"}"#, "812-9f3a61c07be2d415",
+    "metadata.a=1&metadata.%C3%A9=+&reference=x&type=hold,group&from=2026-01-01&order=asc",
+    "original=h&account=a&status=applied&limit=5&cursor=s1f-0",
     "Sun, 06 Nov 1994 08:49:37 GMT", "Sun Nov  6 08:49:37 1994",
   ]
 }

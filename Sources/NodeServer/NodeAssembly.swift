@@ -167,7 +167,9 @@ extension NodeAssembly {
     if settings.adminSocket == nil, !HostPort(host: settings.httpHost, port: 0).isLoopback {
       logger.warning("other hosts can change the cluster over HTTP: set admin.socket")
     }
-    let books = BookIndex(in: settings.dataDirectory, of: gateway, logger: logger)
+    let books = BookIndex(
+      in: settings.dataDirectory, of: gateway,
+      searchedKeys: settings.hasSearch ? settings.searchedKeys : nil, logger: logger)
     let node = NodeResources(
       gateway, payments: gateway, identity: identity, books: books, counters: environment.counters,
       wallNanoseconds: { clock.now().rawNanoseconds })

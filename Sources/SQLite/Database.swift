@@ -35,6 +35,7 @@ package final class Database {
 
   private let library: Library
   private var handle: Handle?
+  private var checkedPages: CheckedPages?
   /// By their text.
   private var statements: [String: Handle] = [:]
 
@@ -47,6 +48,20 @@ package final class Database {
     self.library = library
     // SQLITE_OPEN_READWRITE, SQLITE_OPEN_NOMUTEX and SQLITE_OPEN_CREATE.
     try require(library.open(path, &handle, 0x2 | 0x8000 | (mayCreate ? 0x4 : 0), nil))
+  }
+
+  /// Gives its pages checksums; a page with a wrong one is damage. Call it before the first
+  /// statement. Other programs may read such a database, and damage it if they write.
+  package func checkPages() throws {
+    var (file, reserved) = (CheckedPages.File?.none, CheckedPages.reservedByteCount)
+    // SQLITE_FCNTL_FILE_POINTER, and SQLITE_FCNTL_RESERVE_BYTES.
+    if library.control(handle, "main", 7, &file) == 0 {
+      checkedPages = file.flatMap(CheckedPages.init)
+    }
+    guard checkedPages != nil, library.control(handle, "main", 38, &reserved) == 0 else {
+      throw SQLiteError(description: "it needs SQLite 3.32 or later", isDamage: false)
+    }
+    try run("PRAGMA page_size = \(CheckedPages.pageByteCount)")
   }
 
   /// Rolls back a transaction that was not committed.
@@ -116,6 +131,7 @@ private final class Library: Sendable {
   let integer: @convention(c) (Handle, Int32) -> Int
   let blob: @convention(c) (Handle, Int32) -> UnsafeRawPointer?
   let length: @convention(c) (Handle, Int32) -> Int32
+  let control: @convention(c) (Handle?, Text, Int32, UnsafeMutableRawPointer) -> Int32
   let message: @convention(c) (Handle?) -> Text
   let step, reset, finalize, close: @convention(c) (Handle?) -> Int32
 
@@ -129,6 +145,7 @@ private final class Library: Sendable {
     (bindText, bindBlob, bindInteger) = try (
       find("bind_text"), find("bind_blob"), find("bind_int64")
     )
+    control = try find("file_control")
     (integer, blob, length) = try (find("column_int64"), find("column_blob"), find("column_bytes"))
     (step, reset, finalize, close) = try (
       find("step"), find("reset"), find("finalize"), find("close")

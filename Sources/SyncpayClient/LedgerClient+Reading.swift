@@ -67,6 +67,14 @@ extension LedgerClient {
       self, "/v1/accounts", [("prefix", prefix), ("currency", currency)], LedgerAccount.init)
   }
 
+  /// The accounts whose present metadata has all these pairs, in the order of their names.
+  public func accounts(
+    metadata: [String: String], prefix: String? = nil, currency: String? = nil
+  ) -> LedgerList<LedgerAccount> {
+    let query: Query = [("prefix", prefix), ("currency", currency)]
+    return LedgerList(self, "/v1/accounts", query + Self.query(metadata), LedgerAccount.init)
+  }
+
   /// The sums of the accounts with a prefix, for each currency.
   public func totals(prefix: String? = nil) async throws(ClientError) -> [LedgerTotal] {
     try await get("/v1/totals", [("prefix", prefix)]) { $0["totals"]?.all(LedgerTotal.init) }
@@ -105,6 +113,24 @@ extension LedgerClient {
     }
   }
 
+  /// The logged operations that pass all given filters, also rejected ones. Texts match exactly. A
+  /// group matches by its members too, and an applied capture, void or refund by the texts of its
+  /// hold or payment. `original`: the id of the hold or the payment that they name.
+  public func operations(
+    reference: String? = nil, metadata: [String: String] = [:], original: String? = nil,
+    account: String? = nil, currency: String? = nil, types: [String] = [], isApplied: Bool? = nil,
+    from start: String? = nil, to end: String? = nil, isNewestFirst: Bool = true
+  ) -> LedgerList<LedgerEvent> {
+    let query: Query = [
+      ("reference", reference), ("original", original), ("account", account),
+      ("currency", currency),
+      ("type", types.isEmpty ? nil : types.joined(separator: ",")),
+      ("status", isApplied.map { $0 ? "applied" : "rejected" }), ("from", start), ("to", end),
+      ("order", isNewestFirst ? "desc" : "asc"),
+    ]
+    return LedgerList(self, "/v1/operations", query + Self.query(metadata), LedgerEvent.init)
+  }
+
   /// The public keys whose signatures count. Save them at a time when you trust the nodes.
   public func trustPolicy() async throws(ClientError) -> String {
     try await read(.get("/v1/trust-policy")) { $0.text }
@@ -134,6 +160,10 @@ extension LedgerClient {
   }
 
   // MARK: Requests
+
+  private static func query(_ metadata: [String: String]) -> Query {
+    metadata.sorted { $0.key < $1.key }.map { ("metadata." + $0.key, $0.value) }
+  }
 
   static func path(of account: String) -> String { "/v1/accounts/" + account.pathEncoded }
 

@@ -1,3 +1,4 @@
+import Books
 import ArgumentParser
 import Audit
 import Bytes
@@ -9,7 +10,7 @@ import LedgerRecords
 struct FindCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "find",
-    abstract: "Find events by id, sequence, time or account, using the indexes.",
+    abstract: "Find events by id, sequence, time or account, or search operations.",
     discussion: """
       Each sealed segment has an index, so only the parts that may contain the event are read and \
       checked. Unsealed segments are read completely. The output states how many bytes were read.
@@ -21,6 +22,9 @@ struct FindCommand: ParsableCommand {
       The indexes do not say whether the ledger applied or rejected a payment: timeline shows the \
       outcome. A time without zone is UTC, and a date means its beginning in UTC.
 
+      With any other filter it replays the certainly committed log, and finds the operations that \
+      `syncpay find` finds, with their outcomes. \(SearchOptions.discussion)
+
       Exit status: 0 searched, whether or not anything was found, 2 a file could not be read, 3 \
       the log is cut.
 
@@ -29,6 +33,7 @@ struct FindCommand: ParsableCommand {
         syncpay-audit find data/node1 --sequence 1200000 --format json
         syncpay-audit find data/node1 --time 2026-01-02T03:04:05Z
         syncpay-audit find data/node1 --account alice --newest-first --limit 20
+        syncpay-audit find data/node1 --metadata order=17
       """)
 
   @Argument(help: ArgumentHelp("A node's data directory.", valueName: "dir"))
@@ -44,8 +49,12 @@ struct FindCommand: ParsableCommand {
     name: .customLong("time"), help: "A time: RFC 3339, or seconds since 1970.", transform: time)
   var moment: Int64?
 
-  @Option(help: "An account's name.")
-  var account: String?
+  @OptionGroup var search: SearchOptions
+
+  private var account: String? { search.account }
+
+  /// Whether it has a filter that the indexes of segments do not serve.
+  private var isReplayed: Bool { get throws { try search.query().contains { $0.0 != "account" } } }
 
   @Option(help: "Maximum number of events shown.")
   var limit = 100
@@ -59,9 +68,10 @@ struct FindCommand: ParsableCommand {
   @OptionGroup var text: TextOptions
 
   func validate() throws {
-    guard [id != nil, sequence != nil, moment != nil, account != nil].count(where: { $0 }) == 1
+    let hasFilter = try !search.query().isEmpty
+    guard [id != nil, sequence != nil, moment != nil, hasFilter].count(where: { $0 }) == 1
     else {
-      throw ValidationError("Give one of --id, --sequence, --time and --account.")
+      throw ValidationError("Give one of --id, --sequence, --time and --account, or filters.")
     }
     guard limit > 0 else { throw ValidationError("--limit must be positive.") }
   }
@@ -79,11 +89,17 @@ struct FindCommand: ParsableCommand {
   }
 
   func run() throws {
-    let subject = try subject()
+    let (subject, filter) = (try subject(), try isReplayed ? search.filter() : nil)
     let report = try syncpay_audit.run { () throws(AuditError) in
-      try SearchReport(
-        directory, for: subject, limit: limit, newestFirst: newestFirst, in: hostFiles,
-        isInUse: DirectoryLock.isHeld)
+      guard let filter else {
+        return try SearchReport(
+          directory, for: subject, limit: limit, newestFirst: newestFirst, in: hostFiles,
+          isInUse: DirectoryLock.isHeld)
+      }
+      let log = try AgreedLog([directory], in: hostFiles, isInUse: DirectoryLock.isHeld)
+      log.meter = Terminal.meter()
+      defer { Terminal.endProgress() }
+      return try SearchReport(of: log, matching: filter, limit: limit, newestFirst: newestFirst)
     }
     try syncpay_audit.run { () throws(AuditError) in
       try report.write(format.report, to: text.writer())

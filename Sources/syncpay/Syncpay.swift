@@ -24,6 +24,7 @@ struct Syncpay: AsyncParsableCommand {
       PayCommand.self, TransactionsCommand.self, ExportCommand.self, BalanceCommand.self,
       AccountsCommand.self, CurrenciesCommand.self, HoldCommand.self, CaptureCommand.self,
       VoidCommand.self, HoldsCommand.self, RefundCommand.self, GroupCommand.self, ShowCommand.self,
+      FindCommand.self,
       StatementCommand.self, TrialBalanceCommand.self, PeriodCommand.self, EventsCommand.self,
       RelayCommand.self, WitnessCommand.self,
       StatusCommand.self, DoctorCommand.self,

@@ -253,8 +253,9 @@ def guarded(start):
     # The path of a socket has at most 107 bytes.
     with tempfile.TemporaryDirectory() as home:
 
-        def guarded(count=1):
-            cluster = start(count, "http.authentication=required", f"admin.socket={home}/{{n}}")
+        def guarded(count=1, *more):
+            own = "http.authentication=required", f"admin.socket={home}/{{n}}"
+            cluster = start(count, *own, *more)
             return Guarded(cluster, f"{home}/0")
 
         yield guarded

@@ -76,6 +76,16 @@ import Testing
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
+  func `searches are timed, and payments with and without the index`() async throws {
+    var settings = SearchSettings.toy
+    settings.daemon = Self.daemon
+    let section = try await SearchBenchmark(settings).run()
+    let row = try #require(try await printed(section).results.first)
+    for name in ["rare_ms", "common_ms", "both_ms"] { #expect(try row.number(name) > 0) }
+    #expect(section.totals.count == 4)
+  }
+
+  @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `payments are compared without and with old ids, lists and searches`() async throws {
     for var settings in [BesideSettings.history.toy, BesideSettings.reads.toy] {
       settings.replicas = 1

@@ -1,30 +1,10 @@
-"""The overview and the feed, while the cluster changes."""
+"""The overview, while the cluster changes."""
 
 import re
 import signal
 
-from acts import card, click, pay, post, syncpay, visit
+from acts import card, pay, syncpay, visit
 from playwright.sync_api import expect
-
-
-def test_a_payment_appears_and_the_feed_pauses_and_filters(start, page):
-    url = start(1).urls[0]
-    visit(page, url, "feed")
-    rows = page.locator("tbody tr")
-    pay(url, "first", amount="1234.5")
-    expect(rows).to_have_text([re.compile("first.*bank → ann1,234.50 USD✓applied")])
-    click(page, "Pause")
-    pay(url, "second", receiver="shop/1")
-    page.reload()
-    expect(rows).to_have_count(1)
-    click(page, "Go on")
-    post(url, "/v1/holds", "third", sender="ann", receiver="shop/1", amount=1)
-    expect(rows).to_have_count(3)
-    page.get_by_label("Accounts that begin with").fill("shop/")
-    page.get_by_label("Type").select_option("hold")
-    click(page, "Filter")
-    expect(rows).to_have_text([re.compile("third")])
-    assert page.url.endswith("#/feed?prefix=shop%2F&type=hold")
 
 
 def test_the_overview_follows_payments_a_killed_leader_and_a_shifted_clock(start, page):
@@ -34,7 +14,7 @@ def test_the_overview_follows_payments_a_killed_leader_and_a_shifted_clock(start
     syncpay(url, "policy", "set", "clock.tolerance_us", "50000")
     page.goto(url)
     expect(page.get_by_role("status")).to_contain_text(f"All 3 nodes are up, and {name} leads")
-    expect(card(page, "To mend")).to_contain_text("No backup was reported")
+    expect(card(page, "Needs attention")).to_contain_text("No backup was reported")
     expect(card(page, "Newest checkpoint")).to_contain_text(re.compile(r"node\d, node\d"))
     pay(url, "first")
     # A point of the line that is not at the bottom.
@@ -47,8 +27,8 @@ def test_the_overview_follows_payments_a_killed_leader_and_a_shifted_clock(start
 
     cluster.kill(leader)
     expect(page.get_by_role("status")).to_contain_text(f"leads, but there is no answer from {name}")
-    expect(card(page, "Members").locator("tr", has_text=name)).to_contain_text("down")
-    expect(card(page, "To mend")).to_contain_text(f"{name}: it does not answer")
+    expect(card(page, "Nodes").locator("tr", has_text=name)).to_contain_text("down")
+    expect(card(page, "Needs attention")).to_contain_text(f"{name}: it does not answer")
     cluster.start(leader, "syncpayd-wrong-clock", "--clock-offset=300")
     expect(card(page, "Clocks")).to_contain_text(re.compile(name + r"(29|30)\d\sms ± \S+\s\S+off"))
     cluster.kill(leader)

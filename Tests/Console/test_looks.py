@@ -52,6 +52,7 @@ def test_axe_finds_nothing_and_nothing_overflows(shop, page, colour, width):
     visit(page, shop)
     expect(card(page, "Clocks")).to_contain_text(re.compile(r"node3\d\d[.\d]*\sms"))
     expect(card(page, "Time to the answer")).to_contain_text("median: ")
+    expect(card(page, "Money")).to_contain_text("EUR")
     check("overview")
     visit(page, shop, "receipt")
     click(page, "Take this node's")
@@ -62,17 +63,26 @@ def test_axe_finds_nothing_and_nothing_overflows(shop, page, colour, width):
     visit(page, shop, "operation", id=sale)
     expect(card(page, "Receipt")).to_contain_text("Verified")
     check("group")
+    visit(page, shop, "operation", id=get(shop, "/v1/holds").json()["holds"][-1]["hold"])
+    check("hold")
     for view, query in {
         "operation": {"id": rejected["transaction_id"]},
         "accounts": {"prefix": "customers/"},
         "books": {},
-        "feed": {},
+        "operations": {},
+        "order": {"id": sale},
         "settings": {},
-        "search": {"q": "nothing"},
+        "search": {"q": "Teapot"},
         "account": {"name": rejected["sender"], "currency": "EUR", "at": "2100-01-01"},
     }.items():
         visit(page, shop, view, **query)
         check(view)
+        if view == "operations" and width < 800:
+            assert page.locator(".operations li").nth(5).bounding_box()["y"] < 800
+    page.get_by_role("searchbox").fill("a")
+    expect(page.locator("#suggestions li")).to_have_count(8)
+    check("suggestions")
+    page.keyboard.press("Escape")
     click(page, "Pay from it…")
     for name, value in {"sender": "bank", "receiver": "shop/sales", "amount": "0.01"}.items():
         page.locator(f"dialog [name={name}]").fill(value)

@@ -41,10 +41,15 @@ def test_every_action_is_made_once_and_its_command_is_equal(start, page):
     made("Capture", amount="12.5")
     click(page, "Refund…")
     made("Refund", amount="2.5")
-    card(page, "Family").get_by_role("link").click()
-    expect(card(page, "Family")).to_contain_text(re.compile("Refunded2.50.*refund✓applied2.50"))
-    card(page, "Family").get_by_role("link", name="taken").click()
-    expect(card(page, "Family")).to_contain_text(re.compile("captured.*capture✓applied12.50"))
+    story = "capture.*released the other 17.502.50 refunded12.50 EUR.*refund.*2.50 EUR"
+    expect(card(page, "Related")).to_contain_text(re.compile(story))
+    card(page, "Related").get_by_role("link", name="taken").click()
+    expect(card(page, "The hold now")).to_contain_text("capturedCaptured12.50")
+    visit(page, url, "account", name=name)
+    click(page, "Change limits…")
+    made("Change account", floor="rule", ceiling="900")
+    visit(page, url, "account", name=name)
+    expect(card(page, "Limits")).to_contain_text("Floorby the cluster's ruleCeiling900.00")
     visit(page, url, "account", name=name)
     expect(page.locator(".figures")).to_contain_text("Balance90.00 EUR")
     page.get_by_label("Form").select_option("csv")
@@ -100,8 +105,8 @@ def test_amounts_are_exact_and_the_search_finds_ids_accounts_and_sequences(start
         ("short", "Payment short", "add money to it, or lower its floor"),
         (str(sequence), "Payment big", "Not before"),
         ("bank", "Account bank", "−900,000,000,000,000.01 USD"),
-        ("c/", "Accounts c/", "900,000,000,000,000.01"),
-        ("c/ann", "Search c/ann", "account in USD"),
+        ("ANN", "Account c/ann", "900,000,000,000,000.01"),
+        ("c/ann", "Search c/ann", "Operationsc/ann"),
         ("987654", "Search 987654", "No operation has this id"),
     ]:
         page.keyboard.press("/")

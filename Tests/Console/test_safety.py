@@ -40,7 +40,8 @@ def test_a_restricted_key_sees_only_its_prefix_and_stays_in_its_tab(start, page,
     expect(page.get_by_role("button", name="Open an account")).to_have_count(0)
     for view, shown in {
         "accounts?prefix=shop/": "a2/",
-        "feed": "to-shop/a1",
+        "operations": "to-shop/a1",
+        "order?id=payout": "Paid2.00",
         "operation?id=payout": "It concerns only other accounts",
         "search?q=secre": "No operation has this id",
         "settings": "pay=shop/a",
@@ -73,7 +74,7 @@ def test_hostile_names_stay_text(start, page, name):
     id = "id" + name.replace(" ", "")
     pay(url, id, receiver=name, reference=name, metadata={name: "<script>alert(2)</script>"})
     post(url, "/v1/holds", "hold", sender=name, receiver="shop", amount=1)
-    visit(page, url, "feed")
+    visit(page, url, "operations")
     page.get_by_role("link", name=id, exact=True).click()
     expect(card(page, "What was asked")).to_contain_text(f"{name}{name}<script>alert(2)</script>")
     assert page.locator("main :is(img, b, script)").count() == 0
@@ -105,7 +106,10 @@ def test_another_origin_can_neither_frame_nor_pay(start, page, tmp_path):
     finally:
         server.shutdown()
     # A page whose own name leads to the node.
-    page.goto(url.replace("127.0.0.1", "rebound.test") + "/ping")
+    rebound = url.replace("127.0.0.1", "rebound.test")
+    assert page.goto(rebound + "/ping").status == 403
+    for path in "/v1/accounts", "/get_ledger", "/metrics":
+        assert page.evaluate("(path) => fetch(path).then((one) => one.status)", path) == 403
     assert page.evaluate(attempt, ["", "application/json", "cors"]) == 403
     assert get(url, "/v1/events").json()["events"] == []
     page.goto(url + "/ping")
@@ -113,6 +117,26 @@ def test_another_origin_can_neither_frame_nor_pay(start, page, tmp_path):
     # An application behind a proxy.
     body, origin = {"sender": "a", "receiver": "b", "amount": 1}, {"Origin": "http://app.test"}
     assert httpx.post(url + "/payment", json=body, headers=origin, trust_env=False).is_success
+
+
+def test_programs_keep_their_host_names_and_browsers_need_a_known_one(start, page):
+    url = start(1, "http.host_names=Known.test").urls[0]
+    host = {"Host": "pay.example.net:" + url.rpartition(":")[2]}
+    for fields, status in [
+        ({}, 200),
+        ({"User-Agent": "node", "Accept-Language": "*", "Sec-Fetch-Mode": "cors"}, 200),
+        ({"User-Agent": "Mozilla/5.0 (Windows NT 10.0) WindowsPowerShell/5.1"}, 200),
+        # Behind a proxy.
+        ({"User-Agent": "Mozilla/5.0", "Host": "pay.example.net"}, 200),
+        ({"User-Agent": "Mozilla/5.0"}, 403),
+        ({"User-Agent": "curl/8", "Accept-Language": "*", "Priority": "u=4"}, 403),
+    ]:
+        answer = httpx.get(url + "/v1/accounts", headers=host | fields, trust_env=False)
+        assert answer.status_code == status, fields
+    visit(page, url.replace("127.0.0.1", "rebound.test"))
+    expect(page.locator("main")).to_contain_text("http.host_names")
+    visit(page, url.replace("127.0.0.1", "known.test"))
+    expect(page.get_by_role("status")).to_contain_text("Payments are taken")
 
 
 def test_a_setting_turns_the_console_off(start, page):

@@ -33,6 +33,7 @@ SECTIONS: dict[str, Callable[[Lab], list[Table]]] = {
     "Skew and order": clocks.skew,
     "Accounts": readers.accounts,
     "Dates": readers.dates,
+    "Search": readers.search,
     "Holds and groups": readers.operations,
     "The feed": readers.feed,
     "Beside other work": readers.beside,

@@ -43,6 +43,25 @@ def dates(lab: Lab) -> list[Table]:
     ]  # fmt: skip
 
 
+def search(lab: Lab) -> list[Table]:
+    rows = [
+        row | {"case": f"{millions} million"}
+        for millions, rounds in ((1, 3), (10, 0))
+        for row in lab.whole("search", "--operations", millions * 10**6, "--rounds", rounds)
+    ]
+    return [
+        columns(
+            rows, case="operations", rare_ms="rare", common_ms="common", both_ms="both",
+            account_ms="an account", index_bytes_per_operation="bytes for each",
+            indexed_per_second="indexed a second", node_mb="node, MB",
+        ),
+        columns(
+            rows[:1], p99_ms="p99 with the index", p99_without_index_ms="without it",
+            p99_ratio="ratio", lag_events_at_the_end="lag at the end, events",
+        ),
+    ]  # fmt: skip
+
+
 def operations(lab: Lab) -> list[Table]:
     rows = lab.whole("operations")
     return [columns(rows, kind="NDJSON", steps_per_second="steps a second", ratio="ratio")]

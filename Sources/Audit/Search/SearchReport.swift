@@ -1,3 +1,4 @@
+package import Books
 import Bytes
 import HybridTime
 import JSONText
@@ -63,6 +64,21 @@ package struct SearchReport: Sendable {
     byteCount = search.byteCount + counted.byteCount
     segmentCount = search.segmentCount
     unsealedCount = search.unsealedCount
+  }
+
+  /// Searches the operations of a log by replaying it.
+  package init(
+    of log: AgreedLog<some LogFileSystem>, matching filter: OperationFilter, limit: Int,
+    newestFirst: Bool
+  ) throws(AuditError) {
+    let found = try log.operations(
+      matching: filter, limit: limit == .max ? limit : limit + 1, newestFirst: newestFirst)
+    (events, self.limit, hasMore) = (Array(found.prefix(limit)), limit, found.count > limit)
+    absence = found.isEmpty ? "No operation of the certainly committed log matches." : nil
+    let last = hasMore && !newestFirst ? found[limit].index : log.committed
+    (byteCount, unsealedCount) = (log.base.byteCount(through: last), 0)
+    segmentCount = log.base.place(last).map { $0.segment + 1 } ?? 0
+    (provenance, statement) = (log.provenance(through: last), nil)
   }
 
   /// Whether a missing result may be in a batch that cannot be read.
@@ -131,7 +147,9 @@ package struct SearchReport: Sendable {
     line.cell(width: 24) { $0.append(contentsOf: event.segment.fileName.utf8) }
     try line.event(record, in: records, partiesWidth: 0)
     if statement.map({ event.index > $0.finding.index }) ?? false { line.append(", pending") }
-    if record.isFromClient {
+    if let outcome = event.outcome {
+      line.append(", outcome: " + outcome.name)
+    } else if record.isFromClient {
       line.append(", outcome: see timeline" + (record.isPayment ? "" : " --all"))
     }
     line.append("\n")
@@ -152,7 +170,7 @@ package struct SearchReport: Sendable {
     csv.field(event.index.rawValue)
     csv.field(event.segment.fileName)
     try csv.event(record, in: records)
-    csv.field("")
+    csv.field(event.outcome?.name ?? "")
     csv.stamp(event.stamp)
     if let statement { csv.field(event.index <= statement.finding.index) } else { csv.field("") }
     csv.end()
@@ -177,7 +195,7 @@ package struct SearchReport: Sendable {
     try record.write(to: &json, in: records)
     // Only a replay of the whole log knows the outcome.
     json.key("outcome")
-    json.null()
+    if let outcome = event.outcome { json.string(outcome.name) } else { json.null() }
     json.key("stamp")
     event.stamp.write(to: &json)
     json.endObject()

@@ -28,6 +28,8 @@ package struct FoundEvent: Sendable {
   package let stamp: Stamp
   /// The event's record, including its length prefix.
   package let record: [UInt8]
+  /// Nil unless the log was replayed.
+  package var outcome: OutcomeCode?
 }
 
 /// Finds events in one log through the indexes of its sealed segments. It reads only what it needs

@@ -1,11 +1,12 @@
 // The view of one account.
 
 import { trail } from "./accounts.js";
-import { holdButtons, pay, setState } from "./actions.js";
+import { holdButtons, pay, setLimits, setState } from "./actions.js";
 import { Problem, accountPath, get, may, request } from "./api.js";
 import { lineChart } from "./chart.js";
-import { accountLink, address, badge, banner, button, card, columns, dressed, facts, field, fill, filters, form, given, h, heading, input, money, note, operationLink, pager, save, table } from "./dom.js";
+import { accountLink, address, badge, banner, button, card, columns, dressed, facts, field, fill, filters, form, given, h, heading, input, link, money, note, operationLink, pager, save, table } from "./dom.js";
 import { count, grouped, minorUnits, moment } from "./format.js";
+import { change } from "./steps.js";
 
 /** @typedef {import("./types.js").Account} Account */
 /** @typedef {import("./types.js").Entry} Entry */
@@ -34,7 +35,7 @@ async function balanceAt({ account, currency }, at) {
       ? money(least, currency) : h("span", {}, money(least), " to ", money(most, currency));
     return facts([
       [`At ${moment(range.at)} UTC`, between(range.balance_least, range.balance_greatest)],
-      ["Entries on either side", range.astride_count > 0 && count(range.astride_count)],
+      ["Entries that may be before or after", range.astride_count > 0 && count(range.astride_count)],
       [`With ${count(range.undatable_count)} entries of unproven time`, range.undatable_count > 0 &&
         between(range.balance_least_with_undatable, range.balance_greatest_with_undatable)],
     ]);
@@ -78,7 +79,7 @@ const terms = (found) => card("Limits and state", facts([
   ["Floor", found.floor === null ? "by the cluster's rule" : found.floor === "unlimited" ? "none" : money(found.floor)],
   ["Ceiling", found.ceiling === null ? "none" : money(found.ceiling)], ["Version", count(found.version)],
   ...Object.entries(found.metadata).map(([key, value]) => /** @type {[string, Node]} */ ([key, given(value)])),
-]));
+]), may("accounts", found.account) && h("p", {}, button("Change limits…", () => setLimits(found))));
 
 /** @type {import("./types.js").View} */
 export async function account(query) {
@@ -93,12 +94,13 @@ export async function account(query) {
   if (!found) return [heading("Account", name)];
   const { currency } = found;
   const [from, to, reference, at] = ["from", "to", "reference", "at"].map((key) => query.get(key));
-  /** @type {[{entries: Entry[], next_cursor: ?string}, {holds: import("./types.js").Hold[], next_cursor: ?string}, ?Node]} */
-  const [page, open, past] = await Promise.all([
+  /** @type {[{entries: Entry[], next_cursor: ?string}, {holds: import("./types.js").Hold[], next_cursor: ?string}, ?Node, {accounts: Account[]}]} */
+  const [page, open, past, alike] = await Promise.all([
     get(`${accountPath(name)}/entries`, { currency, from, to, reference, order: "desc", limit: 50, cursor: query.get("cursor") }),
     get("v1/holds", { account: name, currency, limit: 10, cursor: query.get("holds") }),
-    at ? balanceAt(found, at) : null,
+    at ? balanceAt(found, at) : null, get("v1/accounts", { prefix: found.account, limit: 100 }),
   ]);
+  const others = alike.accounts.filter((one) => one.account === found.account && one.currency !== currency);
   const example = { placeholder: "2026-12-31T23:59:59Z" };
   return [
     trail(name),
@@ -107,9 +109,11 @@ export async function account(query) {
       may("pay", name) && button("Pay from it…", () => pay(name, currency), true)),
     facts([
       ["Balance", money(found.balance, currency)], ["Available", money(found.available)],
-      ["Held for others", money(found.held_out)], ["Held for it", money(found.held_in)],
+      ["Outgoing holds", money(found.held_out)], ["Incoming holds", money(found.held_in)],
       ["Received", money(found.received)], ["Sent", money(found.sent)],
     ], "figures"),
+    others.length > 0 && h("p", { class: "texts" }, "It also has", ...others.map((one) =>
+      h("a", { href: address("account", { name, currency: one.currency }) }, money(one.balance, one.currency)))),
     columns(
       page.entries.length > 0 && card("Balance", balanceChart(page.entries)), terms(found),
       card("Balance at a time", filters("account", query, "Show", field("Time", input("at", at, example))),
@@ -119,7 +123,6 @@ export async function account(query) {
         operationLink(hold.hold), accountLink(hold.sender, currency), accountLink(hold.receiver, currency),
         hold.expires ? moment(hold.expires) : "–", money(hold.remaining), h("span", { class: "tools" }, ...holdButtons(hold)),
       ])), pager("account", query, open.next_cursor, "holds")),
-    statementCard(found),
     card("Entries",
       filters("account", query, "Filter", field("From", input("from", from, example)),
         field("Before", input("to", to, example)), field("Reference", input("reference", reference))),
@@ -127,8 +130,10 @@ export async function account(query) {
         : table([">No.", "Time (UTC)", "Operation", "Type", "With", "Reference", ">Amount", ">Available", ">Balance"], page.entries.map((entry) => [
           count(entry.number), h("time", {}, moment(entry.time)), operationLink(entry.transaction_id), entry.type,
           accountLink(entry.other_account, currency), references(entry),
-          money(entry.amount), money(entry.available), money(entry.balance),
+          change(entry, entry.held_amount), money(entry.available), money(entry.balance),
         ])),
-      pager("account", query, page.next_cursor)),
+      pager("account", query, page.next_cursor),
+      may("read:events", name) && h("p", { class: "pager" }, link("operations", { account: name }, "Its operations, also rejected ones →"))),
+    statementCard(found),
   ];
 }

@@ -2,7 +2,7 @@
 
 import { Problem, accountPath, get, may, request } from "./api.js";
 import { address, banner, button, field, fill, form, given, h, input, note } from "./dom.js";
-import { grouped, shell } from "./format.js";
+import { grouped, minorUnits, shell, sum } from "./format.js";
 import { cause, entryTable } from "./steps.js";
 
 /**
@@ -14,13 +14,24 @@ import { cause, entryTable } from "./steps.js";
  * @property {Record<string, string | number | undefined>} [fixed] Further fields of the request.
  * @property {string[]} command The equal command of syncpay.
  * @property {(fields: Record<string, string>) => string} [subject] The command's argument.
+ * @property {(answer: import("./types.js").Operation) => ?string} [effect] What else it would do, as a sentence.
  */
 
 /**
  * The options of the commands that are not named like their fields.
  * @type {Record<string, ?string>}
  */
-const options = { sender: "from", receiver: "to", transaction_id: "id", value_date: "date", account: null, state: null };
+const options = { sender: "from", receiver: "to", transaction_id: "id", value_date: "date", expected_version: "expected-version", account: null, state: null };
+
+/**
+ * What the API takes for the words of forms and commands.
+ * @type {Record<string, boolean | null | undefined>}
+ */
+const meanings = { "final=false": false, "floor=rule": null, "ceiling=none": null };
+
+/** @param {Record<string, string | number>} body */
+const meant = (body) => Object.fromEntries(Object.entries(body).map(([name, value]) =>
+  [name, `${name}=${value}` in meanings ? meanings[`${name}=${value}`] : value]));
 
 const newID = () => `console-${[...crypto.getRandomValues(new Uint8Array(12))]
   .map((byte) => byte.toString(16).padStart(2, "0")).join("")}`;
@@ -28,7 +39,7 @@ const newID = () => `console-${[...crypto.getRandomValues(new Uint8Array(12))]
 /** @param {Action} action @param {Record<string, string | number>} body */
 function commandLine({ command, subject }, body) {
   const flags = Object.entries(body).flatMap(([name, value]) =>
-    options[name] === null ? [] : [`--${options[name] ?? name}=${value}`]);
+    options[name] === null ? [] : name === "final" ? ["--not-final"] : [`--${options[name] ?? name}=${value}`]);
   const argument = subject?.(/** @type {Record<string, string>} */ (body));
   const node = `--node=${new URL(".", location.href).href.slice(0, -1)}`;
   return shell(["syncpay", ...command, ...flags, node, ...argument ? ["--", argument] : []]);
@@ -65,8 +76,8 @@ function ask(action) {
   }
   fields.addEventListener("input", forget);
 
-  /** @param {object} body @param {boolean} isDry @returns {Promise<import("./types.js").Operation | Problem>} */
-  const send = (body, isDry) => request(action.path, { dry_run: isDry ? "true" : null }, { method: action.method ?? "POST", body })
+  /** @param {Record<string, string | number>} body @param {boolean} isDry @returns {Promise<import("./types.js").Operation | Problem>} */
+  const send = (body, isDry) => request(action.path, { dry_run: isDry ? "true" : null }, { method: action.method ?? "POST", body: meant(body) })
     .then(JSON.parse, (error) => error.body?.status === "rejected" ? error.body : error);
 
   /** @param {Record<string, string>} typed */
@@ -90,14 +101,15 @@ function ask(action) {
       return void fill(result, banner("bad", `${text} is ambiguous. Write ${text.replace(".", "")}, or ${Number(text)}.`));
     }
     const moved = answer.amount ? `, with ${grouped(answer.amount)} ${answer.currency}` : "";
-    fill(result, banner("good", `It would be applied${moved}. Nothing is logged yet.`), ...warnings,
-      !!answer.entries?.length && entryTable(answer.entries), h("pre", {}, commandLine(action, body)));
+    const effect = action.effect?.(answer);
+    fill(result, banner("good", `It would be applied${moved}. Nothing is logged yet.`), effect && banner("warning", effect), ...warnings,
+      !!answer.entries?.length && entryTable(answer), h("pre", {}, commandLine(action, body)));
     const confirm = button("Confirm", () => make(body, confirm), true);
     fill(tools, tools.firstChild, confirm);
     confirm.focus();
   }
 
-  /** @param {object} body @param {HTMLButtonElement} confirm */
+  /** @param {Record<string, string | number>} body @param {HTMLButtonElement} confirm */
   async function make(body, confirm) {
     // The id belongs to these fields from now on.
     fields.disabled = confirm.disabled = true;
@@ -124,16 +136,30 @@ const required = (label, name, value) => field(label, input(name, value, { requi
 const amount = (placeholder) => field("Amount", input("amount", "", { inputmode: "decimal", placeholder, required: !placeholder }));
 const reference = () => field("Reference", input("reference"));
 
-export const pay = (sender = "", currency = "USD") => ask({
+/**
+ * The field for a currency. It offers those of the ledger, and has one only if that is no guess.
+ * @param {string} [known]
+ */
+async function currencyField(known) {
+  /** @type {{currency: string, in_ledger: boolean}[]} */
+  const all = await get("v1/currencies").then((answer) => answer.currencies, () => []);
+  const used = all.filter((one) => one.in_ledger).map((one) => one.currency);
+  const made = field("Currency", input("currency", known ?? (used.length > 1 ? "" : used[0] ?? "USD"), { required: true, list: "currencies" }));
+  made.append(h("datalist", { id: "currencies" }, ...used.map((code) => new Option(code))));
+  return made;
+}
+
+/** @param {string} sender @param {string} [currency] */
+export const pay = async (sender = "", currency = undefined) => ask({
   title: "Pay", path: "v1/payments", command: ["pay"],
-  fields: [required("From", "sender", sender), required("To", "receiver"), amount(""), required("Currency", "currency", currency), reference(),
+  fields: [required("From", "sender", sender), required("To", "receiver"), amount(""), await currencyField(currency), reference(),
     field("Value date", input("value_date", "", { type: "date" }))],
 });
 
 /** @param {string} prefix */
-export const open = (prefix) => ask({
+export const open = async (prefix) => ask({
   title: "Open an account", path: "v1/accounts", command: ["accounts", "open"], subject: (fields) => fields.account,
-  fields: [required("Name", "account", prefix), required("Currency", "currency", "USD"),
+  fields: [required("Name", "account", prefix), await currencyField(),
     field("Floor", input("floor", "0")), field("Ceiling", input("ceiling", "", { placeholder: "none" }))],
 });
 
@@ -154,21 +180,33 @@ export const setState = ({ account, currency, state }) => ask({
   command: ["accounts", state === "open" ? "freeze" : "reopen"], subject: () => account,
 });
 
-/** @param {string} id @param {number} [member] */
-export const refund = (id, member) => ask({
+/** @param {import("./types.js").Account} account */
+export const setLimits = ({ account, currency, floor, ceiling, version }) => ask({
+  title: `Limits of ${account}`, method: "PATCH", path: accountPath(account), fixed: { currency, expected_version: version },
+  fields: [required("Floor: an amount, unlimited or rule", "floor", floor ?? "rule"), required("Ceiling: an amount or none", "ceiling", ceiling ?? "none")],
+  command: ["accounts", "set"], subject: () => account,
+});
+
+/** @param {string} id @param {number | undefined} member @param {?string} rest Null for a whole group. */
+export const refund = (id, member, rest) => ask({
   title: `Refund ${id}`, path: `v1/payments/${encodeURIComponent(id)}/refund`, fixed: { member },
-  fields: [amount("all that remains"), reference()], command: ["refund"], subject: () => id,
+  fields: [...rest ? [amount(`all that remains: ${rest}`)] : [], reference()], command: ["refund"], subject: () => id,
 });
 
 /**
  * Buttons that end a hold, if it is open and the user may.
  * @param {import("./types.js").Hold} hold
  */
-export function holdButtons({ hold, member, state, sender, receiver, remaining }) {
+export function holdButtons({ hold, member, state, sender, receiver, remaining, currency }) {
   if (state !== "open" || !(may("pay", sender) || may("capture", receiver))) return [];
   const ending = (/** @type {string} */ title, /** @type {HTMLElement[]} */ fields) => button(`${title}…`, () => ask({
     title: `${title} ${hold}`, path: `v1/holds/${encodeURIComponent(hold)}/${title.toLowerCase()}`, fixed: { member },
     fields: fields.map((one) => /** @type {HTMLElement} */ (one.cloneNode(true))), command: [title.toLowerCase()], subject: () => hold,
+    effect({ amount = remaining, final }) {
+      const rest = sum([remaining], [amount]);
+      return minorUnits(rest) > 0n ? `The other ${grouped(rest)} ${currency} ${final ? "are released, and the hold ends" : "stay reserved"}.` : null;
+    },
   }));
-  return [ending("Void", []), ending("Capture", [amount(remaining)])];
+  const rest = field("What is not captured", h("select", { name: "final" }, new Option("is released", ""), new Option("stays reserved", "false")));
+  return [ending("Void", []), ending("Capture", [amount(remaining), rest])];
 }

@@ -48,7 +48,7 @@ export function may(role, account) {
  */
 export function queryText(query) {
   const pairs = Object.entries(query).filter(([, value]) => (value ?? "") !== "");
-  const text = pairs.map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join("&");
+  const text = pairs.map((pair) => pair.map((part) => encodeURIComponent(String(part))).join("=")).join("&");
   return text && `?${text}`;
 }
 
@@ -99,6 +99,32 @@ export const optional = (answer) => answer.catch((error) => {
   if (error instanceof Problem && [400, 403, 404].includes(error.status)) return null;
   throw error;
 });
+
+/**
+ * A page of a list. The node's pages may be short or empty, so it joins a few.
+ * @param {"operations" | "accounts"} name @param {Query} query @param {number} limit @param {AbortSignal} [signal]
+ * @returns {Promise<any>}
+ */
+export async function filledPage(name, query, limit, signal) {
+  const items = [];
+  let { cursor } = query;
+  for (let count = 0; count < 10 && items.length < limit && (cursor || count === 0); count++) {
+    /** @type {any} */
+    const page = await get(`v1/${name}`, { ...query, cursor, limit: limit - items.length }, signal);
+    items.push(...page[name]);
+    cursor = page.next_cursor;
+  }
+  return { [name]: items, next_cursor: cursor };
+}
+
+/**
+ * The filter for a text like `order:17`; null for another text.
+ * @param {?string} text
+ */
+export function pairFilter(text) {
+  const [, key, value] = /^([^:]+):\s*(.+)$/.exec(text ?? "") ?? [];
+  return key ? { [`metadata.${key}`]: value } : null;
+}
 
 /** @returns {Promise<import("./types.js").Health>} */
 export const health = () => get("health").catch((error) => {

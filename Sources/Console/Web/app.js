@@ -5,15 +5,18 @@ import { accounts } from "./accounts.js";
 import { Problem, get, hasKey, health, identity, repeat, setKey } from "./api.js";
 import { books } from "./books.js";
 import { address, banner, button, card, field, fill, form, given, h, heading, input, note, refresh, values } from "./dom.js";
-import { feed } from "./feed.js";
 import { operation } from "./operation.js";
+import { operations } from "./operations.js";
+import { order } from "./order.js";
 import { overview } from "./overview.js";
 import { receipt } from "./receipt.js";
-import { search } from "./search.js";
+import { search, suggest } from "./search.js";
 import { settings } from "./settings.js";
 
 /** @type {Map<string, import("./types.js").View>} */
-const views = new Map(Object.entries({ "": overview, accounts, account, books, operation, feed, receipt, settings, search }));
+const views = new Map(Object.entries({
+  "": overview, accounts, account, books, operations, feed: operations, operation, order, receipt, settings, search,
+}));
 const part = (/** @type {string} */ selector) => /** @type {HTMLElement} */ (document.querySelector(selector));
 
 let shown = new AbortController();
@@ -22,9 +25,9 @@ let isBroken = false;
 /** @type {import("./types.js").Member[]} */
 let others = [];
 
-/** @param {string} reason */
+/** @param {Problem} reason */
 const keyForm = (reason) => [heading("", "Sign in"), h("div", { class: "narrow" }, card("Your key",
-  hasKey() && banner("bad", reason),
+  (hasKey() || reason.body.code === "origin_unknown") && banner("bad", reason.message),
   form(({ key }) => {
     setKey(key.trim());
     refresh();
@@ -54,10 +57,10 @@ async function show() {
   } catch (error) {
     if (!(error instanceof Problem)) throw error;
     status = error.status;
-    const isStranger = [401, 429].includes(status) || error.body.code === "certificate_required";
+    const isStranger = [401, 429].includes(status) || ["certificate_required", "origin_unknown"].includes(error.body.code ?? "");
     if (isStranger) identity.principal = null;
     const title = status === 404 ? "Not found" : status === 403 ? "Not allowed" : "This cannot be shown";
-    contents = isStranger ? keyForm(error.message) : [heading("", title), banner("bad", given(error.message))];
+    contents = isStranger ? keyForm(error) : [heading("", title), banner("bad", given(error.message))];
   }
   if (signal.aborted) return;
   isBroken = status === 0 || status >= 500;
@@ -66,7 +69,7 @@ async function show() {
   document.title = `${part("h1").textContent} · syncpay`;
   if (hadContents) part("h1").focus();
   for (const link of document.querySelectorAll("nav a")) {
-    const isHere = [address(name), address(`${name}s`)].includes(link.getAttribute("href") ?? "");
+    const isHere = [address(name), address(`${name.replace(/^(order|feed)$/, "operation")}s`)].includes(link.getAttribute("href") ?? "");
     link.setAttribute("aria-current", isHere ? "page" : "false");
   }
   fill(part("#user"), identity.principal && given(identity.principal), hasKey() && button("Sign out", () => {
@@ -79,7 +82,8 @@ let heard = new Date();
 
 /** Marks the page while the node is silent, and makes it again afterwards. */
 async function watch() {
-  const answer = await health().catch(() => null);
+  // A refusal is an answer too.
+  const answer = await health().catch((error) => error.status === 403 ? { payments_refused: null } : null);
   const wasSilent = document.body.classList.contains("stale");
   document.body.classList.toggle("stale", !answer);
   if (answer) {
@@ -100,6 +104,7 @@ part("#search").addEventListener("submit", (event) => {
   event.preventDefault();
   location.hash = address("search", { q: values(/** @type {HTMLFormElement} */ (event.target)).q.trim() });
 });
+suggest(part("#search"));
 addEventListener("keydown", (event) => {
   if (event.key !== "/" || document.activeElement?.matches("input, textarea, select")) return;
   event.preventDefault();

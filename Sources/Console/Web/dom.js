@@ -118,6 +118,10 @@ export const field = (label, control) => h("label", {}, h("span", {}, label), co
 export const input = (name, value, more = {}) =>
   h("input", { name, value, autocomplete: "off", spellcheck: "false", ...more });
 
+/** @param {string} name @param {?string} chosen @param {string[]} values */
+export const choice = (name, chosen, values) => h("select", { name }, new Option("all", ""),
+  ...values.map((value) => h("option", { value, selected: value === chosen }, words(value))));
+
 /** @param {HTMLFormElement} form @returns {Record<string, string>} */
 export function values(form) {
   /** @type {Record<string, string>} */

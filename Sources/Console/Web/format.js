@@ -15,6 +15,17 @@ export function grouped(amount) {
  */
 export const minorUnits = (amount) => BigInt(amount.replace(".", ""));
 
+/**
+ * The sum of amounts of one currency, less some others.
+ * @param {string[]} amounts @param {string[]} less
+ */
+export function sum(amounts, less = []) {
+  const total = (/** @type {string[]} */ all) => all.reduce((units, amount) => units + minorUnits(amount), 0n);
+  const [units, decimals] = [total(amounts) - total(less), amounts[0]?.split(".")[1]?.length ?? 0];
+  const digits = String(units < 0n ? -units : units).padStart(decimals + 1, "0");
+  return (units < 0n ? "-" : "") + (decimals ? `${digits.slice(0, -decimals)}.${digits.slice(-decimals)}` : digits);
+}
+
 /** @param {number} number */
 export const count = (number) => number.toLocaleString("en");
 

@@ -3,7 +3,7 @@
 import { pay } from "./actions.js";
 import { Problem, get, health, may, repeat, request } from "./api.js";
 import { interval, liveChart } from "./chart.js";
-import { badge, banner, button, card, columns, facts, fill, h, heading, note, table } from "./dom.js";
+import { badge, banner, button, card, columns, facts, fill, h, heading, money, note, table } from "./dom.js";
 import { capital, count, duration, size } from "./format.js";
 import { Metrics } from "./metrics.js";
 
@@ -102,6 +102,43 @@ const advice = (findings) => findings.length === 0 ? note("Nothing, as far as th
     badge(level === "problem" ? "bad" : "warning", level), ` ${node ? `${node}: ${finding}` : capital(finding)}.`,
     h("p", { class: "note" }, ...cure.split("`").map((part, place) => place % 2 ? h("code", {}, part) : part)))));
 
+/**
+ * What has moved today, and what is held. The node reads all accounts for it.
+ * @param {AbortSignal} signal
+ */
+async function moneyTable(signal) {
+  const [{ today, zone }, all] = await Promise.all([get("v1/periods", {}, signal), get("v1/totals", {}, signal)]);
+  /** @type {{totals: {currency: string, received: string, sent: string}[]}} */
+  const dated = await get("v1/trial-balance", { from: today, through: today, limit: 1 }, signal);
+  /** @type {import("./types.js").Total[]} */
+  const totals = all.totals;
+  // Within the whole ledger, all that is sent is received.
+  const isWhole = may("read:balance", "");
+  const titles = isWhole ? [">Moved today", ">Held now"] : [">Received today", ">Sent today", ">Outgoing holds"];
+  return totals.length === 0 ? [note("There is no account yet.")] : [table(["Currency", ...titles], totals.map(({ currency, held_out: held }) => {
+    const { received = "0", sent = "0" } = dated.totals.find((total) => total.currency === currency) ?? {};
+    return [currency, ...[received, ...isWhole ? [] : [sent], held].map((amount) => money(amount))];
+  })), note(`Today is ${today} in the books' zone ${zone}.`)];
+}
+
+/** @param {AbortSignal} signal */
+function moneyCard(signal) {
+  const place = h("div", { class: "stack" }, note("Adding up…"));
+  let next = 0;
+  async function update() {
+    const start = performance.now();
+    if (start < next) return;
+    fill(place, ...await moneyTable(signal).catch((error) => {
+      if (!(error instanceof Problem)) throw error;
+      return [note(`${error.message}.`)];
+    }));
+    // A large ledger is asked seldom.
+    next = start + Math.max(2000, 30 * (performance.now() - start));
+  }
+  update().then(() => repeat(1000, signal, update));
+  return card("Money", place);
+}
+
 /** @type {import("./types.js").View} */
 export async function overview(_, signal) {
   const [state, rest] = [h("div", { role: "status" }), h("div", { class: "stack" })];
@@ -129,16 +166,17 @@ export async function overview(_, signal) {
         card(`Time to the answer at ${own.node_id}`, liveChart("Median and 99th percentile of the time to the answer",
           { median: latency(0.5), "99 %": latency(0.99) }, duration))),
       columns(
-        card("Members", ...cluster ? members(cluster) : [absent(true, "")]),
+        card("Nodes", ...cluster ? members(cluster) : [absent(true, "")]),
         card("Clocks", ...status ? clocks(status, metrics.sum("clock_tolerance_seconds"))
           : [absent(isOperator || isAuditor, "operate")])),
       columns(
         card("Newest checkpoint", signed ? checkpoint(signed, metrics) : absent(isAuditor || may("read:events"), "audit")),
         card(`Disk of ${own.node_id}`, disk(metrics)),
-        card("To mend", found ? advice(found.findings) : absent(isOperator, "operate"))));
+        card("Needs attention", found ? advice(found.findings) : absent(isOperator, "operate"))));
     return cluster;
   }
   const cluster = await update();
   repeat(1000, signal, async () => { await update(); });
-  return [heading("Cluster", cluster?.cluster ?? "syncpay", may("pay") && button("Pay…", () => pay(), true)), state, rest];
+  return [heading("Cluster", cluster?.cluster ?? "syncpay", may("pay") && button("Pay…", () => pay(), true)), state,
+    may("read:balance") && moneyCard(signal), rest];
 }

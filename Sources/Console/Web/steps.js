@@ -1,26 +1,84 @@
 // Parts of an operation that several views show.
 
-import { accountLink, banner, given, h, money, table } from "./dom.js";
-import { capital, words } from "./format.js";
+import { accountLink, banner, given, h, money, operationLink, outcome, table } from "./dom.js";
+import { capital, exactTime, words } from "./format.js";
+
+/** @typedef {import("./types.js").Operation} Operation */
+/** @typedef {import("./types.js").Step} Step */
+/** @typedef {import("./types.js").Entry} Entry */
 
 /**
  * The accounts that a step names.
- * @param {import("./types.js").Step} step
+ * @param {Step} step
  */
 export const parties = ({ sender, receiver, account, currency }) => sender && receiver
   ? h("span", {}, accountLink(sender, currency), " → ", accountLink(receiver, currency))
   : account && accountLink(account, currency);
 
 /**
+ * The id of the hold or the payment that a step names.
+ * @param {Step} step
+ */
+export const originalOf = (step) => step.hold ?? step.payment;
+
+/**
+ * The members of a group, or the operation itself.
+ * @param {Operation} operation @returns {Step[]}
+ */
+export const membersOf = (operation) => operation.operations ?? [operation];
+
+/**
+ * The same, but the refund of a whole group is a step for each payment that it returns, as far as
+ * its entries show them.
+ * @param {Operation} operation @returns {Step[]}
+ */
+export const stepsOf = (operation) => membersOf(operation).flatMap((step, place) => {
+  const credits = (operation.entries ?? []).filter((entry) => (entry.member ?? 0) === place && !entry.amount.startsWith("-"));
+  // A client that may read only one side of a step would miss a part.
+  const isWhole = 2 * credits.length === operation.entries?.filter((entry) => (entry.member ?? 0) === place).length;
+  return step.type !== "refund" || step.sender || !isWhole || credits.length === 0 ? [step]
+    : credits.map(({ account, other_account: sender, amount, currency }) => ({ ...step, sender, receiver: account, amount, currency }));
+});
+
+/** @param {Operation} operation */
+export const timeOf = (operation) => exactTime(BigInt(operation.event.stamp.corrected));
+
+/**
  * Why an operation is rejected, and what helps.
- * @param {import("./types.js").Operation} operation
+ * @param {Operation} operation
  */
 export const cause = ({ code, error = "", member, operations }) => banner("bad",
-  h("strong", {}, `Rejected: ${words(code)}${operations ? `, in member ${member}` : ""}. `),
+  h("strong", {}, `Rejected: ${words(code)}${operations ? `, in step ${member}` : ""}. `),
   given(`${capital(error.replace(/^.*? is rejected[^:]*: /, ""))}.`));
 
-/** @param {import("./types.js").Entry[]} entries */
-export const entryTable = (entries) => table(["Account", "Type", ">Change", ">Available", ">Balance"], entries.map((entry) => [
-  accountLink(entry.account, entry.currency), entry.type, money(entry.amount), money(entry.available),
-  money(entry.balance, entry.currency),
+/**
+ * What an entry has changed. A hold and its end move no money.
+ * @param {Entry} entry @param {string} [held]
+ */
+export const change = ({ type, amount }, held) => !held || !["hold", "void", "expiry"].includes(type) ? money(amount)
+  : h("span", { class: "aside" }, money(held), type === "hold" ? " held" : " released");
+
+/** @param {Operation} operation */
+export const entryTable = (operation) => table(["Account", "Type", ">Change", ">Available", ">Balance"], (operation.entries ?? []).map((entry) => [
+  accountLink(entry.account, entry.currency), entry.type, change(entry, membersOf(operation)[entry.member ?? 0]?.amount),
+  money(entry.available), money(entry.balance, entry.currency),
 ]));
+
+/**
+ * One line of an operation.
+ * @param {Step} step @param {...import("./dom.js").Child} more
+ */
+export const stepLine = (step, ...more) => h("div", { class: "step" },
+  h("span", { class: "kind" }, step.hidden ? "hidden" : words(step.type)),
+  h("span", { class: "what" }, parties(step), step.reference && h("q", {}, given(step.reference)), ...more),
+  step.amount && money(step.amount, step.currency));
+
+/**
+ * An operation in a list.
+ * @param {Operation} operation @param {HTMLElement[]} lines
+ */
+export const item = (operation, lines = stepsOf(operation).map((step) => stepLine(step))) => h("li", {},
+  h("div", { class: "head" }, operationLink(operation.transaction_id),
+    operation.operations && operation.reference && h("q", {}, given(operation.reference)),
+    h("time", {}, timeOf(operation).slice(0, 19)), operation.status !== "applied" && outcome(operation)),
+  h("div", {}, ...lines));

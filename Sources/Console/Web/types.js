@@ -9,19 +9,19 @@
  *   version: number, entry_count: number, metadata: Record<string, string>}} Account
  * @typedef {Sums & {account: string, number: number, transaction_id: string, type: string,
  *   member?: number, other_account: string, amount: string, reference?: string, original_reference?: string,
- *   time: string}} Entry
+ *   held_amount?: string, time: string}} Entry
  * @typedef {{hold: string, member?: number, state: string, sender: string, receiver: string,
  *   currency: string, amount: string, captured: string, remaining: string, expires: ?string}} Hold
  * @typedef {{corrected: string, bound: string, node: string, status: string, reference: string}} Stamp
  * @typedef {{type: string, sender?: string, receiver?: string, account?: string, amount?: string,
  *   currency?: string, reference?: string, metadata?: Record<string, string>, hold?: string,
  *   payment?: string, member?: number, state?: string, floor?: ?string, ceiling?: ?string,
- *   hidden?: boolean}} Step
+ *   final?: boolean, hidden?: boolean}} Step
  * @typedef {Step & {transaction_id: string, status: string, code: string, error?: string,
  *   duplicate: boolean, principal?: string, event: {sequence: number, stamp: Stamp},
  *   entries?: Entry[], operations?: Step[], refunded?: string, value_date?: string, through?: string, zone?: string,
  *   refunded_members?: {member: number, refunded: string}[]}} Operation
- * @typedef {{events: Operation[], next: number}} EventPage
+ * @typedef {{operations: Operation[], next_cursor: ?string}} OperationPage
  * @typedef {{name: string, role: string, health: string, client: ?string, lag_batches: ?number}} Member
  * @typedef {{node_id: string, cluster: string, leader: ?string, term: number, members: Member[]}} Members
  * @typedef {{node_id: string, payments_refused: ?{reason: string}}} Health

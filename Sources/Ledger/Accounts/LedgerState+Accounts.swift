@@ -59,13 +59,13 @@ extension LedgerState {
     currencies.filter { accounts.find(name, $0) != nil }
   }
 
-  /// Up to `limit` accounts with one of the prefixes that follow `cursor`, ascending, of one
-  /// currency if that is not nil. `next` is the cursor for the rest; nil at the end.
+  /// Up to `limit` accounts with one of the prefixes that follow `cursor`, ascending, that pass the
+  /// filter. `next` is the cursor for the rest; nil at the end.
   ///
   /// Looks at `visitedCountMax` accounts at most, so a page may be short. Precondition: the
   /// prefixes ascend, and none begins another. See ``arrangeAccounts(atMost:)``.
   package mutating func accounts(
-    prefixes: [[UInt8]], currency: Currency?, after cursor: AccountKey?, limit: Int,
+    prefixes: [[UInt8]], filter: AccountFilter, after cursor: AccountKey?, limit: Int,
     visitedCountMax: Int = 100_000
   ) -> (accounts: [(key: AccountKey, state: AccountState)], next: AccountKey?) {
     _ = accounts.arrange(atMost: .max)
@@ -77,7 +77,7 @@ extension LedgerState {
         return key.name.lexicographicallyPrecedes(prefix) || cursor.map { key <= $0 } ?? false
       } _: { number in
         guard accounts.name(number).starts(with: prefix) else { return false }
-        let isWanted = currency == nil || currency == accounts.currency(number)
+        let isWanted = filter.passes(accounts.name(number), accounts.currency(number))
         if isWanted && page.count == limit || visitedCount == visitedCountMax {
           next = accounts.key(last)
           return false

@@ -7,8 +7,8 @@ package import JSONText
 package struct Metadata: Hashable, Sendable {
   /// A key, which is not empty, and its value. UTF-8.
   package struct Pair: Hashable, Sendable {
-    let key: [UInt8]
-    let value: [UInt8]
+    package let key: [UInt8]
+    package let value: [UInt8]
   }
 
   /// Most pairs.
@@ -17,7 +17,7 @@ package struct Metadata: Hashable, Sendable {
   package static let byteCountMax = 1024
 
   /// Invariant: ascending by key, without repetitions.
-  private let pairs: [Pair]
+  package let pairs: [Pair]
 
   /// No pairs.
   package init() { pairs = [] }

@@ -44,6 +44,33 @@ package struct Originals: Sendable {
     return texts.count == 1 ? texts.first ?? nil : nil
   }
 
+  /// Whether a reader sees a member with some accounts, in an operation with `all`.
+  package typealias Sight = (_ accounts: [AccountKey], _ all: [AccountKey]) -> Bool
+
+  /// What a step takes its texts from: the members that it names, their group, and the same for the
+  /// holds that these have ended.
+  package func sources(of name: StepName, for sight: Sight?, depth: Int = 1)
+    -> [any OperationContent]
+  {
+    guard depth <= Self.depthMax, let operation = byID[name.id] else { return [] }
+    // The refund of a whole group names its payments and captures.
+    var named = members(name).filter {
+      name.member != nil || !operation.isGroup
+        || [.detailedPayment, .capture].contains(type(of: $0).kind)
+    }
+    if let sight {
+      func accounts(_ member: any OperationContent) -> [AccountKey] {
+        member.accounts + parties(of: member, depth: 1).joined()
+      }
+      let all = operation.members.flatMap(accounts)
+      named.removeAll { !sight(accounts($0), all) }
+    }
+    guard !named.isEmpty else { return [] }
+    let holds = named.flatMap(\.references).filter { !$0.mayBePayment }
+    return named + (operation.isGroup ? [operation.content] : [])
+      + holds.flatMap { sources(of: $0.name, for: sight, depth: depth + 1) }
+  }
+
   /// The sender and the receiver of each step that a member may make; empty if they are not known.
   package func parties(of content: any OperationContent, depth: Int = 0) -> [[AccountKey]] {
     guard let reference = content.references.first else {

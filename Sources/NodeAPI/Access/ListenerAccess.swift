@@ -13,7 +13,7 @@ package struct ListenerAccess: Sendable {
   var needsCertificate = false
   /// Whether it is an administration socket.
   package var isLocal = false
-  /// The addresses that the listener binds and announces.
+  /// The addresses under which browsers need no key. Empty if they always need one.
   package var addresses: [HostPort] = []
 
   package init(
@@ -29,22 +29,23 @@ package struct ListenerAccess: Sendable {
 
   package init() {}
 
-  /// Why a request without a key from a page with this `Origin` is refused; nil if it is served.
+  /// Why a request without a key and without TLS is refused, if it comes from a page of this host
+  /// and port; nil if it is served.
   ///
-  /// Browsers let no page of another origin send JSON. But a page can make its own name lead to the
-  /// node (DNS rebinding). That needs plain HTTP, the node's port, and a name that is not the
-  /// node's.
-  package func refusal(origin: String) -> HTTPProblem? {
-    guard origin.hasPrefix("http://"),
-      let page = HostPort(String(origin.dropFirst(7)), defaultPort: 80),
+  /// Browsers let no page of another origin read answers or send JSON. But a page can make its own
+  /// name lead to the node (DNS rebinding). That needs plain HTTP, the node's port, and a name that
+  /// is not the node's. The console's own files are no secret, and ask for the key.
+  package func refusal(_ endpoint: Endpoint, page authority: String) -> HTTPProblem? {
+    guard !endpoint.path.hasPrefix("/console"),
+      let page = HostPort(authority.lowercased(), defaultPort: 80),
       addresses.contains(where: { $0.port == page.port }),
       !addresses.contains(where: { $0.host.lowercased() == page.host }), page.host != "localhost",
       !page.host.contains(":"), !page.host.allSatisfy({ $0 == "." || $0.isNumber })
     else { return nil }
     return HTTPProblem(
       403, "origin_unknown",
-      "A page of \(page.host.prefix(100)) needs a key; or use the node's address, or set "
-        + "http.advertise to this name")
+      "A page of \(page.host.prefix(100)) needs a key; or use the node's address, or add this "
+        + "name to http.host_names")
   }
 
   /// Why a request is refused; nil if it is served. `client`: whom the client's certificate

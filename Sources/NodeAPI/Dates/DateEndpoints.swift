@@ -59,7 +59,7 @@ extension QueryText {
 }
 
 extension NodeResources {
-  fileprivate var index: BookIndex {
+  var index: BookIndex {
     get throws(HTTPProblem) {
       guard let books else { throw HTTPProblem(ReadProblem.stopping) }
       return books

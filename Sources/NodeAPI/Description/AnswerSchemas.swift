@@ -67,6 +67,8 @@ extension APISchema {
         "other_account": string(), "amount": money.described("The signed change of the balance"),
         "reference?": string(), "time?": moment, "value_date?": day,
         "original_reference?": string("In lists: that of the hold or the payment that it names"),
+        "held_amount?": money.described(
+          "In lists: what a hold reserved, or a void or an expiry released"),
       ])
     let hold = object(
       "A hold",
@@ -103,6 +105,10 @@ extension APISchema {
       ("Member", asked.described("A member of a group, or a step")),
       ("Hidden", hidden), ("Entry", entry), ("Hold", hold), ("EventPage", events),
       ("EntryPage", object("", ["entries": array(named("Entry")), "next_cursor": cursor])),
+      (
+        "OperationPage",
+        object("", ["operations": array(named("Operation")), "next_cursor": cursor])
+      ),
       ("HoldPage", object("", ["holds": array(named("Hold")), "next_cursor": cursor])),
     ]
   }

@@ -98,6 +98,7 @@ struct EndpointDescription {
     case "GET /v1/totals": Self("get_totals", "Totals")
     case "GET /v1/branches": Self("list_branches", "BranchPage")
     case "GET /v1/currencies": Self("list_currencies", "Currencies")
+    case "GET /v1/operations": Self("list_operations", "OperationPage")
     case "GET /v1/operations/{id}": Self("get_operation", "Operation")
     case "GET /v1/holds/{hold}": Self("get_hold", "Hold")
     case "GET /v1/holds": Self("list_holds", "HoldPage")

@@ -187,7 +187,9 @@ extension APISchema {
       }
     let isStatement = path.hasSuffix("/statement")
     let isRequired = path == "/v1/consistency" || isStatement && ["from", "to"].contains(name)
-    let types = "(" + FeedFilter.typeNames.joined(separator: "|") + ")"
+    let isSearch = path == "/v1/operations"
+    let types =
+      "(" + (isSearch ? SearchTerm.typeNames : FeedFilter.typeNames).joined(separator: "|") + ")"
     let schema: APISchema? =
       switch name {
       case "from" where path == "/v1/consistency": count.described("An earlier checkpoint's size")
@@ -210,8 +212,8 @@ extension APISchema {
       case "currency": currency
       case "account": Self.name
       case "prefix": string("Only accounts that begin with this text")
-      case "reference": string("Only entries with this reference")
-      case "order": choice("asc by default", ["asc", "desc"])
+      case "reference": string("Only \(isSearch ? "operations" : "entries") with this reference")
+      case "order": choice("\(isSearch ? "desc" : "asc") by default", ["asc", "desc"])
       case "limit": integer("Most elements of the page", 1...limitMax)
       case "cursor": string("next_cursor of the last page, with the same filters")
       case "member": member
@@ -234,7 +236,18 @@ extension APISchema {
       case "entries": boolean("False leaves the entries out, and lists steps instead")
       default: nil
       }
-    return schema.map { Field(isRequired ? name : name + "?", $0) }
+    return (schema ?? searchParameter(name)).map { Field(isRequired ? name : name + "?", $0) }
+  }
+
+  private static func searchParameter(_ name: String) -> APISchema? {
+    switch name {
+    case QueryText.pairParameter:
+      string("Only those with this pair of metadata; write its key in the place of KEY")
+    case "original": id.described("Only what names this operation as its hold or its payment")
+    case "status": choice("Only this outcome", ["applied", "rejected"])
+    case "containing": string("Only names with this text, in any case of ASCII letters")
+    default: nil
+    }
   }
 }
 

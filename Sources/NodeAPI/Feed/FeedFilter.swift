@@ -26,10 +26,7 @@ struct FeedFilter: Sendable {
     types = query["type"]?.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
       .map { String(decoding: $0, as: UTF8.self) }
     guard types?.allSatisfy(Self.typeNames.contains) ?? true else {
-      throw .parameter(
-        "type",
-        "type must be one or more of these, with commas between them: "
-          + Self.typeNames.joined(separator: ", "))
+      throw .types(Self.typeNames)
     }
   }
 

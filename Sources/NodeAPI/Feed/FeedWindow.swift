@@ -47,6 +47,18 @@ struct FeedEvent: Sendable {
 
   var typeName: String { expired == nil ? logged.operation.typeName : StepType.expiry.name }
 
+  /// Splits events so that the originals of each part fit into memory, even if all are large groups.
+  static func parts(of events: [FeedEvent]) -> [ArraySlice<FeedEvent>] {
+    var (parts, start, count) = ([ArraySlice<FeedEvent>](), 0, 0)
+    for (place, event) in events.enumerated() {
+      count += event.logged.operation.content.references.count
+      guard count >= 512 || place == events.count - 1 else { continue }
+      parts.append(events[start...place])
+      (start, count) = (place + 1, 0)
+    }
+    return parts
+  }
+
   /// About the most bytes that its text can have. An escape takes six bytes for one of the record,
   /// and two for one of a name or a reference.
   func textByteCountMax(hasEntries: Bool) -> Int {
@@ -134,11 +146,12 @@ struct FeedWindow: Sendable {
     zones = changes
     end = AppliedEnd(index: header.index, sequence: cut ?? max(header.lastSequence, after))
     guard let start = records.first?.sequence else { return }
-    events = try await Self.decide(records, in: start...end.sequence, node)
+    events = try await Self.decide(records, in: [start...end.sequence], node)
   }
 
   /// A record that may be an event of the feed.
   fileprivate enum Candidate {
+    /// `isPlain`: whether it may be a plain payment, whose outcome only the ledger has.
     case operation(LoggedOperation, isPlain: Bool, byteCount: Int)
     case expiry(HoldExpiry, EventSequence, LogIndex)
 
@@ -186,9 +199,23 @@ struct FeedWindow: Sendable {
     return (found, nil, zones)
   }
 
+  /// The operations of single events, which ascend.
+  static func operations(
+    at sequences: [EventSequence], from node: some AccountResource
+  ) async throws(ReadProblem) -> [FeedEvent] {
+    guard !sequences.isEmpty else { return [] }
+    let records = try await node.readFiles(isLong: true) { reader in
+      try sequences.map { sequence -> Candidate in
+        let logged = try reader.operation(at: sequence).logged
+        return .operation(logged, isPlain: true, byteCount: 0)
+      }
+    }
+    return try await decide(records, in: sequences.map { $0...$0 }, node)
+  }
+
   /// Adds their outcomes to records, and leaves out repetitions and expiries without effect.
   private static func decide(
-    _ records: [Candidate], in range: ClosedRange<EventSequence>, _ node: some FeedResource
+    _ records: [Candidate], in ranges: [ClosedRange<EventSequence>], _ node: some AccountResource
   ) async throws(ReadProblem) -> [FeedEvent] {
     let sequences = records.map(\.sequence)
     let (applied, history) = try await node.withLedger(isLong: sequences.count > 64) { ledger in
@@ -196,7 +223,8 @@ struct FeedWindow: Sendable {
     }
     let decisions = try await node.readFiles(isLong: true) { _ in
       var history = history
-      return try history?.decisions(in: range) ?? []
+      return try ranges.reversed().map { try history?.decisions(in: $0) ?? [] }.reversed().flatMap(
+        \.self)
     }
     let stepCount = decisions.reduce(0) { $0 + $1.steps.count }
     let steps =

@@ -10,8 +10,9 @@ import NodeRuntime
 import ServiceLifecycle
 import Synchronization
 
-/// Keeps the sums by account and day in `index/`. It follows the log beside the ledger, below the
-/// priority of payments, and makes the store again if that is missing or damaged.
+/// Keeps the sums by account and day, and the terms of searches, in `index/`. It follows the log
+/// beside the ledger, below the priority of payments, and makes the store again if that is missing or
+/// damaged.
 package final class BookIndex: Sendable {
   /// How long a read waits for the index.
   private static let patience = Duration.seconds(3)
@@ -32,6 +33,7 @@ package final class BookIndex: Sendable {
     var byteCount = 0
   }
 
+  let terms: IndexedTerms
   private let directory: String
   private let node: any FeedResource & StatusResource
   private let logger: Logger
@@ -43,8 +45,12 @@ package final class BookIndex: Sendable {
   /// The totals of the last trial balances, for their further pages.
   let totals = Mutex<[(key: [UInt8], rows: [TrialBalance.Row])]>([])
 
-  package init(in dataDirectory: String, of node: any FeedResource & StatusResource, logger: Logger)
-  {
+  /// `searchedKeys`: the keys of metadata that can be searched; empty for all, nil for no search.
+  package init(
+    in dataDirectory: String, of node: any FeedResource & StatusResource, searchedKeys: [String]?,
+    logger: Logger
+  ) {
+    terms = IndexedTerms(metadataKeys: searchedKeys)
     (directory, self.node, self.logger) = (dataDirectory + "/index", node, logger)
     writers.start()
     readers.start()
@@ -64,10 +70,7 @@ package final class BookIndex: Sendable {
   private func commit(_ store: StoreWriter) async throws {
     try await writers.runBelowPayments { [self] in
       try store.commit()
-      let byteCount = ["", "-wal"].reduce(0) { sum, ending in
-        var status = stat()
-        return sum + (stat(path + ending, &status) == 0 ? status.st_size : 0)
-      }
+      let byteCount = store.byteCount
       progress.withLock { $0.byteCount = byteCount }
     }
   }
@@ -99,10 +102,10 @@ package final class BookIndex: Sendable {
       return exchange(&progress.failure, with: failure) != failure
     }
     if isDamage {
-      logger.warning("the index by date is damaged or of another history; it is made again")
+      logger.warning("the index is damaged, or of another history or setting; it is made again")
       for ending in ["-shm", "-wal", ""] { unlink(path + ending) }
     } else if isNew {
-      logger.error("the index by date does not go on", metadata: ["reason": "\(error)"])
+      logger.error("the index does not go on", metadata: ["reason": "\(error)"])
     }
     try? await Task.sleep(for: .milliseconds(isDamage ? 100 : 1000))
   }
@@ -110,7 +113,7 @@ package final class BookIndex: Sendable {
   private func follow() async throws {
     let store = try await writers.runBelowPayments { [self] in
       mkdir(directory, 0o777)
-      return try StoreWriter(path)
+      return try StoreWriter(path, terms: terms)
     }
     if case let last = store.state.sequence, last > .zero {
       let hash = try await node.readFiles(isLong: true) { [node] _ in
@@ -162,8 +165,24 @@ package final class BookIndex: Sendable {
       if store.state.calendar.zone != old.zone { try await redate(store, from: old, at: sequence) }
       done = sequence
     }
+    if terms.isOn { try await addTerms(of: window.events, to: store) }
     (store.state.sequence, store.state.mark) = (window.end.sequence, mark)
     return true
+  }
+
+  private func addTerms(of events: [FeedEvent], to store: StoreWriter) async throws {
+    for part in FeedEvent.parts(of: events.filter { $0.expired == nil }) {
+      let originals = try await node.originals(of: part)
+      try await writers.runBelowPayments {
+        for event in part {
+          let (operation, isApplied) = (event.logged.operation, event.rejection == nil)
+          try store.add(
+            SearchedOperation(operation, isApplied: isApplied, steps: event.steps),
+            at: event.logged.sequence, originals)
+          if isApplied { try store.addLabels(of: operation) }
+        }
+      }
+    }
   }
 
   /// With `old`, it moves the events from their days in that calendar.
@@ -259,7 +278,7 @@ extension BookIndex {
     let reached = now.isDamaged ? .zero : min(now.reached, wanted)
     var problem = HTTPProblem(
       503, "index_building",
-      "This node's index by date has \(reached.rawValue) of \(wanted.rawValue) events"
+      "This node's index has \(reached.rawValue) of \(wanted.rawValue) events"
         + (now.failure.map { ", and does not go on: \($0)" } ?? "")
         + "; ask again, or ask another node",
       retryAfterSeconds: 1)

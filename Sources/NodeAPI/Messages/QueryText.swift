@@ -1,5 +1,9 @@
 /// Parses a query `name=value&…` (WHATWG URL §5.1, application/x-www-form-urlencoded).
 struct QueryText {
+  /// Among the known names, it stands for all with another key.
+  static let pairParameter = "metadata.KEY"
+  static let pairStart = "metadata.".utf8
+
   /// Decoded names and values, in order.
   private(set) var pairs: [(name: String, value: [UInt8])] = []
 
@@ -18,14 +22,15 @@ struct QueryText {
           field: String(part[..<mark].prefix(100)))
       }
       let name = String(decoding: nameBytes, as: UTF8.self)
-      guard known.contains(name) else {
+      let isPair = name.utf8.starts(with: Self.pairStart) && name.utf8.elementsEqual(nameBytes)
+      guard known.contains(isPair ? Self.pairParameter : name) else {
         throw HTTPProblem(
           400, "parameter_unknown",
           "There is no parameter \(name.prefix(100)); there "
             + (known.isEmpty ? "is none" : "are \(known.joined(separator: ", "))"),
           field: String(name.prefix(100)))
       }
-      guard self[name] == nil else {
+      guard !pairs.contains(where: { $0.name.utf8.elementsEqual(nameBytes) }) else {
         throw HTTPProblem(
           400, "parameter_repeated", "Parameter \(name) is given twice; give it once", field: name)
       }

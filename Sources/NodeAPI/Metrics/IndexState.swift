@@ -1,4 +1,4 @@
-/// How the index by date keeps up with the log.
+/// How the index keeps up with the log.
 package struct IndexState: Sendable {
   /// Applied events that it has not read yet.
   package var lagCount: UInt64 = 0

@@ -21,7 +21,7 @@ extension Endpoint {
       account),
     Endpoint(
       "GET", "/v1/accounts", for: [.readBalances], "lists accounts",
-      parameters: ["prefix", "currency", "limit", "cursor", ReadConsistency.parameter], list),
+      parameters: AccountSearch.parameters + [ReadConsistency.parameter], list),
     Endpoint(
       "GET", "/v1/totals", for: [.readBalances], "adds up the accounts with a prefix",
       parameters: ["prefix", ReadConsistency.parameter], totals),
@@ -58,24 +58,10 @@ extension Endpoint {
   @Sendable private static func list(
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
-    let query = request.query
-    let limit = try query.limit(default: 100, max: 1000)
-    let currency = query["currency"] == nil ? nil : try await node.currency(query)
-    let prefixes = request.party.prefixes(within: query["prefix"] ?? [])
-    var cursor: AccountKey?
-    if let text = query["cursor"] {
-      guard let key = CursorText.accountKey(text) else { throw .badCursor }
-      cursor = key
-    }
-    try await node.confirm(query)
-    return try await node.page { [cursor] () async throws(HTTPProblem) in
-      do throws(ReadProblem) { try await node.accounts.arrangeAccounts() } catch {
-        throw HTTPProblem(error)
-      }
-      let page = try await node.withLedger(isLong: true) { ledger in
-        ledger.accounts(prefixes: prefixes, currency: currency, after: cursor, limit: limit)
-      }
-      let metadata = try await node.metadata(of: page.accounts, isLong: true)
+    let search = try await AccountSearch(request, node)
+    try await node.confirm(request.query)
+    return try await node.page { () async throws(HTTPProblem) in
+      let (page, metadata) = try await search.page(node)
       return {
         JSONWriter.object(capacity: 320 * page.accounts.count) { json in
           json.key("accounts")
@@ -219,7 +205,7 @@ extension NodeResources {
   }
 
   /// The metadata of accounts, from the log.
-  fileprivate func metadata(
+  func metadata(
     of accounts: [(key: AccountKey, state: AccountState)], isLong: Bool
   ) async throws(HTTPProblem) -> [Metadata] {
     let sequences = accounts.map(\.state.terms.metadataSequence)

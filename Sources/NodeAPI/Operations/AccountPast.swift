@@ -97,7 +97,7 @@ extension JSONWriter {
     for item in list {
       entry(
         item.named, of: item.logged.operation, time: item.logged.stamp.entryTime,
-        originalReference: item.originalReference)
+        originalReference: item.originalReference, isListed: true)
     }
     endArray()
   }

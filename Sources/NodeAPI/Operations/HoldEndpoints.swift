@@ -105,37 +105,43 @@ extension NodeResources {
     }
   }
 
-  /// Writes what was refunded: `refunded` for a payment or a capture, and `refunded_members` for a
-  /// group that has some of these.
-  func writeRefunded(
-    of settled: SettledOperation, hiding hidden: HiddenParts, to json: inout JSONWriter
-  )
-    async throws(HTTPProblem)
-  {
-    let steps = settled.steps.filter {
-      [.payment, .capture].contains($0.entry.type) && !hidden.hides($0)
+  /// The steps of each operation, with the minor units that were refunded of each.
+  func refunded(of steps: [[NamedEntry]]) async throws(HTTPProblem) -> [[(NamedEntry, Int128)]] {
+    guard steps.contains(where: { !$0.isEmpty }) else { return steps.map { _ in [] } }
+    let archive = try await withLedger { $0.stepArchive }
+    return try await readFiles(isLong: steps.count > 1) { _ in
+      try steps.map { own in
+        let facts = try own.first.map { try archive.facts(of: $0.entry.sequence) } ?? []
+        return own.map { step in
+          (step, facts.first { $0.id.member == step.entry.step?.member }?.usedUnits ?? 0)
+        }
+      }
     }
-    guard let first = steps.first else { return }
-    let facts = try await facts(of: first.entry.sequence)
-    let refunded = steps.map { step in
-      facts.first { $0.id.member == step.entry.step?.member }?.usedUnits ?? 0
-    }
-    guard first.entry.step?.member != nil else {
-      return json.member("refunded", refunded[0], first.sender.currency)
-    }
-    json.key("refunded_members")
-    json.beginArray()
-    for (step, units) in zip(steps, refunded) {
-      json.beginObject()
-      json.member("member", step.entry.step?.member ?? 0)
-      json.member("refunded", units, step.sender.currency)
-      json.endObject()
-    }
-    json.endArray()
+  }
+}
+
+extension SettledOperation {
+  func refundableSteps(hiding hidden: HiddenParts) -> [NamedEntry] {
+    steps.filter { [.payment, .capture].contains($0.entry.type) && !hidden.hides($0) }
   }
 }
 
 extension JSONWriter {
+  /// Writes `refunded` for a payment or a capture, and `refunded_members` for a group that has some
+  /// of these.
+  mutating func members(refunded steps: [(NamedEntry, Int128)]) {
+    guard let (first, units) = steps.first else { return }
+    guard first.entry.step?.member != nil else {
+      return member("refunded", units, first.sender.currency)
+    }
+    member("refunded_members", list: steps) { json, step in
+      json.beginObject()
+      json.member("member", step.0.entry.step?.member ?? 0)
+      json.member("refunded", step.1, step.0.sender.currency)
+      json.endObject()
+    }
+  }
+
   fileprivate mutating func hold(_ hold: NamedFacts, of operation: ClientOperation) {
     let (facts, currency) = (hold.facts, hold.sender.currency)
     beginObject()

@@ -202,14 +202,25 @@ extension NodeResources {
     _ consistency: ReadConsistency
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let hidden = try await require(party, mayRead: decided.sequence, id, consistency)
+    let write = try await lookedUp(try await settled([decided]), hiding: [hidden], for: party)
     var json = JSONWriter(capacity: 1536)
-    json.beginObject()
-    for settled in await accounts.withFaultyAccounts(try await settled([decided])) {
-      text.members(of: settled, for: party.with(.readBalances), hiding: hidden, into: &json)
-      try await writeRefunded(of: settled, hiding: hidden, to: &json)
-    }
-    json.endObject()
+    write(0, &json)
     return HTTPAnswer(200, json.bytes)
+  }
+
+  /// Reads what else a look-up says of operations. Returns what writes the one at a place.
+  func lookedUp(_ given: [SettledOperation], hiding hidden: [HiddenParts], for party: RequestParty)
+    async throws(HTTPProblem) -> @Sendable (Int, inout JSONWriter) -> Void
+  {
+    let all = await accounts.withFaultyAccounts(given)
+    let refunded = try await refunded(of: zip(all, hidden).map { $0.refundableSteps(hiding: $1) })
+    let (text, reader) = (text, party.with(.readBalances))
+    return { place, json in
+      json.beginObject()
+      text.members(of: all[place], for: reader, hiding: hidden[place], into: &json)
+      json.members(refunded: refunded[place])
+      json.endObject()
+    }
   }
 }
 

@@ -30,6 +30,13 @@ extension AccountResource {
     return originals
   }
 
+  /// Reads what the applied ones among some events name. See ``FeedEvent/parts(of:)``.
+  func originals(of events: ArraySlice<FeedEvent>) async throws(ReadProblem) -> Originals {
+    let applied = events.filter { $0.rejection == nil }.map(\.logged.operation)
+    let names = applied.flatMap { $0.content.references.map(\.name) }
+    return names.isEmpty ? Originals() : try await originals(names, known: applied)
+  }
+
   /// Finds the accounts at fault in rejected captures and refunds. An answer is whole without them,
   /// so an original that cannot be read is passed over.
   func withFaultyAccounts(_ given: [SettledOperation]) async -> [SettledOperation] {

@@ -78,6 +78,14 @@ extension NodeResources {
       for place in order { all[place] = try reader.operation(at: decided[place].sequence).logged }
       return all.compactMap(\.self)
     }
+    return try await settled(decided, logged, isLong: false)
+  }
+
+  /// The same if their records have been read. `isLong`: below the priority of payments.
+  func settled(_ decided: [DecidedOperation], _ logged: [LoggedOperation], isLong: Bool)
+    async throws(HTTPProblem) -> [SettledOperation]
+  {
+    let order = decided.indices.sorted { decided[$0].sequence < decided[$1].sequence }
     let moves = try await moves(of: logged, applied: order.filter { decided[$0].code == .applied })
     var positions: [AccountKey: [EntryPosition]] = [:]
     for place in order {
@@ -86,15 +94,15 @@ extension NodeResources {
       }
     }
     let rejected = order.filter { decided[$0].code != .applied }.map { decided[$0].sequence }
-    let isLong = moves.reduce(rejected.count) { $0 + 2 * $1.count } > Self.shortLookupCountMax
-    let results = try await withLedger(isLong: isLong) { [positions] ledger in
+    let areMany = moves.reduce(rejected.count) { $0 + 2 * $1.count } > Self.shortLookupCountMax
+    let results = try await withLedger(isLong: areMany) { [positions] ledger in
       var histories: [AccountKey: AccountHistory] = [:]
       for (account, places) in positions {
         histories[account] = ledger.history(of: account, at: places)
       }
       return (histories, ledger.rejections(at: rejected))
     }
-    return try await readFiles(isLong: false) { _ in
+    return try await readFiles(isLong: isLong) { _ in
       var (histories, rejections) = results
       var all = zip(logged, decided).map { SettledOperation($0.operation, $1) }
       for place in order.reversed() {
@@ -238,7 +246,7 @@ extension JSONWriter {
   /// has it. `time`: nil in a dry run.
   mutating func entry(
     _ named: NamedEntry, of operation: ClientOperation, id: [UInt8]? = nil, time: [UInt8]?,
-    originalReference: [UInt8]? = nil
+    originalReference: [UInt8]? = nil, isListed: Bool = false
   ) {
     let (entry, account, other) = (named.entry, named.account, named.otherAccount)
     beginObject()
@@ -256,6 +264,9 @@ extension JSONWriter {
     member("reference", utf8: operation.reference(member: entry.step?.member))
     if entry.type != .expiry { member("value_date", operation.valueDate?.description) }
     member("original_reference", utf8: originalReference)
+    if isListed, !entry.type.movesMoney {
+      member("held_amount", entry.statedUnits, account.currency)
+    }
     member("time", utf8: time)
     endObject()
   }

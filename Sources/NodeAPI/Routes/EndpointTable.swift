@@ -15,7 +15,8 @@ package enum EndpointTable {
   /// Every endpoint, in the order of the API's documentation.
   static let all: [Endpoint] =
     [
-      Endpoint.payments, Endpoint.accounts, Endpoint.operations, Endpoint.holds, Endpoint.dates,
+      Endpoint.payments, Endpoint.accounts, Endpoint.operations, Endpoint.search, Endpoint.holds,
+      Endpoint.dates,
       Endpoint.feed,
       Endpoint.lists,
       Endpoint.states,

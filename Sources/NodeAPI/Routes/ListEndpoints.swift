@@ -81,6 +81,13 @@ extension Endpoint {
 }
 
 extension RequestParty {
+  /// Whether it may read an operation whatever its steps are.
+  func covers(_ operation: ClientOperation) -> Bool {
+    // A rejected capture, void or refund has no accounts.
+    let isOwn = !operation.content.references.isEmpty && operation.principal == principal
+    return !isLimited || isOwn || operation.content.accounts.contains { covers($0.name) }
+  }
+
   /// Whether the rules cover one of a payment's accounts.
   func covers(_ record: PaymentRecord) -> Bool { covers(record.sender) || covers(record.receiver) }
 }
@@ -148,9 +155,7 @@ extension NodeResources {
     }
     guard let operation else { throw unknown }
     let content = operation.content
-    // A rejected capture, void or refund has no accounts.
-    let isOwn = !content.references.isEmpty && operation.principal == party.principal
-    let isKnown = isOwn || content.accounts.contains { party.covers($0.name) }
+    let isKnown = party.covers(operation)
     guard !content.references.isEmpty || operation.isGroup else {
       guard isKnown else { throw unknown }
       return HiddenParts()

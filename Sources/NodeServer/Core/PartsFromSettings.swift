@@ -68,8 +68,10 @@ extension NodeSettings {
       // With rules for principals, those with the right role may change the cluster from anywhere.
       servesAdministration: adminSocket == nil || authentication == .required,
       needsCertificate: httpTLS?.authorities != nil && authentication != .required)
-    http.access.addresses =
-      [HostPort(host: httpHost, port: self[.httpPort])] + [clientAddress]
+    if authentication != .required {
+      http.access.addresses =
+        ([httpHost] + hostNames).map { HostPort(host: $0, port: self[.httpPort]) } + [clientAddress]
+    }
     http.host = httpHost
     http.port = self[.httpPort]
     http.connectionsMax = self[.httpConnectionsMax]

@@ -1,3 +1,4 @@
+import NIOSSL
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -43,6 +44,12 @@ final class HTTPResponder: Sendable {
   func admit(_ facts: inout RequestFacts, on channel: any Channel) async -> RequestParty {
     let client = await certificates?.client(of: channel)
     facts.check(access, client, isKeyChecked: authenticator != nil)
+    if let page = facts.page, case .success(let target) = facts.target,
+      let refusal = access.refusal(target.endpoint, page: page),
+      (try? await channel.nioSSL_tlsVersion().get()) == nil
+    {
+      facts.target = .failure(refusal)
+    }
     guard let authenticator, case .success(let target) = facts.target else {
       var party: RequestParty = access.isLocal ? .local : .anyone
       party.mayAdminister = access.servesAdministration

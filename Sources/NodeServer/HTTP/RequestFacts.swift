@@ -12,7 +12,8 @@ struct RequestFacts: Sendable {
   private(set) var requestID: String?
   /// Where a browser is sent that asks for `/`; nil for other requests.
   private(set) var wayToConsole: String?
-  private var origin: String?
+  /// The host and port of the page that has sent it, if a browser may have.
+  private(set) var page: String?
   private(set) var expectsContinue = false
   /// The method, as a label for metrics.
   let method: String
@@ -34,7 +35,7 @@ struct RequestFacts: Sendable {
     isKeptAlive = head.isKeepAlive
     isOldVersion = head.version.minor == 0
     // Earlier versions have no `Host` field. Some load balancers probe with HTTP/1.0.
-    var hostCount = 0
+    var (hostCount, host, browser) = (0, "", BrowserSigns())
     defer {
       if isOldVersion ? hostCount > 1 : hostCount != 1 { target = .failure(.hostsWrong(hostCount)) }
       // HTTP/1.0 has no chunks, so the end of such a body is in doubt (RFC 9112 §6.1).
@@ -48,7 +49,7 @@ struct RequestFacts: Sendable {
     }
     for (name, value) in head.headers {
       switch Name(name) {
-      case .host: hostCount += 1
+      case .host: (hostCount, host) = (hostCount + 1, value)
       case .authorization:
         if authorization != nil { target = .failure(.authorizationTwice) }
         authorization = value
@@ -65,7 +66,11 @@ struct RequestFacts: Sendable {
         } else if endpoint == nil, head.method == .GET, value.hasPrefix("text/html") {
           wayToConsole = ["/": "console", "/console/": "../console"][head.uri]
         }
-      case .origin: origin = value
+      case .origin: page = value.hasPrefix("http://") ? String(value.dropFirst(7)) : nil
+      case .userAgent: browser.agent = value
+      case .acceptLanguage: browser.hasLanguage = true
+      case .priority: browser.hasPriority = true
+      case .fetchSite: browser.hasFetchSite = true
       case .lastEventID: headers.lastEventID = value
       case .ledger: headers.ledger = value
       case .requestID: requestID = value
@@ -73,11 +78,31 @@ struct RequestFacts: Sendable {
       case nil: break
       }
     }
+    if browser.areClear { page = host }
+  }
+
+  /// A page's own reads have no `Origin`, so other fields must show the browser.
+  private struct BrowserSigns {
+    var agent = ""
+    var hasLanguage = false
+    var hasPriority = false
+    var hasFetchSite = false
+
+    /// In Firefox a page can change `User-Agent`, but cannot remove the language and the priority.
+    /// Libraries send at most one of these two. PowerShell calls itself Mozilla.
+    var areClear: Bool {
+      hasFetchSite || hasLanguage && hasPriority
+        || agent.utf8.starts(with: "Mozilla/".utf8)
+          && (hasLanguage || !agent.contains("PowerShell"))
+    }
   }
 
   /// The fields that matter here.
   private enum Name: String, CaseIterable {
-    case host, authorization, expect, upgrade, accept, origin
+    case host, authorization, expect, upgrade, accept, origin, priority
+    case userAgent = "user-agent"
+    case acceptLanguage = "accept-language"
+    case fetchSite = "sec-fetch-site"
     case lastEventID = "last-event-id"
     case requestID = "x-request-id"
     case ledger = "syncpay-ledger"
@@ -121,8 +146,8 @@ struct RequestFacts: Sendable {
     let hasKey = isKeyChecked && authorization != nil
     if let refusal = access.refusal(found.endpoint, client, hasKey: hasKey) {
       target = .failure(refusal)
-    } else if !hasKey, let origin, let refusal = access.refusal(origin: origin) {
-      target = .failure(refusal)
+    } else if hasKey {
+      page = nil
     }
   }
 

@@ -58,6 +58,10 @@ package struct NodeSettings: Sendable {
   package var isLogJSON = false
   /// Whether the node serves the console.
   package var hasConsole = true
+  var hostNames: [String] = []
+  var hasSearch = true
+  /// The keys of metadata that can be searched; empty for all.
+  var searchedKeys: [String] = []
   /// Limits of payments by currency, each like `BTC=100`.
   var paymentLimits: [String] = []
   /// The outside witnesses.

@@ -163,6 +163,16 @@ extension SettingKey {
       + " because each is kept in memory. More are answered 503 with Retry-After.")
   static let httpConsole = SettingKey(
     "http.console", .boolean(default: true), "Whether the node serves the console at /console.")
+  static let httpHostNames = SettingKey(
+    "http.host_names", .list(default: []),
+    "Further names under which browsers may use this node without a key and without TLS. IP"
+      + " addresses, localhost, http.host and http.advertise need no entry.")
+  static let searchEnabled = SettingKey(
+    "search.enabled", .boolean(default: true),
+    "Whether the node indexes operations for searches. A change makes the index again.")
+  static let searchMetadataKeys = SettingKey(
+    "search.metadata_keys", .list(default: []),
+    "The keys of metadata that can be searched. None: all keys. A change makes the index again.")
   static let httpFeedReadersMax = SettingKey(
     "http.feed_readers_max", .integer(default: 256, 0...8192),
     "Maximum number of requests to GET /v1/events at a time, with their streams. More are answered"
@@ -351,6 +361,7 @@ extension SettingKey {
     httpPort,
     httpConnectionsMax, httpBodyBytesMax, httpBatchEventsMax, httpBatchBytesMax,
     httpBatchRequestsMax, httpFeedReadersMax, httpIdleSeconds, httpThreads, httpConsole,
+    httpHostNames, searchEnabled, searchMetadataKeys,
     adminSocket,
     paymentUnitsMax, paymentLimits,
     pendingMax, answerMilliseconds, resendMilliseconds, heartbeat, electionMin, electionMax,

@@ -54,6 +54,9 @@ extension NodeSettings {
     case SettingKey.timeKernel.name: usesKernelClock
     case SettingKey.timeJournal.name: keepsJournal
     case SettingKey.httpConsole.name: hasConsole
+    case SettingKey.httpHostNames.name: hostNames
+    case SettingKey.searchEnabled.name: hasSearch
+    case SettingKey.searchMetadataKeys.name: searchedKeys
     case SettingKey.logLevel.name: logLevel.rawValue
     case SettingKey.logFormat.name: isLogJSON ? "json" : "text"
     default: self[key]

@@ -110,7 +110,9 @@ package struct NodeRequest: Sendable {
 
   /// A GET request. Parameters without a value are omitted.
   package static func get(_ path: String, _ query: [(String, String?)] = []) -> NodeRequest {
-    let pairs = query.compactMap { name, value in value.map { name + "=" + $0.queryEncoded } }
+    let pairs = query.compactMap { name, value in
+      value.map { name.queryEncoded + "=" + $0.queryEncoded }
+    }
     let tail = pairs.isEmpty ? "" : "?" + pairs.joined(separator: "&")
     return NodeRequest(method: "GET", path: path + tail, body: nil)
   }

@@ -13,9 +13,11 @@ struct ReadOptions: ParsableArguments {
     try await nodes.read { try await $0.get(path, query + [("consistency", consistency.rawValue)]) }
   }
 
-  /// Shows up to `limit` elements of the list `name`, from as many pages as that takes.
+  /// Shows up to `limit` elements of the list `name`, from as many pages as that takes. `shape` makes the rows
+  /// of an element in a table.
   func list(
-    _ name: String, _ path: String, _ query: [(String, String?)], limit: Int, columns: [String]
+    _ name: String, _ path: String, _ query: [(String, String?)], limit: Int, columns: [String],
+    rows shape: (JSONDocument) -> [JSONDocument] = { [$0] }
   ) async throws {
     guard limit > 0 else { throw ValidationError("--limit must be 1 or more.") }
     var (rows, count, cursor) = ([JSONDocument](), 0, String?.none)
@@ -29,7 +31,11 @@ struct ReadOptions: ParsableArguments {
           ])
         let found = page[name]?.elements ?? []
         count += found.count
-        if nodes.format == .json { nodes.show(found, columns: columns) } else { rows += found }
+        if nodes.format == .json {
+          nodes.show(found, columns: columns)
+        } else {
+          rows += found.flatMap(shape)
+        }
         cursor = try TransactionPage(page).cursor(after: cursor)
       } while cursor != nil && count < limit
     }
@@ -89,12 +95,20 @@ struct AccountsList: OperatorCommand {
   @Option(help: "Only accounts in this currency.", transform: { $0.uppercased() })
   var currency: String?
 
+  @Option(help: ArgumentHelp("Only accounts whose names contain this.", valueName: "text"))
+  var containing: String?
+
+  @Option(help: ArgumentHelp("Only accounts with this pair. Repeatable.", valueName: "key=value"))
+  var metadata: [String] = []
+
   @Option(help: "Most accounts to show.")
   var limit = 1000
 
   func perform() async throws {
     try await reading.list(
-      "accounts", "/v1/accounts", [("prefix", prefix), ("currency", currency)], limit: limit,
+      "accounts", "/v1/accounts",
+      [("prefix", prefix), ("currency", currency), ("containing", containing)]
+        + SearchOptions.query(metadata: metadata), limit: limit,
       columns: ["account", "currency", "balance", "available", "floor", "ceiling", "state"])
   }
 }

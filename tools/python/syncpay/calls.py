@@ -2,7 +2,7 @@
 
 import contextlib
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, datetime
 from decimal import Decimal
@@ -43,6 +43,12 @@ def _time(time: Time | None) -> str | None:
     if isinstance(time, datetime) and time.utcoffset() is None:
         raise ValueError("a datetime needs a time zone")
     return time.isoformat() if isinstance(time, date) else time
+
+
+def _pairs(metadata: Mapping[str, str] | None) -> dict[str, str]:
+    if not all(isinstance(value, str) for value in (metadata or {}).values()):
+        raise TypeError("the values of metadata are strings")
+    return {"metadata." + key: value for key, value in (metadata or {}).items()}
 
 
 def _all(name: str, read: Callable[[Fields], T]) -> Callable[[Fields], list[T]]:
@@ -205,9 +211,16 @@ class Calls:
         query = {"currency": currency, "at": _time(time)}
         return self._get("/v1/accounts/" + _segment(name), query, BalanceRange.read)
 
-    def accounts(self, prefix: str | None = None, currency: str | None = None) -> Listing[Account]:
-        """The accounts in the order of their names."""
-        return self._pages("/v1/accounts", Account.read, prefix=prefix, currency=currency)
+    def accounts(
+        self,
+        prefix: str | None = None,
+        currency: str | None = None,
+        *,
+        metadata: Mapping[str, str] | None = None,
+    ) -> Listing[Account]:
+        """The accounts in the order of their names; with `metadata`, those that have its pairs."""
+        pairs = _pairs(metadata)
+        return self._pages("/v1/accounts", Account.read, prefix=prefix, currency=currency, **pairs)
 
     def entries(
         self,
@@ -304,6 +317,32 @@ class Calls:
         """The outcome of an operation, also if it was rejected; None if the id is unknown."""
         path = "/v1/operations/" + _segment(id)
         return self._find(path, {}, "transaction_unknown", _about(id, Event.read))
+
+    def operations(
+        self,
+        *,
+        reference: str | None = None,
+        metadata: Mapping[str, str] | None = None,
+        original: str | None = None,
+        account: str | None = None,
+        currency: str | None = None,
+        types: Sequence[str] = (),
+        status: Literal["applied", "rejected"] | None = None,
+        start: Time | None = None,
+        end: Time | None = None,
+        order: Literal["asc", "desc"] = "desc",
+    ) -> Listing[Event]:
+        """The logged operations that pass all given filters, also rejected ones.
+
+        Texts match exactly. A group matches by its members too, and an applied capture, void or
+        refund by the texts of its hold or payment. `original` is the id of that hold or payment.
+        """
+        wanted = types if isinstance(types, str) else ",".join(types)
+        return self._pages(
+            "/v1/operations", Event.read, reference=reference, original=original, account=account,
+            currency=currency, type=wanted or None, status=status, order=order,
+            **{"from": _time(start), "to": _time(end)}, **_pairs(metadata),
+        )  # fmt: skip
 
     def events(
         self,

@@ -120,6 +120,7 @@ class Client(_Base):
     entries = _iterated(Calls.entries)
     branches = _iterated(Calls.branches)
     holds = _iterated(Calls.holds)
+    operations = _iterated(Calls.operations)
     events = _iterated(Calls.events)
 
 
@@ -165,4 +166,5 @@ class AsyncClient(_Base):
     entries = _streamed(Calls.entries)
     branches = _streamed(Calls.branches)
     holds = _streamed(Calls.holds)
+    operations = _streamed(Calls.operations)
     events = _streamed(Calls.events)

@@ -1,0 +1,46 @@
+import Books
+import Bytes
+import HybridTime
+import Ledger
+import SegmentLog
+
+extension AgreedLog {
+  /// The first or the last `limit` operations of the certainly committed log that match, in that
+  /// order. Replays the log, and keeps the operations in memory that can pass on a searched text.
+  func operations(matching filter: OperationFilter, limit: Int, newestFirst: Bool)
+    throws(AuditError) -> [FoundEvent]
+  {
+    let texts = Set(filter.clauses.joined().filter(\.isText))
+    var (found, originals) = ([FoundEvent](), Originals())
+    _ = try replay(through: committed, listing: .stepped) { header, records, outcomes, ledger in
+      var events = AppliedEvents(records, outcomes)
+      while let event = events.next(in: records, of: ledger) {
+        guard event.outcome.original == .zero, let operation = event.operation(in: records),
+          let place = base.place(header.index)
+        else { continue }
+        let (isApplied, stamp) = (event.outcome.code == .applied, event.stamp(in: records))
+        let searched = SearchedOperation(
+          operation, isApplied: isApplied, steps: ledger.entries(of: event))
+        var hasText = false
+        if isApplied, !texts.isEmpty {
+          searched.forEachTerm(originals) { hasText = hasText || texts.contains($0) }
+        }
+        if hasText { originals.add([operation]) }
+        guard filter.includes(stamp.correctedNanoseconds), filter.matches(searched, originals)
+        else {
+          continue
+        }
+        var record = ByteWriter()
+        operation.encode(stamp: stamp, into: &record)
+        found.append(
+          FoundEvent(
+            sequence: event.sequence, index: header.index, segment: base.segments[place.segment].id,
+            stamp: stamp, record: record.bytes, outcome: event.outcome.code))
+      }
+      if newestFirst, found.count / 2 > limit { found.removeFirst(found.count - limit) }
+      return !newestFirst && found.count >= limit ? .stop : .proceed
+    }
+    if newestFirst || found.count < limit { try requireEnd() }
+    return Array((newestFirst ? found.reversed() : found).prefix(limit))
+  }
+}

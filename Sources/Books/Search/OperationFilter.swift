@@ -1,0 +1,40 @@
+package import Ledger
+
+/// What a search asks for.
+package struct OperationFilter: Hashable, Sendable {
+  /// Most pairs of metadata in one search.
+  package static let pairCountMax = Metadata.pairCountMax
+
+  /// An operation must have one term of each.
+  package var clauses: [[SearchTerm]] = []
+  /// Corrected times, nanoseconds since 1970. `to` is excluded.
+  package var from, to: Int64?
+
+  package init() {}
+
+  /// Adds a filter, unless there is no value.
+  package mutating func require(_ kind: SearchTerm.Kind, _ value: (some Sequence<UInt8>)?) {
+    if let value { clauses.append([SearchTerm(kind, value)]) }
+  }
+
+  /// Adds the filter for any of these types, with commas between them. Returns false if one is none.
+  package mutating func require(types: String) -> Bool {
+    let names = types.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+    clauses.append(Set(names).sorted().map { SearchTerm(.type, $0.utf8) })
+    return names.allSatisfy(SearchTerm.typeNames.contains)
+  }
+
+  /// Whether ``matches(_:_:)`` reads originals.
+  package var hasTexts: Bool { clauses.contains { $0[0].isText } }
+
+  package func includes(_ time: Int64) -> Bool {
+    time >= from ?? .min && to.map { time < $0 } ?? true
+  }
+
+  /// Whether all filters but the times match.
+  package func matches(_ operation: SearchedOperation, _ originals: Originals) -> Bool {
+    var open = clauses
+    operation.forEachTerm(originals) { term in open.removeAll { $0.contains(term) } }
+    return open.isEmpty
+  }
+}

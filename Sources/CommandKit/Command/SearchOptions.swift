@@ -1,0 +1,97 @@
+package import ArgumentParser
+package import Books
+import HybridTime
+import LedgerRecords
+
+/// The filters of both commands `find`.
+package struct SearchOptions: ParsableArguments {
+  package static let discussion = """
+    All filters must match, and texts byte for byte. A group matches by its members too. An \
+    applied capture, void or refund also matches by the texts of its hold or payment, so one search \
+    finds a whole order. Times are corrected ones, and UTC unless they have an offset.
+    """
+
+  @Option(help: "Only operations with this reference.")
+  private var reference: String?
+
+  @Option(help: ArgumentHelp("Only those with this pair. Repeatable.", valueName: "key=value"))
+  private var metadata: [String] = []
+
+  @Option(help: ArgumentHelp("Only those that name this hold or payment.", valueName: "id"))
+  private var original: String?
+
+  @Option(help: "An account's name.")
+  package var account: String?
+
+  @Option(help: "Only those in this currency.", transform: { $0.uppercased() })
+  private var currency: String?
+
+  @Option(help: "Only these types, with commas between them.")
+  private var type: String?
+
+  @Option(help: "Only applied ones, or only rejected ones.")
+  private var status: String?
+
+  @Option(help: ArgumentHelp("Only those at this time or later.", valueName: "time"))
+  private var from: String?
+
+  @Option(help: ArgumentHelp("Only those before this time.", valueName: "time"))
+  private var to: String?
+
+  package init() {}
+
+  package func validate() throws { _ = try filter() }
+
+  /// The parameters of `GET /v1/operations` that are given.
+  package func query() throws -> [(String, String?)] {
+    let named = [
+      ("reference", reference), ("original", original), ("account", account),
+      ("currency", currency),
+      ("type", type), ("status", status), ("from", from), ("to", to),
+    ]
+    return try named.filter { $0.1 != nil } + Self.query(metadata: metadata)
+  }
+
+  /// The parameters for pairs that were typed as `key=value`.
+  package static func query(metadata: [String]) throws -> [(String, String?)] {
+    try terms(metadata).map {
+      (
+        "metadata." + String(decoding: $0.key, as: UTF8.self),
+        String(decoding: $0.value, as: UTF8.self)
+      )
+    }
+  }
+
+  private static func terms(_ pairs: [String]) throws -> [SearchTerm] {
+    try pairs.map { pair in
+      let key = pair.utf8.prefix { $0 != UInt8(ascii: "=") }
+      guard (1..<max(pair.utf8.count, 1)).contains(key.count) else {
+        throw ValidationError("--metadata must be key=value.")
+      }
+      return SearchTerm(.metadata, key: Array(key), pair.utf8.dropFirst(key.count + 1))
+    }
+  }
+
+  package func filter() throws -> OperationFilter {
+    func time(_ text: String) throws -> Int64 {
+      do { return try TimeText.nanoseconds(text) } catch {
+        throw ValidationError(error.sentence(text) + ".")
+      }
+    }
+    var filter = OperationFilter()
+    filter.clauses = try Self.terms(metadata).map { [$0] }
+    filter.require(.reference, reference?.utf8)
+    filter.require(.original, original?.utf8)
+    filter.require(.account, account.map { NameText.trimmed($0).utf8 })
+    filter.require(.currency, currency?.utf8)
+    filter.require(.status, status?.utf8)
+    (filter.from, filter.to) = (try from.map(time), try to.map(time))
+    guard [nil, "applied", "rejected"].contains(status) else {
+      throw ValidationError("--status must be applied or rejected.")
+    }
+    if let type, !filter.require(types: type) {
+      throw ValidationError("--type must be among \(SearchTerm.typeNames.joined(separator: ", ")).")
+    }
+    return filter
+  }
+}

@@ -1,0 +1,21 @@
+/// Which accounts a list has.
+package struct AccountFilter: Sendable {
+  private let currency: Currency?
+  /// With small letters.
+  private let part: [UInt8]
+
+  /// `part` may be anywhere in a name. The case of ASCII letters does not count.
+  package init(currency: Currency? = nil, containing part: [UInt8] = []) {
+    (self.currency, self.part) = (currency, part.map(Self.small))
+  }
+
+  private static func small(_ byte: UInt8) -> UInt8 { byte &- 65 < 26 ? byte | 32 : byte }
+
+  package func passes(_ name: some RandomAccessCollection<UInt8>, _ found: Currency) -> Bool {
+    guard currency ?? found == found, name.count >= part.count else { return false }
+    guard let first = part.first else { return true }
+    return name.indices.dropLast(part.count - 1).contains { start in
+      Self.small(name[start]) == first && name[start...].starts(with: part) { Self.small($0) == $1 }
+    }
+  }
+}

@@ -1,0 +1,117 @@
+import Bytes
+import CommandKit
+import PlainText
+
+/// Settings of the benchmark `search`.
+struct SearchSettings: Sendable {
+  var operations = 1_000_000
+  /// Searches of each kind.
+  var samples = 100
+  /// Pairs of runs with a steady load; 0 for none.
+  var rounds = 3
+  var seconds = 5.0
+  /// Operations a second in these runs.
+  var rate = 10_000
+  var daemon: String?
+  var overrides: [String] = []
+  var seed: UInt64 = 1
+
+  static let toy = SearchSettings(operations: 300, samples: 2, rounds: 1, seconds: 0.2, rate: 200)
+}
+
+/// Measures searches in a long log, and what the index costs under a steady load.
+struct SearchBenchmark: Sendable {
+  private static let accountCount = 10_000
+  private static let pageCount = 20
+  private static let listsPerSecond = 50
+
+  private let settings: SearchSettings
+
+  init(_ settings: SearchSettings) { self.settings = settings }
+
+  func run() async throws -> BenchSection {
+    var section = BenchSection(
+      name: "search",
+      settings: [
+        .count("operations", settings.operations), .count("samples", settings.samples),
+        .count("rounds", settings.rounds), .count("rate", settings.rate),
+      ])
+    let row = try await IndexedNode.running(daemon: settings.daemon, overrides: settings.overrides)
+    { node in
+      let rate = try await node.fill(settings.operations, Self.payment)
+      let bytes = try await node.metric("index_size_bytes") / Double(settings.operations)
+      return try await searches(node) + [
+        .real("indexed_per_second", rate), .real("index_bytes_per_operation", bytes, decimals: 1),
+        .count("node_mb", node.cluster.residentByteCount >> 20),
+      ]
+    }
+    section.results = [row]
+    if settings.rounds > 0 { section.totals = try await steadyLoads() }
+    section.notes.append("Medians. A page has up to \(Self.pageCount) operations.")
+    return section
+  }
+
+  /// Its reference and one pair are its own. All have the other pair.
+  private static func payment(_ number: Int) -> String {
+    #"{"type":"payment","transaction_id":"p-\#(number)","sender":"busy","amount":1,"#
+      + #""receiver":"account-\#(number % accountCount)","reference":"Order \#(number)","#
+      + #""metadata":{"order":"\#(number)","channel":"web"}}"#
+  }
+
+  private func searches(_ node: IndexedNode) async throws -> [Field] {
+    var random = SeededGenerator(seed: settings.seed)
+    let names = ["rare_ms", "common_ms", "oldest_common_ms", "both_ms", "account_ms"]
+    var times = names.map { _ in [Double]() }
+    for _ in 0..<settings.samples {
+      let number = Int.random(in: 0..<settings.operations, using: &random)
+      let queries = [
+        ("reference=Order+\(number)", number), ("metadata.channel=web", settings.operations - 1),
+        ("metadata.channel=web&order=asc", 0),
+        ("metadata.channel=web&metadata.order=\(number)", number),
+        ("account=account-\(number % Self.accountCount)&order=asc", number % Self.accountCount),
+      ]
+      for (kind, (query, first)) in queries.enumerated() {
+        let (time, text) = try await node.time(
+          "GET /v1/operations?limit=\(Self.pageCount)&" + query)
+        let found = try JSONDocument(parsing: text)["operations"]?.elements?.first
+        guard found?["transaction_id"]?.text == "p-\(first)" else {
+          throw CommandFailure(.refused, "\(query) did not find p-\(first) first.")
+        }
+        times[kind].append(time)
+      }
+    }
+    return zip(names, times).map { .real($0, Spread($1).median, decimals: 2) }
+  }
+
+  /// New nodes with the index and without it take turns.
+  private func steadyLoads() async throws -> [Field] {
+    var (with, without) = ([(time: Double, lag: Double)](), [Double]())
+    for _ in 0..<settings.rounds {
+      with.append(try await steadyLoad([]))
+      without.append(try await steadyLoad(["search.enabled=false"]).time)
+    }
+    let medians = [with.map(\.time), without].map { Spread($0).median }
+    return [
+      .real("p99_ms", medians[0], decimals: 2),
+      .real("p99_without_index_ms", medians[1], decimals: 2),
+      .real("p99_ratio", medians[0] / medians[1], decimals: 2),
+      .real("lag_events_at_the_end", Spread(with.map(\.lag)).max),
+    ]
+  }
+
+  /// The p99 of single payments beside the load, and the lag of the index after it.
+  private func steadyLoad(_ overrides: [String]) async throws -> (time: Double, lag: Double) {
+    try await IndexedNode.running(
+      daemon: settings.daemon, overrides: settings.overrides + overrides
+    ) { node in
+      let time = try await node.paymentTime { other in
+        let (start, count) = (ContinuousClock.now, settings.rate / Self.listsPerSecond)
+        for list in 0..<Int(settings.seconds * Double(Self.listsPerSecond)) {
+          try await Task.sleep(until: start + .seconds(list) / Self.listsPerSecond)
+          try await other.make(list * count..<(list + 1) * count, Self.payment)
+        }
+      }
+      return (time, try await node.metric("index_lag_events"))
+    }
+  }
+}

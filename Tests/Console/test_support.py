@@ -1,0 +1,131 @@
+"""What the people who answer customers do: the list of operations, the search and an order."""
+
+import csv
+import datetime
+import re
+
+from acts import card, click, confirm, get, pay, post, visit
+from Applications.conftest import eventually, operate, payment
+from playwright.sync_api import expect
+
+ADA = {"sender": "customers/ada/wallet", "receiver": "shop", "currency": "EUR"}
+
+
+def sell(url):
+    """An order of 30, of which 20 are captured with a fee."""
+    texts = {"reference": "Teapot", "metadata": {"order": "17"}}
+    post(url, "/v1/holds", "h", amount=30, **ADA, **texts)
+    fee = payment("shop", "fees", "2", currency="EUR")
+    steps = [fee, {"type": "capture", "hold": "h", "amount": "20"}]
+    post(url, "/v1/groups", "sale", operations=steps)
+
+
+def search(page, text):
+    page.get_by_role("searchbox").fill(text)
+    page.keyboard.press("Enter")
+
+
+def test_from_an_orders_number_to_a_partial_refund_in_four_clicks(start, page):
+    url = start(1).urls[0]
+    sell(url)
+    visit(page, url)
+    expect(card(page, "Money")).to_contain_text("EUR22.000.00")
+    page.evaluate("addEventListener('mousedown', () => window.clicks = (window.clicks ?? 0) + 1)")
+    page.get_by_role("searchbox").click()
+    page.keyboard.type("order:17\n")
+    expect(page.locator("h1")).to_have_text("Order h")
+    click(page, "Refund…")
+    page.keyboard.type("5")
+    click(page, "Check")
+    click(page, "Confirm")
+    expect(page.locator("h1")).to_contain_text("Refund console-")
+    assert page.evaluate("clicks") == 4
+    assert get(url, "/v1/accounts/shop", currency="EUR").json()["balance"] == "13.00"
+    search(page, "Teapot")
+    figures = "Reserved30.00 EURCaptured20.00 EURFees and other payments2.00 EURRefunded5.00 EUR"
+    expect(page.locator(".figures")).to_contain_text(figures + "Left to refund15.00 EUR")
+
+    visit(page, url, "operation", id="sale")
+    click(page, "Refund all…")
+    expect(page.locator("dialog [name=amount]")).to_have_count(0)
+    confirm(page)
+    expect(card(page, "What was asked")).to_contain_text("17.00 EUR")
+    visit(page, url, "operations")
+    expect(page.locator(".operations li").first.locator(".money")).to_have_text(
+        ["15.00 EUR", "2.00 EUR"]
+    )
+    visit(page, url, "order", id="sale")
+    expect(page.get_by_role("button", name="Refund")).to_have_count(0)
+
+
+def test_the_box_suggests_accounts_and_an_account_shows_holds_and_currencies(start, page):
+    url = start(1).urls[0]
+    sell(url)
+    visit(page, url)
+    click(page, "Pay…")
+    expect(page.locator("dialog [name=currency]")).to_have_value("EUR")
+    page.keyboard.press("Escape")
+    pay(url, "yen", receiver=ADA["sender"], currency="JPY")
+    page.get_by_role("searchbox").fill("ada")
+    expect(page.locator("#suggestions li")).to_have_count(2)
+    page.keyboard.press("ArrowDown")
+    page.keyboard.press("Enter")
+    expect(page.locator("h1")).to_have_text("Account customers/ada/wallet")
+    expect(page.locator("#suggestions")).to_be_empty()
+    expect(card(page, "Entries").last).to_contain_text("30.00 held")
+    page.get_by_role("link", name="10 JPY").click()
+    expect(page.locator(".figures")).to_contain_text("Balance10 JPY")
+
+
+def test_a_hold_shows_its_expiry_and_a_capture_what_becomes_of_the_rest(start, page):
+    url = start(1).urls[0]
+    post(url, "/v1/holds", "long", amount=30, timeout_seconds=86400, **ADA)
+    post(url, "/v1/holds", "short", amount=7, timeout_seconds=1, **ADA)
+    visit(page, url, "operation", id="long")
+    expect(card(page, "The hold now")).to_contain_text(re.compile(r"Expires2\d+-"))
+    click(page, "Capture…")
+    page.locator("dialog [name=amount]").fill("10")
+    click(page, "Check")
+    expect(page.locator("dialog")).to_contain_text("The other 20.00 EUR are released")
+    page.get_by_label("What is not captured").select_option("false")
+    assert "--not-final" in confirm(page)
+    expect(card(page, "Related")).to_contain_text("20.00 held until")
+    eventually(lambda: get(url, "/v1/holds/short").json()["state"] == "expired")
+    visit(page, url, "order", id="short")
+    expect(page.locator(".operations li").last).to_contain_text(re.compile("expiry.*7.00 EUR"))
+
+
+def test_operations_follow_pause_filter_turn_pages_and_are_saved(start, page):
+    cluster = start(1)
+    url, rows = cluster.urls[0], page.locator(".operations li")
+    visit(page, url, "feed")
+    pay(url, "first", amount="1234.5", reference='=1+"2"')
+    expect(rows).to_have_text([re.compile("first.*bank → ann.*1,234.50 USD")])
+    click(page, "Pause")
+    sell(url)
+    # The frame asks for the node's health as often as the list would ask for operations.
+    for _ in range(3):
+        page.wait_for_event("response", lambda answer: "/health" in answer.url)
+    expect(rows).to_have_count(1)
+    click(page, "Go on")
+    expect(rows).to_have_count(3)
+    operate(cluster.http(), [payment("a", "b")] * 1100)
+    expect(rows).to_have_count(50)
+    with page.expect_download() as download:
+        click(page, "Download CSV")
+    saved = list(csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines()))
+    assert len(saved) == 1104 and saved[-1]["reference"] == '\'=1+"2"'
+    assert (saved[-2]["amount"], saved[-2]["metadata"]) == ("30.00", '{"order":"17"}')
+    page.get_by_role("link", name="Next page").click()
+    expect(page.get_by_role("link", name="First page")).to_be_visible()
+
+    today = datetime.datetime.now(datetime.UTC).date()
+    page.get_by_label("Metadata").fill("order:17")
+    page.get_by_label("Type").select_option("hold")
+    page.get_by_label("Last day").fill(str(today))
+    click(page, "Filter")
+    expect(rows).to_have_text([re.compile("Teapot")])
+    visit(page, url, "operations", last=today - datetime.timedelta(days=2))
+    expect(page.locator("main")).to_contain_text("There is no such operation")
+    visit(page, url, "operations", pair="17")
+    expect(page.locator(".bad")).to_contain_text("key:value")

@@ -1,0 +1,98 @@
+import Books
+import Bytes
+import FoundationEssentials
+import Ledger
+import Testing
+
+@testable import BookStore
+
+@Suite final class SearchStoreTests {
+  private let directory = FileManager.default.temporaryDirectory.path + "/store-\(UUID())"
+  private var path: String { directory + "/books.sqlite" }
+  private let terms = IndexedTerms(metadataKeys: [])
+
+  init() throws {
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
+  }
+
+  deinit { try? FileManager.default.removeItem(atPath: directory) }
+
+  /// Payments whose references are their numbers modulo `modulus`.
+  private func fill(_ sequences: [UInt64], modulus: UInt64) throws {
+    let store = try StoreWriter(path, terms: terms)
+    for sequence in sequences {
+      let json = Array(
+        #"{"type":"payment","sender":"a","receiver":"b","amount":1,"reference":"r\#(sequence % modulus)"}"#
+          .utf8)
+      let operation = try ClientOperation(
+        OperationFields(json: json.span.bytes), rules: PaymentRules()
+      ) {
+        TransactionID(high: 1, low: sequence)
+      }
+      try store.add(
+        SearchedOperation(operation, isApplied: true, steps: []), at: EventSequence(sequence),
+        Originals())
+    }
+    try store.commit()
+  }
+
+  private func found(
+    _ references: [UInt64], before end: UInt64, isAscending: Bool = true, countMax: Int = 1000
+  )
+    throws -> [UInt64]
+  {
+    let store = try StoreSnapshot(path)
+    let clauses = [
+      references.map { SearchTerm(.reference, "r\($0)".utf8) }, [SearchTerm(.account, "a".utf8)],
+    ]
+    var (rest, all) = (1..<end, [UInt64]())
+    while !rest.isEmpty {
+      all += try store.candidates(
+        for: clauses, among: &rest, isAscending: isAscending, countMax: countMax
+      )
+      .map(\.rawValue)
+    }
+    return all
+  }
+
+  @Test(arguments: [1, 2, 100])
+  func `a search passes the ends of spans in both directions`(countMax: Int) throws {
+    let ends: [UInt64] = [1, 2, 9].map { $0 << IndexedTerms.spanShift }
+    let sequences = [1, 2, 3] + ends.flatMap { $0 - 3...$0 + 3 }
+    try fill(sequences, modulus: 3)
+    for end in [ends[1], ends[1] + 1, ends[2] + 9] {
+      let expected = sequences.filter { $0 % 3 != 1 && $0 < end }
+      #expect(try found([0, 2], before: end, countMax: countMax) == expected)
+      #expect(
+        try found([0, 2], before: end, isAscending: false, countMax: countMax)
+          == expected.reversed())
+    }
+  }
+
+  @Test func `a changed byte is damage, or changes no result`() throws {
+    try fill(Array(1...3000), modulus: 1000)
+    let whole = Array(try Data(contentsOf: URL(filePath: path)))
+    var (random, damageCount) = (SeededGenerator(seed: 1), 0)
+    for page in 0..<whole.count / 4096 {
+      var bytes = whole
+      bytes[page * 4096 + .random(in: 0..<4096, using: &random)] ^= 1
+      try Data(bytes).write(to: URL(filePath: path))
+      do {
+        #expect(try found(Array(0..<250), before: 3001).count == 750, "page \(page)")
+      } catch {
+        #expect(StoreDamage.isShown(by: error), "page \(page): \(error)")
+        damageCount += 1
+      }
+    }
+    #expect(damageCount > whole.count / 4096 / 2)
+  }
+
+  @Test func `a store with other keys is not used`() throws {
+    try fill([1], modulus: 1)
+    for keys in [nil, ["order"]] {
+      #expect(throws: StoreDamage.self) {
+        try StoreWriter(path, terms: IndexedTerms(metadataKeys: keys))
+      }
+    }
+  }
+}
