@@ -34,8 +34,12 @@ def shop(tmp_path_factory):
     eventually(is_gone)
 
 
-@pytest.mark.parametrize("colour", ["light", "dark"])
-@pytest.mark.parametrize("width", [1280, 375])
+# Contrast depends only on the colour, and overflow only on the width.
+LOOKS = [("light", 1280), ("dark", 375)]
+LOOKS += [("dark", 1280), ("light", 375)] * ("SYNCPAY_PICTURES" in os.environ)
+
+
+@pytest.mark.parametrize(("colour", "width"), LOOKS)
 def test_axe_finds_nothing_and_nothing_overflows(shop, page, colour, width):
     def check(name):
         if directory := os.environ.get("SYNCPAY_PICTURES"):

@@ -126,6 +126,7 @@ def test_programs_keep_their_host_names_and_browsers_need_a_known_one(start, pag
         ({}, 200),
         ({"User-Agent": "node", "Accept-Language": "*", "Sec-Fetch-Mode": "cors"}, 200),
         ({"User-Agent": "Mozilla/5.0 (Windows NT 10.0) WindowsPowerShell/5.1"}, 200),
+        ({"User-Agent": "Mozilla/5.0 (compatible; a monitor)"}, 200),
         # Behind a proxy.
         ({"User-Agent": "Mozilla/5.0", "Host": "pay.example.net"}, 200),
         ({"User-Agent": "Mozilla/5.0"}, 403),

@@ -3,6 +3,7 @@
 import csv
 import datetime
 import re
+import shutil
 
 from acts import card, click, confirm, get, pay, post, visit
 from Applications.conftest import eventually, operate, payment
@@ -129,3 +130,14 @@ def test_operations_follow_pause_filter_turn_pages_and_are_saved(start, page):
     expect(page.locator("main")).to_contain_text("There is no such operation")
     visit(page, url, "operations", pair="17")
     expect(page.locator(".bad")).to_contain_text("key:value")
+
+
+def test_an_operation_is_shown_while_the_index_does_not_go_on(start, page):
+    cluster = start(1)
+    sell(cluster.urls[0])
+    cluster.kill(0)
+    shutil.rmtree(folder := cluster.directory / "node0/index")
+    folder.write_text("in the way")
+    cluster.restart()
+    visit(page, cluster.urls[0], "operation", id="sale")
+    expect(card(page, "Related")).to_contain_text(re.compile("Teapot.*More may belong to it"))

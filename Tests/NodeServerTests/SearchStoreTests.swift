@@ -58,7 +58,7 @@ import Testing
   @Test(arguments: [1, 2, 100])
   func `a search passes the ends of spans in both directions`(countMax: Int) throws {
     let ends: [UInt64] = [1, 2, 9].map { $0 << IndexedTerms.spanShift }
-    let sequences = [1, 2, 3] + ends.flatMap { $0 - 3...$0 + 3 }
+    let sequences: [UInt64] = [1, 2, 3] + ends.flatMap { end in Array(end - 3...end + 3) }
     try fill(sequences, modulus: 3)
     for end in [ends[1], ends[1] + 1, ends[2] + 9] {
       let expected = sequences.filter { $0 % 3 != 1 && $0 < end }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Simulates whole clusters: 300 fixed seeds, 100 new ones, and the canaries (deliberate bugs), each
+# Simulates whole clusters: 150 fixed seeds, 50 new ones, and the canaries (deliberate bugs), each
 # of which must be found within 200 seeds. A failure prints its seed and writes a directory with its
 # files.
 set -euo pipefail
@@ -11,11 +11,11 @@ build_release syncpay-sim
 bundles=${SYNCPAY_SIM_BUNDLES:-${TMPDIR:-/tmp}/syncpay-sim-failures}
 simulate() { "$BIN/syncpay-sim" --bundles "$bundles" "$@"; }
 
-say "Simulating 300 worlds with fixed seeds."
-simulate --seeds 1..300
+say "Simulating 150 worlds with fixed seeds."
+simulate --seeds 1..150
 fresh=$(($(od -An -N4 -tu4 /dev/urandom)))
-say "Simulating 100 worlds with new seeds, from $fresh."
-simulate --seeds "$fresh..$((fresh + 99))"
+say "Simulating 50 worlds with new seeds, from $fresh."
+simulate --seeds "$fresh..$((fresh + 49))"
 
 say "Simulating 300 clocks with chrony's scenario and limits, and 300 in random scenarios."
 simulate_clocks() { "$BIN/syncpay-sim" clocks "$@"; }

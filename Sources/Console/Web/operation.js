@@ -84,7 +84,7 @@ export async function operation(query, signal) {
       ])),
       hold && holdCard(hold), time(shown.event.stamp)),
     shown.operations && members(shown, own),
-    (order.operations.length > 1 || own.some(({ now }) => now?.state === "expired")) && card("Related", ...timeline(order, false),
+    (order.operations.length > 1 || !order.isWhole || own.some(({ now }) => now?.state === "expired")) && card("Related", ...timeline(order, false),
       h("p", { class: "pager" }, link("order", { id: order.operations[0].transaction_id }, "The whole order →"))),
     !!shown.entries?.length && card("Entries", entryTable(shown)),
     receiptCard(id, signal),

@@ -32,9 +32,11 @@ async function related(start, signal) {
     if (operation.status !== "applied" || !membersOf(operation).some(({ type }) => ["hold", "payment", "capture"].includes(type))) continue;
     const query = { original: operation.transaction_id, order: "asc" };
     /** @type {?import("./types.js").OperationPage} */
-    const page = found.size < operationCountMax ? await optional(filledPage("operations", query, operationCountMax - found.size, signal)) : null;
-    isWhole = isWhole && page?.next_cursor === null;
+    const page = found.size >= operationCountMax ? null : await filledPage("operations", query, operationCountMax - found.size, signal)
+      .catch((error) => { if (!["not_indexed", "index_building"].includes(error.body?.code)) throw error; });
+    isWhole = page?.next_cursor === null;
     for (const later of page?.operations ?? []) found.set(later.transaction_id, later);
+    if (!isWhole) break;
   }
   return { operations: [...found.values()].sort((a, b) => a.event.sequence - b.event.sequence), isWhole };
 }
@@ -100,7 +102,7 @@ export function timeline({ operations, parts, isWhole }, hasActions) {
       stepLine({ ...now, type: "expiry", amount: sum([now.amount], [now.captured]), reference: undefined })) });
   }
   return [h("ol", { class: "operations line-of-time" }, ...items.map((one) => one.item)),
-    !isWhole && note("More may belong to it: the order is very long, or this node has no search.")];
+    !isWhole && note("More may belong to it: the order is very long, or this node's index is off or behind.")];
 }
 
 /**

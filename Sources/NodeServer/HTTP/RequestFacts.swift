@@ -89,11 +89,11 @@ struct RequestFacts: Sendable {
     var hasFetchSite = false
 
     /// In Firefox a page can change `User-Agent`, but cannot remove the language and the priority.
-    /// Libraries send at most one of these two. PowerShell calls itself Mozilla.
+    /// Libraries send at most one of these two. PowerShell and monitors call themselves Mozilla.
     var areClear: Bool {
       hasFetchSite || hasLanguage && hasPriority
         || agent.utf8.starts(with: "Mozilla/".utf8)
-          && (hasLanguage || !agent.contains("PowerShell"))
+          && (hasLanguage || !["PowerShell", "compatible;"].contains { agent.contains($0) })
     }
   }
 
