@@ -43,7 +43,8 @@ struct CellReader {
         row.currency = currency(row.currency)
       }
       if let date = row.date {
-        row.date = Cell(bytes: date.isBlank ? [] : Array(try WrittenDate.day(date.trimmed).utf8))
+        let day = date.isBlank ? "" : try WrittenDate.day(date.trimmed, today: options.today)
+        row.date = Cell(bytes: Array(day.utf8))
       }
       if let symbol = row.symbol { try AmountUnit.require(symbol, of: row.code) }
       if row.amount.map({ AmountText.isPlain($0.bytes, mark: mark) }) != true {

@@ -62,6 +62,9 @@ package struct ReadPayment: Sendable {
     }
   }
 
+  /// As 2026-01-02; empty if it has none.
+  package var valueDate: String { row.date?.bytes.text ?? "" }
+
   private func request(_ more: (inout JSONWriter) -> Void) -> [UInt8] {
     var json = JSONWriter(capacity: 256)
     json.beginObject()

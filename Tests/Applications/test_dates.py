@@ -384,7 +384,9 @@ def test_a_file_with_dates_is_paid_once_also_through_its_copy(start, tmp_path):
     file.write_text(head + "a,b,2,USD,01/02/2021\n")
     assert "line 4: the date '01/02/2021' is ambiguous" in cli(cluster, *words, status=64)
     file.write_text(head + "a,b,2,USD,1 Dec 2021\n")
+    assert "2021-12-01" in cli(cluster, *words, "--dry-run")
     assert "3 made." in cli(cluster, *words)
+    assert "5.00" in cli(cluster, "accounts", "show", "b", "--on=2021-11-30")
     days = "2021-11-29", "2021-11-30", "2021-12-01", today() + DAY
     found = [on(cluster.http(), "b", day)["balance"] for day in days]
     assert found == ["0.00", "5.00", "7.00", "8.00"]
@@ -393,6 +395,9 @@ def test_a_file_with_dates_is_paid_once_also_through_its_copy(start, tmp_path):
     assert "3 made before" in cli(cluster, *again, "--column=value_date=value_date")
     forgotten = cli(cluster, *again, status=1)
     assert "--column 'value_date=value_date'" in forgotten and "0 made, 1 made before" in forgotten
+    file.write_text("transaction_id,sender,receiver,amount,currency,Date\nx,a,b,5,USD,2022-01-05\n")
+    cli(cluster, "pay", "--file", file)
+    assert "a new id would pay again" in cli(cluster, *words[:4], status=1)
 
 
 def test_an_export_takes_its_dates_to_another_cluster(start, tmp_path):
@@ -406,7 +411,7 @@ def test_an_export_takes_its_dates_to_another_cluster(start, tmp_path):
 
     plain, dated = export(), export("--dates")
     assert "value_date" not in plain.stdout and "--dates adds them" in plain.stderr
-    assert "warning" not in dated.stderr
+    assert "have no value date" in dated.stderr
     assert export("--dates", "--from=2020-01-01").stdout == dated.stdout
     for name, text in (
         ("a.csv", dated.stdout),

@@ -258,6 +258,8 @@ def test_one_search_finds_an_order_as_look_ups_show_it(start):
         ["sale", kind, "applied"] for kind in ("capture", "payment")
     ]
     run(*words, "--type=wrong", status=64)
+    table = [line.split()[4:7] for line in run(*words, "--limit=1").splitlines()]
+    assert table[1:3] == [["fees", "shop", "2.00"], ["shop", "ann", "15.00"]]
     cluster.back_up()
     words = f"{BIN}/syncpay-audit", "find", cluster.directory / "backup", "--original=sale"
     assert "outcome: above_refundable" in run(*words, "--status=rejected")

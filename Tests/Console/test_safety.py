@@ -41,7 +41,7 @@ def test_a_restricted_key_sees_only_its_prefix_and_stays_in_its_tab(start, page,
     for view, shown in {
         "accounts?prefix=shop/": "a2/",
         "operations": "to-shop/a1",
-        "order?id=payout": "Paid2.00",
+        "order?id=payout": "Paid1.00",
         "operation?id=payout": "It concerns only other accounts",
         "search?q=secre": "No operation has this id",
         "settings": "pay=shop/a",

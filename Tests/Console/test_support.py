@@ -6,7 +6,7 @@ import re
 import shutil
 
 from acts import card, click, confirm, get, pay, post, visit
-from Applications.conftest import eventually, operate, payment
+from Applications.conftest import eventually, group, operate, payment
 from playwright.sync_api import expect
 
 ADA = {"sender": "customers/ada/wallet", "receiver": "shop", "currency": "EUR"}
@@ -57,6 +57,40 @@ def test_from_an_orders_number_to_a_partial_refund_in_four_clicks(start, page):
     )
     visit(page, url, "order", id="sale")
     expect(page.get_by_role("button", name="Refund")).to_have_count(0)
+
+
+def test_orders_that_share_groups_stay_apart(start, page):
+    cluster = start(1)
+    holds = [
+        payment(name, "shop", amount, type="hold", metadata={"order": name})
+        for name, amount in [("ann", "40"), ("bob", "70")]
+    ]
+    first, second = ({"type": "capture", "hold": "both", "member": n} for n in (0, 1))
+    fee = payment("shop", "fees", "3")
+    operations = {
+        "both": group(*holds),
+        "day": group(first | {"amount": "10"}, fee, second, fee),
+        "back": {"type": "refund", "payment": "day", "member": 2, "amount": "50"},
+        "sale": group(payment("cy", "shop", "100"), fee, reference="Lamp"),
+        "part": {"type": "refund", "payment": "sale", "member": 0, "amount": "10"},
+        "other": {"type": "refund", "payment": "day", "member": 1, "reference": "damaged"},
+        "plain": payment("dan", "shop", reference="damaged"),
+    }
+    operate(cluster.http(), [one | {"transaction_id": id} for id, one in operations.items()])
+    for text, figures, absent in [
+        ("order:ann", "Reserved40.00Captured10.00Refunded0.00Left to refund10.00", "bob"),
+        ("order=bob", "Reserved70.00Captured70.00Refunded50.00Left to refund20.00", "ann"),
+        ("Lamp", "Paid100.00Fees and other payments3.00Refunded10.00Left to refund90.00", "bob"),
+    ]:
+        visit(page, cluster.urls[0], "search", q=text)
+        pattern = re.sub(r"(\.\d\d)", r"\1 USD", figures)
+        expect(page.locator(".figures")).to_contain_text(pattern)
+        expect(page.locator("main")).not_to_contain_text(absent)
+        expect(page.locator(".heading button")).to_have_text("Refund…")
+    visit(page, cluster.urls[0], "order", id="back")
+    expect(page.locator(".texts")).to_have_text("order: bob")
+    visit(page, cluster.urls[0], "search", q="damaged")
+    expect(card(page, "Operations").locator("li")).to_have_count(2)
 
 
 def test_the_box_suggests_accounts_and_an_account_shows_holds_and_currencies(start, page):
@@ -123,7 +157,7 @@ def test_operations_follow_pause_filter_turn_pages_and_are_saved(start, page):
     today = datetime.datetime.now(datetime.UTC).date()
     page.get_by_label("Metadata").fill("order:17")
     page.get_by_label("Type").select_option("hold")
-    page.get_by_label("Last day").fill(str(today))
+    page.get_by_label("Logged through").fill(str(today))
     click(page, "Filter")
     expect(rows).to_have_text([re.compile("Teapot")])
     visit(page, url, "operations", last=today - datetime.timedelta(days=2))

@@ -8,7 +8,7 @@ import Testing
 
   private func opened(_ text: String, column: String?) throws -> PaymentFile {
     var options = ReadingOptions()
-    (options.dateColumn, options.today) = (column, "2020-01-01")
+    (options.dateColumn, options.today) = (column, "2026-01-01")
     return try PaymentFile(FileInput(Array(text.utf8)), options)
   }
 
@@ -48,6 +48,12 @@ import Testing
     #expect(warnings.contains { $0.hasSuffix("--column 'value_date=Booking date'.") })
     #expect(try opened(file("2026-11-30"), column: "6").survey.warnings.isEmpty)
     #expect(refusal(file("2026-11-30")) { $0.dateColumn = "day" }.contains("must be 'day'"))
+  }
+
+  @Test func `a date too far ahead refuses the file`() throws {
+    #expect(try request(file("2027-01-02")).contains("2027-01-02"))
+    let message = refusal(file("26.11.30")) { ($0.dateColumn, $0.today) = ("6", "2026-01-01") }
+    #expect(message.contains("is read as 2030-11-26, which is more than 366 days ahead"))
   }
 
   @Test func `a blank cell is no date, and JSON must have the key`() throws {

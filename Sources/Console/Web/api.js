@@ -118,11 +118,11 @@ export async function filledPage(name, query, limit, signal) {
 }
 
 /**
- * The filter for a text like `order:17`; null for another text.
+ * The filter for a text like `order:17` or `order=17`; null for another text.
  * @param {?string} text
  */
 export function pairFilter(text) {
-  const [, key, value] = /^([^:]+):\s*(.+)$/.exec(text ?? "") ?? [];
+  const [, key, value] = /^([^:=]+)[:=]\s*(.+)$/.exec(text ?? "") ?? [];
   return key ? { [`metadata.${key}`]: value } : null;
 }
 

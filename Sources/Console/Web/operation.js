@@ -4,12 +4,13 @@ import { holdButtons, refund } from "./actions.js";
 import { get, may } from "./api.js";
 import { accountLink, badge, banner, button, card, columns, facts, given, h, heading, link, money, note, operationLink, table } from "./dom.js";
 import { capital, count, duration, exactTime, moment, words } from "./format.js";
-import { readOrder, refundable, timeline } from "./order.js";
+import { readOrder, refundable } from "./lineage.js";
+import { timeline } from "./order.js";
 import { receiptCard } from "./receipt.js";
 import { cause, entryTable, originalOf, parties } from "./steps.js";
 
 /** @typedef {import("./types.js").Operation} Operation */
-/** @typedef {import("./order.js").Part} Part */
+/** @typedef {import("./lineage.js").Part} Part */
 
 /** @param {import("./types.js").Stamp} stamp */
 function time({ corrected, bound, node, status, reference }) {
@@ -62,7 +63,7 @@ export async function operation(query, signal) {
   const id = query.get("id") ?? "";
   /** @type {Operation} */
   const shown = await get(`v1/operations/${encodeURIComponent(id)}`);
-  const order = await readOrder(shown, signal);
+  const order = await readOrder(shown, undefined, signal);
   const own = order.parts.filter((part) => part.id === id);
   const hold = shown.type === "hold" && own[0]?.now;
   const [{ currency }, original] = [shown, originalOf(shown)];
@@ -85,7 +86,7 @@ export async function operation(query, signal) {
       hold && holdCard(hold), time(shown.event.stamp)),
     shown.operations && members(shown, own),
     (order.operations.length > 1 || !order.isWhole || own.some(({ now }) => now?.state === "expired")) && card("Related", ...timeline(order, false),
-      h("p", { class: "pager" }, link("order", { id: order.operations[0].transaction_id }, "The whole order →"))),
+      h("p", { class: "pager" }, link("order", { id }, "The whole order →"))),
     !!shown.entries?.length && card("Entries", entryTable(shown)),
     receiptCard(id, signal),
   ];

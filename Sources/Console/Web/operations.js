@@ -71,7 +71,7 @@ function filterForm(query) {
     filters("operations", query, "Filter", text("Reference", "reference"), text("Metadata", "pair", { placeholder: "order:17" }),
       text("Account", "account"), text("Currency", "currency"), text("Of the hold or payment", "original", { placeholder: "its id" }),
       field("Type", choice("type", query.get("type"), types)), field("Outcome", choice("status", query.get("status"), ["applied", "rejected"])),
-      text("First day (UTC)", "first", { type: "date" }), text("Last day", "last", { type: "date" })));
+      text("Logged from (UTC)", "first", { type: "date" }), text("Logged through", "last", { type: "date" })));
 }
 
 /** @type {import("./types.js").View} */

@@ -1,70 +1,14 @@
 // The view of an order: a hold or a payment with all that came of it, on a line of time.
 
 import { holdButtons, refund } from "./actions.js";
-import { filledPage, get, may, optional } from "./api.js";
+import { get, may } from "./api.js";
 import { button, card, facts, given, h, heading, money, note } from "./dom.js";
 import { minorUnits, moment, sum } from "./format.js";
-import { item, membersOf, originalOf, stepLine, timeOf } from "./steps.js";
+import { names, readOrder, refundable } from "./lineage.js";
+import { item, membersOf, stepLine, stepsOf, timeOf } from "./steps.js";
 
-/** @typedef {import("./types.js").Operation} Operation */
-/** @typedef {import("./types.js").Hold} Hold */
-/** @typedef {import("./types.js").Step & {id: string, place?: number, refunded?: string, now?: ?Hold}} Part An applied step as it is now. */
-/** @typedef {{operations: Operation[], parts: Part[], isWhole: boolean}} Order */
-
-const operationCountMax = 100;
-
-/**
- * The operations that one names, and all that name these, oldest first.
- * @param {Operation} start @param {AbortSignal} signal
- */
-async function related(start, signal) {
-  const found = new Map([[start.transaction_id, start]]);
-  let isWhole = true;
-  // Both loops also visit what they add.
-  for (const operation of found.values()) {
-    for (const id of membersOf(operation).map(originalOf)) {
-      if (!id || found.has(id) || found.size >= operationCountMax) continue;
-      const original = await optional(get(`v1/operations/${encodeURIComponent(id)}`, {}, signal));
-      if (original) found.set(id, original);
-    }
-  }
-  for (const operation of found.values()) {
-    if (operation.status !== "applied" || !membersOf(operation).some(({ type }) => ["hold", "payment", "capture"].includes(type))) continue;
-    const query = { original: operation.transaction_id, order: "asc" };
-    /** @type {?import("./types.js").OperationPage} */
-    const page = found.size >= operationCountMax ? null : await filledPage("operations", query, operationCountMax - found.size, signal)
-      .catch((error) => { if (!["not_indexed", "index_building"].includes(error.body?.code)) throw error; });
-    isWhole = page?.next_cursor === null;
-    for (const later of page?.operations ?? []) found.set(later.transaction_id, later);
-    if (!isWhole) break;
-  }
-  return { operations: [...found.values()].sort((a, b) => a.event.sequence - b.event.sequence), isWhole };
-}
-
-/** @param {Operation} start @param {AbortSignal} signal @returns {Promise<Order>} */
-export async function readOrder(start, signal) {
-  const { operations, isWhole } = await related(start, signal);
-  /** @type {Part[]} */
-  const parts = [];
-  for (const operation of operations.filter(({ status }) => status === "applied")) {
-    for (const [member, step] of membersOf(operation).entries()) {
-      const [id, place, original] = [operation.transaction_id, operation.operations && member, originalOf(step)];
-      // A group may also capture the holds of other orders.
-      const isOwn = !original || operation === start || parts.some((part) => part.id === original && (step.member ?? part.place) === part.place);
-      if (step.hidden || !isOwn) continue;
-      const refunded = operation.refunded ?? operation.refunded_members?.find((one) => one.member === member)?.refunded;
-      const now = step.type === "hold" ? await optional(get(`v1/holds/${encodeURIComponent(id)}`, { member: place }, signal)) : null;
-      parts.push({ ...step, id, place, refunded, now });
-    }
-  }
-  return { operations, parts, isWhole };
-}
-
-/**
- * What can still be refunded of a step.
- * @param {{amount?: string, refunded?: string}} part
- */
-export const refundable = ({ amount, refunded }) => amount && refunded && minorUnits(amount) > minorUnits(refunded) ? sum([amount], [refunded]) : null;
+/** @typedef {import("./lineage.js").Part} Part */
+/** @typedef {import("./lineage.js").Order} Order */
 
 /** @param {Part} part @param {boolean} isPrimary */
 function refundButton(part, isPrimary = false) {
@@ -90,8 +34,15 @@ function sequel(part, parts) {
 export function timeline({ operations, parts, isWhole }, hasActions) {
   const items = operations.map((operation) => {
     const own = parts.filter(({ id }) => id === operation.transaction_id);
-    const lines = own.length === 0 || operation.type === "refund" ? undefined : own.map((part) => stepLine(part, ...sequel(part, parts),
-      hasActions && h("span", { class: "tools" }, ...part.now ? holdButtons(part.now) : [], refundButton(part))));
+    // The refund of a whole group has a line for each payment of this order that it returns.
+    /** @type {HTMLElement[] | undefined} */
+    const lines = operation.type === "refund" && own.length > 0
+      ? stepsOf(operation).filter((step) => !step.sender || !parts.some((part) => names(step, part)) ||
+        parts.some((part) => names(step, part) && part.sender === step.receiver && part.receiver === step.sender)).map((step) => stepLine(step))
+      : own.length === 0 ? undefined : own.map((part) => stepLine(part, ...sequel(part, parts),
+        hasActions && h("span", { class: "tools" }, ...part.now ? holdButtons(part.now) : [], refundButton(part))));
+    const otherCount = own.length > 0 ? membersOf(operation).length - own.length : 0;
+    if (otherCount > 0) lines?.push(note(`This group has ${otherCount} more ${otherCount === 1 ? "step" : "steps"}, not counted here.`));
     return { time: timeOf(operation), item: item(operation, lines) };
   });
   for (const { now } of parts) {
@@ -126,16 +77,19 @@ function figures(parts, main) {
 
 /** @type {import("./types.js").View} */
 export async function order(query, signal) {
-  const found = await readOrder(await get(`v1/operations/${encodeURIComponent(query.get("id") ?? "")}`), signal);
-  const [first, { parts }] = [found.operations[0], found];
-  const kind = parts.some(({ type }) => type === "capture") ? "capture" : "payment";
-  const main = parts.filter(({ type }) => type === kind);
+  const start = await get(`v1/operations/${encodeURIComponent(query.get("id") ?? "")}`);
+  const found = await readOrder(start, query.get("member") ? Number(query.get("member")) : undefined, signal);
+  const { operations, parts, roots } = found;
+  const captures = parts.filter(({ type }) => type === "capture");
+  const main = captures.length > 0 ? captures : roots.filter(({ type }) => type === "payment");
   const currencies = [...new Set(parts.flatMap(({ amount, currency }) => amount ? [currency] : []))];
-  const texts = [first, ...first.operations ?? []];
+  const ids = [...new Set(roots.map(({ id }) => id))];
+  const texts = [...operations.filter((one) => ids.includes(one.transaction_id)), ...roots].flatMap(({ reference, metadata = {} }) =>
+    [...reference ? [reference] : [], ...Object.entries(metadata).map((pair) => pair.join(": "))]);
   return [
-    heading("Order", first.transaction_id, main.length === 1 && refundButton(main[0], true)),
-    h("p", { class: "texts" }, ...[...new Set(texts.flatMap(({ reference, metadata = {} }) =>
-      [...reference ? [reference] : [], ...Object.entries(metadata).map((pair) => pair.join(": "))]))].map((text) => given(text))),
+    heading(ids.length > 1 ? "Orders of" : "Order", ids.length === 1 ? ids[0] : start.transaction_id,
+      main.length === 1 && roots.length === 1 && refundButton(main[0], true)),
+    h("p", { class: "texts" }, ...[...new Set(texts)].map((text) => given(text))),
     ...currencies.map((code) => figures(parts.filter(({ amount, currency }) => amount && currency === code), main)),
     card("What happened, in UTC", ...timeline(found, true)),
   ];

@@ -118,7 +118,7 @@ async function moneyTable(signal) {
   return totals.length === 0 ? [note("There is no account yet.")] : [table(["Currency", ...titles], totals.map(({ currency, held_out: held }) => {
     const { received = "0", sent = "0" } = dated.totals.find((total) => total.currency === currency) ?? {};
     return [currency, ...[received, ...isWhole ? [] : [sent], held].map((amount) => money(amount))];
-  })), note(`Today is ${today} in the books' zone ${zone}.`)];
+  })), note(`What is dated ${today} in the books, whose zone is ${zone}.`)];
 }
 
 /** @param {AbortSignal} signal */

@@ -2,7 +2,8 @@
 
 import { Problem, filledPage, get, may, optional, pairFilter } from "./api.js";
 import { accountLink, address, banner, card, fill, given, h, heading, link, money, note, table } from "./dom.js";
-import { item, membersOf, originalOf } from "./steps.js";
+import { readOrder } from "./lineage.js";
+import { item } from "./steps.js";
 
 /** @typedef {import("./types.js").Account} Account */
 /** @typedef {import("./types.js").Operation} Operation */
@@ -65,6 +66,23 @@ async function eventWith(text) {
   return String(page?.events[0]?.event.sequence) === String(sequence) ? page.events[0] : null;
 }
 
+/**
+ * The address of the one operation or order that all hits are; null if they are not.
+ * @param {Operation[]} hits @param {string} text @param {AbortSignal} signal
+ */
+async function destination(hits, text, signal) {
+  const [first] = [...hits].sort((a, b) => a.event.sequence - b.event.sequence);
+  if (!first) return null;
+  const [[name, value] = []] = Object.entries(pairFilter(text) ?? {});
+  const hasText = (/** @type {import("./types.js").Step} */ { reference, metadata }) =>
+    reference === text || (name !== undefined && metadata?.[name.replace("metadata.", "")] === value);
+  const places = hasText(first) ? [] : (first.operations ?? []).flatMap((step, place) => hasText(step) ? [place] : []);
+  const [id, member] = [first.transaction_id, places.length === 1 ? places[0] : undefined];
+  if (hits.length === 1 && (first.status !== "applied" || (first.operations?.[member ?? -1] ?? first).type !== "hold")) return address("operation", { id });
+  const { operations } = await readOrder(first, member, signal);
+  return hits.every((hit) => operations.some((one) => one.transaction_id === hit.transaction_id)) ? address("order", { id, member }) : null;
+}
+
 /** @type {import("./types.js").View} */
 export async function search(query, signal) {
   const text = query.get("q") ?? "";
@@ -90,12 +108,11 @@ export async function search(query, signal) {
   /** @type {Account[]} */
   const accounts = [...byName, ...labelled?.accounts ?? []];
   const more = byReference?.next_cursor ? { reference: text } : byPair?.next_cursor && { pair: text };
-  const roots = operations.filter((one) => !membersOf(one).some(originalOf));
+  const only = obstacles.size === 0 && !more && accounts.length === 0 && await destination(operations, text, signal);
 
-  if (obstacles.size === 0 && !more && accounts.length === 0 && (roots.length === 1 || operations.length === 1)) {
-    const only = roots[0] ?? operations[0];
-    const isOrder = only.status === "applied" && (operations.length > 1 || only.type === "hold");
-    location.replace(address(isOrder ? "order" : "operation", { id: only.transaction_id }));
+  if (signal.aborted) return [];
+  if (only) {
+    location.replace(only);
   } else if (obstacles.size === 0 && !more && operations.length === 0 && accounts.length === 1) {
     location.replace(address("account", { name: accounts[0].account, currency: accounts[0].currency }));
   }

@@ -33,11 +33,19 @@ export const membersOf = (operation) => operation.operations ?? [operation];
  * @param {Operation} operation @returns {Step[]}
  */
 export const stepsOf = (operation) => membersOf(operation).flatMap((step, place) => {
-  const credits = (operation.entries ?? []).filter((entry) => (entry.member ?? 0) === place && !entry.amount.startsWith("-"));
-  // A client that may read only one side of a step would miss a part.
-  const isWhole = 2 * credits.length === operation.entries?.filter((entry) => (entry.member ?? 0) === place).length;
-  return step.type !== "refund" || step.sender || !isWhole || credits.length === 0 ? [step]
-    : credits.map(({ account, other_account: sender, amount, currency }) => ({ ...step, sender, receiver: account, amount, currency }));
+  const entries = (operation.entries ?? []).filter((entry) => (entry.member ?? 0) === place);
+  if (step.type !== "refund" || step.sender || entries.length === 0) return [step];
+  const isDebit = (/** @type {Entry} */ entry) => entry.amount.startsWith("-");
+  const steps = [];
+  for (let entry = entries.shift(); entry; entry = entries.shift()) {
+    // The sender's entry comes first. A client may be allowed to read only one of the two.
+    const [next] = entries;
+    const isPair = next && !isDebit(next) && next.account === entry.other_account && next.other_account === entry.account;
+    const [sender, receiver] = isPair || isDebit(entry) ? [entry.account, entry.other_account] : [entry.other_account, entry.account];
+    if (isPair) entries.shift();
+    steps.push({ ...step, sender, receiver, amount: entry.amount.replace("-", ""), currency: entry.currency });
+  }
+  return steps;
 });
 
 /** @param {Operation} operation */
@@ -80,5 +88,6 @@ export const stepLine = (step, ...more) => h("div", { class: "step" },
 export const item = (operation, lines = stepsOf(operation).map((step) => stepLine(step))) => h("li", {},
   h("div", { class: "head" }, operationLink(operation.transaction_id),
     operation.operations && operation.reference && h("q", {}, given(operation.reference)),
-    h("time", {}, timeOf(operation).slice(0, 19)), operation.status !== "applied" && outcome(operation)),
+    h("time", {}, timeOf(operation).slice(0, 19)), operation.value_date && h("small", { class: "aside" }, `dated ${operation.value_date}`),
+    operation.status !== "applied" && outcome(operation)),
   h("div", {}, ...lines));

@@ -54,7 +54,9 @@ extension Endpoint {
 
 extension QueryText {
   func day(_ name: String) throws(HTTPProblem) -> Day? {
-    try value(name, mustBe: "a day such as 2026-11-30, from \(Day.first) on") { Day(text: $0.utf8) }
+    try value(name, mustBe: "a day such as 2026-11-30, from \(Day.first) to \(Day.last)") {
+      Day(text: $0.utf8)
+    }
   }
 }
 

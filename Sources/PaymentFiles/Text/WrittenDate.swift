@@ -14,9 +14,18 @@ enum WrittenDate {
     return Day(first).description
   }
 
-  /// The one date that a text means, as 2026-01-02. A time of day may follow it.
-  static func day(_ text: [UInt8]) throws(FileFault) -> String {
-    if Day(text: text) != nil { return text.text }
+  /// The value date that a text means, as 2026-01-02. `today`: nil if any day is near enough.
+  static func day(_ text: [UInt8], today: String?) throws(FileFault) -> String {
+    let day = if let plain = Day(text: text) { plain } else { try meant(by: text) }
+    if let today = today.flatMap({ Day(text: $0.utf8) }), day > today + 366 {
+      throw FileFault(
+        "the date \(text.shown) is read as \(day), which is more than 366 days ahead.")
+    }
+    return day.description
+  }
+
+  /// The one day that a text means. A time of day may follow it.
+  private static func meant(by text: [UInt8]) throws(FileFault) -> Day {
     var date = Array(text.prefix { $0 != UInt8(ascii: ":") })
     if date.count < text.count {
       date = Array(date[..<(date.lastIndex { " T".utf8.contains($0) } ?? 0)])
@@ -32,13 +41,15 @@ enum WrittenDate {
       ? numbers.count + names == 3 && names < 2 && hasYear : numbers == [8] && parts.count == 1
     let meant = Set(isWhole ? days(date) : []).sorted()
     guard let first = meant.first, (0...Day.last.number).contains(first) else {
-      throw FileFault("the date \(text.shown) is no day from 1970 on: write it like 2026-11-30.")
+      throw FileFault(
+        "the date \(text.shown) is no day from 1970 on with a clear year: write it like 2026-11-30."
+      )
     }
     guard meant.count == 1 else {
       throw FileFault(
         "the date \(text.shown) is ambiguous: write it as \(Day(first)) or as \(Day(meant[1])).")
     }
-    return Day(first).description
+    return Day(first)
   }
 
   /// The days since 1970 that the beginning of a text may mean.

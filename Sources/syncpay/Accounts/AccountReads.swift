@@ -63,10 +63,17 @@ struct AccountsShow: OperatorCommand {
   @Option(help: "Show its sums after this event.")
   var atSequence: UInt64?
 
+  @Option(
+    help: ArgumentHelp("Show its sums by date, up to and including this day.", valueName: "day"))
+  var on: String?
+
   func perform() async throws {
     let body = try await reading.get(
       name.path,
-      [("currency", name.currency), ("at", at), ("at_sequence", atSequence.map { String($0) })])
+      [
+        ("currency", name.currency), ("at", at), ("on", on),
+        ("at_sequence", atSequence.map { String($0) }),
+      ])
     guard reading.nodes.format == .table else { return Terminal.data(body.description) }
     let members = (body.members ?? []).filter { $0.name != "entries" }
     let width = members.map(\.name.count).max() ?? 0

@@ -9,7 +9,7 @@ struct FindCommand: OperatorCommand {
     discussion: SearchOptions.discussion + """
 
 
-      The table has a row for each member of a group. With --format json: one object for each \
+      The table has a row for each step. With --format json: one object for each \
       operation, each on its own line.
 
       Example: syncpay find --metadata order=17 --order asc
@@ -27,21 +27,49 @@ struct FindCommand: OperatorCommand {
   func perform() async throws {
     let columns = [
       "time", "transaction_id", "type", "code", "sender", "receiver", "amount", "currency",
-      "reference",
+      "value_date", "reference",
     ]
     try await reading.list(
       "operations", "/v1/operations", search.query() + [("order", order.rawValue)], limit: limit,
       columns: columns, rows: Self.rows)
   }
 
+  /// The members. The refund of a whole group is a step for each payment that its entries show.
+  private static func steps(of operation: JSONDocument) -> [JSONDocument] {
+    (operation["operations"]?.elements ?? [operation]).enumerated().flatMap { place, step in
+      var entries = (operation["entries"]?.elements ?? []).filter {
+        $0["member"]?.integer ?? 0 == place
+      }[...]
+      guard step["type"] == "refund", step["sender"] == nil, !entries.isEmpty else { return [step] }
+      var returned: [JSONDocument] = []
+      while var entry = entries.popFirst() {
+        let isDebit = { (one: JSONDocument) in one["amount"]?.text?.first == "-" }
+        if let next = entries.first, !isDebit(next), next["account"] == entry["other_account"],
+          next["other_account"] == entry["account"]
+        {
+          entry = entries.removeFirst()
+        }
+        let names = isDebit(entry) ? ["account", "other_account"] : ["other_account", "account"]
+        returned.append(
+          JSONDocument(present: [
+            ("type", step["type"]), ("sender", entry[names[0]]), ("receiver", entry[names[1]]),
+            ("amount", entry["amount"]?.text.map { .string($0.filter { $0 != "-" }) }),
+            ("currency", entry["currency"]), ("reference", step["reference"]),
+          ]))
+      }
+      return returned
+    }
+  }
+
   private static func rows(of operation: JSONDocument) -> [JSONDocument] {
     let time = operation["event"]?["stamp"]?["corrected"]?.text.flatMap { Int64($0) }
-    return (operation["operations"]?.elements ?? [operation]).map { step in
+    return steps(of: operation).map { step in
       JSONDocument(present: [
         ("time", time.map { .string(TimeText.text(nanoseconds: $0, decimals: 3)) }),
         ("transaction_id", operation["transaction_id"]), ("type", step["type"] ?? "hidden"),
         ("code", operation["code"]), ("sender", step["sender"] ?? step["account"]),
         ("receiver", step["receiver"]), ("amount", step["amount"]), ("currency", step["currency"]),
+        ("value_date", operation["value_date"]),
         ("reference", step["reference"] ?? operation["reference"]),
       ])
     }

@@ -99,6 +99,9 @@ struct ExportCommand: OperatorCommand {
     Terminal.note("\(count) payment\(count == 1 ? "" : "s").")
     if !dates, datedCount > 0 {
       Terminal.note("warning: the value dates of \(datedCount) are left out; --dates adds them.")
+    } else if dates, datedCount < count {
+      Terminal.note(
+        "warning: \(count - datedCount) have no value date. Paid again, they belong to that day.")
     }
   }
 

@@ -5,14 +5,17 @@ import PaymentFiles
 /// Sends the parts of a file, without the payments that the cluster has made under other ids or in
 /// another form.
 struct FileSender: Sendable {
+  private static let reusedEnd = "(transaction_id_reused)"
+
   private let reader: Reader
+  private let hasDates: Bool
   private var payer: BatchPayer
   /// By their places in the file.
   private var decided: [Int: FileOutcome] = [:]
 
   /// `hasDates`: whether the payments have value dates, which lists of payments would ignore.
   init(_ reader: Reader, hasDates: Bool) {
-    self.reader = reader
+    (self.reader, self.hasDates) = (reader, hasDates)
     payer = BatchPayer(
       client: reader.client, nodes: reader.nodes, policy: RetryPolicy(total: reader.timeout))
     payer.sendsOperations = hasDates
@@ -43,7 +46,7 @@ struct FileSender: Sendable {
     }
     guard ExportCheck.concerns(part) else {
       let (outcomes, refusal) = await payer.pay(payments, startingAt: first)
-      return (payments, outcomes, refusal)
+      return (payments, explained(outcomes), refusal)
     }
     do {
       for (place, outcome) in try await ExportCheck(reader: reader).decided(part) {
@@ -58,13 +61,26 @@ struct FileSender: Sendable {
     var (outcomes, refusal) = await payer.pay(payments, startingAt: first)
     let reused = part.indices.filter {
       guard case .refused(let reason) = outcomes[$0] else { return false }
-      return reason.hasSuffix("(transaction_id_reused)")
+      return reason.hasSuffix(Self.reusedEnd)
     }
     do {
       for place in try await ExportCheck(reader: reader).made(among: reused, in: part) {
         outcomes[place] = .made(isRepeated: true)
       }
     } catch { refusal = refusal ?? error as? CommandFailure }
-    return (payments, outcomes, refusal)
+    return (payments, explained(outcomes), refusal)
+  }
+
+  /// The node's advice to use a new id would pay a file twice that was first paid without its dates.
+  private func explained(_ outcomes: [FileOutcome]) -> [FileOutcome] {
+    outcomes.map { outcome in
+      guard hasDates, case .refused(let reason) = outcome, reason.hasSuffix(Self.reusedEnd) else {
+        return outcome
+      }
+      return .refused(
+        reason:
+          "this id was paid with other contents, perhaps without this date. A date cannot be added"
+          + " afterwards, and a new id would pay again " + Self.reusedEnd)
+    }
   }
 }

@@ -96,8 +96,10 @@ extension PaymentFile {
         let fields = Self.fields.map {
           JSONDocument.Member(name: $0.rawValue, value: .string(payment.shown($0)))
         }
+        let date = JSONDocument.Member(name: Self.dateField, value: .string(payment.valueDate))
         return JSONDocument.object(
-          [.init(name: "line", value: .number("\(payment.line)"))] + fields)
+          [.init(name: "line", value: .number("\(payment.line)"))] + fields
+            + (hasDates ? [date] : []))
       }
       let refused: [JSONDocument] = survey.firstRefused.map {
         ["line": .number("\($0.line)"), "reason": .string($0.reason)]
@@ -112,8 +114,15 @@ extension PaymentFile {
     }
     Terminal.line("Read as \(dialect).".printable)
     var table = TextTable(
-      [.init("line", .right)] + Self.columns.map { .init($0, $0 == "amount" ? .right : .left) })
-    for payment in first { table.add(["\(payment.line)"] + Self.fields.map(payment.shown)) }
+      [.init("line", .right)]
+        + (Self.columns + (hasDates ? [Self.dateField] : [])).map {
+          .init($0, $0 == "amount" ? .right : .left)
+        })
+    for payment in first {
+      table.add(
+        ["\(payment.line)"] + Self.fields.map(payment.shown) + (hasDates ? [payment.valueDate] : [])
+      )
+    }
     if !first.isEmpty { Terminal.show(table) }
     for (line, reason) in survey.firstRefused {
       Terminal.line("line \(line): not allowed: \(reason)".printable)
