@@ -50,8 +50,8 @@ package struct StoreState: Sendable {
   }
 }
 
-/// The tables (Ledger's decisions 0006 and 0007). SQLite has no integers of 128 bits, so sums are in
-/// blobs.
+/// The tables (Ledger's decisions 0006 and 0007). SQLite has no integers of 128 bits, so sums are
+/// in blobs.
 enum StoreFormat {
   static let version = 2
   /// A row of `sums` has the days of one account whose numbers agree above so many bits.
@@ -76,7 +76,10 @@ enum StoreFormat {
   /// Only with ``IndexedTerms/isOn``.
   static let searchTables = [
     // Each operation under its sequence, with the words of its terms. Only their index is kept.
-    "CREATE VIRTUAL TABLE terms USING fts5(words, content='', detail=none, columnsize=0, tokenize=ascii)",
+    """
+    CREATE VIRTUAL TABLE terms
+    USING fts5(words, content='', detail=none, columnsize=0, tokenize=ascii)
+    """,
     // The accounts that have ever had a pair of metadata, by its hash.
     """
     CREATE TABLE labels (pair INTEGER, name BLOB, decimals INTEGER, code BLOB,

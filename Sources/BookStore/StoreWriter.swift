@@ -4,8 +4,8 @@ package import Bytes
 package import Ledger
 import SQLite
 
-/// Adds movements to the sums by account and day, and operations to the index of searches. It changes
-/// no row of any other day.
+/// Adds movements to the sums by account and day, and operations to the index of searches. It
+/// changes no row of any other day.
 ///
 /// `@unchecked Sendable`: its owner makes one call at a time, and waits for its end.
 package final class StoreWriter: @unchecked Sendable {
@@ -104,7 +104,7 @@ package final class StoreWriter: @unchecked Sendable {
     wordByteCount += words.count
   }
 
-  /// Notes the metadata that an applied operation gives to accounts. Precondition: the terms are on.
+  /// Notes the metadata that an applied operation gives accounts. Precondition: the terms are on.
   package func addLabels(of operation: ClientOperation) throws {
     for member in operation.members where member.metadata != nil && member.accounts.count == 1 {
       var pairs: [SearchTerm] = []

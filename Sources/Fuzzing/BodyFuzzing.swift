@@ -208,8 +208,8 @@ enum BodySeeds {
     #"{"action":"rotate_key","id":3}"#, "{}", #"{"to":2}"#,
     #"{"key":"clock.policy","value":"refuse"}"#, #"{"key":"segment.bytes","value":1048576}"#,
     #"{"key":"accounts.overdraft","value":"no"}"#, "812-9f3a61c07be2d415",
-    "metadata.a=1&metadata.%C3%A9=+&reference=x&type=hold,group&from=2026-01-01&order=asc",
-    "original=h&account=a&status=applied&limit=5&cursor=s1f-0",
+    "metadata.a=1&metadata.%C3%A9=+&reference=x&type=hold,group&from=2026-01-01",
+    "original=h&order=asc&account=a&status=applied&limit=5&cursor=s1f-0",
     "Sun, 06 Nov 1994 08:49:37 GMT", "Sun Nov  6 08:49:37 1994",
   ]
 }

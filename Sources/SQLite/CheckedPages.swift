@@ -28,15 +28,15 @@ final class CheckedPages {
     (functions + Self.wordCount).initialize(from: file.pointee + Self.readPlace, count: 2)
     let read: Transfer = { CheckedPages.read($0, $1, $2, $3) }
     let write: Transfer = { CheckedPages.write($0, $1, $2, $3) }
-    functions[Self.readPlace] = unsafeBitCast(read, to: Int.self)
-    functions[Self.writePlace] = unsafeBitCast(write, to: Int.self)
+    UnsafeMutableRawPointer(functions + Self.readPlace).storeBytes(of: read, as: Transfer.self)
+    UnsafeMutableRawPointer(functions + Self.writePlace).storeBytes(of: write, as: Transfer.self)
     file.pointee = functions
   }
 
   deinit { functions.deallocate() }
 
   private static func original(_ place: Int, of file: OpaquePointer) -> Transfer {
-    unsafeBitCast(File(file).pointee[wordCount + place - readPlace], to: Transfer.self)
+    UnsafeRawPointer(File(file).pointee + wordCount + place - readPlace).load(as: Transfer.self)
   }
 
   /// Each step is a bijection, so a change of one word always shows.

@@ -22,7 +22,8 @@ import Testing
     let store = try StoreWriter(path, terms: terms)
     for sequence in sequences {
       let json = Array(
-        #"{"type":"payment","sender":"a","receiver":"b","amount":1,"reference":"r\#(sequence % modulus)"}"#
+        (#"{"type":"payment","sender":"a","receiver":"b","amount":1,"#
+          + #""reference":"r\#(sequence % modulus)"}"#)
           .utf8)
       let operation = try ClientOperation(
         OperationFields(json: json.span.bytes), rules: PaymentRules()

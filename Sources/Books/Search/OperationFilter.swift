@@ -17,7 +17,7 @@ package struct OperationFilter: Hashable, Sendable {
     if let value { clauses.append([SearchTerm(kind, value)]) }
   }
 
-  /// Adds the filter for any of these types, with commas between them. Returns false if one is none.
+  /// Adds the filter for any of these types, with commas between them. False if one is unknown.
   package mutating func require(types: String) -> Bool {
     let names = types.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
     clauses.append(Set(names).sorted().map { SearchTerm(.type, $0.utf8) })

@@ -7,8 +7,8 @@ import LedgerRecords
 package struct SearchOptions: ParsableArguments {
   package static let discussion = """
     All filters must match, and texts byte for byte. A group matches by its members too. An \
-    applied capture, void or refund also matches by the texts of its hold or payment, so one search \
-    finds a whole order. Times are corrected ones, and UTC unless they have an offset.
+    applied capture, void or refund also matches by the texts of its hold or payment, so one \
+    search finds a whole order. Times are corrected ones, and UTC unless they have an offset.
     """
 
   @Option(help: "Only operations with this reference.")

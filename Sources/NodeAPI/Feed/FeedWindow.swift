@@ -47,11 +47,11 @@ struct FeedEvent: Sendable {
 
   var typeName: String { expired == nil ? logged.operation.typeName : StepType.expiry.name }
 
-  /// Splits events so that the originals of each part fit into memory, even if all are large groups.
+  /// Splits events so that the originals of each part fit into memory, even those of large groups.
   static func parts(of events: [FeedEvent]) -> [ArraySlice<FeedEvent>] {
     var (parts, start, count) = ([ArraySlice<FeedEvent>](), 0, 0)
-    for (place, event) in events.enumerated() {
-      count += event.logged.operation.content.references.count
+    for place in events.indices {
+      count += events[place].logged.operation.content.references.count
       guard count >= 512 || place == events.count - 1 else { continue }
       parts.append(events[start...place])
       (start, count) = (place + 1, 0)

@@ -1,3 +1,4 @@
+import NIOCore
 import BookStore
 import Books
 import Bytes
@@ -11,13 +12,33 @@ import ServiceLifecycle
 import Synchronization
 
 /// Keeps the sums by account and day, and the terms of searches, in `index/`. It follows the log
-/// beside the ledger, below the priority of payments, and makes the store again if that is missing or
-/// damaged.
+/// beside the ledger, below the priority of payments, and makes the store again if that is missing
+/// or damaged.
 package final class BookIndex: Sendable {
   /// How long a read waits for the index.
   private static let patience = Duration.seconds(3)
   /// How long changes stay in memory while no read needs them.
   private static let commitInterval = Duration.seconds(30)
+
+  /// The index is slower than so many events a second. On few cores it would only delay them.
+  private static let burstRateMin = System.coreCount < 4 ? 30_000.0 : .infinity
+
+  /// Whether events arrive faster than that.
+  private struct BurstWatch {
+    private var last: (sequence: EventSequence, time: ContinuousClock.Instant)?
+    private var isBurst = false
+
+    mutating func sees(_ end: EventSequence) -> Bool {
+      let (now, before) = (ContinuousClock.now, last ?? (end, .now))
+      if now - before.time >= .milliseconds(500) {
+        let count = Double(end.rawValue) - Double(before.sequence.rawValue)
+        isBurst = count > burstRateMin * ((now - before.time) / .seconds(1))
+        last = nil
+      }
+      last = last ?? (end, now)
+      return isBurst
+    }
+  }
 
   private struct Progress {
     /// The last event that readers find in the store; nil while there is none.
@@ -125,9 +146,12 @@ package final class BookIndex: Sendable {
     var (committed, commitTime) = (store.state.sequence, ContinuousClock.now)
     progress.withLock { ($0.committed, $0.reached) = (committed, committed) }
     var wakings = wakings.stream.makeAsyncIterator()
+    var (burst, ahead) = (BurstWatch(), Task<FeedWindow, any Error>?.none)
     while !Task.isCancelled {
       let isHeld = node.status().disk.isShort
-      let hasRead = isHeld ? false : try await advance(store)
+      let givesWay =
+        burst.sees(node.publishedEnd().sequence) && progress.withLock { $0.wanted <= $0.reached }
+      let hasRead = isHeld || givesWay ? false : try await advance(store, &ahead)
       let (reached, now) = (store.state.sequence, progress.withLock { $0 })
       guard !now.isDamaged, access(path, F_OK) == 0 else { throw StoreDamage() }
       let isWanted = committed < now.wanted && now.wanted <= reached
@@ -149,14 +173,21 @@ package final class BookIndex: Sendable {
     }
   }
 
-  /// Adds the next window of the log. Returns false if its files have no further event.
-  private func advance(_ store: StoreWriter) async throws -> Bool {
+  /// Adds the next window of the log. Returns false if its files have no further event. `ahead`
+  /// reads the window after it meanwhile.
+  private func advance(_ store: StoreWriter, _ ahead: inout Task<FeedWindow, any Error>?)
+    async throws -> Bool
+  {
     let (after, end) = (store.state.sequence, node.publishedEnd())
     guard after < end.sequence else { return false }
-    let window = try await FeedWindow(after: after, through: end, from: node)
+    func read(after sequence: EventSequence) -> Task<FeedWindow, any Error> {
+      Task { try await self.window(after: sequence, through: end) }
+    }
+    let window = try await (ahead.take() ?? read(after: after)).value
     guard window.end.sequence > after, let mark = window.mark(of: window.end.sequence) else {
       return false
     }
+    if window.end.sequence < end.sequence { ahead = read(after: window.end.sequence) }
     var done = after
     for (sequence, change) in window.calendarChanges + [(window.end.sequence, { _ in })] {
       try await add(window.events(after: done, through: sequence), to: store)
@@ -170,11 +201,16 @@ package final class BookIndex: Sendable {
     return true
   }
 
+  private func window(after: EventSequence, through end: AppliedEnd) async throws -> FeedWindow {
+    let window = try await FeedWindow(after: after, through: end, from: node)
+    return window
+  }
+
   private func addTerms(of events: [FeedEvent], to store: StoreWriter) async throws {
-    for part in FeedEvent.parts(of: events.filter { $0.expired == nil }) {
+    for part in FeedEvent.parts(of: events) {
       let originals = try await node.originals(of: part)
       try await writers.runBelowPayments {
-        for event in part {
+        for event in part where event.expired == nil {
           let (operation, isApplied) = (event.logged.operation, event.rejection == nil)
           try store.add(
             SearchedOperation(operation, isApplied: isApplied, steps: event.steps),
@@ -227,7 +263,7 @@ package final class BookIndex: Sendable {
     var after = first
     while after < last {
       try Task.checkCancellation()
-      let window = try await FeedWindow(after: after, through: node.publishedEnd(), from: node)
+      let window = try await window(after: after, through: node.publishedEnd())
       guard window.end.sequence > after else { throw ReadProblem.busy(retryAfterSeconds: 1) }
       try await take(window.events(after: after, through: last))
       after = window.end.sequence

@@ -32,9 +32,10 @@ extension AccountResource {
 
   /// Reads what the applied ones among some events name. See ``FeedEvent/parts(of:)``.
   func originals(of events: ArraySlice<FeedEvent>) async throws(ReadProblem) -> Originals {
-    let applied = events.filter { $0.rejection == nil }.map(\.logged.operation)
-    let names = applied.flatMap { $0.content.references.map(\.name) }
-    return names.isEmpty ? Originals() : try await originals(names, known: applied)
+    let applied = events.indices.filter { events[$0].rejection == nil && events[$0].expired == nil }
+    let names = applied.flatMap { events[$0].logged.operation.content.references.map(\.name) }
+    guard !names.isEmpty else { return Originals() }
+    return try await originals(names, known: applied.map { events[$0].logged.operation })
   }
 
   /// Finds the accounts at fault in rejected captures and refunds. An answer is whole without them,

@@ -13,8 +13,8 @@ struct ReadOptions: ParsableArguments {
     try await nodes.read { try await $0.get(path, query + [("consistency", consistency.rawValue)]) }
   }
 
-  /// Shows up to `limit` elements of the list `name`, from as many pages as that takes. `shape` makes the rows
-  /// of an element in a table.
+  /// Shows up to `limit` elements of the list `name`, from as many pages as that takes.
+  /// `shape` makes the rows of an element in a table.
   func list(
     _ name: String, _ path: String, _ query: [(String, String?)], limit: Int, columns: [String],
     rows shape: (JSONDocument) -> [JSONDocument] = { [$0] }

@@ -12,9 +12,9 @@ struct DoctorCommand: OperatorCommand {
     abstract: "Check a cluster, and say what to mend.",
     discussion: """
       Checks members, versions, disks, the time of a flush, the log, clocks, certificates, who \
-      may use the nodes, the age of the last backup, the rules of accounts, and the index. It needs \
-      the role operate. With --format json: one object for each finding, with check, level, node, finding \
-      and cure.
+      may use the nodes, the age of the last backup, the rules of accounts, and the index. It \
+      needs the role operate. With --format json: one object for each finding, with check, level, \
+      node, finding and cure.
 
       Exit codes: 0 there is no problem; 1 there is one, or with --strict a warning; 2 no node \
       answers.

@@ -71,7 +71,7 @@ struct FileSender: Sendable {
     return (payments, explained(outcomes), refusal)
   }
 
-  /// The node's advice to use a new id would pay a file twice that was first paid without its dates.
+  /// The node's advice to use a new id would pay a file twice that was paid without its dates.
   private func explained(_ outcomes: [FileOutcome]) -> [FileOutcome] {
     outcomes.map { outcome in
       guard hasDates, case .refused(let reason) = outcome, reason.hasSuffix(Self.reusedEnd) else {
