@@ -32,8 +32,11 @@ def dates(lab: Lab) -> list[Table]:
     rows = [
         row | {"case": f"{millions} million{', undated' * len(more)}", "accounts": count}
         for millions, count, more in cases
-        for row in lab.whole("dates", "--operations", millions * 10**6, "--accounts", count, *more)
-    ]
+        for row in lab.whole(
+            "dates", "--operations", millions * 10**6, "--accounts", count, *more,
+            "--set", "search.enabled=false",
+        )
+    ]  # fmt: skip
     return [
         columns(
             rows, case="payments", accounts="accounts", busy_balance_ms="busy account on a day",
@@ -51,8 +54,10 @@ def search(lab: Lab) -> list[Table]:
     ]
     return [
         columns(
-            rows, case="operations", rare_ms="rare", common_ms="common", both_ms="both",
-            account_ms="an account", index_bytes_per_operation="bytes for each",
+            rows, case="operations", rare_ms="rare", common_ms="common",
+            oldest_common_ms="the oldest of these", both_ms="both",
+            account_ms="an account's oldest",
+            index_bytes_per_operation="bytes for each",
             indexed_per_second="indexed a second", node_mb="node, MB",
         ),
         columns(
