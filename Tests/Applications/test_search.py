@@ -196,7 +196,7 @@ def test_a_thousand_searches_equal_those_in_postgresql(guarded, relay, database)
 
     def scatter():
         data = bytearray(path.read_bytes())
-        for page in range(8 * 4096, len(data), 3 * 4096):
+        for page in range(8 * 4096, len(data), 4096):
             data[page + rng.randrange(4096)] ^= 4
         path.write_bytes(data)
 
@@ -204,7 +204,7 @@ def test_a_thousand_searches_equal_those_in_postgresql(guarded, relay, database)
         (signal.SIGKILL, lambda: None),
         (signal.SIGKILL, lambda: flip(f"{path}-wal")),
         (signal.SIGTERM, scatter),
-        (signal.SIGTERM, lambda: path.write_bytes(path.read_bytes()[: 16 * 4096])),
+        (signal.SIGTERM, lambda: path.write_bytes(path.read_bytes()[: 9 * 4096])),
         (signal.SIGKILL, lambda: shutil.rmtree(path.parent)),
     ]:
         cluster.processes[0].send_signal(end)
