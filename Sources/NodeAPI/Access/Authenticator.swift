@@ -71,8 +71,10 @@ package final class Authenticator: Sendable {
     // Certificates gave all rights before.
     if mode == .optional, credentials.authorization == nil { return .anyone }
     do throws(HTTPProblem) {
-      do { return try await party(for: endpoint, credentials, by: state()) } catch {
-        guard mayBeNew(error, credentials, state().table) else { throw error }
+      // Read once: a key that arrives between two reads would look like a wrong one.
+      let known = state()
+      do { return try await party(for: endpoint, credentials, by: known) } catch {
+        guard mayBeNew(error, credentials, known.table) else { throw error }
       }
       try await catchUp()
       return try await party(for: endpoint, credentials, by: state())
