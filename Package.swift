@@ -119,6 +119,9 @@ let package = Package(
         "LedgerRecords",
       ]),
     library("Books", ["Bytes", "HybridTime", "JSONText", "PlainText", "Ledger"]),
+    library(
+      "Reconciliation",
+      ["Books", "Bytes", "JSONText", "LedgerRecords", "PaymentFiles", "PlainText"]),
     library("BookStore", ["Books", "Bytes", "Ledger", "SQLite"]),
     library("LedgerModel", ["Bytes", "HybridTime", "Ledger"]),
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
@@ -202,7 +205,7 @@ let package = Package(
       "Fuzzing",
       [
         "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
-        "FormatOne", "PaymentFiles", "Replica", "NodeServer", "NodeAPI", "Books",
+        "FormatOne", "PaymentFiles", "Replica", "NodeServer", "NodeAPI", "Books", "Reconciliation",
       ]),
     library(
       "NodeCommand",
@@ -218,7 +221,8 @@ let package = Package(
       [
         "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence",
         "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit",
-        "Diagnosis", "Books", "Trust", "ClusterKit", "Telemetry", "Backups", "LedgerRecords", x509,
+        "Diagnosis", "Books", "Trust", "ClusterKit", "Telemetry", "Backups", "LedgerRecords",
+        "Reconciliation", x509,
         arguments, crypto, nioCore, nioPosix, nioHTTP1,
       ]),
     command(
@@ -255,6 +259,7 @@ let package = Package(
     tests(
       "PaymentFilesTests",
       ["HostFiles", "Ledger", "PaymentFiles", "SegmentLog"]),
+    tests("ReconciliationTests", ["LedgerRecords", "PaymentFiles", "Reconciliation"]),
     tests("CertificatesTests", ["Certificates", "Bytes", x509]),
     tests("TimelineTests", ["Bytes", "HybridTime", "Timeline"]),
     tests(

@@ -65,11 +65,15 @@ package final class StoreSnapshot: @unchecked Sendable {
   }
 
   /// Includes all events of an account that belong to these days, and whose times are not among
-  /// their ``usualTimes(of:)``. Ascending. Nil if there are more than `countMax`.
-  package func displaced(of account: AccountKey, in days: Range<Day>, countMax: Int) throws
-    -> [EventSequence]?
-  {
-    var events: Set<UInt64> = []
+  /// their ``usualTimes(of:)``: the first `countMax` after an event, ascending.
+  package func displaced(
+    of account: AccountKey, in days: Range<Day>, after: EventSequence, countMax: Int
+  ) throws -> [EventSequence] {
+    var (events, bound) = ([UInt64](), UInt64.max)
+    func keepFirst() {
+      events = Array(Set(events).sorted().prefix(countMax))
+      if events.count == countMax { bound = events.last ?? 0 }
+    }
     try database.run(
       "SELECT bytes FROM displaced WHERE (name, decimals, code) = (?, ?, ?)"
         + " AND day >= ? AND day < ?",
@@ -77,12 +81,14 @@ package final class StoreSnapshot: @unchecked Sendable {
     ) { row in
       let values = row.blob(0)
       var (reader, event) = (ByteReader(values.span.bytes), UInt64(0))
-      while !reader.isAtEnd {
+      while !reader.isAtEnd, event < bound {
         event &+= try reader.varint(in: values.span.bytes)
-        events.insert(event)
+        if event > after.rawValue, event < bound { events.append(event) }
       }
-      return events.count <= countMax
+      if events.count > 2 * countMax { keepFirst() }
+      return true
     }
-    return events.count <= countMax ? events.sorted().map { EventSequence($0) } : nil
+    keepFirst()
+    return events.map { EventSequence($0) }
   }
 }

@@ -22,6 +22,19 @@ extension BookEntry: JSONRepresentable {
     json.endObject()
   }
 
+  /// The members of what a bank's statement may repeat of it. Those that are absent are left out.
+  package func write(movementTo json: inout JSONWriter) {
+    json.member("number", number)
+    json.member("transaction_id", id)
+    json.member("date", date?.description)
+    json.member("amount", account.money(change))
+    json.member("other_account", other)
+    json.member("reference", shownReference.isEmpty ? nil : shownReference)
+    json.member("end_to_end_id", endToEndID)
+    json.member(
+      "payment_information_id", metadata.first { $0.key == "payment_information_id" }?.value)
+  }
+
   /// The metadata as a JSON object; empty if there is none.
   package var metadataText: String {
     guard !metadata.isEmpty else { return "" }

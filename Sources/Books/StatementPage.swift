@@ -1,20 +1,33 @@
 import Ledger
 import PlainText
 
-/// A statement for people.
-struct StatementPage {
-  struct Section {
-    var heading = ""
+/// A statement or a report for people: as text, and as HTML that prints well.
+package struct StatementPage {
+  package struct Section {
+    let heading: String
     /// Those that begin with `>` are aligned to the right.
-    var titles: [String] = []
-    var rows: [[String]] = []
-    var endsWithTotal = false
+    let titles: [String]
+    let rows: [[String]]
+    let endsWithTotal: Bool
+
+    package init(
+      heading: String = "", titles: [String] = [], rows: [[String]] = [],
+      endsWithTotal: Bool = false
+    ) {
+      (self.heading, self.titles, self.rows, self.endsWithTotal) = (
+        heading, titles, rows, endsWithTotal
+      )
+    }
   }
 
   let title: String
   let sections: [Section]
 
-  var text: String {
+  package init(title: String, sections: [Section]) {
+    (self.title, self.sections) = (title, sections)
+  }
+
+  package var text: String {
     let parts = sections.map { section in
       var table = TextTable(
         section.titles.map {
@@ -23,12 +36,13 @@ struct StatementPage {
       )
       for row in section.rows { table.add(row.map { ReportText.safe(Array($0.utf8)) }) }
       let lines = section.rows.isEmpty ? [] : table.lines()
-      return ([section.heading].filter { !$0.isEmpty } + lines).joined(separator: "\n")
+      let heading = ReportText.safe(Array(section.heading.utf8))
+      return ([heading].filter { !$0.isEmpty } + lines).joined(separator: "\n")
     }
     return ([ReportText.safe(Array(title.utf8))] + parts).joined(separator: "\n\n") + "\n"
   }
 
-  var html: String {
+  package var html: String {
     let parts = sections.map { section in
       func row(_ tag: String, _ cells: [String]) -> String {
         let all = zip(section.titles, cells).map { title, cell in

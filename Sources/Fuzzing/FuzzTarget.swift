@@ -23,6 +23,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
   case claims
   /// A file of the system's table of time zones.
   case zoneFile = "zone-file"
+  /// A bank's statement in any format, or a file of decided matches.
+  case statement
 
   /// Decodes `bytes` and checks the properties that must hold for every input.
   public func run(_ bytes: UnsafeRawBufferPointer) {
@@ -38,6 +40,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .results: ResultsFuzzing.run(input)
     case .claims: ClaimsFuzzing.run(input)
     case .zoneFile: ZoneFuzzing.run(input)
+    case .statement: StatementFuzzing.run(input)
     }
   }
 
@@ -54,6 +57,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .results: ResultsFuzzing.seeds
     case .claims: ClaimsFuzzing.seeds
     case .zoneFile: ZoneFuzzing.seeds
+    case .statement: StatementFuzzing.seeds
     }
   }
 }

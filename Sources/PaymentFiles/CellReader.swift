@@ -3,7 +3,7 @@ import PlainText
 
 /// Turns the cells of a row into a payment.
 struct CellReader {
-  let options: ReadingOptions
+  var options: ReadingOptions
   /// The first amount of the file that can be read under one decimal mark only.
   private(set) var evidence: (mark: DecimalMark, line: Int, text: [UInt8])?
 

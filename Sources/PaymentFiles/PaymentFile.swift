@@ -14,6 +14,8 @@ package struct PaymentFile {
   package static let columns = fields.map(\.rawValue)
   /// The field of the date in the books.
   package static let dateField = "value_date"
+  /// The column that marks a file which `syncpay reconcile` has proposed. Its dates are read.
+  package static let proposalColumn = "bank_entry"
   /// Columns that `syncpay export` adds; they are not read.
   package static let addedColumns = ["timestamp", "sequence", "processed_by"]
 
@@ -42,6 +44,9 @@ package struct PaymentFile {
     cells = CellReader(options)
     surveyor = Surveyor(options, heldCountMax: heldCountMax, scratch: input.isPipe ? nil : scratch)
     try rewind()
+    if (rows as? CSVRows)?.isProposal == true, !hasDates {
+      cells.options.dateColumn = Self.dateField
+    }
     guard !input.isPipe else { return }
     while cells.mark == nil, let row = try rows?.next() { cells.learnMark(from: row) }
     try rewind()

@@ -39,7 +39,8 @@ struct SyncpayBench: AsyncParsableCommand {
     subcommands: [
       CheckoutsCommand.self,
       HTTPCommand.self, BatchesCommand.self, OperationsCommand.self, HistoryCommand.self,
-      StatementsCommand.self, DatesCommand.self, SearchCommand.self, FeedCommand.self,
+      StatementsCommand.self, DatesCommand.self, ReconcileCommand.self, SearchCommand.self,
+      FeedCommand.self,
       ReadsCommand.self, FailoverCommand.self, RedundancyCommand.self, RestartCommand.self,
       BudgetCommand.self, ReplayCommand.self,
       VerifyCommand.self, AuditCommand.self, LookupCommand.self,

@@ -76,6 +76,13 @@ import Testing
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
+  func `reconciliations are timed`() async throws {
+    let json = try await printed(
+      try await ReconcileBenchmark(entries: 100, daemon: Self.daemon).run())
+    #expect(try json.results.map { try $0.number("camt_seconds") > 0 } == [true, true, true])
+  }
+
+  @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `searches are timed, and payments with and without the index`() async throws {
     var settings = SearchSettings.toy
     settings.daemon = Self.daemon

@@ -3,7 +3,7 @@ import Fuzzing
 import Testing
 
 @Suite struct MutationTests {
-  @Test(arguments: [FuzzTarget.paymentFile, .httpBody, .results])
+  @Test(arguments: [FuzzTarget.paymentFile, .httpBody, .results, .statement])
   func `seeds whose parts are moved, removed or replaced satisfy all properties`(
     target: FuzzTarget
   ) {

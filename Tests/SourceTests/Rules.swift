@@ -14,7 +14,7 @@ enum Rules {
     "Evidence": 2, "Telemetry": 2, "PlainText": 2,
     "Ledger": 3, "SegmentLog": 3, "Trust": 4, "OldPayments": 4, "FormatOne": 4,
     "LedgerModel": 4, "Timeline": 4, "PaymentFiles": 4, "Replica": 4, "HostFiles": 5,
-    "Certificates": 5,
+    "Certificates": 5, "Reconciliation": 5,
     "NodeRuntime": 5, "Audit": 5, "NodeServer": 6, "Simulation": 6, "CommandKit": 6,
     "SyncpayKit": 6, "SyncpayClient": 6, "ClusterKit": 6,
     "LedgerRecords": 3, "Reports": 4, "Backups": 5, "ClockAudit": 5, "NodeAPI": 6,

@@ -21,6 +21,10 @@ extension Endpoint {
       "GET", "/v1/trial-balance", for: [.readBalances],
       "lists the sums of all accounts in a period, by date",
       parameters: TrialBalanceQuery.parameters + [ReadConsistency.parameter], trialBalance),
+    Endpoint(
+      "GET", "/v1/movements", for: [.readBalances],
+      "lists the entries of an account that moved money in a period, by date",
+      parameters: MovementsQuery.parameters + [ReadConsistency.parameter], movements),
   ]
 
   @Sendable private static func periods(_ request: EndpointRequest, _ node: NodeResources)
@@ -83,45 +87,60 @@ extension NodeResources {
     return HTTPAnswer(200, body)
   }
 
-  /// The statement by dates. Its entries are those of about these days, and the displaced ones.
+  /// The statement by dates.
   func statement(of key: AccountKey, in days: Range<Day>, countMax: Int) async throws(HTTPProblem)
     -> Statement
   {
     let store = try await index.snapshot()
-    let (state, period) = (store.state, days.lowerBound...days.upperBound + -1)
-    let (sums, displaced) = try await index.read {
-      (
-        try store.sums(of: key, in: period),
-        try store.displaced(of: key, in: days, countMax: countMax)
-      )
+    let period = days.lowerBound...days.upperBound + -1
+    let sums = try await index.read { try store.sums(of: key, in: period) }
+    let (numbers, isCut) = try await numbers(
+      of: key, near: days, after: .zero, countMax: countMax, store)
+    guard !isCut else { throw .statementTooLong }
+    let all = try await datedEntries(numbers, of: key, store)
+    let isFinal = store.state.calendar.closing(of: period.upperBound) != nil
+    let statement = Statement(of: key, days: days, isFinal: isFinal, opening: sums.opening, all)
+    let closing = statement.closing.balance
+    try await index.read { if closing != sums.closing { throw StoreDamage() } }
+    return statement
+  }
+
+  /// The first entries after an event that may have these dates: those of about these days, and the
+  /// displaced ones. `isCut`: there are more than `countMax`.
+  func numbers(
+    of key: AccountKey, near days: Range<Day>, after: EventSequence, countMax: Int,
+    _ store: StoreSnapshot
+  ) async throws(HTTPProblem) -> (numbers: [UInt64], isCut: Bool) {
+    let displaced = try await index.read {
+      try store.displaced(of: key, in: days, after: after, countMax: countMax + 1)
     }
-    guard let displaced else { throw .statementTooLong }
     let (times, usual) = (try await withLedger { $0.times }, usualTimes(of: days))
     let near = try await readFiles(isLong: true) { _ in
       try times?.events(from: usual.lowerBound, to: usual.upperBound)
     }
     var ranges = displaced.filter { near?.contains($0) != true }.map { $0...$0 }
-    if let near, near.lowerBound <= state.sequence {
-      ranges.append(near.clamped(to: .zero...state.sequence))
+    let last = displaced.count > countMax ? displaced[countMax] : store.state.sequence
+    if let near, after < last, near.overlaps(after.next...last) {
+      ranges.append(near.clamped(to: after.next...last))
     }
     ranges.sort { $0.lowerBound < $1.lowerBound }
     let ends = try await self.sums(
       of: key, after: ranges.flatMap { [EventSequence($0.lowerBound.rawValue - 1), $0.upperBound] })
-    let numbers = ranges.indices.map {
-      ends[2 * $0].entryCount + 1..<ends[2 * $0 + 1].entryCount + 1
-    }.joined()
-    guard numbers.count <= countMax else { throw .statementTooLong }
-    var (rest, all) = (Array(numbers)[...], [BookEntry]())
+    let all = ranges.indices.map { ends[2 * $0].entryCount + 1..<ends[2 * $0 + 1].entryCount + 1 }
+    let numbers = Array(all.joined().prefix(countMax + 1))
+    return (Array(numbers.prefix(countMax)), numbers.count > countMax)
+  }
+
+  func datedEntries(_ numbers: [UInt64], of key: AccountKey, _ store: StoreSnapshot)
+    async throws(HTTPProblem) -> [BookEntry]
+  {
+    var (rest, all) = (numbers[...], [BookEntry]())
     while !rest.isEmpty {
       all += try await withOriginalReferences(entries(rest.prefix(4096), of: key)).map(
         BookEntry.init)
       rest = rest.dropFirst(4096)
     }
-    for place in all.indices { all[place].takeDate(from: state.calendar) }
-    let isFinal = state.calendar.closing(of: period.upperBound) != nil
-    let statement = Statement(of: key, days: days, isFinal: isFinal, opening: sums.opening, all)
-    let closing = statement.closing.balance
-    try await index.read { if closing != sums.closing { throw StoreDamage() } }
-    return statement
+    for place in all.indices { all[place].takeDate(from: store.state.calendar) }
+    return all
   }
 }

@@ -182,7 +182,24 @@ extension APISchema {
         "totals": array(total, "Of all pages"), "final": isFinal, "closed_by": event.orNull,
         "sequence": integer("The last event that all pages include"), "next_cursor": cursor,
       ])
-    return [("AccountOnDay", onDay), ("Periods", periods), ("TrialBalance", balance)]
+    let movement = object(
+      "An entry that moved money",
+      [
+        "number": integer(), "transaction_id": string(), "date": day, "amount": money,
+        "other_account": string(), "reference?": string("Its own, or its original's"),
+        "end_to_end_id?": string("From a pain.001"),
+        "payment_information_id?": string("From a pain.001"),
+      ])
+    let movements = object(
+      "A page of entries in the order of the log. The balances of the last page include all pages",
+      [
+        "account": string(), "currency": string(), "opening": money, "closing": money,
+        "movements": array(movement), "next_cursor": cursor,
+      ])
+    return [
+      ("AccountOnDay", onDay), ("Periods", periods), ("TrialBalance", balance),
+      ("MovementPage", movements),
+    ]
   }
 
   private static var statement: APISchema {

@@ -95,6 +95,7 @@ struct EndpointDescription {
     case "GET /v1/accounts": Self("list_accounts", "AccountPage")
     case "GET /v1/periods": Self("get_periods", "Periods")
     case "GET /v1/trial-balance": Self("get_trial_balance", "TrialBalance")
+    case "GET /v1/movements": Self("list_movements", "MovementPage")
     case "GET /v1/totals": Self("get_totals", "Totals")
     case "GET /v1/branches": Self("list_branches", "BranchPage")
     case "GET /v1/currencies": Self("list_currencies", "Currencies")

@@ -183,18 +183,23 @@ extension APISchema {
       case "/v1/events": FeedPage.Request.limitMax
       case "/get_ledger": BalanceQuery.limitMax
       case "/v1/trial-balance": TrialBalanceQuery.limitMax
+      case "/v1/movements": MovementsQuery.limitMax
       default: TransactionQuery.limitMax
       }
     let isStatement = path.hasSuffix("/statement")
-    let isRequired = path == "/v1/consistency" || isStatement && ["from", "to"].contains(name)
+    let isRequired =
+      path == "/v1/consistency" || isStatement && ["from", "to"].contains(name)
+      || path == "/v1/movements" && name == "account"
     let isSearch = path == "/v1/operations"
     let types =
       "(" + (isSearch ? SearchTerm.typeNames : FeedFilter.typeNames).joined(separator: "|") + ")"
     let schema: APISchema? =
       switch name {
       case "from" where path == "/v1/consistency": count.described("An earlier checkpoint's size")
-      case "from" where path == "/v1/trial-balance":
+      case "from" where path == "/v1/trial-balance" || path == "/v1/movements":
         day.described("The first day; by default the earliest")
+      case "through" where path == "/v1/movements":
+        day.described("The last day; by default the latest")
       case "through": day.described("The last day; by default today")
       case "on": day.described("The sums of the operations dated up to and including this day")
       case "depth":

@@ -166,7 +166,14 @@ extension NodeResources {
   func account(
     named request: EndpointRequest
   ) async throws(HTTPProblem) -> (key: AccountKey, state: AccountState) {
-    guard let name = try? NameText.accountName(Array(request.name.utf8)) else {
+    try await account(Array(request.name.utf8), in: request)
+  }
+
+  /// The same with a name from elsewhere.
+  func account(
+    _ given: [UInt8], in request: EndpointRequest
+  ) async throws(HTTPProblem) -> (key: AccountKey, state: AccountState) {
+    guard let name = try? NameText.accountName(given) else {
       throw HTTPProblem(
         400, "account_invalid",
         "An account has 1 to \(NameText.nameScalarCountMax) characters without control or "

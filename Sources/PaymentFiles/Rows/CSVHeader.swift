@@ -13,9 +13,19 @@ struct CSVHeader {
   let line: Int?
   /// Whether a space follows each separator.
   let isPadded: Bool
+  /// Whether `syncpay reconcile` has written the file.
+  let isProposal: Bool
 
-  init(_ text: [UInt8], line: Int?, separator: UInt8, _ options: ReadingOptions) {
-    var cells = CSVRecord(text, separator: separator).cells
+  init(_ text: [UInt8], line: Int?, separator: UInt8, _ given: ReadingOptions) {
+    var (cells, options) = (CSVRecord(text, separator: separator).cells, given)
+    let names = cells.prefix(1000).map { PaymentField.simpleName($0.trimmed.text) }
+    isProposal = [PaymentFile.dateField, PaymentFile.proposalColumn].allSatisfy {
+      names.contains(PaymentField.simpleName($0))
+    }
+    if isProposal {
+      options.dateColumn = options.dateColumn ?? PaymentFile.dateField
+      options.ignoredColumns.append(PaymentFile.proposalColumn)
+    }
     // The first row may lack optional cells.
     let numbers = (options.columns.values + [options.dateColumn ?? ""]).compactMap { Int($0) }
     let last = line == nil ? numbers.filter { $0 <= 1000 }.max() : nil

@@ -58,3 +58,20 @@ struct CSVRecord {
     return line.count
   }
 }
+
+extension CSVRecord {
+  /// The record that begins with a line. Adds its further lines to that.
+  init(_ whole: inout [UInt8], separator: UInt8, line: Int, rest: inout TextSource)
+    throws(FileFault)
+  {
+    self.init(whole, separator: separator)
+    while isOpen {
+      guard whole.count <= TextSource.rowByteCountMax, let more = try rest.nextLine() else {
+        throw FileFault(
+          line: line, "a quotation mark is missing in \(Array(whole.prefix { $0 != 0x0a }).shown).")
+      }
+      whole += [0x0a] + more
+      add(more)
+    }
+  }
+}

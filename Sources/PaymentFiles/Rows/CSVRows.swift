@@ -22,6 +22,7 @@ struct CSVRows: RowSource {
   private var hasWarnedOfCells = false
 
   var isJSON: Bool { false }
+  var isProposal: Bool { header.isProposal }
 
   /// Reads the header. Nil if the file has nothing but empty rows.
   init?(_ source: TextSource, _ options: ReadingOptions) throws(FileFault) {
@@ -68,7 +69,7 @@ struct CSVRows: RowSource {
       let line = pending?.line ?? text.line
       guard var whole = pending == nil ? try text.nextLine() : pending?.text else { return nil }
       pending = nil
-      let record = try record(&whole, line: line)
+      let record = try CSVRecord(&whole, separator: header.separator, line: line, rest: &text)
       let cells = record.cells
       guard !cells.allSatisfy(\.isBlank) else { continue }
       let hasAmount =
@@ -89,20 +90,6 @@ struct CSVRows: RowSource {
       }
       return try row(cells, line: line)
     }
-  }
-
-  /// The record that begins with a line. Adds its further lines to that.
-  private mutating func record(_ whole: inout [UInt8], line: Int) throws(FileFault) -> CSVRecord {
-    var record = CSVRecord(whole, separator: header.separator)
-    while record.isOpen {
-      guard whole.count <= TextSource.rowByteCountMax, let more = try text.nextLine() else {
-        throw FileFault(
-          line: line, "a quotation mark is missing in \(Array(whole.prefix { $0 != 0x0a }).shown).")
-      }
-      whole += [0x0a] + more
-      record.add(more)
-    }
-    return record
   }
 
   /// Whether a line repeats the header, as in files that were joined. Throws if it is another one.

@@ -14,7 +14,7 @@ package enum DecimalMark: String, CaseIterable, Sendable {
 package struct AmountText {
   private let written: [UInt8]
   /// The currency's symbol or code; empty if there is none.
-  private let symbol: String
+  let symbol: String
   /// The amount as a JSON number under each mark; nil if it cannot be read so.
   private let readings: (point: [UInt8]?, comma: [UInt8]?)
 
@@ -102,6 +102,9 @@ package struct AmountText {
       || mark == .point && text[whole] == DecimalMark.point.byte
         && (2...3).contains(text.count - whole) && text[(whole + 1)...].allSatisfy(\.isDigit)
   }
+
+  var isNegative: Bool { (readings.point ?? readings.comma)?.first == UInt8(ascii: "-") }
+  var isZero: Bool { !written.contains { $0.isDigit && $0 != 0x30 } }
 
   /// The only mark under which the amount can be read; nil if it can be under both.
   var mark: DecimalMark? { readings.point == nil ? .comma : readings.comma == nil ? .point : nil }

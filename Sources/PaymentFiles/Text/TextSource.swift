@@ -35,7 +35,7 @@ struct TextSource {
     var start: [UInt8] = []
     while start.count < 4, !isAtEnd { start += try read() }
     if let other = Self.otherFiles.first(where: { start.starts(with: $0.start) }) {
-      throw FileFault("the file is \(other.kind), not text: save the payments as CSV.")
+      throw FileFault("the file is \(other.kind), not text: unpack it, or save it as CSV.")
     }
     let found = SavedText.encoding(of: start)
     if start.starts(with: [0xff, 0xfe, 0, 0]) || start.starts(with: [0, 0, 0xfe, 0xff]) {
@@ -141,7 +141,7 @@ struct TextSource {
       text += buffer[position..<end]
       position = end
       guard text.count <= Self.rowByteCountMax else {
-        throw FileFault(line: line, "it is too long for a payment.")
+        throw FileFault(line: line, "it is too long: a line has at most 64 KiB.")
       }
       if end < buffer.count { break }
     }

@@ -1,6 +1,27 @@
 import HybridTime
 import LedgerRecords
 
+/// The order of day, month and year in a date. A year of four digits at the beginning decides alone.
+package enum DateOrder: String, CaseIterable, Sendable {
+  case dmy, mdy, ymd
+
+  /// The places of the year, the month and the day.
+  fileprivate var places: [Int] {
+    self == .dmy ? [2, 1, 0] : self == .mdy ? [2, 0, 1] : [0, 1, 2]
+  }
+
+  /// Whether people write such a text in this order: the day first before a point, and a short year
+  /// first only before a hyphen.
+  func isUsual(for text: [UInt8]) -> Bool {
+    let hasName = text.contains { $0 >= 0x41 }
+    return switch self {
+    case .dmy: true
+    case .mdy: hasName || !text.contains(0x2e)
+    case .ymd: !hasName && text.contains(0x2d)
+    }
+  }
+}
+
 /// Dates as people write them.
 enum WrittenDate {
   private static let monthNames = """
@@ -24,12 +45,26 @@ enum WrittenDate {
     return day.description
   }
 
+  /// The day that a text means in an order; nil if there is none.
+  static func day(_ text: [UInt8], _ order: DateOrder) -> Day? {
+    days(text, order).first { (0...Day.last.number).contains($0) }.map { Day($0) }
+  }
+
+  /// Whether a text has the digits of a date, and at most the name of a month besides.
+  static func mayBeDay(_ text: [UInt8]) -> Bool {
+    text.count(where: \.isDigit) >= 3 && withoutTime(text).count { $0 >= 0x41 } <= 9
+      && text.prefix(11).contains(where: \.isDigit)
+  }
+
+  static func withoutTime(_ text: [UInt8]) -> [UInt8] {
+    let date = text.prefix { $0 != UInt8(ascii: ":") }
+    guard date.count < text.count else { return text }
+    return Array(date[..<(date.lastIndex { " T".utf8.contains($0) } ?? 0)])
+  }
+
   /// The one day that a text means. A time of day may follow it.
   private static func meant(by text: [UInt8]) throws(FileFault) -> Day {
-    var date = Array(text.prefix { $0 != UInt8(ascii: ":") })
-    if date.count < text.count {
-      date = Array(date[..<(date.lastIndex { " T".utf8.contains($0) } ?? 0)])
-    }
+    let date = withoutTime(text)
     let parts = date.split { "-./, ".utf8.contains($0) }.map { Array($0).text.lowercased() }
     let numbers = parts.filter { $0.utf8.allSatisfy(\.isDigit) }.map(\.utf8.count)
     let names = parts.count { part in part.count >= 3 && monthNames.contains { $0.hasPrefix(part) }
@@ -53,7 +88,7 @@ enum WrittenDate {
   }
 
   /// The days since 1970 that the beginning of a text may mean.
-  private static func days(_ text: [UInt8]) -> [Int] {
+  private static func days(_ text: [UInt8], _ order: DateOrder? = nil) -> [Int] {
     var parts = text.prefix(40).split { "-./, ".utf8.contains($0) }.prefix(3).map {
       Array($0).text.lowercased()
     }
@@ -69,6 +104,7 @@ enum WrittenDate {
     guard numbers.count == 3 else { return [] }
     // The places of the year, the month and the day.
     var orders = text.contains(0x2e) && named == nil ? [[2, 1, 0]] : [[2, 1, 0], [2, 0, 1]]
+    if let order, named == nil { orders = [order.places] }
     if parts[0].count == 4, named != 0 { orders = [[0, 1, 2]] }
     return orders.filter { named ?? $0[1] == $0[1] }.compactMap { order in
       let year = numbers[order[0]]

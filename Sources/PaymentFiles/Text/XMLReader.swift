@@ -30,6 +30,9 @@ final class XMLReader {
   /// Bytes since the last event: Expat keeps them, and older versions read them again each time.
   private var silentByteCount = 0
 
+  /// The last namespace. Most documents have one.
+  private var space: (bytes: [UInt8], text: String) = ([], "")
+
   /// The text must be UTF-8, whatever it declares.
   init() throws(FileFault) {
     guard let expat = SharedLibrary("libexpat.so.1"),
@@ -73,12 +76,17 @@ final class XMLReader {
   private func add(_ event: Event) { events.append((Int(currentLine(parser)), event)) }
 
   private func start(_ name: Text, _ list: UnsafePointer<Text?>) {
-    let parts = String(cString: name).split(separator: "\n").map(String.init)
+    var (count, start) = (0, 0)
+    while name[count] != 0 {
+      count += 1
+      if name[count - 1] == 0x0a { start = count }
+    }
+    let bytes = UnsafeRawBufferPointer(start: name, count: count)
+    let own = bytes[..<max(start - 1, 0)]
+    if !own.elementsEqual(space.bytes) { space = (Array(own), Array(own).text) }
     var attributes: [String] = []
     while let text = list[attributes.count] { attributes.append(String(cString: text)) }
-    add(
-      .start(space: parts.count > 1 ? parts[0] : "", name: parts.last ?? "", attributes: attributes)
-    )
+    add(.start(space: space.text, name: String(cString: name + start), attributes: attributes))
   }
 
   /// What the next piece completes. An empty piece is the end.
@@ -86,7 +94,7 @@ final class XMLReader {
     let isValid = parse(parser, piece, Int32(piece.count), piece.isEmpty ? 1 : 0) == 1
     let line = Int(currentLine(parser))
     guard !hasDocumentType else {
-      throw FileFault(line: line, "XML or HTML with a DOCTYPE is not read: pain.001 has none.")
+      throw FileFault(line: line, "XML or HTML with a DOCTYPE is not read: ISO 20022 has none.")
     }
     guard isValid else {
       let reason = errorText(errorCode(parser)).map { String(cString: $0) } ?? "unknown error"

@@ -63,8 +63,7 @@ struct FeedBenchmark: Sendable {
         figures[place].values.append(value)
       }
     }
-    let beside = settings.daemon?.split(separator: "/", omittingEmptySubsequences: false).dropLast()
-    let own = beside.map { ($0 + ["syncpay"]).joined(separator: "/") } ?? Files.sibling("syncpay")
+    let own = Files.client(beside: settings.daemon)
     for _ in 0..<settings.rounds {
       add("pages, events/s", try await catchUp(at: node, on: group, within: 600))
       add("syncpay events, events/s", try await rate(of: own, "events", at: node))

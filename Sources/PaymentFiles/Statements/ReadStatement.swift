@@ -1,0 +1,153 @@
+package import LedgerRecords
+
+/// What a bank says of one account in one period. Credits are positive.
+package struct ReadStatement: Sendable {
+  package enum Format: String, Sendable {
+    case report = "camt.052"
+    case statement = "camt.053"
+    case notification = "camt.054"
+    case mt940 = "MT940"
+    case bai2 = "BAI2"
+    case ofx = "OFX"
+    case csv = "CSV"
+  }
+
+  package let format: Format
+  /// The name of its file, and the line on which it begins.
+  package var file = ""
+  package let line: Int
+  package var account: String?
+  package var currency: String?
+  /// The bank counts the statements of an account.
+  package var number: Int?
+  package var opening: BankAmount?
+  package var closing: BankAmount?
+  /// Its first and its last day. Invariant: they include the days of the booked entries.
+  package var from: Day?
+  package var through: Day?
+  /// In the order of the bank's books.
+  package var entries: [BankEntry] = []
+  /// Where it contradicts itself, other than in its balances.
+  package var faults: [String] = []
+  /// What else a person should know of it.
+  package var notes: [String] = []
+  /// Whether syncpay has written it, so that it has the signs of the ledger's account.
+  package var isOwn = false
+
+  package init(_ format: Format, line: Int) { (self.format, self.line) = (format, line) }
+
+  package var bookedSum: BankAmount {
+    entries.reduce(.zero) { $1.isBooked ? $0 + $1.amount : $0 }
+  }
+
+  /// Nil if a balance is missing.
+  package var addsUp: Bool? {
+    guard let opening, let closing else { return nil }
+    return opening + bookedSum == closing
+  }
+
+  /// Where it is, for messages.
+  package var place: String { "\(file), line \(line)" }
+}
+
+/// One line of a statement.
+package struct BankEntry: Sendable {
+  package let line: Int
+  /// The day on which the bank has booked it.
+  package var date = Day.first
+  package var valueDate: Day?
+  package var amount = BankAmount.zero
+  /// Nil if it is the account's. ``accountAmount`` is then the amount in that, if the bank gives it.
+  package var currency: String?
+  package var accountAmount: BankAmount?
+  /// False if it is pending, or only announced.
+  package var isBooked = true
+  /// The bank's own id. Many banks repeat it.
+  package var bankReference = ""
+  package var details = BankDetails()
+  /// The payments of a batch, if the bank lists two or more.
+  package var parts: [BankDetails] = []
+  /// The number of the payments of a batch, if the bank states it.
+  package var partCount: Int?
+
+  package init(line: Int) { self.line = line }
+}
+
+/// What identifies an entry, or one payment of a batch.
+package struct BankDetails: Sendable {
+  /// Most bytes of a text, and most texts and references, that are kept.
+  private static let byteCountMax = 1024
+  private static let countMax = 24
+
+  /// The payer's id of the payment; empty if there is none.
+  package private(set) var endToEndID = ""
+  /// Other ids that the payer has given: of the batch, the instruction, the invoice, the cheque.
+  package private(set) var references: [String] = []
+  /// The other party's name, and the number of its account.
+  package private(set) var party: [String] = []
+  package private(set) var texts: [String] = []
+  /// Of a part, signed.
+  package var amount: BankAmount?
+
+  package init() {}
+
+  package mutating func set(endToEndID bytes: [UInt8]) {
+    if let id = Self.id(bytes) { endToEndID = id }
+  }
+
+  package mutating func add(reference bytes: [UInt8]) { Self.add(Self.id(bytes), to: &references) }
+  package mutating func add(party bytes: [UInt8]) { Self.add(Self.text(bytes), to: &party) }
+  package mutating func add(text bytes: [UInt8]) { Self.add(Self.text(bytes), to: &texts) }
+
+  /// Takes the details of an entry's only payment. They come first.
+  mutating func add(_ only: BankDetails) {
+    (endToEndID, party) = (only.endToEndID, only.party)
+    references = only.references + references.filter { !only.references.contains($0) }
+    texts = only.texts + texts.filter { !only.texts.contains($0) }
+  }
+
+  private static func add(_ text: String?, to list: inout [String]) {
+    if let text, list.count < countMax, !list.contains(text) { list.append(text) }
+  }
+
+  private static func text(_ bytes: [UInt8]) -> String? {
+    let text = bytes.bankText(byteCountMax: byteCountMax)
+    return text.isEmpty ? nil : text
+  }
+
+  /// Nil for the words by which banks say that there is no id.
+  static func id(_ bytes: [UInt8]) -> String? {
+    guard bytes.count <= 16, !bytes.contains(where: \.isDigit) else { return text(bytes) }
+    let letters = bytes.map { $0 & 0xdf }.filter { $0 &- 0x41 < 26 }.text
+    return ["", "NOTPROVIDED", "NONREF", "NOREF", "NA", "NONE"].contains(letters)
+      ? nil : text(bytes)
+  }
+}
+
+extension [UInt8] {
+  /// As UTF-8. Other bytes are read as Windows-1252.
+  private var converted: [UInt8] {
+    guard reduce(0, |) >= 0x80, String(validating: self, as: UTF8.self) == nil else { return self }
+    return Converter(from: "windows-1252")?.convert(self) ?? self
+  }
+
+  /// As UTF-8, without white space at both ends.
+  var bankValue: [UInt8] { Cell(bytes: converted).trimmed }
+
+  /// The text in one line, with single spaces.
+  func bankText(byteCountMax: Int = 1024) -> String {
+    let bytes = converted
+    var plain: [UInt8] = []
+    plain.reserveCapacity(bytes.count)
+    for byte in bytes {
+      if plain.count >= byteCountMax, byte & 0xc0 != 0x80 { break }
+      if byte > 0x20, byte != 0x7f {
+        plain.append(byte)
+      } else if plain.last ?? 0x20 != 0x20 {
+        plain.append(0x20)
+      }
+    }
+    if plain.last == 0x20 { plain.removeLast() }
+    return plain.text
+  }
+}

@@ -1,0 +1,180 @@
+import LedgerRecords
+
+/// What a column of a bank's CSV file has.
+package enum StatementField: String, CaseIterable, Sendable {
+  case date
+  case valueDate = "value_date"
+  case amount, debit, credit
+  /// A word that says whether the amount is a debit or a credit.
+  case sign
+  case balance, currency, account, status
+  /// The payer's id of the payment.
+  case reference
+  /// The bank's own.
+  case id
+  case party
+
+  /// The names that banks give it, as ``StatementColumns/word(_:)`` writes them; the best first.
+  fileprivate var names: String {
+    switch self {
+    case .date:
+      """
+      bookingdate bookdate booked bookedon dateposted posteddate postingdate postdate posted \
+      completeddate datecompleted buchungstag buchungsdatum buchung boekdatum boekingsdatum \
+      datedecomptabilisation datecomptable dateoperation datedoperation datedeloperation \
+      fechacontable fechaoperacion datacontabile dataoperazione bokforingsdag bokforingsdatum date \
+      datum fecha data dato transactiondate transdate txndate entrydate effectivedate datetime \
+      timestamp created time
+      """
+    case .valueDate:
+      """
+      valuedate valuedt wertstellung wertstellungsdatum valutadatum wert datedevaleur datevaleur \
+      fechavalor datavaluta rentedatum valuta
+      """
+    case .amount:
+      """
+      net netamount amount betrag umsatz buchungsbetrag bedrag transactiebedrag montant importe \
+      importo belopp transactionamount valor value
+      """
+    case .debit:
+      """
+      debit debits debitamount amountdebit withdrawal withdrawals withdrawalamount withdrawalamt \
+      paidout moneyout out outflow spent soll belastung belastungen lastschrift ausgang af debet \
+      cargo debe addebiti uscite dr
+      """
+    case .credit:
+      """
+      credit credits creditamount amountcredit deposit deposits depositamount depositamt paidin \
+      moneyin in inflow received haben gutschrift gutschriften eingang bij abono haber accrediti \
+      entrate cr
+      """
+    case .sign:
+      """
+      debitcredit creditdebit creditdebitindicator debitcreditindicator debitorcredit cdtdbtind dc \
+      cd drcr crdr sollhaben sollhabenkennzeichen sh afbij sens sign direction indicator \
+      transactiontype type
+      """
+    case .balance:
+      """
+      balance runningbalance runningbal closingbalance balanceafter ledgerbalance accountbalance \
+      kontostand saldo saldonachbuchung saldonamutatie saldonatrn solde
+      """
+    case .currency:
+      "currency currencycode ccy wahrung waehrung munt devise monn monnaie moneda divisa valuta"
+    case .account:
+      """
+      auftragskonto ibanauftragskonto produit rekening ibanbban accountnumber accountno account \
+      konto kontonummer compte iban
+      """
+    case .status: "status state info"
+    case .reference:
+      """
+      endtoendid endtoend endtoendreference kundenreferenzendtoend kundenreferenz \
+      customerreference paymentreference reference ref referenz checknumber chequenumber
+      """
+    case .id: "bankreference transactionid id ndetransaction transaktionsnr fitid"
+    case .party:
+      """
+      counterparty counterpartyname payee name auftraggeberempfanger \
+      begunstigterzahlungspflichtiger beguenstigterzahlungspflichtiger namezahlungsbeteiligter \
+      naamtegenpartij beneficiary otheraccount
+      """
+    }
+  }
+}
+
+/// The separator and the columns of a bank's CSV file.
+struct StatementColumns {
+  /// The first one that fits is taken. A comma may also be a decimal mark, so it is the last.
+  static let separators = Array("\t;|,".utf8)
+  private static let names = StatementField.allCases.map {
+    ($0, $0.names.split(separator: " ").map(String.init))
+  }
+
+  let separator: UInt8
+  /// Empty if the file has no header.
+  let titles: [String]
+  private(set) var places: [StatementField: Int] = [:]
+  /// The columns whose cells are the text of an entry.
+  private(set) var texts: [Int] = []
+  let count: Int
+
+  /// A line as a header, or as the first row if options give the columns by number. Nil unless it
+  /// has a date and an amount.
+  static func named(by line: [UInt8], separators: [UInt8], _ options: BankFileOptions) -> Self? {
+    let all = separators.map { (separator: $0, cells: CSVRecord(line, separator: $0).cells) }
+    for (separator, cells) in all where (2...1000).contains(cells.count) {
+      let named = Self(cells, separator, options)
+      guard named.isComplete else { continue }
+      let isRow = [.date, .valueDate].compactMap { named.places[$0] }.contains {
+        cells[$0].bytes.count(where: \.isDigit) >= 4
+      }
+      let found = isRow ? Self(cells.map { _ in Cell(bytes: []) }, separator, options) : named
+      if found.isComplete { return found }
+    }
+    return nil
+  }
+
+  private init(_ cells: [Cell], _ separator: UInt8, _ options: BankFileOptions) {
+    let written = cells.map { $0.bytes.bankText() }
+    (self.separator, count) = (separator, cells.count)
+    titles = written.allSatisfy(\.isEmpty) ? [] : written
+    let words = written.map(Self.word)
+    func place(of given: String) -> Int? {
+      guard let number = Int(given) else {
+        return written.firstIndex { $0.lowercased() == given.lowercased() }
+          ?? words.firstIndex { !$0.isEmpty && $0 == Self.word(given) }
+      }
+      return (1...cells.count).contains(number) ? number - 1 : nil
+    }
+    for (field, given) in options.columns { places[field] = place(of: given) }
+    var taken = Set(places.values).union(options.ignoredColumns.compactMap(place))
+    for (field, names) in Self.names where options.columns[field] == nil {
+      if options.columns[.amount] != nil, field == .debit || field == .credit { continue }
+      let found = names.lazy.compactMap { name in
+        words.indices.first { words[$0] == name && !taken.contains($0) }
+      }.first
+      // An account after the date is the other party's.
+      let date = places[.date] ?? places[.valueDate] ?? 0
+      guard let found, field != .account || found < date || words[found] == "ibanauftragskonto"
+      else { continue }
+      places[field] = found
+      // `Valuta` is a date in some languages, and the currency in others.
+      if words[found] != "valuta" { taken.insert(found) }
+    }
+    if places[.debit] != nil, places[.credit] != nil {
+      places[.amount] = nil
+    } else if places[.amount] != nil, options.columns[.debit] ?? options.columns[.credit] == nil {
+      (places[.debit], places[.credit]) = (nil, nil)
+    }
+    texts = words.indices.filter { !taken.contains($0) && words[$0] != "valuta" }
+  }
+
+  private var isComplete: Bool {
+    places[.date] ?? places[.valueDate] != nil
+      && (places[.amount] != nil || places[.debit] != nil && places[.credit] != nil)
+  }
+
+  /// The currency's code or symbol in the name of an amount.
+  var unit: AmountUnit? {
+    guard !titles.isEmpty else { return nil }
+    return [.amount, .debit, .credit, .balance].compactMap { places[$0] }.lazy
+      .compactMap { AmountUnit(titles[$0]) }.first
+  }
+
+  /// A name in small letters of ASCII, without its currency.
+  static func word(_ name: String) -> String {
+    let accented = zip("äöüéèêëàáâçíóúñå".unicodeScalars, "aoueeeeaaaciouna".unicodeScalars)
+    var parts = name.prefix(100).lowercased().split { !$0.isLetter && !$0.isNumber }
+    if parts.count > 1, let code = AmountUnit(name)?.code?.lowercased() {
+      parts.removeAll { [code, "en"].contains(String($0)) }
+      if parts.count > 1, parts.last == "in", !["paid", "money"].contains(parts[0]) {
+        parts.removeLast()
+      }
+    }
+    let letters = parts.joined().unicodeScalars.map { scalar in
+      accented.first { $0.0 == scalar }?.1 ?? scalar
+    }
+    return String(String.UnicodeScalarView(letters.filter(\.isASCII)))
+  }
+}

@@ -1,0 +1,122 @@
+import HybridTime
+import LedgerRecords
+import PlainText
+
+/// What a person says about a statement that its file cannot say.
+package struct BankFileOptions: Sendable {
+  /// By a name that iconv(3) knows; nil: UTF-8, UTF-16 or Windows-1252.
+  package var encoding: String?
+  /// The currency of a CSV file that names none, in capitals.
+  package var currency: String?
+  package var decimalMark: DecimalMark?
+  package var dateOrder: DateOrder?
+  /// The column of CSV that has a field: its name, or its number from 1.
+  package var columns: [StatementField: String] = [:]
+  package var ignoredColumns: [String] = []
+
+  package init() {}
+}
+
+/// Reads the statements of files, whose formats it recognizes by their contents.
+package struct StatementFiles {
+  /// Most statements, entries and parts of batches in all files together.
+  package static let countMax = 2_000_000
+  /// So many bytes at the beginning of a file show its format.
+  private static let headByteCount = 8192
+
+  package private(set) var statements: [ReadStatement] = []
+  let options: BankFileOptions
+  private let countMax: Int
+  private var count = 0
+  private var name = ""
+
+  package init(_ options: BankFileOptions, countMax: Int = Self.countMax) {
+    (self.options, self.countMax) = (options, countMax)
+  }
+
+  /// Adds the statements of a file, which may be read twice. It must have one.
+  package mutating func read(_ input: FileInput, named name: String) throws(FileFault) {
+    let earlier = (statements: statements.count, count: count)
+    self.name = name
+    var text = try TextSource(input, encoding: options.encoding ?? "UTF-8")
+    var head: [UInt8] = []
+    while head.count < Self.headByteCount, let byte = try text.peek(head.count) {
+      head.append(byte)
+    }
+    let lines = head.split { $0 == 0x0a || $0 == 0x0d }.map { $0.drop { $0 <= 0x20 } }
+      .filter { !$0.isEmpty }
+    if OFXReader.recognizes(lines) {
+      try OFXReader.read(&text, into: &self)
+    } else if lines.first?.first == UInt8(ascii: "<") {
+      do {
+        try CamtReader.read(try TextSource(input, encoding: options.encoding), into: &self)
+      } catch let fault {
+        // An editor has saved it in its own encoding, and has left the declaration.
+        guard options.encoding == nil, fault.message.contains("invalid token") else { throw fault }
+        statements.removeLast(statements.count - earlier.statements)
+        count = earlier.count
+        do {
+          try CamtReader.read(try TextSource(input, encoding: "windows-1252"), into: &self)
+        } catch { throw fault }
+      }
+    } else if BAI2Reader.recognizes(lines) {
+      try BAI2Reader.read(&text, into: &self)
+    } else if MT940Reader.recognizes(lines) {
+      try MT940Reader.read(&text, into: &self)
+    } else {
+      try StatementTable.read(&text, into: &self)
+    }
+    if statements.count == earlier.statements { throw FileFault("the file has no statement.") }
+  }
+
+  /// Counts one more thing that is kept in memory.
+  mutating func count(line: Int) throws(FileFault) {
+    count += 1
+    guard count > countMax else { return }
+    throw FileFault(
+      line: line,
+      "the files have more than \(ReportText.grouped(countMax)) entries: take a shorter period.")
+  }
+
+  mutating func add(_ read: consuming ReadStatement) throws(FileFault) {
+    var statement = consume read
+    try count(line: statement.line)
+    statement.file = name
+    let days = statement.entries.lazy.filter(\.isBooked).map(\.date)
+    let through = [statement.through, days.max()].compactMap(\.self).max()
+    statement.from = [statement.from, days.min(), through].compactMap(\.self).min()
+    statement.through = through ?? statement.from
+    statements.append(statement)
+  }
+}
+
+extension Day {
+  /// Nil if there is no such day from ``first`` to ``last``.
+  init?(year: Int, month: Int, day: Int) {
+    guard let number = CivilDate(year: year, month: month, day: day)?.daysSince1970,
+      (0...Day.last.number).contains(number)
+    else { return nil }
+    self.init(number)
+  }
+
+  /// Reads YYYYMMDD or YYMMDD. Banks that count months of 30 days write 30 February: that is read
+  /// as the month's last day.
+  init(digits: some Collection<UInt8>, line: Int) throws(FileFault) {
+    let number = [6, 8].contains(digits.count) ? digits.wholeNumber ?? 0 : 0
+    let (written, month, day) = (number / 10_000, number / 100 % 100, number % 100)
+    let year = written + (digits.count == 8 ? 0 : written < 80 ? 2000 : 1900)
+    let days = month == 2 && (29...30).contains(day) ? [29, 28] : [day]
+    guard let found = days.lazy.compactMap({ Day(year: year, month: month, day: $0) }).first else {
+      throw FileFault(line: line, "\(Array(digits).shown) is no date from 1970 on.")
+    }
+    self = found
+  }
+}
+
+extension Collection<UInt8> {
+  /// The value of up to 18 digits; nil for other text.
+  var wholeNumber: Int? {
+    guard (1...18).contains(count), allSatisfy(\.isDigit) else { return nil }
+    return reduce(0) { $0 * 10 + Int($1 - 0x30) }
+  }
+}

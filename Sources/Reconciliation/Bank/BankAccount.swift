@@ -1,0 +1,159 @@
+import Bytes
+package import LedgerRecords
+package import PaymentFiles
+import PlainText
+
+/// Why nothing can be compared.
+package struct ReconciliationFault: Error, Equatable {
+  /// The cause, and the option that decides.
+  package let message: String
+
+  init(_ message: String) { self.message = message }
+}
+
+/// A booked entry at the bank, in the minor units of the ledger's currency.
+struct BankItem {
+  let entry: BankEntry
+  let amount: Int128
+  /// Its name in reports and in decided matches. It begins with ``Day/digits``.
+  let id: String
+
+  var date: Day { entry.date }
+}
+
+/// The bank's side of a reconciliation.
+package struct BankAccount {
+  package let days: ClosedRange<Day>
+  let currency: Currency
+  private(set) var items: [BankItem] = []
+  /// Minor units; nil if no statement has a balance.
+  package private(set) var opening: Int128?
+  private(set) var closing: Int128?
+  private(set) var problems: [String]
+  private(set) var notes: [String]
+
+  /// The statements of one account in one currency.
+  ///
+  /// - Parameters:
+  ///   - all: those of all files.
+  ///   - numbers: the bank's names of the account; if none, the files must have only one, or `name`.
+  ///   - name: the account's name in the ledger.
+  ///   - currency: nil if the files must have only one.
+  package static func choose(
+    among all: [ReadStatement], numbers: [String], name: String, currency: String?
+  ) throws(ReconciliationFault) -> [ReadStatement] {
+    func listed(_ names: [String?]) -> String {
+      Set(names.compactMap(\.self)).sorted().prefix(10).joined(separator: ", ")
+    }
+    var chosen = all.filter { currency == nil || $0.currency ?? currency == currency }
+    guard !chosen.isEmpty else {
+      throw ReconciliationFault(
+        "no statement is in \(currency ?? ""); they are in \(listed(all.map(\.currency))).")
+    }
+    let present = Set(chosen.compactMap(\.account).map(MatchText.plain))
+    var wanted = Set(numbers.map(MatchText.plain))
+    if wanted.isEmpty, present.count > 1 {
+      wanted = present.intersection(
+        [name, name.split(separator: "/").last.map(String.init) ?? ""].map(MatchText.plain))
+    }
+    guard
+      numbers.isEmpty && present.count <= 1 || !wanted.isEmpty && wanted.isSubset(of: present)
+        || present.isEmpty
+    else {
+      throw ReconciliationFault(
+        "the statements are of \(listed(chosen.map(\.account))). Choose with --bank-account; repeat"
+          + " it if formats write one account in several ways.")
+    }
+    chosen.removeAll {
+      !wanted.isEmpty && $0.account.map { !wanted.contains(MatchText.plain($0)) } == true
+    }
+    guard Set(chosen.compactMap(\.currency)).count <= 1 else {
+      throw ReconciliationFault(
+        "the statements are in \(listed(chosen.map(\.currency))). Choose with --currency.")
+    }
+    return chosen
+  }
+
+  /// `from`, `through`: the ends of the period, if they are not those of the statements.
+  package init(
+    _ statements: [ReadStatement], in currency: Currency, from: Day?, through: Day?
+  ) throws(ReconciliationFault) {
+    let series = StatementSeries(statements.map(\.inOwnCurrency))
+    guard let first = from ?? series.days?.lowerBound, let last = through ?? series.days?.upperBound
+    else { throw ReconciliationFault("the statements have no dates: give --from and --through.") }
+    guard first <= last else {
+      throw ReconciliationFault("the period would be \(first) through \(last).")
+    }
+    (days, self.currency) = (first...last, currency)
+    (problems, notes) = (series.problems, series.notes)
+    (opening, closing) = (try units(series.opening), try units(series.closing))
+    var (repeats, turnover) = ([String: Int](), Int128(0))
+    for entry in series.entries {
+      guard let amount = try units(entry.amount), amount != 0 else { continue }
+      turnover += abs(amount)
+      guard turnover < Amount.minorUnitsMax else {
+        throw ReconciliationFault("the amounts are too large.")
+      }
+      if entry.date < first { opening = opening.map { $0 + amount } }
+      if entry.date > last { closing = closing.map { $0 - amount } }
+      guard days.contains(entry.date) else { continue }
+      let id = "\(entry.date.digits)-" + "\(amount)\n\(entry.identity)".digest.prefix(10)
+      repeats[id, default: 0] += 1
+      let suffix = repeats[id].map { $0 > 1 ? "-\($0)" : "" } ?? ""
+      items.append(BankItem(entry: entry, amount: amount, id: id + suffix))
+    }
+    let pendingCount = statements.reduce(0) { $0 + $1.entries.count { !$0.isBooked } }
+    if pendingCount > 0 {
+      notes.append(
+        "Entries that are pending at the bank are not compared: \(ReportText.grouped(pendingCount))."
+      )
+    }
+  }
+
+  private func units(_ amount: BankAmount?) throws(ReconciliationFault) -> Int128? {
+    guard let amount else { return nil }
+    guard let units = amount.minorUnits(decimals: currency.exponent) else {
+      throw ReconciliationFault(
+        "a statement has \(amount.text(in: currency.code)), which is no amount in \(currency.code)."
+      )
+    }
+    return units
+  }
+}
+
+extension ReadStatement {
+  /// With the amounts of its entries in the account's currency. Some banks only label an entry with
+  /// another one: the statement then adds up as it is.
+  fileprivate var inOwnCurrency: ReadStatement {
+    guard addsUp != true else { return self }
+    var statement = self
+    for (place, entry) in entries.enumerated() where entry.isBooked {
+      guard let other = entry.currency else { continue }
+      statement.entries[place].amount = entry.accountAmount ?? .zero
+      guard entry.accountAmount == nil else { continue }
+      statement.faults.append(
+        "the entry in line \(entry.line) has only an amount in \(other), and is not compared.")
+    }
+    return statement
+  }
+}
+
+extension Day {
+  /// As 20261130.
+  var digits: String { description.filter { $0 != "-" } }
+
+  /// Reads the ``digits`` at the beginning of a text.
+  init?(digits text: some Collection<UInt8>) {
+    let (digits, hyphen) = (Array(text.prefix(9)), [UInt8(ascii: "-")])
+    guard digits.count == 9, digits[8] == hyphen[0] else { return nil }
+    self.init(text: Array([digits[0..<4], digits[4..<6], digits[6..<8]].joined(separator: hyphen)))
+  }
+}
+
+extension String {
+  /// SHA-256 in hexadecimal.
+  var digest: String {
+    let bytes = Array(utf8)
+    return Digest256Hasher.digest(bytes.span.bytes).hexadecimal
+  }
+}

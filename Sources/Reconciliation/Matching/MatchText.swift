@@ -1,0 +1,100 @@
+/// A text as it is compared: its letters and digits, in capitals. Banks wrap lines anywhere, and
+/// change spaces and punctuation.
+struct MatchText {
+  private(set) var bytes: [UInt8] = []
+  /// Where words begin, and last the end of the text.
+  private(set) var bounds: [Int] = []
+
+  init(_ text: String) {
+    var isInWord = false
+    bytes.reserveCapacity(text.utf8.count)
+    for byte in text.utf8 {
+      guard let plain = Self.plain(byte) else {
+        isInWord = false
+        continue
+      }
+      if !exchange(&isInWord, with: true) { bounds.append(bytes.count) }
+      bytes.append(plain)
+    }
+    bounds.append(bytes.count)
+  }
+
+  static func plain(_ text: String) -> [UInt8] { text.utf8.compactMap(plain) }
+
+  private static func plain(_ byte: UInt8) -> UInt8? {
+    (byte | 0x20) &- 0x61 < 26 ? byte & 0xdf : byte.isDigit || byte >= 0x80 ? byte : nil
+  }
+
+  /// The text from each word on.
+  var tails: [ArraySlice<UInt8>] { bounds.dropLast().map { bytes[$0...] } }
+}
+
+/// The ids, references and names of the ledger's entries, to be found in the bank's texts.
+struct KeyTable {
+  /// A shorter key is found only in a field of its own, and so is a number of this length, which
+  /// may be a year.
+  static let byteCountMin = 4
+
+  private(set) var keys: [[UInt8]] = []
+  private var places: [UInt64: Int] = [:]
+  /// The hashes of the first ``byteCountMin`` bytes of the keys.
+  private var starts: Set<UInt64> = []
+  private var byteCountMax = 0
+
+  /// One step of FNV-1a.
+  private static func hash(_ hash: UInt64, _ byte: UInt8) -> UInt64 {
+    (hash ^ UInt64(byte)) &* 0x100_0000_01b3
+  }
+
+  private static func hash(_ bytes: some Sequence<UInt8>) -> UInt64 { bytes.reduce(1, hash) }
+
+  /// The number of a text's key; nil if it has no letter or digit.
+  mutating func add(_ text: String) -> Int? {
+    let key = MatchText.plain(text)
+    guard !key.isEmpty else { return nil }
+    let hash = Self.hash(key)
+    if let place = places[hash] { return keys[place] == key ? place : nil }
+    places[hash] = keys.count
+    keys.append(key)
+    starts.insert(Self.hash(key.prefix(Self.byteCountMin)))
+    byteCountMax = max(byteCountMax, key.count)
+    return keys.count - 1
+  }
+
+  /// The key that is a whole field.
+  func key(_ text: MatchText) -> Int? {
+    places[Self.hash(text.bytes)].flatMap { keys[$0] == text.bytes ? $0 : nil }
+  }
+
+  func mayBegin(_ tail: ArraySlice<UInt8>) -> Bool {
+    starts.contains(Self.hash(tail.prefix(Self.byteCountMin)))
+  }
+
+  /// The keys that are runs of whole words. One inside a longer one does not count, unless the
+  /// longer one may have swallowed another number.
+  func keys(in text: MatchText) -> [Int] {
+    var (found, reach) = ([Int](), 0)
+    for (first, start) in text.bounds.dropLast().enumerated() where mayBegin(text.bytes[start...]) {
+      var (hash, end, own) = (UInt64(1), start, [(key: Int, end: Int)]())
+      for next in text.bounds[(first + 1)...] {
+        guard next - start <= byteCountMax else { break }
+        (hash, end) = (text.bytes[end..<next].reduce(hash, Self.hash), next)
+        let run = text.bytes[start..<end]
+        guard end > reach, run.count >= Self.byteCountMin + (run.allSatisfy(\.isDigit) ? 1 : 0),
+          let key = places[hash], keys[key].elementsEqual(run)
+        else { continue }
+        own.append((key, end))
+      }
+      guard let longest = own.popLast() else { continue }
+      found += own.filter { text.bytes[$0.end - 1].isDigit && text.bytes[$0.end].isDigit }.map(
+        \.key)
+      found.append(longest.key)
+      reach = longest.end
+    }
+    return found
+  }
+}
+
+extension UInt8 {
+  var isDigit: Bool { self &- 0x30 < 10 }
+}

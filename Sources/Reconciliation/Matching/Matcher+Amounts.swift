@@ -1,0 +1,144 @@
+import LedgerRecords
+import PaymentFiles
+
+// The steps that go by amounts and dates, and the order of all.
+extension Matcher {
+  /// Most open entries near a day of which all sums are tried.
+  private static let summandCountMax = 12
+
+  private struct DayGroup: Hashable {
+    let day: Day
+    let isDebit: Bool
+    let name: String
+  }
+
+  /// The steps that nothing can mislead.
+  mutating func matchIDs() {
+    for kind in [KeyKind.id, .endToEndID, .reference] { match(by: kind) }
+  }
+
+  mutating func matchRest() {
+    matchShortened()
+    for kind in [KeyKind.id, .endToEndID, .batchID, .reference] { matchSums(by: kind) }
+    for kind in [KeyKind.batchID, .account, .lastName] { match(by: kind) }
+    // The ledger may have a batch as one entry too.
+    let batches = openProbes.filter {
+      !probes[$0].isPart && !bank[probes[$0].item].entry.parts.isEmpty
+    }
+    matchAmounts(of: batches, through: days.upperBound, rivals: nil)
+    // What the ledger dates after the period is no rival of what it dates in it.
+    for last in [days.upperBound, days.upperBound + window] {
+      let singles = openProbes.filter {
+        probes[$0].isPart || bank[probes[$0].item].entry.parts.isEmpty
+      }
+      matchAmounts(of: singles, through: last, rivals: .rivals)
+    }
+    matchGroups(.group) { $0.id }
+    matchGroups(.batch) { _ in "" }
+    matchGroups(.batch) { $0.batchID }
+    matchGroups(.batch) { $0.reference }
+    matchGroups(.batch) { String($0.other.prefix { $0 != "/" }) }
+    matchSubsets()
+  }
+
+  private func weakEntries(through last: Day) -> [Int] {
+    openEntries.filter { mayBeInTransit($0) && ledger[$0].date <= last }
+  }
+
+  private var openWholes: [Int] { openProbes.filter { !probes[$0].isPart } }
+
+  private mutating func matchAmounts(of open: [Int], through last: Day, rivals: MatchReason?) {
+    var buckets = Groups<Int128, Bucket>()
+    for probe in open {
+      guard let amount = probes[probe].amount else { continue }
+      buckets.update(amount, from: Bucket()) { $0.probes.append(probe) }
+    }
+    guard !buckets.all.isEmpty else { return }
+    for entry in weakEntries(through: last) {
+      buckets.update(ledger[entry].amount) { $0.ledger.append(entry) }
+    }
+    for (_, bucket) in buckets.all where !bucket.ledger.isEmpty {
+      pair(bucket, .amount, rivals: rivals)
+    }
+  }
+
+  /// Links an entry at the bank with all open ones of a day that have one direction and one name.
+  private mutating func matchGroups(_ reason: MatchReason, name: (Movement) -> String) {
+    var (groups, buckets) = (Groups<DayGroup, [Int]>(), Groups<Int128, Bucket>())
+    for probe in openWholes {
+      buckets.update(bank[probes[probe].item].amount, from: Bucket()) { $0.probes.append(probe) }
+    }
+    guard !buckets.all.isEmpty else { return }
+    for entry in weakEntries(through: days.upperBound) {
+      let one = ledger[entry]
+      // The entries of one operation may have both directions: a receipt, less its fee.
+      let group = DayGroup(
+        day: one.date, isDebit: reason != .group && one.amount < 0, name: name(one))
+      groups.update(group, from: []) { $0.append(entry) }
+    }
+    for (place, group) in groups.all.enumerated() where group.value.count > 1 {
+      buckets.update(group.value.reduce(0) { $0 + ledger[$1].amount }) { $0.ledger.append(place) }
+    }
+    for (_, bucket) in buckets.all where !bucket.ledger.isEmpty {
+      for (own, others) in neighbours(
+        bucket.probes, bucket.ledger, date: { groups.all[$0].key.day })
+      {
+        let entries = others.flatMap { groups.all[$0].value }
+        let isCertain =
+          own.count == 1 && others.count == 1
+          && own.allSatisfy { partCount($0) ?? entries.count == entries.count }
+        link(own, entries, isCertain ? reason : .possibleSum)
+      }
+    }
+  }
+
+  /// The number of payments that the bank states for a batch.
+  private func partCount(_ probe: Int) -> Int? {
+    let entry = bank[probes[probe].item].entry
+    return entry.partCount ?? (entry.parts.isEmpty ? nil : entry.parts.count)
+  }
+
+  /// Where few entries are open near a day, tries all their sums. Among many, some sum fits by chance.
+  private mutating func matchSubsets() {
+    let byDay = Dictionary(grouping: weakEntries(through: days.upperBound)) {
+      DayGroup(day: ledger[$0].date, isDebit: ledger[$0].amount < 0, name: "")
+    }
+    var wholes = Groups<DayGroup, [Int]>()
+    for probe in openWholes {
+      let item = bank[probes[probe].item]
+      wholes.update(DayGroup(day: item.date, isDebit: item.amount < 0, name: ""), from: []) {
+        $0.append(probe)
+      }
+    }
+    var (found, claims) = ([(probe: Int, entries: [Int], isCertain: Bool)](), [Int: Int]())
+    for (group, own) in wholes.all {
+      // A batch is booked when all of its payments have been made.
+      let lists = (-window...0).map {
+        byDay[DayGroup(day: group.day + $0, isDebit: group.isDebit, name: "")] ?? []
+      }
+      guard (2...Self.summandCountMax).contains(lists.reduce(0) { $0 + $1.count }) else { continue }
+      let near = lists.flatMap(\.self)
+      var sums: [Int128] = [0]
+      for entry in near { sums += sums.map { $0 + ledger[entry].amount } }
+      let masks = Dictionary(grouping: sums.indices.filter { $0.nonzeroBitCount > 1 }) { sums[$0] }
+      for probe in own {
+        let count = partCount(probe)
+        let fitting = (masks[bank[probes[probe].item].amount] ?? []).filter {
+          count ?? $0.nonzeroBitCount == $0.nonzeroBitCount
+        }
+        let mask = fitting.reduce(0, |)
+        let entries = near.indices.filter { mask >> $0 & 1 == 1 }.map { near[$0] }
+        guard let first = entries.first else { continue }
+        let isOfOneDay = entries.allSatisfy { ledger[$0].date == ledger[first].date }
+        found.append(
+          (probe, entries, fitting.count == 1 && (count != nil || isOfOneDay || near.count <= 6)))
+        for entry in entries { claims[entry, default: 0] += 1 }
+      }
+    }
+    for (probe, entries, isCertain) in found {
+      link(
+        [probe], entries,
+        isCertain && entries.allSatisfy { claims[$0] == 1 } ? .batch : .possibleSum)
+    }
+  }
+}

@@ -1,0 +1,264 @@
+import LedgerRecords
+import PaymentFiles
+
+/// Why entries belong together.
+enum MatchReason: String, CaseIterable {
+  case decided = "decided by a person"
+  case proposed = "booked from a proposal"
+  case id = "transaction id"
+  case endToEndID = "end-to-end id"
+  case batchID = "id of the batch"
+  case reference = "reference"
+  case shortened = "shortened reference"
+  case party = "name, amount and date"
+  case amount = "amount and date"
+  case group = "sum of one operation"
+  case batch = "sum of a batch"
+  case rivals = "several entries fit"
+  case otherReference = "amount and date fit, but the references differ"
+  case possibleSum = "may be the sum of a batch"
+
+  var isUncertain: Bool { [.rivals, .otherReference, .possibleSum].contains(self) }
+}
+
+/// Links the bank's entries with the ledger's, the best evidence first. Each step sorts or hashes
+/// what is still open, so that the time does not depend on how many amounts are equal.
+struct Matcher {
+  /// What of a ledger's entry a bank may repeat.
+  enum KeyKind: Int, CaseIterable {
+    case id, endToEndID, batchID, reference, account, lastName
+
+    var reason: MatchReason { [.id, .endToEndID, .batchID, .reference, .party, .party][rawValue] }
+  }
+
+  /// An entry at the bank, or one payment of its batch.
+  struct Probe {
+    let item: Int
+    let isPart: Bool
+    let amount: Int128?
+    let details: BankDetails
+    /// The keys that it has; those that are a whole id first.
+    var keys: [Int] = []
+    var wholeKeyCount = 0
+    var isLinked = false
+  }
+
+  /// Entries that have the same evidence, as places among the probes and in the ledger.
+  struct Bucket {
+    var probes: [Int] = []
+    var ledger: [Int] = []
+  }
+
+  let bank: [BankItem]
+  /// With the bank's sign.
+  let ledger: [Movement]
+  let days: ClosedRange<Day>
+  /// Most days between two entries that only amounts or names link.
+  let window: Int
+  private(set) var table = KeyTable()
+  private(set) var probes: [Probe] = []
+  /// By kind and entry.
+  private var keys: [[Int?]] = []
+  /// By entry at the bank: its probes, the whole first.
+  private var firstProbes: [Int] = []
+  /// By entry of the ledger: whether it is linked, or set aside.
+  private var isTaken: [Bool]
+  private(set) var links: Links
+  /// What the opening balances differ by, less the earlier entries that are linked; nil if the bank
+  /// has no balances. If it is zero, nothing earlier is in transit.
+  var carried: Int128?
+
+  init(bank: [BankItem], ledger: [Movement], days: ClosedRange<Day>, window: Int, decimals: Int) {
+    (self.bank, self.ledger, self.days, self.window) = (bank, ledger, days, window)
+    isTaken = ledger.map { _ in false }
+    links = Links(count: bank.count + ledger.count)
+    for kind in KeyKind.allCases { keys.append(ledger.map { table.add($0.text(of: kind)) }) }
+    for (place, item) in bank.enumerated() {
+      firstProbes.append(probes.count)
+      add(Probe(item: place, isPart: false, amount: item.amount, details: item.entry.details))
+      for part in item.entry.parts {
+        let amount = part.amount?.minorUnits(decimals: decimals)
+        add(Probe(item: place, isPart: true, amount: amount, details: part))
+      }
+    }
+    firstProbes.append(probes.count)
+  }
+
+  private mutating func add(_ new: Probe) {
+    var probe = new
+    let ids = ([probe.details.endToEndID] + probe.details.references).map(MatchText.init)
+    let texts = probe.details.texts + probe.details.party + [bank[probe.item].entry.bankReference]
+    var seen = Set<Int>()
+    probe.keys = ids.compactMap(table.key).filter { seen.insert($0).inserted }
+    probe.wholeKeyCount = probe.keys.count
+    probe.keys += (ids + texts.map(MatchText.init)).flatMap(table.keys).filter {
+      seen.insert($0).inserted
+    }
+    probes.append(probe)
+  }
+
+  func key(_ kind: KeyKind, of entry: Int) -> Int? { keys[kind.rawValue][entry] }
+  func date(ofProbe probe: Int) -> Day { bank[probes[probe].item].date }
+  func probe(ofItem item: Int) -> Int { firstProbes[item] }
+
+  /// Whether a key names one thing. `Rent` does not.
+  func isSpecific(_ key: Int, _ kind: KeyKind) -> Bool {
+    kind == .id || kind.reason != .party && table.keys[key].contains(where: \.isDigit)
+  }
+
+  // MARK: - What is open
+
+  var openProbes: [Int] { probes.indices.filter { !probes[$0].isLinked } }
+  var openEntries: [Int] { ledger.indices.filter { !isTaken[$0] } }
+
+  func isOpen(entry: Int) -> Bool { !isTaken[entry] }
+
+  /// Whether weak evidence may link an entry: an earlier one only while something is in transit.
+  func mayBeInTransit(_ entry: Int) -> Bool {
+    ledger[entry].date >= days.lowerBound || carried != 0
+  }
+
+  mutating func setAside(entry: Int) { isTaken[entry] = true }
+  mutating func setAside(item: Int) {
+    for probe in firstProbes[item]..<firstProbes[item + 1] { probes[probe].isLinked = true }
+  }
+
+  /// Makes one item of these, and of all that they are linked with.
+  mutating func link(
+    _ linked: some Collection<Int>, _ entries: some Collection<Int>, _ reason: MatchReason
+  ) {
+    let nodes = linked.map { probes[$0].item } + entries.map { bank.count + $0 }
+    links.join(nodes, reason)
+    for place in linked {
+      // A batch is linked as a whole, or part by part.
+      let probe = probes[place]
+      if !probe.isPart { setAside(item: probe.item) }
+      (probes[place].isLinked, probes[firstProbes[probe.item]].isLinked) = (true, true)
+    }
+    for entry in entries where !exchange(&isTaken[entry], with: true) {
+      guard ledger[entry].date < days.lowerBound, !reason.isUncertain else { continue }
+      carried = carried.map { $0 - ledger[entry].amount }
+    }
+  }
+
+  // MARK: - Dates
+
+  /// Splits two lists into the groups in which each is within the window of one of the other list.
+  func neighbours(
+    _ probes: [Int], _ others: [Int], date: (Int) -> Day
+  ) -> [(probes: ArraySlice<Int>, others: ArraySlice<Int>)] {
+    let probes = probes.sorted { (self.date(ofProbe: $0), $0) < (self.date(ofProbe: $1), $1) }
+    let others = others.sorted { (date($0), $0) < (date($1), $1) }
+    var (groups, low, high) = ([(probes: Range<Int>, others: Range<Int>)](), 0, 0)
+    for (place, probe) in probes.enumerated() {
+      let day = self.date(ofProbe: probe)
+      while low < others.count, date(others[low]) < day + -window { low += 1 }
+      while high < others.count, date(others[high]) <= day + window { high += 1 }
+      guard low < high else { continue }
+      if let last = groups.last, low < last.others.upperBound {
+        groups[groups.count - 1] = (
+          last.probes.lowerBound..<place + 1, last.others.lowerBound..<high
+        )
+      } else {
+        groups.append((place..<place + 1, low..<high))
+      }
+    }
+    return groups.map { (probes[$0.probes], others[$0.others]) }
+  }
+
+  /// Links the entries of a bucket that only one pairing fits. `rivals`: why the others are linked
+  /// as uncertain; nil if they stay open.
+  mutating func pair(_ bucket: Bucket, _ reason: MatchReason, rivals: MatchReason? = nil) {
+    let open = bucket.probes.filter { !probes[$0].isLinked }
+    for (own, others) in neighbours(open, bucket.ledger.filter(isOpen), date: { ledger[$0].date }) {
+      guard isOnlyPairing(own, others) else {
+        if let rivals { link(own, others, rivals) }
+        continue
+      }
+      for (probe, entry) in zip(own, others) {
+        let objection = reason.isWeak ? objection(probes[probe].details, ledger[entry]) : nil
+        if objection != .endToEndID { link([probe], [entry], objection ?? reason) }
+      }
+    }
+  }
+
+  /// Whether pairing two sorted lists in order is the only way, or as good as any: those of one batch
+  /// or of one operation may be exchanged, and a bank books nothing before the ledger does.
+  private func isOnlyPairing(_ own: ArraySlice<Int>, _ others: ArraySlice<Int>) -> Bool {
+    guard own.count == others.count, let probe = own.first, let entry = others.first else {
+      return false
+    }
+    if own.allSatisfy({ probes[$0].item == probes[probe].item }) { return true }
+    if others.allSatisfy({ ledger[$0].id == ledger[entry].id }) { return true }
+    return zip(own, others).allSatisfy { date(ofProbe: $0) == ledger[$1].date }
+      && zip(others, others.dropFirst()).allSatisfy { ledger[$0].date < ledger[$1].date }
+  }
+
+  /// What speaks against two entries of one amount: `.endToEndID` if they have different ones, and
+  /// `.otherReference` if the bank has one such as the ledger's, with another number.
+  private func objection(_ details: BankDetails, _ entry: Movement) -> MatchReason? {
+    let ids = [details.endToEndID, entry.endToEndID].map(MatchText.plain)
+    if !ids[0].starts(with: ids[1]), !ids[1].starts(with: ids[0]) { return .endToEndID }
+    let tails = details.searchedTexts.flatMap { MatchText($0).tails }
+    for key in [entry.endToEndID, entry.reference, entry.id].map(MatchText.plain) {
+      guard let digit = key.firstIndex(where: \.isDigit), digit > 0 else { continue }
+      let alike = tails.filter {
+        $0.starts(with: key[..<digit]) && $0.dropFirst(digit).first?.isDigit == true
+      }
+      // The bank may have cut the key, and written more after it.
+      let fits = alike.contains { tail in
+        let shared = zip(tail, key).prefix { $0 == $1 }.count
+        let next = tail.dropFirst(shared).first
+        return shared == key.count
+          ? next?.isDigit != true || !key[shared - 1].isDigit
+          : next == nil || shared > digit && !key[shared].isDigit && next?.isDigit != true
+      }
+      if !alike.isEmpty, !fits { return .otherReference }
+    }
+    return nil
+  }
+}
+
+/// Sets of entries that belong together, as a disjoint-set forest.
+struct Links {
+  private var parents: [Int]
+  /// Why each was linked first.
+  private(set) var reasons: [MatchReason?]
+
+  init(count: Int) { (parents, reasons) = (Array(0..<count), Array(repeating: nil, count: count)) }
+
+  mutating func root(of node: Int) -> Int {
+    var node = node
+    while parents[node] != node { (parents[node], node) = (parents[parents[node]], parents[node]) }
+    return node
+  }
+
+  mutating func join(_ nodes: [Int], _ reason: MatchReason) {
+    guard let first = nodes.first.map({ root(of: $0) }) else { return }
+    for node in nodes {
+      parents[root(of: node)] = first
+      reasons[node] = reasons[node] ?? reason
+    }
+  }
+}
+
+extension MatchReason {
+  fileprivate var isWeak: Bool { self == .party || self == .amount }
+}
+
+extension BankDetails {
+  var searchedTexts: [String] { [endToEndID] + references + texts }
+}
+
+extension Movement {
+  fileprivate func text(of kind: Matcher.KeyKind) -> String {
+    switch kind {
+    case .id: id
+    case .endToEndID: endToEndID
+    case .batchID: batchID
+    case .reference: reference
+    case .account: other
+    case .lastName: other.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(other[$0...]) } ?? ""
+    }
+  }
+}

@@ -1,0 +1,222 @@
+import LedgerRecords
+package import PaymentFiles
+
+/// A bank's statements, compared with the ledger. All amounts have the bank's sign.
+package struct Reconciliation {
+  enum Status: String, CaseIterable {
+    case matched, different
+    case onlyAtBank = "only_at_bank"
+    case onlyInLedger = "only_in_ledger"
+    case uncertain
+  }
+
+  /// Entries that belong together, or one that is alone.
+  struct Item {
+    var status = Status.matched
+    /// Places among the bank's entries, and among the ledger's.
+    var bank: [Int] = []
+    var ledger: [Int] = []
+    var why = ""
+    /// What a person has said of it. An open item with a note is explained.
+    var note = ""
+    /// What it adds to the bank's balance on the way to the ledger's.
+    var difference: Int128 = 0
+
+    var isExplained: Bool { status == .matched || !note.isEmpty }
+  }
+
+  /// The parts of the difference between the two closing balances that are no open items.
+  struct Remainder {
+    /// The ledger dates these matched entries after the period.
+    var bookedLater: Int128 = 0
+    /// The opening balances differ by this, beyond the entries that were found.
+    var earlier: Int128 = 0
+    /// The statements' entries miss their closing balance by this.
+    var inStatements: Int128 = 0
+  }
+
+  let bank: BankAccount
+  let mirror: Mirror
+  /// The mirror's movements with the bank's sign, by date.
+  let ledger: [Movement]
+  let window: Int
+  private(set) var items: [Item] = []
+  private(set) var remainder = Remainder()
+  private(set) var problems: [String]
+  /// Whether the other sign would match far better.
+  package private(set) var isSignDoubtful = false
+
+  /// `window`: most days between entries that no id links.
+  package init(_ bank: BankAccount, _ mirror: Mirror, window: Int, decided: [DecidedMatch] = []) {
+    (self.bank, self.mirror, self.window, problems) = (bank, mirror, window, bank.problems)
+    ledger = mirror.movements.filter { $0.amount != 0 }.map { movement in
+      var signed = movement
+      signed.amount *= mirror.sign.factor
+      return signed
+    }.sorted { ($0.date, $0.number) < ($1.date, $1.number) }
+    var matcher = matcher(for: ledger)
+    matcher.carried = openingDifference
+    var decisions = Decisions(decided, &matcher)
+    problems += decisions.problems
+    let proposed = ProposalID(account: mirror.name, currency: bank.currency).setAside(in: &matcher)
+    matcher.matchIDs()
+    decisions.bookedEarlier += matcher.match(proposed).map { ($0, "booked from a proposal") }
+    for (entry, _) in decisions.bookedEarlier {
+      matcher.carried = matcher.carried.map { $0 + ledger[entry].amount }
+    }
+    matcher.matchRest()
+    collect(&matcher, decisions)
+    checkSign(pairedCount: pairedCount(matcher))
+  }
+
+  /// The ledger's balance at the end of the period.
+  var ledgerClosing: Int128 {
+    ledger.reduce(mirror.opening * mirror.sign.factor) {
+      bank.days.contains($1.date) ? $0 + $1.amount : $0
+    }
+  }
+
+  /// Whether no item is open without a note, the balances agree, and the statements are whole.
+  package var isExplained: Bool {
+    problems.isEmpty && items.allSatisfy(\.isExplained) && remainder.earlier == 0
+      && remainder.inStatements == 0
+  }
+
+  /// The day of an item's oldest entry.
+  func date(of item: Item) -> Day {
+    let own = item.ledger.lazy.map { ledger[$0].date }.filter {
+      item.status != .uncertain || bank.days.contains($0)
+    }
+    return min(item.bank.lazy.map { bank.items[$0].date }.min() ?? .last, own.min() ?? .last)
+  }
+
+  private var openingDifference: Int128? {
+    bank.opening.map { mirror.opening * mirror.sign.factor - $0 }
+  }
+
+  private func matcher(for ledger: [Movement]) -> Matcher {
+    Matcher(
+      bank: bank.items, ledger: ledger, days: bank.days, window: window,
+      decimals: bank.currency.exponent)
+  }
+
+  private mutating func collect(_ matcher: inout Matcher, _ decisions: Decisions) {
+    var (links, groups) = (matcher.links, Groups<Int, (item: Item, reasons: Set<MatchReason>)>())
+    let explained = Dictionary(decisions.bookedEarlier) { first, _ in first }
+    for (node, reason) in links.reasons.enumerated() {
+      let entry = node - bank.items.count
+      guard entry < 0 || reason != nil || bank.days.contains(ledger[entry].date) else { continue }
+      groups.update(links.root(of: node), from: (Item(), [])) { group in
+        if entry < 0 { group.item.bank.append(node) } else { group.item.ledger.append(entry) }
+        if let reason { group.reasons.insert(reason) }
+        group.item.note = decisions.notes[node] ?? group.item.note
+      }
+    }
+    items = groups.all.map { _, group in
+      var item = judged(group.item, group.reasons)
+      if item.bank.isEmpty, let why = explained[item.ledger[0]] { item.bookEarlier(why) }
+      return item
+    }
+    if let opening = bank.opening, let closing = bank.closing {
+      remainder.inStatements = bank.items.reduce(opening - closing) { $0 + $1.amount }
+    }
+    for item in items where item.status != .uncertain {
+      for entry in item.ledger where ledger[entry].date > bank.days.upperBound {
+        remainder.bookedLater -= ledger[entry].amount
+      }
+    }
+    if bank.closing != nil { explainOpening(open: matcher.openEntries) }
+    items = items.map { (date(of: $0), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
+  }
+
+  private func judged(_ linked: Item, _ reasons: Set<MatchReason>) -> Item {
+    var item = linked
+    let isUncertain = reasons.contains(where: \.isUncertain)
+    item.why = MatchReason.allCases.filter { reasons.contains($0) && $0.isUncertain == isUncertain }
+      .map(\.rawValue).joined(separator: "; ")
+    // A candidate outside the period may have been matched there.
+    let own = item.ledger.lazy.filter { !isUncertain || bank.days.contains(ledger[$0].date) }
+    item.difference =
+      own.reduce(0) { $0 + ledger[$1].amount } - item.bank.reduce(0) { $0 + bank.items[$1].amount }
+    item.status =
+      if item.ledger.isEmpty { .onlyAtBank } else if item.bank.isEmpty {
+        .onlyInLedger
+      } else if isUncertain { .uncertain } else { item.difference == 0 ? .matched : .different }
+    return item
+  }
+
+  /// Finds what else the opening balances differ by, if that is one entry or whole days: entries of
+  /// the first days that the bank had booked before, or earlier ones that it still lacks.
+  private mutating func explainOpening(open: [Int]) {
+    let known = items.reduce(remainder.bookedLater + remainder.inStatements) { $0 + $1.difference }
+    let rest = ledgerClosing - (bank.closing ?? 0) - known
+    guard rest != 0 else { return }
+    let first = items.indices.filter {
+      items[$0].status == .onlyInLedger && items[$0].note.isEmpty
+        && date(of: items[$0]) <= bank.days.lowerBound + window
+    }
+    let earlier = open.filter { ledger[$0].date < bank.days.lowerBound }
+    let booked = Set(entries(among: first.map { items[$0].ledger[0] }, of: -rest))
+    let lacking = booked.isEmpty ? entries(among: earlier.reversed(), of: rest) : []
+    for place in first where booked.contains(items[place].ledger[0]) {
+      items[place].bookEarlier("the opening balances differ by its amount")
+    }
+    items += lacking.map {
+      Item(
+        status: .onlyInLedger, ledger: [$0], why: "the opening balances differ by its amount",
+        difference: ledger[$0].amount)
+    }
+    if booked.isEmpty, lacking.isEmpty { remainder.earlier = rest }
+  }
+
+  /// The entries of the first days that add up to a sum, or the only one that has it.
+  private func entries(among sorted: [Int], of sum: Int128) -> [Int] {
+    var rest = sum
+    for (place, entry) in sorted.enumerated() {
+      rest -= ledger[entry].amount
+      let isLast = place == sorted.count - 1 || ledger[sorted[place + 1]].date != ledger[entry].date
+      if rest == 0, isLast { return Array(sorted[...place]) }
+    }
+    let equal = sorted.filter { ledger[$0].amount == sum }
+    return equal.count == 1 ? equal : []
+  }
+
+  private func pairedCount(_ matcher: Matcher) -> Int {
+    matcher.links.reasons.prefix(bank.items.count).count { $0 != nil }
+  }
+
+  private mutating func checkSign(pairedCount own: Int) {
+    // Equal amounts in both directions are uncertain under either sign.
+    let matchedCount = items.reduce(0) { $1.status == .matched ? $0 + $1.bank.count : $0 }
+    guard 2 * matchedCount < bank.items.count else { return }
+    var other = matcher(
+      for: ledger.map { movement in
+        var signed = movement
+        signed.amount.negate()
+        return signed
+      })
+    other.matchIDs()
+    other.matchRest()
+    let reasons = other.links.reasons.prefix(bank.items.count)
+    let certainCount = reasons.count { $0?.isUncertain == false }
+    let count =
+      certainCount > 2 * matchedCount
+      ? certainCount : pairedCount(other) > 2 * own ? pairedCount(other) : 0
+    guard 3 * count >= min(bank.items.count, ledger.count { bank.days.contains($0.date) }),
+      count > 0
+    else { return }
+    isSignDoubtful = true
+    problems.insert(
+      "The other sign would match \(count) of the bank's \(bank.items.count) entries, and this one"
+        + " matches \(matchedCount). If money at the bank is a"
+        + " \(mirror.sign == .mirror ? "positive" : "negative") balance of \(mirror.name), say --sign"
+        + " \(mirror.sign.other.rawValue).", at: 0)
+  }
+}
+
+extension Reconciliation.Item {
+  /// Matches a ledger's entry with one of an earlier statement.
+  fileprivate mutating func bookEarlier(_ reason: String) {
+    (status, difference, why) = (.matched, 0, "at the bank before the period: " + reason)
+  }
+}

@@ -1,0 +1,234 @@
+"""`syncpay reconcile` against real nodes, with the statements of a simulated bank."""
+
+import csv
+import datetime
+import json
+import os
+import random
+import subprocess
+from decimal import Decimal
+
+import bank
+import pytest
+from conftest import BIN, ENVIRONMENT, group, operate, payment, run
+
+NOVEMBER = "--from=2025-11-01", "--through=2025-11-30"
+SEEDS = range(int(os.environ.get("SYNCPAY_SEEDS", "2")))
+
+
+def cli(cluster, *words, **options):
+    return run(f"{BIN}/syncpay", *words, "--node", cluster.urls[0], **options)
+
+
+def reconcile(cluster, *words, account="bank"):
+    """The report, whose balances and exit status must agree with its items."""
+    command = [f"{BIN}/syncpay", "reconcile", "--account", account, "--format=json", *words]
+    done = subprocess.run(
+        [*command, "--node", cluster.urls[0]], check=False, capture_output=True, env=ENVIRONMENT
+    )
+    assert done.stdout, done.stderr
+    report = json.loads(done.stdout)
+    assert done.returncode == (0 if report["explained"] else 1)
+    *parts, ledger = (Decimal(amount) for amount in report["balances"].values())
+    assert sum(parts) == ledger
+    query = {"currency": report["currency"], "on": report["through"]}
+    own = cluster.http().get(f"/v1/accounts/{account}", params=query).json()["balance"]
+    assert ledger == Decimal(own) * (-1 if report["sign"] == "mirror" else 1)
+    return report
+
+
+def mirrored(cents, day, other, account="bank", **more):
+    ends = (account, other) if cents > 0 else (other, account)
+    return payment(*ends, bank.money(abs(cents)), currency="EUR", value_date=str(day), **more)
+
+
+def book(cluster, month, account="bank"):
+    operations = [mirrored(bank.OPENING, "2025-06-01", "capital", account)] + [
+        mirrored(one.cents, one.day, one.party, account, transaction_id=one.id)
+        | ({"reference": one.reference} if one.reference else {})
+        for one in month.payments
+    ]
+    assert all(one["status"] == "applied" for one in operate(cluster.http(), operations))
+
+
+def items(report, status):
+    return [item for item in report["items"] if item["status"] == status]
+
+
+def ids(found):
+    return {one["id"] for item in found for one in item["ledger"]}
+
+
+def test_no_match_is_false_and_every_planted_difference_is_found(start, tmp_path):
+    cluster = start(1)
+    shares = dict.fromkeys(bank.FORMATS, 0)
+    for seed in SEEDS:
+        month, account = bank.Month(seed), f"bank{seed}"
+        book(cluster, month, account)
+        for name, write in bank.FORMATS.items():
+            (tmp_path / name).write_text(write(month.entries, bank.OPENING))
+            report = reconcile(cluster, tmp_path / name, *NOVEMBER, account=account)
+            assert not report["problems"]
+            assert report["balances"]["bank_closing"] == bank.money(month.closing)
+            for item in items(report, "matched") + items(report, "different"):
+                entries = [month.entries[int(one["bank_reference"][1:])] for one in item["bank"]]
+                assert item["why"]
+                assert ids([item]) == {one.id for entry in entries for one in entry.payments}, item
+            [different] = items(report, "different")
+            assert (ids([different]), different["difference"]) == ({month.short.id}, "0.35")
+            alone = sorted(item["bank"][0]["amount"] for item in items(report, "only_at_bank"))
+            fees = [amount for amount in alone if int(Decimal(amount) * 100) in month.fees]
+            assert fees == sorted(map(bank.money, month.fees))
+            [lost] = [item for item in report["items"] if month.lost.id in ids([item])]
+            assert lost["status"] in ("only_in_ledger", "uncertain")
+            assert lost["age_days"] >= (bank.LAST - month.lost.day).days
+            matched = sum(len(item["bank"]) for item in items(report, "matched"))
+            shares[name] += matched / len(month.entries) / len(SEEDS)
+    print({name: round(share, 3) for name, share in shares.items()})
+    assert min(shares.values()) > 0.85
+
+
+def test_items_in_transit_are_found_in_the_next_statement(start, tmp_path):
+    cluster, month = start(1), bank.Month(1)
+    book(cluster, month)
+    days = datetime.date(2025, 12, 1), datetime.date(2025, 12, 31)
+    (tmp_path / "november").write_text(bank.camt(month.entries, bank.OPENING))
+    (tmp_path / "december").write_text(bank.camt(month.later, month.closing, *days))
+    late = {one.id for entry in month.later for one in entry.payments}
+    assert late
+    assert not late & ids(items(reconcile(cluster, tmp_path / "november"), "matched"))
+    for files in ["december"], ["december", "november"]:
+        report = reconcile(cluster, *(tmp_path / name for name in files))
+        assert late <= ids(items(report, "matched") + items(report, "uncertain"))
+        assert len(late & ids(items(report, "matched"))) > len(late) / 2
+
+
+def test_a_proposal_is_booked_once_whatever_is_repeated(start, tmp_path):
+    cluster, proposal = start(1), tmp_path / "fees.csv"
+    days = [bank.FIRST.replace(day=day) for day in (3, 12, 12, 25)]
+    entries = [bank.Entry(day, -250, '=Fee, "monthly"') for day in days]
+    operate(cluster.http(), [mirrored(900, "2025-10-01", "capital")])
+    cli(cluster, "period", "close", "--through=2025-11-10", "--yes")
+    (tmp_path / "a").write_text(bank.camt(entries[:3], 900, last=days[2]))
+    (tmp_path / "b").write_text(bank.csv(entries[1:], 650))
+
+    def propose(*files):
+        report = reconcile(cluster, *(tmp_path / name for name in files), "--propose", proposal)
+        return report, [row["value_date"] for row in csv.DictReader(proposal.open())]
+
+    assert propose("a")[1] == ["2025-11-11", "2025-11-12", "2025-11-12"]
+    # A rejected payment has used up its id.
+    first = next(csv.DictReader(proposal.open()))["transaction_id"]
+    operate(cluster.http(), [mirrored(-250, days[0], "suspense", transaction_id=first)])
+    assert len(propose("a")[1]) == 3
+    assert first not in proposal.read_text()
+    for _ in range(2):
+        cli(cluster, "pay", "--file", proposal)
+    assert propose("b")[1] == ["2025-11-25"]
+    cli(cluster, "period", "close", "--through=2026-03-31", "--yes")
+    assert propose("b", "a")[1] == ["2026-04-01"]
+    cli(cluster, "pay", "--file", proposal)
+    for files in "a", "b", "ab":
+        report, dates = propose(*files)
+        assert (report["explained"], dates) == (True, [])
+    assert cluster.http().get("/v1/accounts/suspense?currency=EUR").json()["balance"] == "-10.00"
+
+
+def test_a_pain_001_comes_back_as_camt_053_without_an_open_item(start, tmp_path):
+    cluster, debtor = start(1), "DE89370400440532013000"
+    transfers = "".join(
+        f"<CdtTrfTxInf><PmtId><EndToEndId>{name}</EndToEndId></PmtId><Amt>"
+        '<InstdAmt Ccy="EUR">12.50</InstdAmt></Amt><CdtrAcct><Id><Othr><Id>staff</Id></Othr></Id>'
+        "</CdtrAcct></CdtTrfTxInf>"
+        for name in ["E-1", "E-1", "E-2", "NOTPROVIDED", "NOTPROVIDED"]
+    )
+    (tmp_path / "in.xml").write_text(
+        '<Document xmlns="urn:iso:std:iso:20022:tech:xsd:pain.001.001.09"><CstmrCdtTrfInitn>'
+        "<GrpHdr><MsgId>m</MsgId><NbOfTxs>5</NbOfTxs></GrpHdr><PmtInf><PmtInfId>RUN-7</PmtInfId>"
+        f"<DbtrAcct><Id><IBAN>{debtor}</IBAN></Id></DbtrAcct>{transfers}</PmtInf>"
+        "</CstmrCdtTrfInitn></Document>"
+    )
+    cli(cluster, "pay", "--file", tmp_path / "in.xml")
+    today = datetime.datetime.now(datetime.UTC).date()
+    period = [f"--from={today - datetime.timedelta(1)}", f"--to={today + datetime.timedelta(2)}"]
+    out = tmp_path / "out.xml"
+    for dates in "time", "value":
+        words = "statement", "--account", debtor, "--currency=EUR", "--as=camt053", "--dates", dates
+        out.write_text(cli(cluster, *words, *period))
+        for account in debtor, "staff":
+            report = reconcile(cluster, out, account=account)
+            assert (report["explained"], report["counts"]["matched"]) == (True, 5)
+    wrong = reconcile(cluster, out, "--sign=mirror", "--propose", tmp_path / "no", account=debtor)
+    assert "--sign same" in wrong["problems"][0]
+    assert not (tmp_path / "no").exists()
+    # A bank books the file as one entry, and names it.
+    out.write_text(bank.camt([bank.Entry(today, -6250, "RUN-7")], 0, today, today))
+    [item] = reconcile(cluster, out, "--sign=same", account=debtor)["items"]
+    assert (item["status"], item["why"], len(item["ledger"])) == ("matched", "id of the batch", 5)
+
+
+def test_the_forms_agree_and_the_report_serves_as_decided_matches(start, tmp_path):
+    cluster, month = start(1), bank.Month(0, 60)
+    month.entries[0].text += " &lt;script&gt;"
+    book(cluster, month)
+    (file := tmp_path / "statement").write_text(bank.camt(month.entries, bank.OPENING))
+    report = reconcile(cluster, file)
+    words = "reconcile", "--account=bank", file
+    for form in "table", "html":
+        text = cli(cluster, *words, f"--as={form}", status=1)
+        assert all(name in text for name in ids(report["items"]))
+        assert form == "table" or "<script" not in text
+    lines = cli(cluster, *words, "--as=csv", status=1).splitlines()
+    rows = [row for row in csv.DictReader(lines) if row["item"].isdigit()]
+    assert {row["ledger_id"] for row in rows} - {""} == ids(report["items"])
+    with open(tmp_path / "decided", "w", encoding="utf-16") as decided:
+        writer = csv.DictWriter(decided, rows[0], delimiter=";")
+        writer.writeheader()
+        writer.writerows(row | {"note": "seen" * (row["status"] != "matched")} for row in rows)
+    assert reconcile(cluster, file, "--matches", tmp_path / "decided")["explained"]
+
+
+@pytest.mark.parametrize(
+    ("words", "status", "reason"),
+    [
+        (["--account=bank", "two"], 64, "--bank-account"),
+        (["--account=bank", "two", "--bank-account=47 11"], 1, "no account bank in EUR"),
+        (["--account=bank", "one", "--currency=usd"], 64, "they are in EUR"),
+        (["--account=bank", "one", "--propose=./one"], 64, "a file of its own"),
+        (["--account=bank", "one", "--matches=one"], 64, "one: no line names"),
+        (["--show", "absent"], 64, "absent cannot be read"),
+        (["--show", "one", "one"], 0, "given twice"),
+        (["one"], 64, "--account"),
+    ],
+)
+def test_what_cannot_be_compared_is_refused(start, tmp_path, words, status, reason):
+    text = bank.mt940([], 100)
+    (tmp_path / "one").write_text(text)
+    (tmp_path / "two").write_text(text + "\n" + text.replace("4711", "4712"))
+    assert reason in cli(start(1), "reconcile", *words, status=status, cwd=tmp_path)
+
+
+def test_pages_of_movements_have_each_entry_once_while_payments_go_on(guarded):
+    node, chance = guarded(), random.Random(1)
+    http, today = node.client("all", "pay", "read:balance"), datetime.datetime.now(datetime.UTC).date()
+
+    def one():
+        day = chance.choice([None, today, today - datetime.timedelta(chance.randrange(9))])
+        own = payment("bank", "shop", str(chance.randrange(1, 99)))
+        return chance.choice([own, group(own, own, own)]) | ({"value_date": str(day)} if day else {})
+
+    operate(http, [one() for _ in range(200)])
+    query = {"account": "bank", "from": str(today - datetime.timedelta(4)), "limit": 7}
+    found, page = [], {"next_cursor": ""}
+    while page["next_cursor"] is not None:
+        operate(http, [one()])
+        cursor = {"cursor": page["next_cursor"]} if page["next_cursor"] else {}
+        page = http.get("/v1/movements", params=query | cursor).json()
+        found += page["movements"]
+    days = {"from": query["from"], "to": str(today + datetime.timedelta(2)), "dates": "value"}
+    whole = http.get("/v1/accounts/bank/statement", params=days).json()
+    assert [row["number"] for row in found] == sorted(row["number"] for row in whole["entries"])
+    assert [page["opening"], page["closing"]] == [whole[end]["balance"] for end in ("opening", "closing")]
+    assert http.get("/v1/movements", params=query | cursor | {"account": "shop"}).status_code == 400
+    other = node.client("other", "read:balance=shop")
+    assert other.get("/v1/movements", params=query).status_code == 403

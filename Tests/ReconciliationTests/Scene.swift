@@ -1,0 +1,92 @@
+import LedgerRecords
+import PaymentFiles
+import Reconciliation
+
+/// A day of January 2026; 0 and less are in December.
+func day(_ number: Int) -> Day { Day(20_453 + number) }
+
+/// An MT940 in whole euros. An entry is its day, its amount and its text.
+func statement(
+  days: ClosedRange<Int> = 1...31, opening: Int = 0, closing: Int? = nil,
+  _ entries: [(Int, Int, String)]
+) -> String {
+  func written(_ number: Int) -> String {
+    String(day(number).description.filter(\.isNumber).dropFirst(2))
+  }
+  func side(_ amount: Int) -> String { amount < 0 ? "D" : "C" }
+  let end = closing ?? entries.reduce(opening) { $0 + $1.1 }
+  return ":20:A\n:25:1\n:60F:\(side(opening))\(written(days.lowerBound - 1))EUR\(abs(opening)),\n"
+    + entries.map { ":61:\(written($0))\(side($1))\(abs($1)),NTRF\n:86:\($2)\n" }.joined()
+    + ":62F:\(side(end))\(written(days.upperBound))EUR\(abs(end)),\n-\n"
+}
+
+/// An entry of the ledger with the bank's sign, in whole euros.
+func booked(
+  _ id: String, _ number: Int, _ amount: Int, _ reference: String = "", other: String = "someone",
+  endToEndID: String = "", batch: String = ""
+) -> Movement {
+  var one = Movement(number: 0, id: id, date: day(number), amount: Int128(-100 * amount))
+  (one.reference, one.other, one.endToEndID, one.batchID) = (reference, other, endToEndID, batch)
+  return one
+}
+
+struct Scene {
+  let result: Reconciliation
+
+  /// `opening`: the ledger's balance before all of its entries, with the bank's sign.
+  init(
+    _ files: String..., ledger: [Movement], opening: Int = 0, closed: Int? = nil,
+    decided: String = ""
+  ) throws {
+    var read = StatementFiles(BankFileOptions())
+    for (place, file) in files.enumerated() {
+      try read.read(FileInput(Array(file.utf8)), named: "f\(place)")
+    }
+    let bank = try BankAccount(
+      read.statements, in: try Currency(iso4217: "EUR"), from: nil, through: nil)
+    var mirror = Mirror(name: "bank", sign: .mirror)
+    (mirror.movements, mirror.closedThrough) = (ledger, closed.map(day))
+    for place in ledger.indices { mirror.movements[place].number = UInt64(place + 1) }
+    mirror.opening = ledger.filter { $0.date < bank.days.lowerBound }.reduce(Int128(-100 * opening))
+    { $0 + $1.amount }
+    let rows = try DecidedMatch.all(
+      in: FileInput(Array(("bank_id,ledger_id,note\n" + decided).utf8)))
+    result = Reconciliation(bank, mirror, window: 5, decided: rows)
+  }
+
+  func text(_ form: ReportForm) -> String { String(decoding: result.text(form), as: UTF8.self) }
+
+  private var rows: [[String]] {
+    text(.csv).split(separator: "\r\n").dropFirst().map {
+      $0.replacing(", ", with: " ").replacing("\"", with: "").split(
+        separator: ",", omittingEmptySubsequences: false
+      ).map(String.init)
+    }
+  }
+
+  /// Each item as `status (why) the bank's amounts = the ledger's ids`, sorted.
+  var items: [String] {
+    Dictionary(grouping: rows) { $0[0] }.values.map { rows in
+      let amounts = rows.map { $0[7].replacing(".00", with: "") }.filter { !$0.isEmpty }
+      let ids = rows.filter { !$0[10].isEmpty }.map { $0[9] }
+      return ([rows[0][1], "(\(rows[0][2]))"] + amounts + ["="] + ids).joined(separator: " ")
+    }.sorted()
+  }
+
+  func bankID(_ text: String) -> String { rows.first { $0[8] == text }?[5] ?? "" }
+
+  var remarks: String { result.remarks.joined(separator: "\n") }
+
+  /// The proposal as the ledger has it when it is paid.
+  func proposed() throws -> [Movement] {
+    var file = try PaymentFile(FileInput(Proposal(result).csv(other: "fees")), ReadingOptions())
+    return try file.next(countMax: .max).map { payment in
+      let draft = try payment.draft()
+      var one = Movement(
+        number: 0, id: draft.id.text, date: Day(text: payment.valueDate.utf8) ?? .first,
+        amount: Int128(draft.amountMinorUnits) * (payment[.sender] == "bank" ? -1 : 1))
+      one.reference = payment[.reference]
+      return one
+    }
+  }
+}
