@@ -8,6 +8,7 @@ package struct AccountHistory: Sendable {
   private let key: Int
   private let storage: any DerivedFileStorage
   private let sealed: [SealedResults]
+  private let pageStarts: PageStarts
   private let links: SegmentLinks
   private let openRows: [(head: EntryRow, bytes: [UInt8])]
   /// The row that was read last, with the number of its segment; 0 for the open one.
@@ -16,9 +17,15 @@ package struct AccountHistory: Sendable {
   fileprivate init?(_ results: borrowing LedgerResults, key: Int, at positions: [EntryPosition]) {
     guard let storage = results.storage else { return nil }
     (self.key, self.storage) = (key, storage)
-    sealed = results.sealed
+    (sealed, pageStarts) = (results.sealed, results.pageStarts)
     links = results.links(of: key)
-    openRows = results.chain(key).rows(for: positions)
+    // An event that a sealed segment has needs no walk back through the open one.
+    let last = sealed.last?.events.upperBound
+    let open = positions.filter { position in
+      guard case .sequence(let sequence) = position, let last else { return true }
+      return sequence > last
+    }
+    openRows = results.chain(key).rows(for: open)
   }
 
   /// The last entry at or before a position; nil if there is none. Successive calls are fastest in
@@ -112,7 +119,7 @@ package struct AccountHistory: Sendable {
   private func lookup(
     _ segment: Int, _ position: EntryPosition
   ) throws(DerivedFileProblem) -> RowLookup {
-    try sealed[segment - 1].row(key: key, at: position, in: storage)
+    try sealed[segment - 1].row(key: key, at: position, in: storage, pageStarts)
   }
 }
 

@@ -16,6 +16,7 @@ struct LedgerResults: ~Copyable {
   private(set) var isKept = false
   /// The segments with events that have ended, in order.
   var sealed: [SealedResults] = []
+  let pageStarts = PageStarts()
   /// Those among them that may not be in files yet.
   private var unwritten: [SealedResults] = []
   /// The links of each key from the end of ``sealed``; keys beyond it have none.

@@ -87,17 +87,22 @@ struct ResultsFile {
   }
 
   /// Finds a row by bisection over the pages.
-  func row(key: Int, at position: EntryPosition) throws(DerivedFileProblem) -> RowLookup {
+  func row(key: Int, at position: EntryPosition, _ starts: PageStarts) throws(DerivedFileProblem)
+    -> RowLookup
+  {
     // The number of pages whose first row is at or before the place that is searched.
     let pageCount = stepPages.lowerBound
     var pages = 0..<pageCount
     while !pages.isEmpty {
       let middle = pages.lowerBound + UInt64(pages.count / 2)
-      var isBefore = false
-      try visitRows(page: middle) { found, _, row, _ in
-        isBefore = found < key || found == key && row.begins(by: position)
-        return false
+      let start = try starts.start(of: middle, in: segment) { () throws(DerivedFileProblem) in
+        try self.start(ofPage: middle)
       }
+      let isBefore =
+        start.map {
+          $0.key < key
+            || $0.key == key && position.includes(number: $0.number, sequence: $0.sequence)
+        } ?? false
       pages = isBefore ? middle + 1..<pages.upperBound : pages.lowerBound..<middle
     }
     var result = RowLookup.absent
@@ -115,6 +120,16 @@ struct ResultsFile {
       }
     }
     return result
+  }
+
+  /// Nil if the page has no row.
+  private func start(ofPage page: UInt64) throws(DerivedFileProblem) -> PageStarts.Start? {
+    var start: PageStarts.Start?
+    try visitRows(page: page) { key, _, row, _ in
+      start = PageStarts.Start(key: key, number: row.before.entryCount &+ 1, sequence: row.first)
+      return false
+    }
+    return start
   }
 
   /// The facts of an event's steps, found by bisection over their pages.

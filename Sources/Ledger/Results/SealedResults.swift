@@ -133,11 +133,11 @@ final class SealedResults: Sendable {
   }
 
   func row(
-    key: Int, at position: EntryPosition, in storage: any DerivedFileStorage
+    key: Int, at position: EntryPosition, in storage: any DerivedFileStorage, _ starts: PageStarts
   ) throws(DerivedFileProblem) -> RowLookup {
     if let results = unwritten.withLock({ $0 }) { return results.row(key: key, at: position) }
     return try read(storage) { file throws(DerivedFileProblem) in
-      try file.row(key: key, at: position)
+      try file.row(key: key, at: position, starts)
     }
   }
 
