@@ -15,57 +15,14 @@ struct ProposalID {
     "\(Self.prefix)\(day.digits)-\("\(account)\n\(currency.code)\n\(amount)".digest.prefix(16))-"
   }
 
-  /// Finds the ledger's entries that were proposed, with their days at the bank, and keeps the other
-  /// steps from them.
-  func setAside(in matcher: inout Matcher) -> [(entry: Int, day: Day)] {
-    let found = matcher.openEntries.compactMap { entry -> (entry: Int, day: Day)? in
-      let one = matcher.ledger[entry]
-      guard one.id.utf8.starts(with: Self.prefix.utf8),
-        let day = Day(digits: one.id.utf8.dropFirst(Self.prefix.utf8.count)),
-        one.id.hasPrefix(stem(day: day, amount: one.amount))
-      else { return nil }
-      return (entry, day)
-    }
-    for (entry, _) in found { matcher.setAside(entry: entry) }
-    return found
-  }
-}
-
-extension Matcher {
-  private struct DayAndAmount: Hashable {
-    let day: Day
-    let amount: Int128
-  }
-
-  /// Links proposed entries with open ones of their day and amount; first with those whose text they
-  /// have. Returns those of the period that were proposed from an earlier statement.
-  mutating func match(_ proposed: [(entry: Int, day: Day)]) -> [Int] {
-    guard !proposed.isEmpty else { return [] }
-    var groups = Groups<DayAndAmount, Bucket>()
-    for (entry, day) in proposed {
-      groups.update(.init(day: day, amount: ledger[entry].amount), from: Bucket()) {
-        $0.ledger.append(entry)
-      }
-    }
-    for probe in openProbes where !probes[probe].isPart {
-      let item = bank[probes[probe].item]
-      groups.update(.init(day: item.date, amount: item.amount)) { $0.probes.append(probe) }
-    }
-    for (_, bucket) in groups.all {
-      var byText = Dictionary(grouping: bucket.probes.reversed()) {
-        bank[probes[$0].item].proposedReference
-      }
-      let rest = bucket.ledger.filter { entry in
-        guard let probe = byText[ledger[entry].reference]?.popLast() else { return true }
-        link([probe], [entry], .proposed)
-        return false
-      }
-      for (probe, entry) in zip(bucket.probes.filter { !probes[$0].isLinked }, rest) {
-        link([probe], [entry], .proposed)
-      }
-    }
-    return proposed.filter { $0.day < days.lowerBound && days.contains(ledger[$0.entry].date) }.map(
-      \.entry)
+  /// The day, the stem and the number of an id that has this form. A person may have added to it.
+  static func parts(of id: String) -> (day: Day, stem: String, number: String)? {
+    let (bytes, length) = (id.utf8, prefix.utf8.count + 26)
+    guard bytes.starts(with: prefix.utf8), let day = Day(digits: bytes.dropFirst(prefix.utf8.count))
+    else { return nil }
+    let texts = [bytes.prefix(length), bytes.dropFirst(length).prefix(while: \.isDigit)]
+      .map { String(decoding: $0, as: UTF8.self) }
+    return (day, texts[0], texts[1])
   }
 }
 
@@ -80,6 +37,8 @@ package struct Proposal {
   }
 
   package private(set) var payments: [Payment] = []
+  /// The ids of the bank's entries that are left out, because an open one in the ledger has their amount.
+  package private(set) var withheld: [String] = []
   private let mirror: Mirror
   private let currency: Currency
   /// The ids in the ledger and in this proposal, and for each stem the last number that was tried.
@@ -90,8 +49,14 @@ package struct Proposal {
     (mirror, currency) = (reconciliation.mirror, reconciliation.bank.currency)
     used = Set(mirror.movements.map(\.id))
     let ids = ProposalID(account: mirror.name, currency: currency)
+    let inLedger = reconciliation.items.filter { $0.status == .onlyInLedger && !$0.isExplained }
+    let amounts = Set(inLedger.map(\.difference) + [reconciliation.remainder.earlier])
     for open in reconciliation.items where open.status == .onlyAtBank && !open.isExplained {
       let item = reconciliation.bank.items[open.bank[0]]
+      guard !amounts.contains(item.amount) else {
+        withheld.append(item.id)
+        continue
+      }
       payments.append(Payment(stem: ids.stem(day: item.date, amount: item.amount), item: item))
       renumber(payments.count - 1)
     }
@@ -130,7 +95,7 @@ package struct Proposal {
 
 extension BankItem {
   /// Its text as a reference that nodes take, and that no spreadsheet takes for a formula.
-  fileprivate var proposedReference: String {
+  var proposedReference: String {
     let details = entry.details
     let all = (details.texts + details.party + [details.endToEndID] + details.references).joined(
       separator: " ")

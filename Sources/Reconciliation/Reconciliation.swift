@@ -54,19 +54,23 @@ package struct Reconciliation {
       signed.amount *= mirror.sign.factor
       return signed
     }.sorted { ($0.date, $0.number) < ($1.date, $1.number) }
-    var matcher = matcher(for: ledger)
+    var matcher = Matcher(
+      bank: bank.items, ledger: ledger, days: bank.days, window: window,
+      decimals: bank.currency.exponent)
     matcher.carried = openingDifference
     var decisions = Decisions(decided, &matcher)
     problems += decisions.problems
-    let proposed = ProposalID(account: mirror.name, currency: bank.currency).setAside(in: &matcher)
+    var proposed = ProposedEntries(
+      ProposalID(account: mirror.name, currency: bank.currency), &matcher)
     matcher.matchIDs()
-    decisions.bookedEarlier += matcher.match(proposed).map { ($0, "booked from a proposal") }
+    decisions.bookedEarlier += proposed.match(&matcher).map { ($0, "booked from a proposal") }
     for (entry, _) in decisions.bookedEarlier {
       matcher.carried = matcher.carried.map { $0 + ledger[entry].amount }
     }
     matcher.matchRest()
+    proposed.matchRest(&matcher)
     collect(&matcher, decisions)
-    checkSign(pairedCount: pairedCount(matcher))
+    checkSign(&matcher)
   }
 
   /// The ledger's balance at the end of the period.
@@ -94,12 +98,6 @@ package struct Reconciliation {
     bank.opening.map { mirror.opening * mirror.sign.factor - $0 }
   }
 
-  private func matcher(for ledger: [Movement]) -> Matcher {
-    Matcher(
-      bank: bank.items, ledger: ledger, days: bank.days, window: window,
-      decimals: bank.currency.exponent)
-  }
-
   private mutating func collect(_ matcher: inout Matcher, _ decisions: Decisions) {
     var (links, groups) = (matcher.links, Groups<Int, (item: Item, reasons: Set<MatchReason>)>())
     let explained = Dictionary(decisions.bookedEarlier) { first, _ in first }
@@ -125,7 +123,7 @@ package struct Reconciliation {
         remainder.bookedLater -= ledger[entry].amount
       }
     }
-    if bank.closing != nil { explainOpening(open: matcher.openEntries) }
+    if bank.closing != nil { explainOpening(open: matcher.openEntries, decisions.notes) }
     items = items.map { (date(of: $0), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
   }
 
@@ -145,9 +143,9 @@ package struct Reconciliation {
     return item
   }
 
-  /// Finds what else the opening balances differ by, if that is one entry or whole days: entries of
+  /// Finds what else the opening balances differ by, if that is one entry, whole days or entries with notes: entries of
   /// the first days that the bank had booked before, or earlier ones that it still lacks.
-  private mutating func explainOpening(open: [Int]) {
+  private mutating func explainOpening(open: [Int], _ notes: [Int: String]) {
     let known = items.reduce(remainder.bookedLater + remainder.inStatements) { $0 + $1.difference }
     let rest = ledgerClosing - (bank.closing ?? 0) - known
     guard rest != 0 else { return }
@@ -157,14 +155,16 @@ package struct Reconciliation {
     }
     let earlier = open.filter { ledger[$0].date < bank.days.lowerBound }
     let booked = Set(entries(among: first.map { items[$0].ledger[0] }, of: -rest))
-    let lacking = booked.isEmpty ? entries(among: earlier.reversed(), of: rest) : []
+    let noted = entries(anyOf: earlier.filter { notes[bank.items.count + $0] != nil }, of: rest)
+    let lacking =
+      !booked.isEmpty ? [] : noted.isEmpty ? entries(among: earlier.reversed(), of: rest) : noted
     for place in first where booked.contains(items[place].ledger[0]) {
       items[place].bookEarlier("the opening balances differ by its amount")
     }
     items += lacking.map {
       Item(
         status: .onlyInLedger, ledger: [$0], why: "the opening balances differ by its amount",
-        difference: ledger[$0].amount)
+        note: notes[bank.items.count + $0] ?? "", difference: ledger[$0].amount)
     }
     if booked.isEmpty, lacking.isEmpty { remainder.earlier = rest }
   }
@@ -181,20 +181,26 @@ package struct Reconciliation {
     return equal.count == 1 ? equal : []
   }
 
+  /// All entries if they add up to a sum; among few, the only ones that do.
+  private func entries(anyOf all: [Int], of sum: Int128) -> [Int] {
+    let amounts = all.map { ledger[$0].amount }
+    guard amounts.reduce(0, +) != sum else { return all }
+    guard all.count <= Matcher.summandCountMax, case let sums = amounts.subsetSums,
+      let mask = sums.firstIndex(of: sum), mask == sums.lastIndex(of: sum)
+    else { return [] }
+    return all.indices.filter { mask >> $0 & 1 == 1 }.map { all[$0] }
+  }
+
   private func pairedCount(_ matcher: Matcher) -> Int {
     matcher.links.reasons.prefix(bank.items.count).count { $0 != nil }
   }
 
-  private mutating func checkSign(pairedCount own: Int) {
+  private mutating func checkSign(_ other: inout Matcher) {
     // Equal amounts in both directions are uncertain under either sign.
     let matchedCount = items.reduce(0) { $1.status == .matched ? $0 + $1.bank.count : $0 }
     guard 2 * matchedCount < bank.items.count else { return }
-    var other = matcher(
-      for: ledger.map { movement in
-        var signed = movement
-        signed.amount.negate()
-        return signed
-      })
+    let own = pairedCount(other)
+    other.restartWithOtherSign()
     other.matchIDs()
     other.matchRest()
     let reasons = other.links.reasons.prefix(bank.items.count)

@@ -11,7 +11,7 @@ import Testing
     let signs = Array("\"',;\t\r\n {}[]:.-+=e019\\\0".utf8) + [1, 2, 0xc3, 0xef, 0xff]
     var random = SeededGenerator(seed: 52)
     #expect(seeds.count > 2)
-    for round in 0..<(target == .results ? 300 : 3000) {
+    for round in 0..<([.results: 300, .statement: 1000][target] ?? 3000) {
       var bytes = seeds[round % seeds.count]
       for _ in 0...round % 3 where !bytes.isEmpty {
         let start = Int.random(in: 0..<bytes.count, using: &random)

@@ -183,6 +183,33 @@ private func cut(_ text: String, _ count: Int) -> String { String(text.dropLast(
         == "- - - [2026-01-02 1.00?, 2026-01-03 2.00?, 2026-01-03 3.00] -")
   }
 
+  @Test(arguments: [
+    "Date,Debit,Credit\nD,2,\nD,,-5\n", "Date,Amount,D/H\nD,2,D\nD,5,H\n",
+    "Date,Amount\nD,2\nD,5 CR\n",
+    "Date;Amount;\" \"\nD;2;S\nD;5;H\n", "Date,Amount,Mark\nD,2,\nD,5,CR\n",
+    "Date (UTC),Net,VAT,Amount\nD,1,1,-2\nD,5,0,5\n",
+    "Date,Amount,Debit,Credit\nD,-2,,\nD,5,,\n", "Date,Amount,Fee\nD,-1,1\nD,5,0\n",
+    "Date,Amount,Fee,Net\nD,-1,1,-2\nD,5,0,5\n",
+    "Date,Amount,Info\nD,-2,Offenbach\nD,5,failed debit\n",
+    "Date,Amount,Text\nD,-2,Total\nD,5,x\nD,3,Total\n",
+    "Date,Amount,Type\nD,2,debit\nD,-5,debit\nD,0,debit\n",
+  ])
+  func `CSV has its signs and amounts in many places`(text: String) throws {
+    let found = try entries(text.replacing(#/\nD/#, with: "\n2026-01-02"))
+    #expect(
+      found.filter(\.isBooked).map { $0.amount.text(in: nil) }.filter { $0 != "0.00" } == [
+        "-2.00", "5.00",
+      ])
+  }
+
+  @Test func `stated counts are checked`() {
+    let summary = "<TxsSummry><TtlNtries><NbOfNtries>2</NbOfNtries></TtlNtries></TxsSummry>"
+    #expect(shown(camt(summary + entry(sum("1")))).hasSuffix("it counts 2 entries, and has 1."))
+    #expect(
+      shown(":20:A\n:25:1\n:34F:EUR0,\n:61:260102D1,NTRF\n:90D:2EUR2,\n").hasSuffix(
+        "2 debits, and has 1."))
+  }
+
   @Test func `what is ambiguous is refused with the option that decides`() {
     let (dates, marks) = ("Date,Amount\n01/02/2026,1\n", "Date;Amount\n2026-01-02;1.250\n")
     #expect(
@@ -217,6 +244,10 @@ private func cut(_ text: String, _ count: Int) -> String { String(text.dropLast(
     ("Date,Amount,Text\n2026-01-02,15", "cut off"), ("Date,Amount\n,15\n", "no date"),
     ("Date,Amount\n13/01/2026,1\n01/13/2026,1\n", "in the order of the others"),
     ("Date,Amount\n2026-01-02,1.2E+11\n", "is no amount"), ("", "no statement"),
+    ("Date,Amount\n2026-01-02,n/a\n", "is no amount"),
+    ("Date,Amount,Currency\n2026-01-02,1,EUR.\n", "no currency"),
+    ("Date,Amount\n2026-01-02,1\nDate,Debit,Credit\n", "columns"),
+    (ofx("<STMTTRN><DTPOSTED>20260102<TRNAMT>1,250"), "ambiguous"),
   ]
 
   @Test(arguments: damaged)

@@ -70,7 +70,7 @@ import Testing
   {
     let scene = try Scene(
       statement([
-        (3, -30, "KREF+RUN-1"), (10, 12, "INV-1 INV-2"), (17, -300, "x"), (27, -1100, "x"),
+        (3, -30, "KREF+RUN-1"), (10, 12, "INV-1 INV-2"), (17, -300, "x"), (27, -1100, "Bulk"),
       ]),
       ledger: [
         booked("a", 2, -10, batch: "RUN-1"), booked("b", 2, -20, batch: "RUN-1"),
@@ -181,6 +181,70 @@ import Testing
     let more = try Scene(other, ledger: paid).proposed()
     #expect(more.count == 1 && !paid.contains { $0.id == more[0].id })
     #expect(try Scene(statement(days: 32...59, opening: 0, []), ledger: paid).result.isExplained)
+  }
+
+  @Test func `weak evidence makes no match`() throws {
+    let word = try Scene(
+      statement([(9, -5, "Jones card payment")]),
+      ledger: [booked("a", 9, -5, "Payment to Miller"), booked("b", 9, -5, other: "s/jones")])
+    #expect(word.items == ["matched (name amount and date) -5 = b", "only_in_ledger () = a"])
+    let sum = try Scene(
+      statement([(9, -3, "EREF+VAT-1")]),
+      ledger: [booked("a", 8, -1), booked("b", 8, -2, other: "bob")])
+    #expect(sum.items == ["uncertain (may be the sum of a batch) -3 = a b"])
+    let fee = try Scene(
+      statement([(9, -15, "Charges for INV-1")]),
+      ledger: [booked("a", 8, -1000, "INV-1"), booked("b", 9, -15)])
+    #expect(fee.items == ["matched (amount and date) -15 = b", "only_in_ledger () = a"])
+    let monthly = try Scene(
+      statement([(5, -9, "Contract 4711")]), ledger: [booked("a", 36, -9, "Contract 4711")])
+    #expect(monthly.items.map { $0.prefix(9) } == ["uncertain"])
+  }
+
+  @Test func `items with notes stay open in later periods`() throws {
+    let ledger = [booked("a", -20, -100), booked("b", -15, -7), booked("c", -10, -40)]
+    let scene = try Scene(
+      statement(opening: -7, []), ledger: ledger, decided: ",a,cheque\n,b,cheque\n,c,cheque")
+    #expect(
+      scene.items.map { $0.suffix(3) } == ["= a", "= c"] && scene.result.isExplained)
+  }
+
+  @Test func `interim reports and pages add to their statement`() throws {
+    let interim =
+      ":20:A\n:25:1\n:34F:EUR0,\n:61:260107C10,NTRFINV-1\n:61:260107C20,NTRFINV-2\n:61:251229D5,NTRF\n"
+    let whole = statement([(7, 30, "x")]).replacing(
+      ":62F:C260131EUR30", with: ":61:2512290102D5,NTRF\n:62F:C260131EUR25")
+    let scene = try Scene(
+      interim, whole, ledger: [booked("a", 1, 10, "INV-1"), booked("b", 5, 20, "INV-2")])
+    #expect(scene.items == ["matched (reference) 30 = a b", "only_at_bank () -5 ="])
+    #expect(
+      try Scene(whole.replacing(":62F:", with: ":62M:"), ledger: []).remarks.contains(
+        "next page is missing"))
+    let pages = [("OPBD", 0, 1, false), ("CLBD", 10, 2, true)].map { code, balance, page, isLast in
+      let sum = { "<Amt Ccy='EUR'>\($0)</Amt><CdtDbtInd>CRDT</CdtDbtInd>" } as (Int) -> String
+      return """
+        <BkToCstmrStmt><GrpHdr><MsgPgntn><PgNb>\(page)</PgNb><LastPgInd>\(isLast)</LastPgInd></MsgPgntn>\
+        </GrpHdr><Stmt><Id>S</Id><Bal><Tp><Cd>\(code)</Cd></Tp>\(sum(balance))</Bal><Ntry>\(sum(5))\
+        <BookgDt><Dt>2026-01-02</Dt></BookgDt></Ntry></Stmt></BkToCstmrStmt>
+        """
+    }
+    #expect(
+      try Scene(pages[1], pages[0], ledger: [booked("a", 2, 5), booked("a", 2, 5)]).result
+        .isExplained)
+  }
+
+  @Test func `nothing is proposed that the ledger may have already`() throws {
+    var paid = try Scene(statement([(7, -12, "fee")]), ledger: []).proposed()
+    #expect(try Scene(statement([(10, -12, "fee")]), ledger: paid).result.isExplained)
+    paid[0].amount = 1000
+    #expect(
+      try Scene(statement([(7, -12, "fee")]), ledger: paid).items.map { $0.prefix(9) } == [
+        "different"
+      ])
+    #expect(
+      try Scene(statement([(20, -12, "cheque")]), ledger: [booked("a", 2, -12)]).proposed().isEmpty)
+    let downloads = ["fee", "monthly fee"].map { "Date,Amount,Text\n2026-01-09,-7,\($0)\n" }
+    #expect(try Scene(downloads[0], downloads[1], ledger: []).proposed().count == 1)
   }
 
   @Test func `many equal amounts are one uncertain item, of which a page shows the first`() throws {

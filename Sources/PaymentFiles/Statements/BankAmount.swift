@@ -14,7 +14,8 @@ package struct BankAmount: Hashable, Sendable, AdditiveArithmetic {
   package static func - (left: Self, right: Self) -> Self { Self(units: left.units - right.units) }
   static prefix func - (amount: Self) -> Self { Self(units: -amount.units) }
 
-  var isNegative: Bool { units < 0 }
+  package var isNegative: Bool { units < 0 }
+  var magnitude: BankAmount { isNegative ? -self : self }
 
   /// Nil if it has more decimals than that, or more than 30 digits.
   package func minorUnits(decimals: Int) -> Int128? {

@@ -40,7 +40,9 @@ struct CamtReader {
   private var message: (depth: Int, child: String, format: ReadStatement.Format)?
   private var statement: ReadStatement?
   private var balances: [Sum] = []
-  private var id = ""
+  /// The page of the message or of the statement, and whether it is the last.
+  private var page = (number: 1, isLast: true)
+  private var statedCount: Int?
   /// The day on which the statement was made.
   private var created: Day?
   /// The balance or the entry that is open, and the payments of that.
@@ -71,7 +73,7 @@ struct CamtReader {
   {
     switch event {
     case .text(let bytes):
-      guard statement != nil, pending.count <= TextSource.rowByteCountMax else { return }
+      guard message != nil, pending.count <= TextSource.rowByteCountMax else { return }
       if !pending.isEmpty || !bytes.allSatisfy(\.isBlank) { pending += bytes }
     case .start(let space, let name, let attributes):
       if root.isEmpty { root = Array((space.isEmpty ? name : space).utf8).shown }
@@ -93,12 +95,14 @@ struct CamtReader {
 
   private mutating func open(_ name: String, _ files: inout StatementFiles) throws(FileFault) {
     guard let message else {
+      page = (1, true)
       let kind = Self.messages.first { name.hasPrefix($0.name) }
       return self.message = kind.map { (path.count, $0.child, $0.format) }
     }
     switch path.count - message.depth {
     case 1 where name == message.child:
       (statement, balances, created) = (ReadStatement(message.format, line: line), [], nil)
+      statedCount = nil
     case 2 where statement != nil && (name == "Bal" || name == "Ntry"):
       try files.count(line: line)
       (sum, payments, entry) = (Sum(), [], name == "Ntry" ? BankEntry(line: line) : nil)
@@ -140,6 +144,10 @@ struct CamtReader {
     let (first, name) = (path[depth + 1], path[path.count - 1])
     let inner = path[(depth + 2)...]
     switch first {
+    case _ where first.hasSuffix("Pgntn") && name == "PgNb": page.number = value.wholeNumber ?? 1
+    case _ where first.hasSuffix("Pgntn"): page.isLast = !["false", "0"].contains(value.text)
+    case "TxsSummry" where inner.first == "TtlNtries" && name == "NbOfNtries":
+      statedCount = value.wholeNumber
     case "Ntry" where !inner.isEmpty: try keep(value, inEntryAt: inner)
     case "Bal" where inner.first == "Tp" && !inner.contains("SubTp"): sum.code = value.text
     case "Bal" where inner.first == "Dt": sum.date = try day(value)
@@ -151,8 +159,8 @@ struct CamtReader {
     case "FrToDt" where name == "ToDtTm": statement?.through = Day(text: value.prefix(10))
     case "CreDtTm": created = Day(text: value.prefix(10))
     case "ElctrncSeqNb": statement?.number = value.wholeNumber
-    case "Id": id = value.text
-    case "AddtlStmtInf" where id.first == "~" && id.utf8.count == 33:
+    case "Id": statement?.id = value.text
+    case "AddtlStmtInf" where statement?.id.first == "~" && statement?.id.utf8.count == 33:
       statement?.account = value.text
       statement?.isOwn = true
     default: break
@@ -169,6 +177,9 @@ struct CamtReader {
       let day = try day(value)
       entry?.valueDate = day
     case ("AcctSvcrRef", _): entry?.bankReference = BankDetails.id(value) ?? ""
+    // In a statement this counts the entries, and differs between two statements of one day.
+    case ("NtryRef", _) where message?.format == .notification && entry?.bankReference == "":
+      entry?.bankReference = BankDetails.id(value) ?? ""
     case ("AddtlNtryInf", _): entry?.details.add(text: value)
     case (_, "PmtInfId"), (_, "MsgId"):
       if inner.contains("Btch") { entry?.details.add(reference: value) }
@@ -231,7 +242,8 @@ struct CamtReader {
 
   /// The day of a date or a time, as it is written.
   private func day(_ value: [UInt8]) throws(FileFault) -> Day {
-    guard let day = Day(text: value.prefix(10)) else {
+    let numbers = [0..<4, 5..<7, 8..<10].map { value.count < 10 ? 0 : value[$0].wholeNumber ?? 0 }
+    guard let day = Day(year: numbers[0], month: numbers[1], day: numbers[2]) else {
       throw FileFault(line: line, "\(value.shown) is no date from 1970 on.")
     }
     return day
@@ -282,6 +294,10 @@ struct CamtReader {
       statement.from = day + (opening?.code == "PRCD" ? 1 : 0)
     }
     statement.through = closing?.date ?? statement.through
+    if page != (1, true) { (statement.page, statement.isContinued) = (page.number, !page.isLast) }
+    if statement.page == nil, statement.addsUp != true {
+      statement.check(count: statedCount, of: "entries") { _ in true }
+    }
     for other in [opening, closing].compactMap({ $0?.amount?.currency })
     where other != statement.currency && !other.isEmpty {
       statement.faults.append("a balance is in \(other), not in the account's currency.")

@@ -87,6 +87,13 @@ struct MT940Reader {
     case "25": statement?.account = text.bankText()
     case "28": statement?.number = text.prefix(while: \.isDigit).wholeNumber
     case "34": statement?.currency = Array(text.prefix(3)).text
+    case "90":
+      let isDebit = tag == "90D"
+      statement?.check(
+        count: text.prefix(while: \.isDigit).wholeNumber, of: isDebit ? "debits" : "credits"
+      ) {
+        $0.amount.isNegative == isDebit
+      }
     case "60", "62": try take(balance: text, tag: tag, line: line)
     case "61":
       guard !earlier.isClosed else {
@@ -133,6 +140,7 @@ struct MT940Reader {
     } else {
       statement?.closing = amount
       statement?.through = day
+      statement?.isContinued = tag == "62M"
     }
   }
 

@@ -103,7 +103,7 @@ struct OFXReader {
     case "LEDGERBAL", "/LEDGERBAL", "AVAILBAL": isInBalance = name == "LEDGERBAL"
     case _ where value.isEmpty: break
     case "BALAMT" where isInBalance:
-      let amount = try Self.amount(value, line)
+      let amount = try Self.amount(value, in: statement?.currency, line)
       statement?.closing = amount
     case "DTASOF" where isInBalance: balanceDay = try? Day(digits: value.prefix(8), line: line)
     case "DTSTART": statement?.from = try? Day(digits: value.prefix(8), line: line)
@@ -115,7 +115,15 @@ struct OFXReader {
   }
 
   /// The only mark of an amount is decimal: OFX has no groups. Some banks write them all the same.
-  private static func amount(_ text: [UInt8], _ line: Int) throws(FileFault) -> BankAmount {
+  private static func amount(_ text: [UInt8], in currency: String?, _ line: Int) throws(FileFault)
+    -> BankAmount
+  {
+    if text.suffix(4).first == UInt8(ascii: ","), AmountText(text)?.mark == nil,
+      AmountText.decimals(of: currency ?? "") < 3
+    {
+      throw FileFault(
+        line: line, "the amount \(text.shown) is ambiguous: OFX has no groups of thousands.")
+    }
     guard let mark = AmountText(text)?.mark, text.count(where: ".,".utf8.contains) > 1 else {
       return try BankAmount(text.filter { $0 != 0x20 }, line: line)
     }
@@ -128,7 +136,7 @@ struct OFXReader {
       throw FileFault(line: line, "this entry lacks TRNAMT or DTPOSTED.")
     }
     var entry = BankEntry(line: line)
-    entry.amount = try Self.amount(amount, line)
+    entry.amount = try Self.amount(amount, in: statement?.currency, line)
     entry.date = try Day(digits: date.prefix(8), line: line)
     entry.valueDate = values["DTAVAIL"].flatMap { try? Day(digits: $0.prefix(8), line: line) }
     let type = values["TRNTYPE"]?.text.uppercased()
@@ -154,7 +162,9 @@ struct OFXReader {
     guard var whole = exchange(&statement, with: nil) else { return }
     if let day = exchange(&balanceDay, with: nil) {
       if let end = whole.through, day > end + 1 {
-        whole.notes.append("its balance is that of \(day), and its entries end on \(end).")
+        whole.notes.append(
+          "its balance is that of \(day), after its last day, and is not compared.")
+        whole.isClosingLater = true
       }
       // DTEND is no part of the period, but many banks write the last day.
       if whole.through == nil || whole.through == day + 1 { whole.through = day }

@@ -20,8 +20,15 @@ package struct ReadStatement: Sendable {
   package var currency: String?
   /// The bank counts the statements of an account.
   package var number: Int?
+  /// Of camt: its id, and its page if it has several. A page may lack the balances.
+  package var id = ""
+  package var page: Int?
+  /// Whether the bank says that a further page follows.
+  package var isContinued = false
   package var opening: BankAmount?
   package var closing: BankAmount?
+  /// Whether ``closing`` is the balance of a later day, and may include further entries.
+  package var isClosingLater = false
   /// Its first and its last day. Invariant: they include the days of the booked entries.
   package var from: Day?
   package var through: Day?
@@ -44,6 +51,14 @@ package struct ReadStatement: Sendable {
   package var addsUp: Bool? {
     guard let opening, let closing else { return nil }
     return opening + bookedSum == closing
+  }
+
+  /// Notes a fault unless it has as many entries as it states.
+  mutating func check(count stated: Int?, of kind: String, where isCounted: (BankEntry) -> Bool) {
+    let count = entries.count(where: isCounted)
+    if let stated, stated != count {
+      faults.append("it counts \(stated) \(kind), and has \(count).")
+    }
   }
 
   /// Where it is, for messages.

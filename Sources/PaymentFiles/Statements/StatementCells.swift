@@ -4,13 +4,29 @@ import LedgerRecords
 struct StatementCells {
   typealias Row = StatementTable.Row
 
-  private static let debitWords: Set = [
-    "d", "dr", "db", "dbit", "debit", "débit", "debet", "s", "soll", "belastung", "af", "out",
-    "withdrawal", "-",
-  ]
-  private static let creditWords: Set = [
-    "c", "cr", "crdt", "credit", "crédit", "h", "haben", "gutschrift", "bij", "in", "deposit", "+",
-  ]
+  /// What a word beside an amount says.
+  private enum Side {
+    case debit, credit, unmarked
+
+    private static let debitWords: Set = [
+      "d", "dr", "db", "deb", "dbit", "debit", "débit", "debet", "debe", "s", "soll", "belastung",
+      "af", "out",
+      "withdrawal", "-",
+    ]
+    private static let creditWords: Set = [
+      "c", "cr", "cre", "crdt", "credit", "crédit", "h", "haben", "haber", "gutschrift", "bij",
+      "in", "deposit", "+",
+    ]
+
+    init?(_ text: [UInt8]) {
+      let word = text.count > 12 ? "?" : text.text.lowercased()
+      guard word.isEmpty || Self.debitWords.contains(word) || Self.creditWords.contains(word) else {
+        return nil
+      }
+      self = word.isEmpty ? .unmarked : Self.debitWords.contains(word) ? .debit : .credit
+    }
+  }
+
   /// What a symbol means if nothing names the currency.
   private static let usualCurrencies = ["$": "USD", "US$": "USD", "€": "EUR", "£": "GBP"]
 
@@ -18,50 +34,75 @@ struct StatementCells {
   private var mark: DecimalMark?
   /// The currency of rows that name none.
   private var currency: String?
-  /// Whether the column of debits has them as negative amounts.
-  private var areDebitsSigned = false
+  /// The columns of debits and of credits whose amounts are mostly negative.
+  private var negativeColumns: Set<StatementField> = []
+  /// The column that says which amounts are debits.
   private var signPlace: Int?
+  /// Whether only credits are marked, as on the statements of cards.
+  private var areUnmarkedDebits = false
   private var order = DateOrder.dmy
   private var days: [[UInt8]: Day] = [:]
 
-  init(_ rows: some Sequence<Row>, _ columns: StatementColumns, _ options: BankFileOptions)
+  init(_ all: some Sequence<Row>, _ columns: StatementColumns, _ options: BankFileOptions)
     throws(FileFault)
   {
     (self.columns, mark) = (columns, options.decimalMark)
     let places = columns.places
-    var (symbol, signs, hasNegative) = (columns.unit?.symbol, 0, false)
-    var (dates, words) = ([[UInt8]: Int](), [String: Int]())
-    for row in rows where hasAmount(row) {
+    var (symbol, signs, dates) = (columns.unit?.symbol, [StatementField: Int](), [[UInt8]: Int]())
+    var (rows, sides) = ([(row: Row, isNegative: Bool)](), Set<Side>())
+    for row in all where hasAmount(row) {
       let written = [.date, .valueDate].map { row[places[$0]] }.filter(WrittenDate.mayBeDay)
       guard !written.isEmpty else { continue }
+      for date in written.map(WrittenDate.withoutTime) { dates[date] = dates[date] ?? row.line }
       for field in [StatementField.amount, .debit, .credit, .balance] {
-        guard let (text, isDebit) = Self.amount(row[places[field]]) else { continue }
+        guard let (text, side) = Self.amount(row[places[field]]) else { continue }
         mark = mark ?? text.mark
         if symbol == nil, !text.symbol.isEmpty { symbol = text.symbol }
-        if field == .amount, text.isNegative || isDebit { hasNegative = true }
-        if field == .debit, !text.isZero { signs += text.isNegative ? 1 : -1 }
-      }
-      for date in written.map(WrittenDate.withoutTime) { dates[date] = dates[date] ?? row.line }
-      if words.count < 64 {
-        let word = row[places[.sign]].bankText().lowercased()
-        words[word] = words[word] ?? row.line
+        if !text.isZero { signs[field, default: 0] += text.isNegative ? 1 : -1 }
+        guard field == .amount else { continue }
+        rows.append((row, text.isNegative))
+        sides.insert(text.isNegative ? .debit : side)
       }
     }
-    areDebitsSigned = signs > 0
+    negativeColumns = Set(signs.filter { $0.value > 0 }.keys)
     order = if let given = options.dateOrder { given } else { try Self.order(of: dates) }
     currency = columns.unit?.code ?? Self.currency(of: symbol, given: options.currency)
-    guard let place = places[.sign], places[.amount] != nil, !hasNegative,
-      options.columns[.sign] != nil || words.keys.contains(where: Self.debitWords.contains)
-    else { return }
-    signPlace = place
-    let others = words.filter {
-      !Self.debitWords.contains($0.key) && !Self.creditWords.contains($0.key)
+    areUnmarkedDebits = sides == [.credit, .unmarked]
+    for place in [places[.sign]].compactMap(\.self) + columns.texts where signPlace == nil {
+      try takeSigns(
+        from: place, rows, isSigned: sides.contains(.debit), options)
     }
-    guard let (word, line) = others.min(by: { $0.value < $1.value }) else { return }
-    throw FileFault(
-      line: line,
-      "the amounts have no signs, and '\(word)' is neither debit nor credit. Name the column that"
-        + " says so with --column sign=NAME, or say --ignore-column \(place + 1).")
+  }
+
+  /// Takes a column as that of the signs if its words say so, and the amounts do not.
+  private mutating func takeSigns(
+    from place: Int, _ rows: [(row: Row, isNegative: Bool)], isSigned: Bool,
+    _ options: BankFileOptions
+  ) throws(FileFault) {
+    var (sides, unsignedCount, other) = (Set<Side>(), 0, Row?.none)
+    for (row, isNegative) in rows {
+      guard let side = Side(row[place]) else {
+        guard place == columns.places[.sign] else { return }
+        other = other ?? row
+        continue
+      }
+      sides.insert(side)
+      if side == .debit { unsignedCount += isNegative ? -1 : 1 }
+    }
+    let marksCredits = sides == [.credit, .unmarked] && !isSigned && other == nil
+    guard unsignedCount >= 0 && sides.contains(.debit) || marksCredits else { return }
+    guard unsignedCount > 0 || marksCredits || options.columns[.sign] != nil else {
+      throw FileFault(
+        "as many debits are negative as positive. If column \(place + 1) gives their signs, say"
+          + " --column sign=\(place + 1); otherwise --ignore-column \(place + 1).")
+    }
+    if let other {
+      throw FileFault(
+        line: other.line,
+        "the amounts have no signs, and \(other[place].shown) is neither debit nor credit. Name the"
+          + " column that says so with --column sign=NAME, or say --ignore-column \(place + 1).")
+    }
+    (signPlace, areUnmarkedDebits) = (place, marksCredits)
   }
 
   private static func currency(of symbol: String?, given: String?) -> String? {
@@ -114,50 +155,54 @@ struct StatementCells {
     [.amount, .debit, .credit].contains { row[columns.places[$0]].contains(where: \.isDigit) }
   }
 
-  func currency(_ row: Row) -> String? {
+  func currency(_ row: Row) throws(FileFault) -> String? {
     let cell = row[columns.places[.currency]]
     guard !cell.isEmpty, !WrittenDate.mayBeDay(cell) else { return currency }
-    let text = cell.bankText().uppercased()
+    let text = cell.text.uppercased()
     if let currency, CurrencySymbols.isSymbol(text, of: currency) { return currency }
+    guard Self.usualCurrencies[text] != nil || Currency(code: text.utf8, exponent: 0) != nil else {
+      throw FileFault(
+        line: row.line, "\(cell.shown) is no currency: write its code, or give --currency.")
+    }
     return Self.usualCurrencies[text] ?? text
   }
 
-  /// An amount, and whether a word after it, such as DR, makes it a debit.
-  private static func amount(_ cell: [UInt8]) -> (AmountText, isDebit: Bool)? {
+  /// An amount, and what a word after it, such as DR, says.
+  private static func amount(_ cell: [UInt8]) -> (AmountText, Side)? {
     guard !cell.isEmpty else { return nil }
-
-    let word = Array(cell.reversed().prefix { ($0 | 0x20) &- 0x61 < 26 }.reversed()).text
-      .lowercased()
-    let isDebit = debitWords.contains(word)
-    let number = cell.dropLast(isDebit || creditWords.contains(word) ? word.utf8.count : 0)
-    return AmountText(Array(number)).map { ($0, isDebit) }
+    let word = Array(cell.reversed().prefix { ($0 | 0x20) &- 0x61 < 26 }.reversed())
+    let side = word.isEmpty ? .unmarked : Side(word)
+    return AmountText(Array(cell.dropLast(side == nil ? 0 : word.count))).map {
+      ($0, side ?? .unmarked)
+    }
   }
 
   /// Nil for a cell that is empty, or has a dash.
-  func number(_ cell: [UInt8], _ row: Row) throws(FileFault) -> BankAmount? {
-    if cell.count <= 3, !cell.contains(where: { $0.isDigit || $0 == UInt8(ascii: "#") }) {
-      return nil
-    }
-    guard let (text, isDebit) = Self.amount(cell) else {
+  func number(_ field: StatementField, _ row: Row) throws(FileFault) -> BankAmount? {
+    let cell = row[columns.places[field]]
+    if cell.count <= 3, ["", "-", "--", "–", "—"].contains(cell.text) { return nil }
+    guard let (text, side) = Self.amount(cell) else {
       throw FileFault(line: row.line, "\(cell.shown) is no amount: write it like 1250.50.")
     }
-    let code = currency(row)
+    let code = try currency(row)
     let number: [UInt8]
     do { number = try text.number(in: code ?? "an unnamed currency", mark: mark) } catch {
       throw FileFault(line: row.line, error.message)
     }
     let amount = try BankAmount(number, line: row.line)
-    return isDebit && !amount.isNegative ? -amount : amount
+    if field == .debit || field == .credit {
+      return negativeColumns.contains(field) ? -amount : amount
+    }
+    guard field == .amount, side == .unmarked else {
+      return side == .debit ? -amount.magnitude : amount
+    }
+    let marked = Side(row[signPlace])
+    return marked == .debit || marked == .unmarked && areUnmarkedDebits ? -amount : amount
   }
 
   /// The signed amount of a row; nil if it has none.
   func amount(_ row: Row) throws(FileFault) -> BankAmount? {
-    if let place = columns.places[.amount] {
-      let isDebit = Self.debitWords.contains(row[signPlace].bankText().lowercased())
-      return try number(row[place], row).map { isDebit ? -$0 : $0 }
-    }
-    let debit = try number(row[columns.places[.debit]], row).map { areDebitsSigned ? $0 : -$0 }
-    let credit = try number(row[columns.places[.credit]], row)
-    return debit ?? credit == nil ? nil : (debit ?? .zero) + (credit ?? .zero)
+    let (debit, credit) = (try number(.debit, row), try number(.credit, row))
+    return debit ?? credit == nil ? try number(.amount, row) : (credit ?? .zero) - (debit ?? .zero)
   }
 }

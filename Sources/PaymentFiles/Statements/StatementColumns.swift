@@ -5,6 +5,8 @@ package enum StatementField: String, CaseIterable, Sendable {
   case date
   case valueDate = "value_date"
   case amount, debit, credit
+  /// What the bank has taken besides the amount.
+  case fee
   /// A word that says whether the amount is a debit or a credit.
   case sign
   case balance, currency, account, status
@@ -33,21 +35,22 @@ package enum StatementField: String, CaseIterable, Sendable {
       """
     case .amount:
       """
-      net netamount amount betrag umsatz buchungsbetrag bedrag transactiebedrag montant importe \
-      importo belopp transactionamount valor value
+      amount betrag umsatz buchungsbetrag bedrag transactiebedrag montant importe \
+      importo belopp transactionamount net netamount netto valor value
       """
     case .debit:
       """
       debit debits debitamount amountdebit withdrawal withdrawals withdrawalamount withdrawalamt \
       paidout moneyout out outflow spent soll belastung belastungen lastschrift ausgang af debet \
-      cargo debe addebiti uscite dr
+      cargo debe addebiti uscite dare dr
       """
     case .credit:
       """
       credit credits creditamount amountcredit deposit deposits depositamount depositamt paidin \
       moneyin in inflow received haben gutschrift gutschriften eingang bij abono haber accrediti \
-      entrate cr
+      entrate avere cr
       """
+    case .fee: "fee fees gebuhr gebuhren"
     case .sign:
       """
       debitcredit creditdebit creditdebitindicator debitcreditindicator debitorcredit cdtdbtind dc \
@@ -66,7 +69,7 @@ package enum StatementField: String, CaseIterable, Sendable {
       auftragskonto ibanauftragskonto produit rekening ibanbban accountnumber accountno account \
       konto kontonummer compte iban
       """
-    case .status: "status state info"
+    case .status: "balanceimpact status state"
     case .reference:
       """
       endtoendid endtoend endtoendreference kundenreferenzendtoend kundenreferenz \
@@ -136,16 +139,22 @@ struct StatementColumns {
       }.first
       // An account after the date is the other party's.
       let date = places[.date] ?? places[.valueDate] ?? 0
-      guard let found, field != .account || found < date || words[found] == "ibanauftragskonto"
-      else { continue }
+      guard let found else { continue }
+      let isOwn = names.prefix(3).contains(words[found]) || words.contains("accountname")
+      guard field != .account || found < date || isOwn else { continue }
       places[field] = found
       // `Valuta` is a date in some languages, and the currency in others.
       if words[found] != "valuta" { taken.insert(found) }
     }
-    if places[.debit] != nil, places[.credit] != nil {
-      places[.amount] = nil
-    } else if places[.amount] != nil, options.columns[.debit] ?? options.columns[.credit] == nil {
+    if places[.debit] == nil || places[.credit] == nil {
       (places[.debit], places[.credit]) = (nil, nil)
+    }
+    // Beside a fee, the net amount is what moves the balance.
+    if places[.fee] != nil, options.columns[.amount] == nil,
+      let net = words.firstIndex(where: ["net", "netamount", "netto"].contains)
+    {
+      (places[.amount], places[.fee]) = (net, nil)
+      taken.insert(net)
     }
     texts = words.indices.filter { !taken.contains($0) && words[$0] != "valuta" }
   }
@@ -166,6 +175,7 @@ struct StatementColumns {
   static func word(_ name: String) -> String {
     let accented = zip("äöüéèêëàáâçíóúñå".unicodeScalars, "aoueeeeaaaciouna".unicodeScalars)
     var parts = name.prefix(100).lowercased().split { !$0.isLetter && !$0.isNumber }
+    if parts.count > 1 { parts.removeAll { ["utc", "gmt", "euro", "euros"].contains($0) } }
     if parts.count > 1, let code = AmountUnit(name)?.code?.lowercased() {
       parts.removeAll { [code, "en"].contains(String($0)) }
       if parts.count > 1, parts.last == "in", !["paid", "money"].contains(parts[0]) {

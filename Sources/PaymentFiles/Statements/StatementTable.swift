@@ -4,17 +4,19 @@ import LedgerRecords
 struct StatementTable {
   /// Most lines up to the header.
   private static let lineCountMax = 50
-  private static let unbookedWords = [
-    "pending", "vorgemerkt", "ausstehend", "offen", "enattente", "pendiente", "authorised",
-    "authorized", "declined", "denied", "failed", "reverted", "cancelled", "canceled",
+  private static let unbookedWords: Set = [
+    "pending", "vorgemerkt", "ausstehend", "offen", "pendiente", "authorised",
+    "authorized", "declined", "denied", "failed", "reverted", "cancelled", "canceled", "rejected",
+    "void", "voided", "scheduled", "processing", "memo", "attente",
   ]
   private static let openingWords = [
     "openingbalance", "beginningbalance", "balancebroughtforward", "anfangssaldo", "anfangsbestand",
-    "alterkontostand", "soldeinitial", "beginsaldo",
+    "alterkontostand", "soldeinitial", "beginsaldo", "broughtforward", "saldoiniziale",
+    "saldoinicial", "saldoanterior",
   ]
   private static let closingWords = [
     "closingbalance", "endingbalance", "balancecarriedforward", "endsaldo", "schlusssaldo",
-    "neuerkontostand", "soldefinal", "eindsaldo",
+    "neuerkontostand", "soldefinal", "eindsaldo", "carriedforward", "saldofinal",
   ]
   private static let totalWords = ["total", "sum", "saldo", "balance", "kontostand", "solde"]
 
@@ -80,10 +82,22 @@ struct StatementTable {
       guard !record.isMalformed else {
         throw FileFault(line: line, "text follows the closing quotation mark in \(whole.shown).")
       }
-      let named = columns.titles.lastIndex { !$0.isEmpty }.map { $0 + 1 } ?? columns.count
+      // A comma in an amount may push a cell below an empty title.
+      let last =
+        columns.separator == UInt8(ascii: ",") ? columns.titles.lastIndex { !$0.isEmpty } : nil
+      let named = last.map { $0 + 1 } ?? columns.count
       let isDated = (row[columns.places[.date]] + row[columns.places[.valueDate]]).contains(
         where: \.isDigit)
-      let isShort = row.cells.count < named && isDated && !text.wasLineEnded
+      if !isDated,
+        StatementColumns.named(by: whole, separators: StatementColumns.separators, files.options)
+          != nil, !columns.titles.isEmpty, files.options.columns.isEmpty
+      {
+        throw FileFault(
+          line: line, "this is a second header, with other columns. Give the files one by one.")
+      }
+      let isShort =
+        row.cells.count < (columns.titles.lastIndex { !$0.isEmpty }.map { $0 + 1 } ?? named)
+        && isDated && !text.wasLineEnded
       guard !isShort, row.cells.dropFirst(named).allSatisfy(\.isEmpty) else {
         throw FileFault(
           line: line,
@@ -98,8 +112,7 @@ struct StatementTable {
   private func addStatements(to files: inout StatementFiles) throws(FileFault) {
     var cells = try StatementCells(parts.lazy.flatMap(\.rows), columns, files.options)
     for (line, rows) in parts {
-      var (places, groups) = ([[String?]: Int](), [(ReadStatement, balances: [BankAmount?])]())
-      var notes: [String] = []
+      var (places, groups, notes) = ([[String?]: Int](), [StatementRows](), [String]())
       for row in rows {
         let date = [.date, .valueDate].lazy.map { row[columns.places[$0]] }.first {
           WrittenDate.mayBeDay($0)
@@ -113,57 +126,70 @@ struct StatementTable {
           continue
         }
         let account = row[columns.places[.account]].bankText()
-        let key = [account.isEmpty ? nil : account, cells.currency(row)]
+        let key = [account.isEmpty ? nil : account, try cells.currency(row)]
         // A line with a balance alone belongs to the rows around it.
-        let known = places[key] ?? (cells.hasAmount(row) && date != nil ? nil : groups.indices.last)
-        if known == nil, groups.count != 1 || !groups[0].0.entries.isEmpty {
-          groups.append((ReadStatement(.csv, line: groups.isEmpty ? line : row.line), []))
+        let isEntry =
+          cells.hasAmount(row) && date != nil
+          && !hasWord(Self.closingWords + Self.openingWords, row)
+        let known = places[key] ?? (isEntry ? nil : groups.indices.last)
+        if known == nil, groups.count != 1 || !groups[0].statement.entries.isEmpty {
+          groups.append(StatementRows(line: groups.isEmpty ? line : row.line))
         }
         let place = known ?? groups.count - 1
         if known == nil {
-          (groups[place].0.account, groups[place].0.currency, places[key]) = (key[0], key[1], place)
+          (groups[place].statement.account, groups[place].statement.currency) = (key[0], key[1])
+          places[key] = place
         }
-        try take(row, date: date, &cells, into: &groups[place])
+        if try !take(row, date: date, &cells, into: &groups[place]), notes.count < 8 {
+          notes.append("line \(row.line) has no amount or a total, and is no entry.")
+        }
       }
-      if groups.isEmpty { groups = [(ReadStatement(.csv, line: line), [])] }
-      groups[0].0.notes = notes
-      for (statement, balances) in groups { try files.add(Self.ordered(statement, balances)) }
+      if groups.isEmpty { groups = [StatementRows(line: line)] }
+      groups[0].statement.notes = notes
+      for group in groups { try files.add(group.ordered()) }
     }
+  }
+
+  /// The letters of ASCII at the beginning of a cell, in small.
+  private func letters(_ cell: some Collection<UInt8>) -> [UInt8] {
+    cell.prefix(40).map { $0 | 0x20 }.filter { $0 &- 0x61 < 26 }
   }
 
   private func hasWord(_ words: [String], _ row: Row) -> Bool {
     row.cells.contains { cell in
-      let letters = cell.prefix(40).map { $0 | 0x20 }.filter { $0 &- 0x61 < 26 }
-      return words.contains { letters.starts(with: $0.utf8) }
+      guard cell.first ?? 0 >= 0x41, case let text = letters(cell) else { return false }
+      return words.contains { text.starts(with: $0.utf8) }
     }
   }
 
   private func isPending(_ row: Row) -> Bool {
-    let cells = [.status, .date, .balance].map { row[columns.places[$0]] }.filter { !$0.isEmpty }
-    return cells.contains { cell in
-      let letters = cell.prefix(40).map { $0 | 0x20 }.filter { $0 &- 0x61 < 26 }
-      return letters.count > 4 && Self.unbookedWords.contains { letters.text.contains($0) }
+    let words = [.status, .date, .balance].flatMap {
+      row[columns.places[$0]].split(separator: 0x20).prefix(4)
     }
+    return words.contains { Self.unbookedWords.contains(letters($0).text) }
+      || row.cells.contains { $0.elementsEqual("Umsatz vorgemerkt".utf8) }
   }
 
+  /// False if the row is neither an entry nor a balance.
   private func take(
-    _ row: Row, date: [UInt8]?, _ cells: inout StatementCells,
-    into group: inout (ReadStatement, balances: [BankAmount?])
-  ) throws(FileFault) {
+    _ row: Row, date: [UInt8]?, _ cells: inout StatementCells, into rows: inout StatementRows
+  )
+    throws(FileFault) -> Bool
+  {
     var entry = BankEntry(line: row.line)
     entry.isBooked = !isPending(row)
     let amount = try cells.amount(row)
-    let balance = entry.isBooked ? try cells.number(row[columns.places[.balance]], row) : nil
+    let balance = entry.isBooked ? try cells.number(.balance, row) : nil
     if amount == nil || balance == nil || balance == amount {
-      if hasWord(Self.openingWords, row) { return group.0.opening = balance ?? amount }
-      if hasWord(Self.closingWords, row) { return group.0.closing = balance ?? amount }
+      let ends = [Self.openingWords, Self.closingWords].map { hasWord($0, row) }
+      if ends[0] { rows.statement.opening = rows.statement.opening ?? balance ?? amount }
+      if ends[1] { rows.statement.closing = balance ?? amount }
+      if ends.contains(true) { return true }
     }
-    guard let amount else {
-      if let balance, !group.balances.isEmpty, group.balances.last == .some(nil) {
-        group.balances[group.balances.count - 1] = balance
-      }
-      return
-    }
+    // A company may be called so too.
+    guard let amount,
+      amount != rows.sum || rows.statement.entries.isEmpty || !hasWord(Self.totalWords, row)
+    else { return rows.takeLast(balance: amount == nil ? balance : nil) }
     let valueDate = row[columns.places[.valueDate]]
     if WrittenDate.mayBeDay(valueDate) {
       entry.valueDate = try cells.day(valueDate, line: row.line)
@@ -176,67 +202,7 @@ struct StatementTable {
     for text in columns.texts.map({ row[$0] }) where text.count > 4 || text.wholeNumber == nil {
       entry.details.add(text: text)
     }
-    group.0.entries.append(entry)
-    group.balances.append(balance)
-  }
-
-  /// Puts the oldest entry first, and takes the opening and the closing balance from the rows'.
-  private static func ordered(_ read: ReadStatement, _ balances: [BankAmount?]) -> ReadStatement {
-    var statement = read
-    let rows = zip(read.entries, balances).filter(\.0.isBooked)
-      .map { (line: $0.line, date: $0.date, amount: $0.amount, balance: $1) }
-    let (forward, backward) = (RunningBalance(rows), RunningBalance(rows.reversed()))
-    let isNewestFirst =
-      forward.breaks.count == backward.breaks.count
-      ? rows.first?.date ?? .first > rows.last?.date ?? .first
-      : forward.breaks.count > backward.breaks.count
-    if isNewestFirst { statement.entries.reverse() }
-    var running = isNewestFirst ? backward : forward
-    if !running.breaks.isEmpty { running = RunningBalance(inAnyOrder: rows) ?? running }
-    if let line = running.breaks.first {
-      statement.faults.append("the balance in line \(line) does not follow from the one before.")
-    }
-    statement.opening = read.opening ?? running.opening
-    statement.closing = read.closing ?? running.closing
-    let last = rows.map(\.date).max() ?? .first
-    for place in statement.entries.indices where statement.entries[place].date == .first {
-      statement.entries[place].date = last
-    }
-    return statement
-  }
-}
-
-/// What the balances of rows say of those before and after them.
-private struct RunningBalance {
-  typealias Row = (line: Int, date: Day, amount: BankAmount, balance: BankAmount?)
-
-  var opening: BankAmount?
-  var closing: BankAmount?
-  /// The lines whose balance is not the last one plus the amounts since.
-  var breaks: [Int] = []
-
-  init(_ rows: [Row]) {
-    var sum = BankAmount.zero
-    for row in rows {
-      sum += row.amount
-      closing = closing.map { $0 + row.amount }
-      guard let balance = row.balance else { continue }
-      if closing ?? balance != balance { breaks.append(row.line) }
-      (opening, closing) = (opening ?? balance - sum, balance)
-    }
-  }
-
-  /// For rows that a spreadsheet has sorted: each balance but the last is the one before some row.
-  /// Nil if that does not hold.
-  init?(inAnyOrder rows: [Row]) {
-    var counts: [BankAmount: Int] = [:]
-    for row in rows {
-      guard let balance = row.balance else { return nil }
-      counts[balance, default: 0] += 1
-      counts[balance - row.amount, default: 0] -= 1
-    }
-    let ends = counts.filter { $0.value != 0 }
-    (opening, closing) = (ends.first { $0.value == -1 }?.key, ends.first { $0.value == 1 }?.key)
-    guard ends.count == 2, opening != nil else { return nil }
+    rows.add(entry, balance: balance, fee: try cells.number(.fee, row))
+    return true
   }
 }

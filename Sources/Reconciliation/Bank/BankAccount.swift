@@ -78,7 +78,7 @@ package struct BankAccount {
   package init(
     _ statements: [ReadStatement], in currency: Currency, from: Day?, through: Day?
   ) throws(ReconciliationFault) {
-    let series = StatementSeries(statements.map(\.inOwnCurrency))
+    let series = StatementSeries(statements.map(\.compared))
     guard let first = from ?? series.days?.lowerBound, let last = through ?? series.days?.upperBound
     else { throw ReconciliationFault("the statements have no dates: give --from and --through.") }
     guard first <= last else {
@@ -86,8 +86,16 @@ package struct BankAccount {
     }
     (days, self.currency) = (first...last, currency)
     (problems, notes) = (series.problems, series.notes)
+    // CSV does not state its period.
+    if let stated = series.days, !statements.contains(where: { $0.format == .csv }) {
+      for (start, end) in [(first, stated.lowerBound + -1), (stated.upperBound + 1, last)]
+      where end >= start + StatementSeries.silentDayCountMax {
+        problems.append("No statement has \(start) to \(end).")
+      }
+    }
     (opening, closing) = (try units(series.opening), try units(series.closing))
     var (repeats, turnover) = ([String: Int](), Int128(0))
+    var prefix = (day: Day?.none, text: "")
     for entry in series.entries {
       guard let amount = try units(entry.amount), amount != 0 else { continue }
       turnover += abs(amount)
@@ -97,7 +105,8 @@ package struct BankAccount {
       if entry.date < first { opening = opening.map { $0 + amount } }
       if entry.date > last { closing = closing.map { $0 - amount } }
       guard days.contains(entry.date) else { continue }
-      let id = "\(entry.date.digits)-" + "\(amount)\n\(entry.identity)".digest.prefix(10)
+      if prefix.day != entry.date { prefix = (entry.date, entry.date.digits + "-") }
+      let id = prefix.text + "\(amount)\n\(entry.identity)".digest.prefix(10)
       repeats[id, default: 0] += 1
       let suffix = repeats[id].map { $0 > 1 ? "-\($0)" : "" } ?? ""
       items.append(BankItem(entry: entry, amount: amount, id: id + suffix))
@@ -122,11 +131,12 @@ package struct BankAccount {
 }
 
 extension ReadStatement {
-  /// With the amounts of its entries in the account's currency. Some banks only label an entry with
+  /// Without a later balance, and with the amounts of its entries in the account's currency. Some banks only label an entry with
   /// another one: the statement then adds up as it is.
-  fileprivate var inOwnCurrency: ReadStatement {
+  fileprivate var compared: ReadStatement {
     guard addsUp != true else { return self }
     var statement = self
+    if isClosingLater { statement.closing = nil }
     for (place, entry) in entries.enumerated() where entry.isBooked {
       guard let other = entry.currency else { continue }
       statement.entries[place].amount = entry.accountAmount ?? .zero

@@ -4,13 +4,11 @@ package import PaymentFiles
 /// The statements of one account in one currency, in order, with each booked entry once.
 package struct StatementSeries {
   /// So many days without a statement are a long weekend.
-  private static let silentDayCountMax = 4
+  static let silentDayCountMax = 4
 
-  /// What shows that two entries are one.
-  private struct Sameness: Hashable {
-    let date: Day
-    let amount: BankAmount
-    let identity: String
+  private struct DayAndSum: Hashable {
+    let day: Day
+    let sum: BankAmount
   }
 
   package private(set) var entries: [BankEntry] = []
@@ -22,8 +20,10 @@ package struct StatementSeries {
   package private(set) var problems: [String] = []
   package private(set) var notes: [String] = []
 
-  /// The places in ``entries`` by day and amount, with the format that had each.
-  private var places: [Sameness: [(place: Int, format: ReadStatement.Format)]] = [:]
+  /// Nil if there is only one statement.
+  private var known: KnownEntries?
+  /// The announced entries that the statement of their day lacks, by announcement.
+  private var announced: [[BankEntry]] = []
   /// The sum of ``entries``.
   private var sum = BankAmount.zero
   /// The statement that reaches furthest.
@@ -32,19 +32,41 @@ package struct StatementSeries {
   private var complete: Set<Day> = []
 
   package init(_ statements: [ReadStatement]) {
-    let distinct = withoutRepetitions(statements)
-    let isWhole = { (statement: ReadStatement) in statement.addsUp != nil }
-    // A notification or an interim report adds nothing to a statement of its day.
-    for statement in distinct where isWhole(statement) && statement.format != .report {
-      guard let from = statement.from, let through = statement.through else { continue }
-      complete.formUnion((from.number...through.number).map { Day($0) })
-    }
-    let needsPlaces = distinct.count > 1
+    let distinct = Self.withPagesJoined(withoutRepetitions(statements))
+    known = distinct.count > 1 ? KnownEntries() : nil
+    var unmarked = 0
     for statement in Self.ordered(distinct.filter { !$0.isInterim }) {
-      take(statement, needsPlaces)
+      take(statement)
+      guard statement.addsUp != nil, statement.format != .report, let from = statement.from,
+        let end = statement.through?.number, end >= unmarked
+      else { continue }
+      complete.formUnion((max(from.number, unmarked)...end).map { Day($0) })
+      unmarked = end + 1
     }
-    for statement in Self.ordered(distinct.filter(\.isInterim)) { take(statement, needsPlaces) }
-    places = [:]
+    if let last, last.isContinued { problems.append("\(last.place): its next page is missing.") }
+    for statement in Self.ordered(distinct.filter(\.isInterim)) { take(statement) }
+    takeAnnounced()
+    known = nil
+  }
+
+  /// Makes one statement of the pages of a camt.053 that have no balances of their own.
+  private static func withPagesJoined(_ statements: [ReadStatement]) -> [ReadStatement] {
+    var groups = Groups<String, [ReadStatement]>()
+    for (place, one) in statements.enumerated() {
+      let isPage = one.page != nil && one.format == .statement && one.addsUp == nil
+      let name = isPage ? one.number.map { "number \($0)" } ?? "id " + one.id : "\(place)"
+      groups.update(name, from: []) { $0.append(one) }
+    }
+    return groups.all.map { _, given in
+      let pages = given.sorted { $0.page ?? 0 < $1.page ?? 0 }
+      return pages.dropFirst().reduce(into: pages[0]) { whole, page in
+        whole.entries += page.entries
+        whole.faults += page.faults
+        (whole.closing, whole.isContinued) = (page.closing, page.isContinued)
+        whole.from = [whole.from, page.from].compactMap(\.self).min()
+        whole.through = [whole.through, page.through].compactMap(\.self).max()
+      }
+    }
   }
 
   private mutating func withoutRepetitions(_ statements: [ReadStatement]) -> [ReadStatement] {
@@ -100,70 +122,63 @@ package struct StatementSeries {
     }
   }
 
-  private mutating func take(_ statement: ReadStatement, _ needsPlaces: Bool) {
+  private mutating func take(_ statement: ReadStatement) {
     problems += statement.problems.map { "\(statement.place): \($0)" }
     notes += statement.notes.map { "\(statement.place): \($0)" }
     let booked = statement.entries.filter(\.isBooked)
-    let known = twins(of: booked, in: statement)
+    let isContinuing = statement.opening != nil && statement.opening == closing
+    let twins =
+      known?.twins(of: booked, in: statement, isContinuing: isContinuing) ?? booked.map { _ in nil }
     let (start, earlierSum) = (entries.count, sum)
-    for (entry, twin) in zip(booked, known) {
+    var lacking: [BankEntry] = []
+    for (entry, twin) in zip(booked, twins) {
       if let twin {
         if entries[twin].parts.isEmpty { entries[twin].parts = entry.parts }
-      } else if !statement.isInterim || !complete.contains(entry.date) {
+      } else if statement.isInterim, complete.contains(entry.date) {
+        lacking.append(entry)
+      } else {
+        known?.add(entry, at: entries.count, of: statement)
         entries.append(entry)
         sum += entry.amount
       }
     }
-    for place in entries.indices.dropFirst(start) where needsPlaces {
-      places[Self.sameness(entries[place]), default: []].append((place, statement.format))
-    }
-    if entries.count - start < booked.count {
+    if !lacking.isEmpty { announced.append(lacking) }
+    if case let count = twins.count(where: { $0 != nil }), count > 0 {
       notes.append(
-        "\(statement.place): \(booked.count - entries.count + start) of its \(booked.count) entries are"
-          + " in other statements too, and count once.")
+        "\(statement.place): \(count) of its \(booked.count) entries are in other statements too, and count once."
+      )
     }
     follow(statement, adding: sum - earlierSum, isAdding: entries.count > start)
   }
 
-  private static func sameness(_ entry: BankEntry, identity: String = "") -> Sameness {
-    Sameness(date: entry.date, amount: entry.amount, identity: identity)
-  }
-
-  /// For each entry, the place of the same one from an earlier statement. Banks repeat their
-  /// references and write other texts in other formats, so days and amounts decide wherever balances
-  /// can confirm them.
-  private func twins(of booked: [BankEntry], in statement: ReadStatement) -> [Int?] {
-    var found = [Int?](repeating: nil, count: booked.count)
-    guard let days, let from = statement.from, from <= days.upperBound else { return found }
-    var (exact, used) = ([Sameness: [Int]](), Set<Int>())
-    for key in Set(booked.map { Self.sameness($0) }) {
-      for (place, _) in (places[key] ?? []).reversed() {
-        exact[Self.sameness(entries[place], identity: entries[place].identity), default: []].append(
-          place)
+  /// Makes announced entries the parts of a batch that has their sum: those of one notification, or
+  /// else all of a day.
+  private mutating func takeAnnounced() {
+    guard !announced.isEmpty else { return }
+    var batches = Dictionary(grouping: entries.indices.filter { entries[$0].parts.isEmpty }) {
+      DayAndSum(day: entries[$0].date, sum: entries[$0].amount)
+    }
+    func left(of list: [BankEntry]) -> [BankEntry] {
+      var days = Groups<[Int], [BankEntry]>()
+      for entry in list {
+        days.update([entry.date.number, entry.amount.isNegative ? 1 : 0], from: []) {
+          $0.append(entry)
+        }
+      }
+      return days.all.flatMap { _, parts -> [BankEntry] in
+        let key = DayAndSum(day: parts[0].date, sum: parts.reduce(.zero) { $0 + $1.amount })
+        guard parts.count > 1, let batch = batches[key]?.popLast() else { return parts }
+        entries[batch].parts = parts.map { entry in
+          var part = entry.details
+          part.amount = entry.amount
+          return part
+        }
+        return []
       }
     }
-    for (place, entry) in booked.enumerated() {
-      found[place] = exact[Self.sameness(entry, identity: entry.identity)]?.popLast()
-      if let twin = found[place] { used.insert(twin) }
-    }
-    if let opening = statement.opening, opening == closing {
-      // It continues the last one, unless what they share adds up to nothing.
-      let shared = zip(booked, found).reduce(BankAmount.zero) {
-        $1.1 == nil ? $0 : $0 + $1.0.amount
-      }
-      return shared == .zero ? found : found.map { _ in nil }
-    }
-    var rest: [Sameness: [Int]] = [:]
-    for (place, entry) in booked.enumerated() where found[place] == nil {
-      let key = Self.sameness(entry)
-      if rest[key] == nil {
-        rest[key] = (places[key] ?? []).reversed().filter {
-          !used.contains($0.place) && (statement.closing != nil || $0.format != statement.format)
-        }.map(\.place)
-      }
-      found[place] = rest[key]?.popLast()
-    }
-    return found
+    guard let first = left(of: announced.flatMap { left(of: $0) }).map(\.date).min() else { return }
+    notes.append(
+      "A notification has entries that the statement of \(first) lacks. They are not compared.")
   }
 
   /// Checks that a statement follows the earlier ones, and takes its days and balances.
@@ -214,7 +229,7 @@ package struct StatementSeries {
 
 extension ReadStatement {
   /// Whether it announces entries that a statement of their day will have again.
-  fileprivate var isInterim: Bool {
+  var isInterim: Bool {
     format == .notification || closing == nil && [.report, .mt940].contains(format)
   }
 

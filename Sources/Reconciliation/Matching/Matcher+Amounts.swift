@@ -4,7 +4,7 @@ import PaymentFiles
 // The steps that go by amounts and dates, and the order of all.
 extension Matcher {
   /// Most open entries near a day of which all sums are tried.
-  private static let summandCountMax = 12
+  static let summandCountMax = 12
 
   private struct DayGroup: Hashable {
     let day: Day
@@ -33,6 +33,7 @@ extension Matcher {
       }
       matchAmounts(of: singles, through: last, rivals: .rivals)
     }
+    for kind in [KeyKind.id, .endToEndID, .reference] { matchSums(by: kind, isLast: true) }
     matchGroups(.group) { $0.id }
     matchGroups(.batch) { _ in "" }
     matchGroups(.batch) { $0.batchID }
@@ -45,7 +46,7 @@ extension Matcher {
     openEntries.filter { mayBeInTransit($0) && ledger[$0].date <= last }
   }
 
-  private var openWholes: [Int] { openProbes.filter { !probes[$0].isPart } }
+  var openWholes: [Int] { openProbes.filter { !probes[$0].isPart } }
 
   private mutating func matchAmounts(of open: [Int], through last: Day, rivals: MatchReason?) {
     var buckets = Groups<Int128, Bucket>()
@@ -86,7 +87,7 @@ extension Matcher {
         let entries = others.flatMap { groups.all[$0].value }
         let isCertain =
           own.count == 1 && others.count == 1
-          && own.allSatisfy { partCount($0) ?? entries.count == entries.count }
+          && own.allSatisfy { reason == .group || mayBeBatch($0, of: entries) }
         link(own, entries, isCertain ? reason : .possibleSum)
       }
     }
@@ -96,6 +97,23 @@ extension Matcher {
   private func partCount(_ probe: Int) -> Int? {
     let entry = bank[probes[probe].item].entry
     return entry.partCount ?? (entry.parts.isEmpty ? nil : entry.parts.count)
+  }
+
+  /// False if the bank states another number of payments, or one payment with one party.
+  private func mayBeBatch(_ probe: Int, of entries: [Int]) -> Bool {
+    if let count = partCount(probe) { return count == entries.count }
+    let details = probes[probe].details
+    return details.endToEndID.isEmpty && details.party.isEmpty || isCalledBatch(probe)
+      || entries.allSatisfy { ledger[$0].other == ledger[entries[0]].other }
+  }
+
+  private func isCalledBatch(_ probe: Int) -> Bool {
+    let words = [
+      "BATCH", "BULK", "SAMM", "COLLECTIV", "VERZAMEL", "REMISE", "REMESA", "SETTLEMENT", "PAYROLL",
+    ]
+    return MatchText(probes[probe].details.summary).tails.contains { tail in
+      words.contains { tail.starts(with: $0.utf8) }
+    }
   }
 
   /// Where few entries are open near a day, tries all their sums. Among many, some sum fits by chance.
@@ -118,8 +136,7 @@ extension Matcher {
       }
       guard (2...Self.summandCountMax).contains(lists.reduce(0) { $0 + $1.count }) else { continue }
       let near = lists.flatMap(\.self)
-      var sums: [Int128] = [0]
-      for entry in near { sums += sums.map { $0 + ledger[entry].amount } }
+      let sums = near.map { ledger[$0].amount }.subsetSums
       let masks = Dictionary(grouping: sums.indices.filter { $0.nonzeroBitCount > 1 }) { sums[$0] }
       for probe in own {
         let count = partCount(probe)
@@ -130,8 +147,9 @@ extension Matcher {
         let entries = near.indices.filter { mask >> $0 & 1 == 1 }.map { near[$0] }
         guard let first = entries.first else { continue }
         let isOfOneDay = entries.allSatisfy { ledger[$0].date == ledger[first].date }
+        let isLikely = count != nil || isOfOneDay || entries == near || isCalledBatch(probe)
         found.append(
-          (probe, entries, fitting.count == 1 && (count != nil || isOfOneDay || near.count <= 6)))
+          (probe, entries, fitting.count == 1 && isLikely && mayBeBatch(probe, of: entries)))
         for entry in entries { claims[entry, default: 0] += 1 }
       }
     }
@@ -141,4 +159,9 @@ extension Matcher {
         isCertain && entries.allSatisfy { claims[$0] == 1 } ? .batch : .possibleSum)
     }
   }
+}
+
+extension [Int128] {
+  /// The sum of each subset, at the place whose bits name its members.
+  var subsetSums: [Int128] { reduce([0]) { sums, next in sums + sums.map { $0 + next } } }
 }

@@ -27,7 +27,9 @@ extension Matcher {
   }
 
   /// A shorter beginning of a reference says too little.
-  private static let shortenedByteCountMin = 6
+  private static let shortenedByteCountMin = (withDigit: 6, letters: 12)
+  /// After so many days the same reference and amount may be the next month's.
+  private static let monthDayCount = 25
 
   /// The open entries whose key of a kind some open probe has, with that key.
   private func named(by kind: KeyKind) -> [(entry: Int, key: Int)] {
@@ -75,7 +77,13 @@ extension Matcher {
       if isUnique, bucket.probes.count == 1, bucket.ledger.count == 1,
         !probes[bucket.probes[0]].isLinked
       {
-        link(bucket.probes, bucket.ledger, kind.reason)
+        let day = ledger[bucket.ledger[0]].date
+        let isFar =
+          abs(day.number - date(ofProbe: bucket.probes[0]).number) > max(Self.monthDayCount, window)
+        let isInTransit = day < days.lowerBound && carried ?? 0 != 0
+        link(
+          bucket.probes, bucket.ledger,
+          kind == .reference && isFar && !isInTransit ? .otherMonth : kind.reason)
       } else {
         pair(bucket, kind.reason)
       }
@@ -97,7 +105,11 @@ extension Matcher {
     for place in open {
       guard let amount = probes[place].amount else { continue }
       let tails = probes[place].details.searchedTexts.flatMap { MatchText($0).tails }
-        .filter { $0.count >= Self.shortenedByteCountMin && table.mayBegin($0) }
+        .filter { tail in
+          let least = Self.shortenedByteCountMin
+          return table.mayBegin(tail)
+            && tail.count >= (tail.contains(where: \.isDigit) ? least.withDigit : least.letters)
+        }
       for tail in tails.sorted(by: { $0.count > $1.count }) {
         let first = partition(sorted.count) {
           sorted[$0].amount != amount
@@ -118,8 +130,8 @@ extension Matcher {
   }
 
   /// Links entries of the same key whatever their amounts: a batch, the parts of a payment, or two
-  /// that differ.
-  mutating func matchSums(by kind: KeyKind) {
+  /// that differ. `isLast`: also if they differ by more than half, as a fee does from its payment.
+  mutating func matchSums(by kind: KeyKind, isLast: Bool = false) {
     var buckets = Groups<Int, Bucket>()
     for (entry, key) in named(by: kind) {
       buckets.update(key, from: Bucket()) { $0.ledger.append(entry) }
@@ -143,10 +155,14 @@ extension Matcher {
             || isSpecific && days.contains(ledger[entry].date))
       }
       let surplus = entries.reduce(-amount) { $0 + ledger[$1].amount }
-      let alike = entries.filter { ledger[$0].amount.signum() == amount.signum() }
+      let alike = entries.filter { entry in
+        ledger[entry].amount.signum() == amount.signum() && mayBeInTransit(entry)
+          && (!isLast || days.contains(ledger[entry].date))
+      }
       if !entries.isEmpty, surplus == 0 {
         link([place], entries, kind.reason)
-      } else if isSpecific, !alike.isEmpty {
+      } else if isSpecific, !alike.isEmpty, isLast || alike.count > 1 || abs(surplus) <= abs(amount)
+      {
         // The bank has left out one payment of a batch.
         let lost = alike.filter { ledger[$0].amount == surplus && alike.count > 1 }
         link([place], alike.filter { [$0] != lost }, kind.reason)

@@ -17,8 +17,9 @@ enum MatchReason: String, CaseIterable {
   case rivals = "several entries fit"
   case otherReference = "amount and date fit, but the references differ"
   case possibleSum = "may be the sum of a batch"
+  case otherMonth = "reference and amount fit, but may be of another month"
 
-  var isUncertain: Bool { [.rivals, .otherReference, .possibleSum].contains(self) }
+  var isUncertain: Bool { [.rivals, .otherReference, .possibleSum, .otherMonth].contains(self) }
 }
 
 /// Links the bank's entries with the ledger's, the best evidence first. Each step sorts or hashes
@@ -51,7 +52,7 @@ struct Matcher {
 
   let bank: [BankItem]
   /// With the bank's sign.
-  let ledger: [Movement]
+  private(set) var ledger: [Movement]
   let days: ClosedRange<Day>
   /// Most days between two entries that only amounts or names link.
   let window: Int
@@ -82,6 +83,15 @@ struct Matcher {
       }
     }
     firstProbes.append(probes.count)
+  }
+
+  /// Forgets all links, and gives the ledger's entries the other sign.
+  mutating func restartWithOtherSign() {
+    for entry in ledger.indices {
+      (ledger[entry].amount, isTaken[entry]) = (-ledger[entry].amount, false)
+    }
+    for probe in probes.indices { probes[probe].isLinked = false }
+    (links, carried) = (Links(count: bank.count + ledger.count), nil)
   }
 
   private mutating func add(_ new: Probe) {

@@ -40,6 +40,15 @@ struct MirrorReader {
     return currency
   }
 
+  /// After an import the index of dates may be behind. A node waits 3 s before it says so.
+  func waitForIndex() async throws {
+    for _ in 0..<200 {
+      let answer = try await reader.answer("/v1/periods", [consistency], or: [503])
+      guard answer.body?["code"]?.text == "index_building" else { return }
+      Terminal.progress("waiting for the node's index …")
+    }
+  }
+
   /// The last days of all closings, ascending.
   func closings() async throws -> [Day] {
     let all = try await reader.get("/v1/periods", [consistency])["closings"]?.elements ?? []
@@ -59,13 +68,14 @@ struct MirrorReader {
       ("account", account), ("currency", currency.code), ("from", "\(days.lowerBound)"),
       ("through", "\(days.upperBound)"), ("limit", "10000"), consistency,
     ]
-    var (all, cursor) = ([Movement](), String?.none)
+    var (all, cursor, dates) = ([Movement](), String?.none, [String: Day]())
     while true {
       let page = try await reader.get("/v1/movements", query + [("cursor", cursor)])
       for row in page["movements"]?.elements ?? [] {
         guard let number = row["number"]?.integer, let id = row["transaction_id"]?.text,
-          let date = row["date"]?.text.flatMap({ Day(text: $0.utf8) })
+          let text = row["date"]?.text, let date = dates[text] ?? Day(text: text.utf8)
         else { throw Self.unreadable }
+        dates[text] = date
         var one = Movement(
           number: UInt64(clamping: number), id: id, date: date, amount: try units(row["amount"]))
         (one.other, one.reference) = (

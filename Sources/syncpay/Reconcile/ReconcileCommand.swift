@@ -127,6 +127,7 @@ struct ReconcileCommand: OperatorCommand {
   {
     let currency = try await ledger.currency(
       statements.lazy.compactMap(\.currency).first ?? fileOptions.currency)
+    try await ledger.waitForIndex()
     let bank = try BankAccount(statements, in: currency, from: from, through: through)
     let isOwn = statements.allSatisfy { $0.isOwn && $0.account == name }
     var mirror = Mirror(name: name, sign: sign ?? (isOwn ? .same : .mirror))
@@ -158,6 +159,13 @@ struct ReconcileCommand: OperatorCommand {
     try await ledger.avoidUsedIDs(in: &proposal)
     do { try Files.replace(path, with: proposal.csv(other: against)) } catch {
       throw CommandFailure(.usage, "\(path) cannot be written: \(Files.reason(of: error)).")
+    }
+    if let first = proposal.withheld.first {
+      Terminal.note(
+        "Not proposed, because an open item of the ledger has the same amount: \(first)"
+          + (proposal.withheld.count > 1 ? " and \(proposal.withheld.count - 1) more" : "")
+          + ". Match the two in --matches, or give the ledger's a note there; --transit finds older ones."
+      )
     }
     let count = proposal.payments.count
     Terminal.note(
