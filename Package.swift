@@ -206,6 +206,7 @@ let package = Package(
       [
         "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
         "FormatOne", "PaymentFiles", "Replica", "NodeServer", "NodeAPI", "Books", "Reconciliation",
+        "LedgerRecords",
       ]),
     library(
       "NodeCommand",

@@ -55,19 +55,23 @@ enum StatementFuzzing {
     """
     <Document><BkToCstmrStmt><Stmt><Id>1</Id><Acct><Id><IBAN>X1</IBAN></Id><Ccy>EUR</Ccy></Acct>\
     <Bal><Tp><Cd>OPBD</Cd></Tp><Amt Ccy="EUR">9</Amt><CdtDbtInd>DBIT</CdtDbtInd><Dt><Dt>2026-01-02\
-    </Dt></Dt></Bal><Ntry><Amt Ccy="USD">3.50</Amt><CdtDbtInd>CRDT</CdtDbtInd><Sts>BOOK</Sts><ValDt>\
+    </Dt></Dt></Bal><Ntry><Amt Ccy="USD">3.50</Amt><CdtDbtInd>CRDT</CdtDbtInd>\
+    <Sts>BOOK</Sts><ValDt>\
     <Dt>2026-01-03</Dt></ValDt><AmtDtls><TxAmt><Amt Ccy="EUR">3</Amt></TxAmt></AmtDtls><NtryDtls>\
     <Btch><NbOfTxs>2</NbOfTxs></Btch><TxDtls><Refs><EndToEndId>a1</EndToEndId></Refs></TxDtls>\
-    <TxDtls><RltdPties><Dbtr><Nm>N</Nm></Dbtr></RltdPties><RmtInf><Ustrd>b</Ustrd></RmtInf></TxDtls>\
+    <TxDtls><RltdPties><Dbtr><Nm>N</Nm></Dbtr></RltdPties><RmtInf>\
+    <Ustrd>b</Ustrd></RmtInf></TxDtls>\
     </NtryDtls></Ntry></Stmt></BkToCstmrStmt></Document>
     """,
     """
     {1:F}{4:\n:20:A\n:25:1/2\n:28C:1/1\n:60F:C260101EUR1,\n:61:2602300301RDR6,00N024X//Y
-    :86:105?00Fee?20EREF+a1?21SVWZ+b?32N\n:61:260102D1,NTRF\n:86:/EREF/a/1/NAME/N\n:62M:C260301EUR6,\n-}
+    :86:105?00Fee?20EREF+a1?21SVWZ+b?32N\n:61:260102D1,NTRF\
+    \n:86:/EREF/a/1/NAME/N\n:62M:C260301EUR6,\n-}
     :20:B\n:25:1/2\n:60M:C260301EUR6,\n:62F:D260302EUR2,\n-
     """,
     """
-    01,a,b,260102,0200,1,,,2/\n02,b,a,1,260102,,EUR,/\n03,7,,010,+500,,,015,400,,D,1,0,4/\n88,040,1,,/
+    01,a,b,260102,0200,1,,,2/\n02,b,a,1,260102,,EUR,/\
+    \n03,7,,010,+500,,,015,400,,D,1,0,4/\n88,040,1,,/
     16,475,200,V,260103,,r,c,text, more\n88,again\n16,115,100,S,1,2,3,,/\n49,1201,6/\n98,1201,1,8/
     99,1201,1,10/
     """,
@@ -77,7 +81,8 @@ enum StatementFuzzing {
     </STMTTRN><!-- > --><LEDGERBAL><BALAMT>1,000.25<DTASOF>20260104</LEDGERBAL></STMTRS></OFX>
     """,
     """
-    Title\nKonto;Buchungstag;Valuta;Text;Soll;Haben;Saldo (EUR)\n1;03.01.26;03.01.26;"a;b";1,50;;1.000,00
+    Title\nKonto;Buchungstag;Valuta;Text;Soll;Haben;Saldo (EUR)\
+    \n1;03.01.26;03.01.26;"a;b";1,50;;1.000,00
     1;02.01.26;;b;;2;1.001,50\n;;;Anfangssaldo;;;999,50\n
     """,
     "Date,Amount,Type,Status\n01/13/2026,$5,debit,Posted\n01/14/2026,(2.50) CR,credit,Pending\n",

@@ -37,7 +37,8 @@ package struct Proposal {
   }
 
   package private(set) var payments: [Payment] = []
-  /// The ids of the bank's entries that are left out, because an open one in the ledger has their amount.
+  /// The ids of the bank's entries that are left out, because an open one in the ledger has their
+  /// amount.
   package private(set) var withheld: [String] = []
   private let mirror: Mirror
   private let currency: Currency

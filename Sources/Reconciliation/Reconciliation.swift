@@ -143,8 +143,9 @@ package struct Reconciliation {
     return item
   }
 
-  /// Finds what else the opening balances differ by, if that is one entry, whole days or entries with notes: entries of
-  /// the first days that the bank had booked before, or earlier ones that it still lacks.
+  /// Finds what else the opening balances differ by, if that is one entry, whole days or entries
+  /// with notes: entries of the first days that the bank had booked before, or earlier ones that it
+  /// still lacks.
   private mutating func explainOpening(open: [Int], _ notes: [Int: String]) {
     let known = items.reduce(remainder.bookedLater + remainder.inStatements) { $0 + $1.difference }
     let rest = ledgerClosing - (bank.closing ?? 0) - known
@@ -215,7 +216,8 @@ package struct Reconciliation {
     problems.insert(
       "The other sign would match \(count) of the bank's \(bank.items.count) entries, and this one"
         + " matches \(matchedCount). If money at the bank is a"
-        + " \(mirror.sign == .mirror ? "positive" : "negative") balance of \(mirror.name), say --sign"
+        + " \(mirror.sign == .mirror ? "positive" : "negative") balance of \(mirror.name),"
+        + " say --sign"
         + " \(mirror.sign.other.rawValue).", at: 0)
   }
 }

@@ -130,7 +130,10 @@ def bai2(entries, opening):
         own = [(n, entry) for n, entry in enumerate(entries) if entry.day == day]
         closing = opening + sum(entry.cents for _, entry in own)
         total = opening + closing + sum(abs(entry.cents) for _, entry in own)
-        lines += [f"02,US,BANK,1,{day:%y%m%d},,EUR,2/", f"03,4711,,010,{opening},,,015,{closing},,/"]
+        lines += [
+            f"02,US,BANK,1,{day:%y%m%d},,EUR,2/",
+            f"03,4711,,010,{opening},,,015,{closing},,/",
+        ]
         for n, entry in own:
             kind = 699 if entry.cents < 0 else 399
             lines += [f"16,{kind},{abs(entry.cents)},,B{n},{single_id(entry)}/", f"88,{entry.text}"]

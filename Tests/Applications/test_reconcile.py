@@ -210,12 +210,17 @@ def test_what_cannot_be_compared_is_refused(start, tmp_path, words, status, reas
 
 def test_pages_of_movements_have_each_entry_once_while_payments_go_on(guarded):
     node, chance = guarded(), random.Random(1)
-    http, today = node.client("all", "pay", "read:balance"), datetime.datetime.now(datetime.UTC).date()
+    http, today = (
+        node.client("all", "pay", "read:balance"),
+        datetime.datetime.now(datetime.UTC).date(),
+    )
 
     def one():
         day = chance.choice([None, today, today - datetime.timedelta(chance.randrange(9))])
         own = payment("bank", "shop", str(chance.randrange(1, 99)))
-        return chance.choice([own, group(own, own, own)]) | ({"value_date": str(day)} if day else {})
+        return chance.choice([own, group(own, own, own)]) | (
+            {"value_date": str(day)} if day else {}
+        )
 
     operate(http, [one() for _ in range(200)])
     query = {"account": "bank", "from": str(today - datetime.timedelta(4)), "limit": 7}
@@ -228,7 +233,9 @@ def test_pages_of_movements_have_each_entry_once_while_payments_go_on(guarded):
     days = {"from": query["from"], "to": str(today + datetime.timedelta(2)), "dates": "value"}
     whole = http.get("/v1/accounts/bank/statement", params=days).json()
     assert [row["number"] for row in found] == sorted(row["number"] for row in whole["entries"])
-    assert [page["opening"], page["closing"]] == [whole[end]["balance"] for end in ("opening", "closing")]
+    assert [page["opening"], page["closing"]] == [
+        whole[end]["balance"] for end in ("opening", "closing")
+    ]
     assert http.get("/v1/movements", params=query | cursor | {"account": "shop"}).status_code == 400
     other = node.client("other", "read:balance=shop")
     assert other.get("/v1/movements", params=query).status_code == 403

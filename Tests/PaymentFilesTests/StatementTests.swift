@@ -13,7 +13,8 @@ private func statements(
   return files.statements
 }
 
-/// Each statement as `account currency opening [date amount, …] closing`, or why the file is refused.
+/// Each statement as `account currency opening [date amount, …] closing`, or why the file is
+/// refused.
 private func shown(_ text: String, _ change: (inout BankFileOptions) -> Void = { _ in }) -> String {
   do {
     return try statements(Array(text.utf8), change).map { one in
@@ -22,7 +23,8 @@ private func shown(_ text: String, _ change: (inout BankFileOptions) -> Void = {
       }
       let ends = [one.opening, one.closing].map { $0?.text(in: one.currency) ?? "-" }
       return
-        "\(one.account ?? "-") \(one.currency ?? "-") \(ends[0]) [\(entries.joined(separator: ", "))] \(ends[1])"
+        "\(one.account ?? "-") \(one.currency ?? "-") \(ends[0])"
+        + " [\(entries.joined(separator: ", "))] \(ends[1])"
         + one.faults.map { " ! " + $0 }.joined()
     }.joined(separator: "\n")
   } catch { return error.message }
@@ -36,8 +38,10 @@ private func camt(_ body: String, message: String = "BkToCstmrStmt", child: Stri
   -> String
 {
   """
-  <?xml version="1.0" encoding="UTF-8"?><e:Box xmlns:e="box"><Document xmlns="camt"><\(message)><\(child)>\
-  <Acct><Id><IBAN>X1</IBAN></Id><Ownr><Id>no</Id></Ownr></Acct>\(body)</\(child)></\(message)></Document></e:Box>
+  <?xml version="1.0" encoding="UTF-8"?><e:Box xmlns:e="box">\
+  <Document xmlns="camt"><\(message)><\(child)>\
+  <Acct><Id><IBAN>X1</IBAN></Id><Ownr><Id>no</Id></Ownr>\
+  </Acct>\(body)</\(child)></\(message)></Document></e:Box>
   """
 }
 
@@ -64,7 +68,8 @@ private func bai2(_ records: String, status: Int = 1) -> String {
 private func ofx(_ entries: String) -> String {
   """
   OFXHEADER:100\n\n<OFX><STMTRS><CURDEF>USD<BANKACCTFROM><ACCTID>12 34</BANKACCTFROM><BANKTRANLIST>\
-  \(entries)</BANKTRANLIST><LEDGERBAL><BALAMT>-7</LEDGERBAL><AVAILBAL><BALAMT>9</AVAILBAL></STMTRS></OFX>
+  \(entries)</BANKTRANLIST><LEDGERBAL><BALAMT>-7</LEDGERBAL><AVAILBAL>\
+  <BALAMT>9</AVAILBAL></STMTRS></OFX>
   """
 }
 
@@ -115,7 +120,8 @@ private func cut(_ text: String, _ count: Int) -> String { String(text.dropLast(
       """
     #expect(
       shown(mt940(lines))
-        == "1/2 EUR 10.00 [2025-12-31 -1.00, 2026-01-02 2.50, 2026-02-28 0.00, 2025-12-30 4.00] -1.50"
+        == "1/2 EUR 10.00 [2025-12-31 -1.00, 2026-01-02 2.50, 2026-02-28 0.00,"
+        + " 2025-12-30 4.00] -1.50"
     )
     #expect(
       shown("{1:F01}{2:I940}{4:" + mt940(":61:260102D1,NTRF").dropLast() + "}{5:x}").contains(
@@ -150,8 +156,10 @@ private func cut(_ text: String, _ count: Int) -> String { String(text.dropLast(
   @Test func `OFX needs no closing tags, and has the ledger balance`() throws {
     let text = ofx(
       """
-      <STMTTRN><DTPOSTED>20260102120000[-5:EST]<TRNAMT>-1,5<NAME>A&amp;B &#65; & C<MEMO><![CDATA[a>b&lt;]]>\
-      <BANKACCTTO><ACCTID>9</BANKACCTTO><stmttrn><dtposted>20260103</dtposted><trnamt>+1,000.25</trnamt></stmttrn>\
+      <STMTTRN>\
+      <DTPOSTED>20260102120000[-5:EST]<TRNAMT>-1,5<NAME>A&amp;B &#65; & C<MEMO><![CDATA[a>b&lt;]]>\
+      <BANKACCTTO><ACCTID>9</BANKACCTTO><stmttrn><dtposted>20260103</dtposted>\
+      <trnamt>+1,000.25</trnamt></stmttrn>\
       <STMTTRNP><DTTRAN>20260104<TRNAMT>.5</STMTTRNP>
       """)
     #expect(
@@ -161,11 +169,14 @@ private func cut(_ text: String, _ count: Int) -> String { String(text.dropLast(
   }
 
   @Test(arguments: [
-    "Date,Withdrawal,Deposit,Balance\n01/14/2026,,\"€1,000.00\",\"€1,008.50\"\n01/13/2026,€1.50,,€8.50\n",
-    "Konto 5;\n\nBuchungstag;Valuta;Soll;Haben;Saldo (EUR)\n13.01.26;;-1,50;;8,50\n14.01.26;;;1.000;1.008,50\nSumme;;1,50;1.000;\n",
+    "Date,Out,Deposit,Balance\n01/14/2026,,\"€1,000.00\",\"€1,008.50\"\n01/13/2026,€1.50,,€8.50\n",
+    "Konto 5;\n\nBuchungstag;Valuta;Soll;Haben;Saldo"
+      + " (EUR)\n13.01.26;;-1,50;;8,50\n14.01.26;;;1.000;1.008,50\nSumme;;1,50;1.000;\n",
     "Datum\tAf Bij\tBedrag (EUR)\tSaldo\n20260113\tAf\t1,50\t8,50\n20260114\tBij\t1000\t1008,50\n",
-    "Date;Text;Amount;Valuta\n;Opening balance;10.00;\n13 Jan 2026;a;1.50 DR;EUR\n14 Jan 2026;b;1'000.00 CR;EUR\n2026-01-14;Closing balance;1008.50;EUR\n",
-    "booking_date|amount|currency|balance\r2026-01-13 09:00:00|(1.50)|eur|\r2026-01-14T09:00:00Z|+1000|EUR|1008.5",
+    "Date;Text;Amount;Valuta\n;Opening balance;10.00;\n13 Jan 2026;a;1.50 DR;EUR\n14 Jan"
+      + " 2026;b;1'000.00 CR;EUR\n2026-01-14;Closing balance;1008.50;EUR\n",
+    "booking_date|amount|currency|balance\r2026-01-13"
+      + " 09:00:00|(1.50)|eur|\r2026-01-14T09:00:00Z|+1000|EUR|1008.5",
   ])
   func `CSV is read in the dialects of banks`(text: String) {
     #expect(shown(text) == "- EUR 10.00 [2026-01-13 -1.50, 2026-01-14 1000.00] 1008.50")

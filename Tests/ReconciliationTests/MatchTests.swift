@@ -211,7 +211,8 @@ import Testing
 
   @Test func `interim reports and pages add to their statement`() throws {
     let interim =
-      ":20:A\n:25:1\n:34F:EUR0,\n:61:260107C10,NTRFINV-1\n:61:260107C20,NTRFINV-2\n:61:251229D5,NTRF\n"
+      ":20:A\n:25:1\n:34F:EUR0,\n:61:260107C10,NTRFINV-1\n:61:260107C20,NTRFINV-2\n"
+      + ":61:251229D5,NTRF\n"
     let whole = statement([(7, 30, "x")]).replacing(
       ":62F:C260131EUR30", with: ":61:2512290102D5,NTRF\n:62F:C260131EUR25")
     let scene = try Scene(
@@ -223,7 +224,8 @@ import Testing
     let pages = [("OPBD", 0, 1, false), ("CLBD", 10, 2, true)].map { code, balance, page, isLast in
       let sum = { "<Amt Ccy='EUR'>\($0)</Amt><CdtDbtInd>CRDT</CdtDbtInd>" } as (Int) -> String
       return """
-        <BkToCstmrStmt><GrpHdr><MsgPgntn><PgNb>\(page)</PgNb><LastPgInd>\(isLast)</LastPgInd></MsgPgntn>\
+        <BkToCstmrStmt><GrpHdr><MsgPgntn><PgNb>\(page)</PgNb>\
+        <LastPgInd>\(isLast)</LastPgInd></MsgPgntn>\
         </GrpHdr><Stmt><Id>S</Id><Bal><Tp><Cd>\(code)</Cd></Tp>\(sum(balance))</Bal><Ntry>\(sum(5))\
         <BookgDt><Dt>2026-01-02</Dt></BookgDt></Ntry></Stmt></BkToCstmrStmt>
         """

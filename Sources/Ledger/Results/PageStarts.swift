@@ -1,8 +1,8 @@
 import Bytes
 import Synchronization
 
-/// How the pages begin that bisections of results have visited, so that the next one reads and checks
-/// only its last few. Any thread may use it.
+/// How the pages begin that bisections of results have visited, so that the next one reads and
+/// checks only its last few. Any thread may use it.
 final class PageStarts: Sendable {
   /// The first entry of a page.
   struct Start: Sendable {

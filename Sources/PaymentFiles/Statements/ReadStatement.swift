@@ -72,7 +72,8 @@ package struct BankEntry: Sendable {
   package var date = Day.first
   package var valueDate: Day?
   package var amount = BankAmount.zero
-  /// Nil if it is the account's. ``accountAmount`` is then the amount in that, if the bank gives it.
+  /// Nil if it is the account's. ``accountAmount`` is then the amount in that, if the bank gives
+  /// it.
   package var currency: String?
   package var accountAmount: BankAmount?
   /// False if it is pending, or only announced.

@@ -25,7 +25,8 @@ struct StatementRows {
     return balance != nil
   }
 
-  /// With the oldest entry first, and with the fees taken off unless the balances say that they are.
+  /// With the oldest entry first, and with the fees taken off unless the balances say that they
+  /// are.
   func ordered() -> ReadStatement {
     let plain = Self.ordered(statement, balances)
     guard fees.contains(where: { $0 != .zero }) else { return plain }

@@ -1,7 +1,8 @@
 import HybridTime
 import LedgerRecords
 
-/// The order of day, month and year in a date. A year of four digits at the beginning decides alone.
+/// The order of day, month and year in a date. A year of four digits at the beginning decides
+/// alone.
 package enum DateOrder: String, CaseIterable, Sendable {
   case dmy, mdy, ymd
 

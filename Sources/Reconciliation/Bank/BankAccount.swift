@@ -36,8 +36,8 @@ package struct BankAccount {
   ///
   /// - Parameters:
   ///   - all: those of all files.
-  ///   - numbers: the bank's names of the account; if none, the files must have only one, or `name`.
-  ///   - name: the account's name in the ledger.
+  ///   - numbers: the bank's names of the account; if none, the files must have only one, or
+  /// `name`.   - name: the account's name in the ledger.
   ///   - currency: nil if the files must have only one.
   package static func choose(
     among all: [ReadStatement], numbers: [String], name: String, currency: String?
@@ -114,7 +114,8 @@ package struct BankAccount {
     let pendingCount = statements.reduce(0) { $0 + $1.entries.count { !$0.isBooked } }
     if pendingCount > 0 {
       notes.append(
-        "Entries that are pending at the bank are not compared: \(ReportText.grouped(pendingCount))."
+        "Entries that are pending at the bank are not compared:"
+          + " \(ReportText.grouped(pendingCount))."
       )
     }
   }
@@ -131,8 +132,8 @@ package struct BankAccount {
 }
 
 extension ReadStatement {
-  /// Without a later balance, and with the amounts of its entries in the account's currency. Some banks only label an entry with
-  /// another one: the statement then adds up as it is.
+  /// Without a later balance, and with the amounts of its entries in the account's currency. Some
+  /// banks only label an entry with another one: the statement then adds up as it is.
   fileprivate var compared: ReadStatement {
     guard addsUp != true else { return self }
     var statement = self

@@ -106,7 +106,8 @@ package struct StatementListing {
       let days = statement.from.map { ", \($0) through \(statement.through ?? $0)" } ?? ""
       return StatementPage.Section(
         heading: "\(statement.place): \(statement.format.rawValue) of"
-          + " \(statement.account ?? "an unnamed account") in \(statement.currency ?? "an unnamed currency")"
+          + " \(statement.account ?? "an unnamed account") in"
+          + " \(statement.currency ?? "an unnamed currency")"
           + "\(days). Opening \(money(statement.opening)), booked \(money(statement.bookedSum)),"
           + " closing \(money(statement.closing)).",
         titles: [">date", ">amount", "status", "text"],

@@ -90,7 +90,8 @@ package struct StatementSeries {
         return true
       }
       problems.append(
-        "\(one.place): this statement is given twice, also as \(statements[first].place). It counts once."
+        "\(one.place): this statement is given twice, also as \(statements[first].place)."
+          + " It counts once."
       )
       return false
     }.map { statements[$0] }
@@ -145,7 +146,8 @@ package struct StatementSeries {
     if !lacking.isEmpty { announced.append(lacking) }
     if case let count = twins.count(where: { $0 != nil }), count > 0 {
       notes.append(
-        "\(statement.place): \(count) of its \(booked.count) entries are in other statements too, and count once."
+        "\(statement.place): \(count) of its \(booked.count) entries are in other"
+          + " statements too, and count once."
       )
     }
     follow(statement, adding: sum - earlierSum, isAdding: entries.count > start)

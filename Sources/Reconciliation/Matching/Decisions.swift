@@ -29,7 +29,8 @@ struct Decisions {
       }
       guard item == nil || !entries.isEmpty || row.ledgerID.isEmpty else {
         problems.append(
-          "The decided match in line \(row.line) names no entry of the account near the period: \(row.ledgerID)."
+          "The decided match in line \(row.line) names no entry of the account near the"
+            + " period: \(row.ledgerID)."
         )
         continue
       }

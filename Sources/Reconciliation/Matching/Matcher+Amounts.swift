@@ -116,7 +116,8 @@ extension Matcher {
     }
   }
 
-  /// Where few entries are open near a day, tries all their sums. Among many, some sum fits by chance.
+  /// Where few entries are open near a day, tries all their sums. Among many, some sum fits by
+  /// chance.
   private mutating func matchSubsets() {
     let byDay = Dictionary(grouping: weakEntries(through: days.upperBound)) {
       DayGroup(day: ledger[$0].date, isDebit: ledger[$0].amount < 0, name: "")

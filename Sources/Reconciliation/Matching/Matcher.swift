@@ -192,8 +192,8 @@ struct Matcher {
     }
   }
 
-  /// Whether pairing two sorted lists in order is the only way, or as good as any: those of one batch
-  /// or of one operation may be exchanged, and a bank books nothing before the ledger does.
+  /// Whether pairing two sorted lists in order is the only way, or as good as any: those of one
+  /// batch or of one operation may be exchanged, and a bank books nothing before the ledger does.
   private func isOnlyPairing(_ own: ArraySlice<Int>, _ others: ArraySlice<Int>) -> Bool {
     guard own.count == others.count, let probe = own.first, let entry = others.first else {
       return false

@@ -85,7 +85,8 @@ struct ReconcileBenchmark: Sendable {
         + "NONREF//B\(number)\n:86:\(text(number, evidence))\n"
     }
     return
-      ":20:A\n:25:1\n:60F:C\(dates[0])USD0,\n\(lines.joined()):62F:C\(dates[30])USD\(sum(evidence)),\n"
+      ":20:A\n:25:1\n:60F:C\(dates[0])USD0,\n\(lines.joined())"
+      + ":62F:C\(dates[30])USD\(sum(evidence)),\n"
   }
 
   private func camt(_ evidence: Evidence) -> String {
@@ -97,7 +98,8 @@ struct ReconcileBenchmark: Sendable {
         + "<Dt><Dt>\(Self.firstDay + days)</Dt></Dt></Bal>"
     }
     let lines = (0..<entries).map { number in
-      "<Ntry>\(credit(amount(number, evidence)))<Sts><Cd>BOOK</Cd></Sts><BookgDt><Dt>\(day(number) + 1)"
+      "<Ntry>\(credit(amount(number, evidence)))<Sts><Cd>BOOK</Cd></Sts>"
+        + "<BookgDt><Dt>\(day(number) + 1)"
         + "</Dt></BookgDt><AcctSvcrRef>B\(number)</AcctSvcrRef><NtryDtls><TxDtls><RmtInf><Ustrd>"
         + "\(text(number, evidence))</Ustrd></RmtInf></TxDtls></NtryDtls></Ntry>\n"
     }

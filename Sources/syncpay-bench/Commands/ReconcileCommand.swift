@@ -6,7 +6,8 @@ struct ReconcileCommand: AsyncParsableCommand {
     commandName: "reconcile", abstract: "Measure the reconciliation with a bank's statement.",
     discussion: """
       Starts a node, books a month of receipts, and times syncpay reconcile with the bank's MT940 \
-      and camt.053. Run it with several sizes: the time should grow as they do, also if all amounts \
+      and camt.053. Run it with several sizes: \
+      the time should grow as they do, also if all amounts \
       are equal.
       """)
 

@@ -8,7 +8,8 @@ import Reconciliation
 struct MirrorReader {
   /// Most entries of one range of days.
   private static let countMax = 2 * StatementFiles.countMax
-  /// So many ids of a proposal are looked up. A further one that is used is refused when it is paid.
+  /// So many ids of a proposal are looked up. A further one that is used is refused when it is
+  /// paid.
   private static let lookupCountMax = 1000
   private static let unreadable = CommandFailure(.refused, "the node's answer has no entries.")
 
@@ -88,7 +89,8 @@ struct MirrorReader {
       guard all.count <= Self.countMax else {
         throw CommandFailure(
           .usage,
-          "\(account) has more than \(ReportText.grouped(Self.countMax)) entries from \(days.lowerBound)"
+          "\(account) has more than \(ReportText.grouped(Self.countMax)) entries from"
+            + " \(days.lowerBound)"
             + " through \(days.upperBound): take a shorter period, or a lower --transit.")
       }
       cursor = try TransactionPage(page).cursor(after: cursor)

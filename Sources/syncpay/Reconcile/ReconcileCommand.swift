@@ -164,7 +164,8 @@ struct ReconcileCommand: OperatorCommand {
       Terminal.note(
         "Not proposed, because an open item of the ledger has the same amount: \(first)"
           + (proposal.withheld.count > 1 ? " and \(proposal.withheld.count - 1) more" : "")
-          + ". Match the two in --matches, or give the ledger's a note there; --transit finds older ones."
+          + ". Match the two in --matches, or give the ledger's a note there; --transit"
+          + " finds older ones."
       )
     }
     let count = proposal.payments.count
