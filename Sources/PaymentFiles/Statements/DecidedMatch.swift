@@ -19,7 +19,7 @@ package struct DecidedMatch: Sendable {
           let names = CSVRecord(whole, separator: separator).cells.prefix(100).map {
             StatementColumns.word($0.bytes.text)
           }
-          return (separator, columns.map { names.firstIndex(of: StatementColumns.word($0)) })
+          return (separator, columns.map { names.firstIndex(of: $0.filter(\.isLetter)) })
         }.first { !$1.prefix(2).contains(nil) }
         if line > 50 { break }
         continue

@@ -178,9 +178,10 @@ struct MT940Reader {
     let amount = try BankAmount(digits, line: line)
     (entry.amount, entry.isBooked) = (isDebit ? -amount : amount, mark.first != "E")
     rest = rest[digits.endIndex...].dropFirst(4)
-    let slashes = rest.firstRange(of: "//".utf8) ?? rest.endIndex..<rest.endIndex
-    entry.details.add(reference: Array(rest[..<slashes.lowerBound]))
-    entry.bankReference = BankDetails.id(Array(rest[slashes.upperBound...])) ?? ""
+    let slashes =
+      rest.indices.dropLast().first { rest[$0] == 0x2f && rest[$0 + 1] == 0x2f } ?? rest.endIndex
+    entry.details.add(reference: Array(rest[..<slashes]))
+    entry.bankReference = BankDetails.id(Array(rest[slashes...].dropFirst(2))) ?? ""
     for text in more { entry.details.add(text: text) }
     return (entry, hasDay)
   }

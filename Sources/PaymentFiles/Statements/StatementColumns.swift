@@ -183,7 +183,7 @@ struct StatementColumns {
       }
     }
     let letters = parts.joined().unicodeScalars.map { scalar in
-      accented.first { $0.0 == scalar }?.1 ?? scalar
+      scalar.isASCII ? scalar : accented.first { $0.0 == scalar }?.1 ?? scalar
     }
     return String(String.UnicodeScalarView(letters.filter(\.isASCII)))
   }

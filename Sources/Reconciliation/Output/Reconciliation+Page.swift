@@ -96,8 +96,11 @@ extension Reconciliation {
       }
     }
     guard count > 0 else { return [] }
-    let titles = ["", ">date", "id", ">amount", "text", ">days open", "why"]
-    let shown = titles.indices.filter { column in rows.contains { !$0[column].isEmpty } }
+    let titles = [">", ">date", "id", ">amount", "text", ">days open", "why"]
+    let isOneSided = status == .onlyAtBank || status == .onlyInLedger
+    let shown = titles.indices.dropFirst(isOneSided ? 1 : 0).filter { column in
+      rows.contains { !$0[column].isEmpty }
+    }
     let rest =
       "… and \(ReportText.grouped(count - rows.count)) more entries: CSV and JSON have all."
     return [
