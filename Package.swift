@@ -150,7 +150,7 @@ let package = Package(
       "Backups",
       [
         "Audit", "Bytes", "Evidence", "FormatOne", "JSONText", "PlainText", "Reports", "SegmentLog",
-        "Trust", "LedgerRecords",
+        "Trust", "Ledger", "LedgerRecords",
       ]),
     library(
       "ClockAudit",

@@ -2,6 +2,8 @@ import Audit
 import Bytes
 import Evidence
 import FormatOne
+// An incremental build otherwise misses changes to the size of the ledger in the audit's types.
+import Ledger
 import SegmentLog
 
 /// Verifies a directory of format 1 and writes its conversion to `upgrade.partial`. Changes no
