@@ -63,7 +63,7 @@ package struct Reconciliation {
     var proposed = ProposedEntries(
       ProposalID(account: mirror.name, currency: bank.currency), &matcher)
     matcher.matchIDs()
-    decisions.bookedEarlier += proposed.match(&matcher).map { ($0, "booked from a proposal") }
+    decisions.bookedEarlier += proposed.match(&matcher).map { ($0, MatchReason.proposed.rawValue) }
     for (entry, _) in decisions.bookedEarlier {
       matcher.carried = matcher.carried.map { $0 + ledger[entry].amount }
     }

@@ -166,6 +166,8 @@ private func cut(_ text: String, _ count: Int) -> String { String(text.dropLast(
       shown(text) == "12 34 USD - [2026-01-02 -1.50, 2026-01-03 1000.25, 2026-01-04 0.50?] -7.00")
     let details = try entries(text)[0].details
     #expect(details.party == ["A&B A & C", "9"] && details.texts == ["a>b&lt;"])
+    let marked = try entries(ofx("<STMTTRN><DTPOSTED>20260102<TRNAMT>1<MEMO>&lt;\u{338}"))
+    #expect(marked.map(\.details.texts) == [["<\u{338}"]])
   }
 
   @Test(arguments: [

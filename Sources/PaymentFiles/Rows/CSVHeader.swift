@@ -3,9 +3,9 @@ import LedgerRecords
 /// The separator and the columns of a CSV file.
 struct CSVHeader {
   /// The first one that fits is taken. A comma may also be a decimal mark, so it is the last.
-  private static let separators = Array("\t;|,".utf8)
+  static let separators = Array("\t;|,".utf8)
   /// Most lines up to the header.
-  private static let lineCountMax = 50
+  static let lineCountMax = 50
 
   let separator: UInt8
   let columns: [ColumnName]

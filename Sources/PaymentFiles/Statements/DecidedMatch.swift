@@ -15,13 +15,13 @@ package struct DecidedMatch: Sendable {
     var (all, header) = ([DecidedMatch](), (separator: UInt8, places: [Int?])?.none)
     while case let line = text.line, var whole = try text.nextLine() {
       guard let (separator, places) = header else {
-        header = StatementColumns.separators.lazy.map { separator in
+        header = CSVHeader.separators.lazy.map { separator in
           let names = CSVRecord(whole, separator: separator).cells.prefix(100).map {
             StatementColumns.word($0.bytes.text)
           }
           return (separator, columns.map { names.firstIndex(of: $0.filter(\.isLetter)) })
         }.first { !$1.prefix(2).contains(nil) }
-        if line > 50 { break }
+        if line > CSVHeader.lineCountMax { break }
         continue
       }
       let record = try CSVRecord(&whole, separator: separator, line: line, rest: &text)

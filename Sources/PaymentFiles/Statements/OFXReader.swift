@@ -35,7 +35,9 @@ struct OFXReader {
       let start = text.line
       let tag = try tag(&text)
       if tag.starts(with: "![CDATA[".utf8) {
-        let data = tag.dropFirst(8).dropLast(2).replacing("&".utf8, with: "&amp;".utf8)
+        let data = tag.dropFirst(8).dropLast(2).flatMap {
+          $0 == UInt8(ascii: "&") ? Array("&amp;".utf8) : [$0]
+        }
         if value.count < TextSource.rowByteCountMax { value += data }
       } else if next != UInt8(ascii: "!") {
         try reader.take(name, unescaped(value.bankValue), line: line, &files)
@@ -64,15 +66,19 @@ struct OFXReader {
   private static func unescaped(_ value: [UInt8]) -> [UInt8] {
     guard value.contains(UInt8(ascii: "&")) else { return value }
     let names = ["amp": "&", "lt": "<", "gt": ">", "quot": "\"", "apos": "'", "nbsp": " "]
-    let pieces = value.bankText(byteCountMax: 8192).split(
-      separator: "&", omittingEmptySubsequences: false)
-    return pieces.dropFirst().reduce(into: Array(pieces[0].utf8)) { text, piece in
-      let name = piece.prefix { $0 != ";" }
+    let pieces = Array(value.bankText(byteCountMax: 8192).utf8).split(
+      separator: UInt8(ascii: "&"), omittingEmptySubsequences: false)
+    return pieces.dropFirst().reduce(into: Array(pieces[0])) { text, piece in
+      let written = piece.prefix { $0 != UInt8(ascii: ";") }
+      let name = Array(written).text
       let number =
         name.hasPrefix("#x") ? UInt32(name.dropFirst(2), radix: 16) : UInt32(name.dropFirst())
       let scalar = name.hasPrefix("#") ? number.flatMap(Unicode.Scalar.init) : nil
-      let meant = name == piece ? nil : names[String(name)] ?? scalar.map(String.init)
-      text += (meant.map { $0 + piece[name.endIndex...].dropFirst() } ?? "&" + piece).utf8
+      if written.count < piece.count, let meant = names[name] ?? scalar.map(String.init) {
+        text += Array(meant.utf8) + piece.dropFirst(written.count + 1)
+      } else {
+        text += [UInt8(ascii: "&")] + piece
+      }
     }
   }
 

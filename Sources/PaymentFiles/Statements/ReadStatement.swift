@@ -91,8 +91,7 @@ package struct BankEntry: Sendable {
 
 /// What identifies an entry, or one payment of a batch.
 package struct BankDetails: Sendable {
-  /// Most bytes of a text, and most texts and references, that are kept.
-  private static let byteCountMax = 1024
+  /// Most texts, and most references, that are kept.
   private static let countMax = 24
 
   /// The payer's id of the payment; empty if there is none.
@@ -127,7 +126,7 @@ package struct BankDetails: Sendable {
   }
 
   private static func text(_ bytes: [UInt8]) -> String? {
-    let text = bytes.bankText(byteCountMax: byteCountMax)
+    let text = bytes.bankText()
     return text.isEmpty ? nil : text
   }
 

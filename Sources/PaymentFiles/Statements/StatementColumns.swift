@@ -88,8 +88,6 @@ package enum StatementField: String, CaseIterable, Sendable {
 
 /// The separator and the columns of a bank's CSV file.
 struct StatementColumns {
-  /// The first one that fits is taken. A comma may also be a decimal mark, so it is the last.
-  static let separators = Array("\t;|,".utf8)
   private static let names = StatementField.allCases.map {
     ($0, $0.names.split(separator: " ").map(String.init))
   }

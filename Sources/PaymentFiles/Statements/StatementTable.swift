@@ -2,8 +2,6 @@ import LedgerRecords
 
 /// Reads a bank's CSV file. How it writes amounts and dates is decided by all of its rows.
 struct StatementTable {
-  /// Most lines up to the header.
-  private static let lineCountMax = 50
   private static let unbookedWords: Set = [
     "pending", "vorgemerkt", "ausstehend", "offen", "pendiente", "authorised",
     "authorized", "declined", "denied", "failed", "reverted", "cancelled", "canceled", "rejected",
@@ -32,8 +30,10 @@ struct StatementTable {
   private var parts: [(line: Int, rows: [Row])] = []
 
   static func read(_ text: inout TextSource, into files: inout StatementFiles) throws(FileFault) {
-    var (separators, first) = (StatementColumns.separators, [UInt8]?.none)
-    while text.line <= lineCountMax, case let line = text.line, var whole = try text.nextLine() {
+    var (separators, first) = (CSVHeader.separators, [UInt8]?.none)
+    while text.line <= CSVHeader.lineCountMax, case let line = text.line,
+      var whole = try text.nextLine()
+    {
       if whole.count == 5, whole.text.lowercased().hasPrefix("sep=") { separators = [whole[4]] }
       // A spreadsheet quotes a title that it has wrapped.
       while whole.count(where: { $0 == 0x22 }) % 2 == 1, text.line < line + 4,
@@ -89,7 +89,7 @@ struct StatementTable {
       let isDated = (row[columns.places[.date]] + row[columns.places[.valueDate]]).contains(
         where: \.isDigit)
       if !isDated,
-        StatementColumns.named(by: whole, separators: StatementColumns.separators, files.options)
+        StatementColumns.named(by: whole, separators: CSVHeader.separators, files.options)
           != nil, !columns.titles.isEmpty, files.options.columns.isEmpty
       {
         throw FileFault(

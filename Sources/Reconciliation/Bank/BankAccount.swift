@@ -37,7 +37,8 @@ package struct BankAccount {
   /// - Parameters:
   ///   - all: those of all files.
   ///   - numbers: the bank's names of the account; if none, the files must have only one, or
-  /// `name`.   - name: the account's name in the ledger.
+  ///     `name`.
+  ///   - name: the account's name in the ledger.
   ///   - currency: nil if the files must have only one.
   package static func choose(
     among all: [ReadStatement], numbers: [String], name: String, currency: String?
