@@ -150,7 +150,7 @@ let package = Package(
       "Backups",
       [
         "Audit", "Bytes", "Evidence", "FormatOne", "JSONText", "PlainText", "Reports", "SegmentLog",
-        "Trust", "Ledger", "LedgerRecords",
+        "Trust", "Ledger", "LedgerRecords", "HybridTime",
       ]),
     library(
       "ClockAudit",
@@ -176,6 +176,12 @@ let package = Package(
       [
         "Bytes", "PlainText", "Audit", "HostFiles", "BuildInfo", "SegmentLog", "SyncpayClient",
         "Books", "HybridTime", "Reports", "LedgerRecords", arguments, subprocess, systemPackage,
+      ]),
+    library(
+      "Buckets",
+      [
+        "Audit", "Bytes", "CommandKit", "Evidence", "HostFiles", "HybridTime", "PaymentFiles",
+        "PlainText", "SegmentLog", crypto,
       ]),
     library("ClusterKit", ["CommandKit", "HostFiles", "JSONText", "PlainText", histogram]),
     library(
@@ -206,7 +212,7 @@ let package = Package(
       [
         "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
         "FormatOne", "PaymentFiles", "Replica", "NodeServer", "NodeAPI", "Books", "Reconciliation",
-        "LedgerRecords",
+        "LedgerRecords", "Buckets",
       ]),
     library(
       "NodeCommand",
@@ -223,14 +229,14 @@ let package = Package(
         "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence",
         "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit",
         "Diagnosis", "Books", "Trust", "ClusterKit", "Telemetry", "Backups", "LedgerRecords",
-        "Reconciliation", x509,
+        "Reconciliation", "Buckets", x509,
         arguments, crypto, nioCore, nioPosix, nioHTTP1,
       ]),
     command(
       "syncpay-audit",
       [
         "Bytes", "HybridTime", "JSONText", "Audit", "HostFiles", "CommandKit", "Books", "Evidence",
-        "SegmentLog", "SQLite", "Reports", "Backups", "ClockAudit", "LedgerRecords",
+        "SegmentLog", "SQLite", "Reports", "Backups", "ClockAudit", "LedgerRecords", "Buckets",
         arguments,
       ]),
     command(
@@ -301,6 +307,7 @@ let package = Package(
     tests("SyncpayKitTests", ["SyncpayKit", "SyncpayClient"]),
     tests("SyncpayClientTests", ["SyncpayClient"]),
     tests("PlainTextTests", ["Bytes", "JSONText", "PlainText", "Telemetry"]),
+    tests("BucketsTests", ["Buckets", "CommandKit"]),
     tests("ClusterKitTests", ["ClusterKit"]),
     tests("CommandKitTests", ["Audit", "CommandKit", "JSONText", "PlainText", arguments]),
     tests(

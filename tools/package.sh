@@ -71,7 +71,7 @@ Version: $version
 Architecture: $(dpkg --print-architecture)
 Maintainer: $maintainer
 Installed-Size: $(du -sk --apparent-size "$root" | cut -f1)
-Depends: adduser, libsqlite3-0, ${libraries#*=}
+Depends: adduser, libexpat1, libsqlite3-0, ${libraries#*=}
 END
 install -m755 configs/debian/{postinst,prerm,postrm} "$root/DEBIAN"
 echo /etc/syncpay/syncpayd.json >"$root/DEBIAN/conffiles"

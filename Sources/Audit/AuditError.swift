@@ -173,7 +173,7 @@ extension FileError {
     case (.list, 2): "\(path): there is no such directory."
     case (.list, 20): "\(path) is a file: give the node's data directory that holds it."
     case (.createDirectory, _), (.syncDirectory, _): "\(self)."
-    default: "\(path): cannot \(operation.words) it: \(systemErrorText(errno))."
+    default: "\(path): cannot \(operation.words) it: \(damage?.reason ?? systemErrorText(errno))."
     }
   }
 }

@@ -44,14 +44,17 @@ extension LogFileSystem {
 
   /// Verifies a log up to a signed checkpoint by replay, and returns the findings. Of a log that
   /// continues an `earlier` backup, it verifies only the hashes from that one's checkpoint on.
+  /// `other`: a further checkpoint that the log is compared with. `isTrusted`: the signatures are
+  /// not needed.
   func prove(
     _ log: String, checkpoint: String, policy: String, succession: String?,
-    after earlier: EarlierBackup? = nil, claims: String? = nil, meter: ProgressMeter
+    after earlier: EarlierBackup? = nil, claims: String? = nil, other: String? = nil,
+    isTrusted: Bool = false, meter: ProgressMeter
   ) throws(BackupProblem) -> LogVerification {
     var options = VerifyOptions()
     options.claimsPath = claims
     options.sincePath = earlier?.checkpointPath
-    options.checkpointPaths = [checkpoint]
+    options.checkpointPaths = [checkpoint, other].compactMap(\.self)
     options.policyPath = policy
     options.successionPaths = [succession].compactMap { $0 }
     let report: VerifyReport
@@ -78,7 +81,7 @@ extension LogFileSystem {
       let reasons = report.checkpoints.problems + report.signatureNotes
       throw .unproven(reasons.first ?? "no ledger could be rebuilt")
     }
-    if let rejection = confirmed.rejection { throw .unproven(rejection.sentence) }
+    if let rejection = confirmed.rejection, !isTrusted { throw .unproven(rejection.sentence) }
     return verified
   }
 }

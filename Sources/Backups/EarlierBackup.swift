@@ -7,7 +7,8 @@ package import SegmentLog
 package struct EarlierBackup: Sendable {
   /// Its directory.
   package let path: String
-  let checkpoint: LogCheckpoint
+  /// Where it ends.
+  package let checkpoint: LogCheckpoint
   /// The digests of its sealed segments, as its list has them.
   package private(set) var sealed: [SegmentID: Digest256]
   /// The segments that it has or lists.
@@ -38,6 +39,18 @@ package struct EarlierBackup: Sendable {
     do { checkpoint = try SignedCheckpoints.read(place, under: nil, in: files).checkpoint } catch {
       throw .audit(error)
     }
+  }
+
+  /// The checkpoints that a backup has kept of its earlier runs, ascending. A damaged one is left
+  /// out.
+  package static func checkpoints(of path: String, in files: some LogFileSystem)
+    throws(BackupProblem) -> [FoundCheckpoint]
+  {
+    let folder = "\(path)/\(BackupLayout.earlierName)"
+    let names = try backing { () throws(FileError) in try files.listIfPresent(folder) }
+    return (names ?? []).compactMap {
+      try? SignedCheckpoints.read("\(folder)/\($0)", under: nil, in: files)
+    }.sorted { $0.checkpoint.index < $1.checkpoint.index }
   }
 
   /// Takes a segment off the list, so that the new backup hashes its own file. Returns whether that

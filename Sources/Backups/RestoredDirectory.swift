@@ -11,6 +11,8 @@ package struct RestoredDirectory: Sendable {
   package let path: String
   /// The findings of the verification by replay.
   package let log: LogVerification
+  /// What the backup has beyond it; nil if it was restored whole.
+  package let leftOut: LeftOut?
 
   /// Copies the backup at `backup` into a new data directory for the node with `number`. The
   /// directory gets its final name only after every byte and hash is verified and the ledger is
@@ -23,9 +25,10 @@ package struct RestoredDirectory: Sendable {
   /// - `keyPath`: the file with the node's private key, which a backup never contains. Without it
   ///   the node creates a new key, which a running cluster refuses.
   /// - `newDirectoryID`: the id of the data directory if the log does not name one.
+  /// - `stop`: where the log is to end; nil for the backup's end.
   package init(
     _ backup: String, at path: String, number: UInt16, policyPath: String?, keyPath: String? = nil,
-    newDirectoryID: UInt64,
+    newDirectoryID: UInt64, stop: RestoreStop? = nil, isBucket: Bool = false,
     in files: some LogFileSystem, meter: ProgressMeter
   ) throws(BackupProblem) {
     let making = try PartialDirectory(path, in: files)
@@ -34,23 +37,13 @@ package struct RestoredDirectory: Sendable {
     }
     let backup = LogSource.withoutTrailingSlashes(backup)
     if let version = OtherVersion(of: backup, in: files) { throw .audit(.otherVersion(version)) }
-    let names = try BackupManifest(backup, in: files).names
-    let partial = making.partial
-    // The log, and the originals of a converted one.
-    let folders = [BackupLayout.logName, OtherVersion.originalsName]
-    let copied = names.filter { name in folders.contains { name.hasPrefix($0 + "/") } }
-    try backing { () throws(FileError) in
-      for folder in folders { files.removeTree("\(partial)/\(folder)") }
-      let parents = Set(copied.map(LogSource.parent) + [BackupLayout.logName]).sorted()
-      for parent in parents { try files.createDirectory("\(partial)/\(parent)") }
-      for name in copied { try files.copy("\(backup)/\(name)", to: "\(partial)/\(name)") }
-      for parent in parents { try files.syncDirectory("\(partial)/\(parent)") }
-    }
+    let copy = try BackupCopy(
+      of: backup, isBucket: isBucket, isWhole: stop == nil, to: making.partial,
+      policyPath: policyPath, files, meter)
     do throws(BackupProblem) {
-      log = try Self.complete(
-        making, backup, names, policyPath, key, number: number, newDirectoryID: newDirectoryID,
-        files,
-        meter)
+      (log, leftOut) = if let stop { try copy.until(stop) } else { (try copy.whole(), nil) }
+      try Self.complete(
+        making, log, copy.policyPath, key, number: number, newDirectoryID: newDirectoryID, files)
     } catch {
       making.abandon()
       throw error
@@ -58,20 +51,12 @@ package struct RestoredDirectory: Sendable {
     self.path = making.path
   }
 
-  /// Verifies the copy, writes the other files that a node needs, and gives the directory its final
-  /// name.
+  /// Writes the other files that a node needs, and gives the directory its final name.
   private static func complete<Files: LogFileSystem>(
-    _ making: PartialDirectory<Files>, _ backup: String, _ names: [String], _ policyPath: String?,
-    _ key: NodeKeyFile?, number: UInt16, newDirectoryID: UInt64, _ files: Files,
-    _ meter: ProgressMeter
-  ) throws(BackupProblem) -> LogVerification {
+    _ making: PartialDirectory<Files>, _ verified: LogVerification, _ policyPath: String,
+    _ key: NodeKeyFile?, number: UInt16, newDirectoryID: UInt64, _ files: Files
+  ) throws(BackupProblem) {
     let partial = making.partial
-    let log = "\(partial)/\(BackupLayout.logName)"
-    let policyPath = policyPath ?? "\(backup)/\(BackupLayout.policyName)"
-    let verified = try files.prove(
-      log, checkpoint: "\(backup)/\(BackupLayout.checkpointName)", policy: policyPath,
-      succession: names.contains(BackupLayout.successionName)
-        ? "\(backup)/\(BackupLayout.successionName)" : nil, meter: meter)
     try writeHardState(verified, partial, number: number, newDirectoryID: newDirectoryID, files)
     if let key {
       // A running cluster identifies its members by their keys.
@@ -96,7 +81,6 @@ package struct RestoredDirectory: Sendable {
       }
     }
     try backing { () throws(FileError) in try making.finish(last: hardStateName) }
-    return verified
   }
 
   private static func key(

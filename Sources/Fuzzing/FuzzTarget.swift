@@ -25,6 +25,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
   case zoneFile = "zone-file"
   /// A bank's statement in any format, or a file of decided matches.
   case statement
+  /// A store's answer, a manifest, a key, or a file of AWS's settings.
+  case bucket
 
   /// Decodes `bytes` and checks the properties that must hold for every input.
   public func run(_ bytes: UnsafeRawBufferPointer) {
@@ -41,6 +43,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .claims: ClaimsFuzzing.run(input)
     case .zoneFile: ZoneFuzzing.run(input)
     case .statement: StatementFuzzing.run(input)
+    case .bucket: BucketFuzzing.run(input)
     }
   }
 
@@ -58,6 +61,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .claims: ClaimsFuzzing.seeds
     case .zoneFile: ZoneFuzzing.seeds
     case .statement: StatementFuzzing.seeds
+    case .bucket: BucketFuzzing.seeds
     }
   }
 }

@@ -46,6 +46,7 @@ struct ArchiveCommand: ParsableCommand {
   }
 
   func run() throws {
+    try attach(directory)
     let token = Interruption.onEnd { [archive] in
       ArchiveReport.abandon(archive, in: hostFiles)
     }

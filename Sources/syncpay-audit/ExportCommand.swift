@@ -75,7 +75,7 @@ struct ExportCommand: ParsableCommand {
   }
 
   /// The batch up to which the earlier export goes; zero without one.
-  private func earlierEnd(in log: AgreedLog<PosixFileSystem>) throws -> LogIndex {
+  private func earlierEnd(in log: AgreedLog<AuditFiles>) throws -> LogIndex {
     guard let since else { return .zero }
     let manifest = Files.small(since).flatMap { try? JSONDocument(parsing: $0) }
     if to == .hledger, manifest?["format"] == "hledger",
@@ -95,6 +95,7 @@ struct ExportCommand: ParsableCommand {
 
   func run() throws {
     let directories = log.directories
+    for directory in directories { try attach(directory) }
     // Before the log: a running node signs only what that has already.
     let signed = try syncpay_audit.run { () throws(AuditError) in
       try SignedCheckpoints(beside: directories, policyPath: policy, in: hostFiles)
@@ -132,7 +133,7 @@ struct ExportCommand: ParsableCommand {
   private typealias Written = (count: Int, time: String)
 
   private func write(
-    _ log: AgreedLog<PosixFileSystem>, after first: LogIndex, through end: FoundCheckpoint,
+    _ log: AgreedLog<AuditFiles>, after first: LogIndex, through end: FoundCheckpoint,
     to path: String
   ) throws -> Written {
     let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o666)

@@ -90,6 +90,7 @@ struct FindCommand: ParsableCommand {
 
   func run() throws {
     let (subject, filter) = (try subject(), try isReplayed ? search.filter() : nil)
+    try attach(directory)
     let report = try syncpay_audit.run { () throws(AuditError) in
       guard let filter else {
         return try SearchReport(

@@ -1,3 +1,4 @@
+import Buckets
 import ArgumentParser
 import Audit
 import ClockAudit
@@ -33,6 +34,9 @@ struct MeasurementsCommand: ParsableCommand {
   var provenance = false
 
   func run() throws {
+    guard !BucketURL.isMeant(by: directory) else {
+      throw ValidationError("A backup has no journal: give a node's data directory.")
+    }
     try syncpay_audit.run { () throws(AuditError) in
       let source = try LogSource(directory, in: hostFiles)
       // If the directory contains no journal/, it is taken as the journal itself.

@@ -1,3 +1,4 @@
+import Buckets
 import ArgumentParser
 import Audit
 import Bytes
@@ -70,6 +71,7 @@ struct SegmentCommand: ParsableCommand {
     guard isatty(STDOUT_FILENO) == 0 else {
       throw ValidationError("The output is binary: send it to a file or a pipe.")
     }
+    try attach(LogSource.parent(of: directory))
     var request = SegmentRequest()
     request.claimsPath = claims ?? Self.claims(of: id, near: directory)
     request.tables = Set(table.isEmpty ? [.accounts, .steps, .ids, .clocks, .summary] : table)
@@ -125,9 +127,20 @@ struct CheckpointsCommand: ParsableCommand {
     var options = VerifyOptions()
     (options.policyPath, options.checkpointPaths) = (policy, checkpoint)
     options.successionPaths = succession
-    let summary = try syncpay_audit.run { () throws(AuditError) in
-      try EvidenceSummary.json(beside: directory, options, in: GivenFiles(hostFiles))
+    let history = try attach(directory)
+    var summary = try syncpay_audit.run { () throws(AuditError) in
+      try EvidenceSummary.json(beside: directory, options, in: givenFiles)
     }
+    if let history { summary = summary + ["bucket": json(history)] }
     Terminal.data(lines: summary.bytes + [0x0a])
+  }
+
+  /// What other processes need to read the same segments while the backup grows.
+  private func json(_ history: BucketHistory) -> JSONMembers {
+    let sizes = Dictionary(history.pieces.map { ($0.segment, $0.range.upperBound) }) { $1 }
+    let segments = sizes.sorted { $0.key < $1.key }.map { id, size -> JSONMembers in
+      ["name": id.fileName, "bytes": size]
+    }
+    return ["manifest": history.fixedURL.description, "segments": segments]
   }
 }

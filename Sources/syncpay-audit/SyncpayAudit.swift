@@ -4,7 +4,6 @@ import ClockAudit
 import CommandKit
 import HostFiles
 import Reports
-import Synchronization
 
 /// Reads nodes' data directories and verifies what happened.
 @main
@@ -13,8 +12,9 @@ struct SyncpayAudit: AsyncParsableCommand {
     commandName: "syncpay-audit",
     abstract: "Rebuild timelines and ledgers from syncpay's log segments, and verify them.",
     discussion: """
-      DIR is a node's data directory (the one that contains log/), a copy of one, or a directory \
-      that contains segments itself. Nodes may be running: only complete batches are read, and \
+      DIR is a node's data directory (the one that contains log/), a copy of one, a directory \
+      that contains segments itself, or a backup, also s3://BUCKET/PREFIX ('syncpay help backup'). \
+      Nodes may be running: only complete batches are read, and \
       nothing is changed. Give the directories of several nodes to compare them, and to read \
       damaged batches from another node's copy. Give those of all voters, so that no acknowledged \
       payment is pending. Directories of different clusters are refused (exit status 7).
@@ -55,14 +55,16 @@ extension SyncpayAudit {
 /// The logs that most commands read.
 struct LogArguments: ParsableArguments {
   @Argument(
-    help: ArgumentHelp("Data directories of one or several nodes.", valueName: "dir"))
+    help: ArgumentHelp(
+      "Data directories of one or several nodes, or s3://BUCKET/PREFIX.", valueName: "dir"))
   var directories: [String]
 
   /// Opens the nodes' logs.
   ///
   /// `showsProgress` must be false if the report is written while the log is read. Progress is then
   /// shown only if the report goes to a file.
-  func open(showsProgress: Bool = true) throws -> AgreedLog<PosixFileSystem> {
+  func open(showsProgress: Bool = true) throws -> AgreedLog<AuditFiles> {
+    for directory in directories { try attach(directory) }
     let log = try run { () throws(AuditError) in
       try AgreedLog(
         directories, in: hostFiles, isInUse: DirectoryLock.isHeld,
@@ -105,7 +107,7 @@ struct SharedOptions: ParsableArguments {
   var directories: [String] { log.directories }
 
   /// Opens the nodes' logs.
-  func open() throws -> AgreedLog<PosixFileSystem> { try log.open() }
+  func open() throws -> AgreedLog<AuditFiles> { try log.open() }
 }
 
 extension ReportFormat: ExpressibleByArgument {}
@@ -144,19 +146,8 @@ extension ExitCode {
   init(_ status: AuditStatus) { self.init(status.rawValue) }
 }
 
-private let wasMemoryNoted = Atomic(false)
-
-/// The files of all reports. Says once if data must stay in memory: at once, because the kernel may
-/// end the process before the report is complete.
-let hostFiles = PosixFileSystem { reason in
-  guard !wasMemoryNoted.exchange(true, ordering: .relaxed) else { return }
-  Terminal.complain(
-    "note: temporary files cannot be used (\(reason)). The report stays correct, but its memory"
-      + " grows with the log. Set TMPDIR to a directory with free space.")
-}
-
 /// Prints the notes about an opened log.
-func printNotes(_ log: AgreedLog<PosixFileSystem>) {
+func printNotes(_ log: AgreedLog<AuditFiles>) {
   Terminal.endProgress()
   for note in log.notes { Terminal.complain("note: \(note)") }
 }

@@ -1,3 +1,6 @@
+import Bytes
+import SegmentLog
+import Buckets
 import ArgumentParser
 import Audit
 import CommandKit
@@ -79,6 +82,12 @@ struct VerifyCommand: ParsableCommand {
       valueName: "count"))
   var jobs: Int?
 
+  @Option(
+    help: ArgumentHelp(
+      "Of a bucket, also check so many of the newest manifests, with the objects that only they"
+        + " need.", valueName: "count"))
+  var manifests: UInt32 = 1000
+
   func validate() throws {
     guard (1...256).contains(jobs ?? 1) else { throw ValidationError("--jobs takes 1 to 256.") }
     guard writeClaims == nil || shared.directories.count == 1 && since == nil else {
@@ -86,18 +95,44 @@ struct VerifyCommand: ParsableCommand {
     }
   }
 
+  /// A missing or changed object that the newest readable log of a bucket does not need.
+  private func bucketFault(_ path: String) throws -> LogFault? {
+    guard let history = try attach(path, allowsDamage: true) else { return nil }
+    do throws(BucketError) {
+      if let damage = history.damage { throw damage }
+      let count = try history.checkManifests(count: Int(manifests))
+      if count == manifests, count < history.newest?.number ?? 0 {
+        Terminal.complain(
+          "note: the whole log is read, but of the manifests only the newest \(count)"
+            + " (--manifests)."
+        )
+      }
+      return nil
+    } catch {
+      guard case .damaged(let url, let reason) = error else {
+        throw complain(of: error, isVerdict: true)
+      }
+      return LogFault(path: url, offset: 0, index: .zero, reason: reason)
+    }
+  }
+
   func run() throws {
     let start = ContinuousClock.now
+    var bucketFaults: [String: LogFault] = [:]
+    for path in shared.directories {
+      bucketFaults[LogSource.withoutTrailingSlashes(path)] = try bucketFault(path)
+    }
     var report = try syncpay_audit.run { () throws(AuditError) in
       var options = VerifyOptions()
       options.policyPath = policy
+      options.bucketFaults = bucketFaults
       options.checkpointPaths = checkpoint
       options.successionPaths = succession
       options.requiresSignatures = requireSignatures
       (options.threadCount, options.coreCount) = (jobs, HostProcessors.count)
       (options.sincePath, options.claimsPath) = (since, writeClaims)
       return try VerifyReport(
-        shared.directories, options, in: GivenFiles(hostFiles), meter: Terminal.meter())
+        shared.directories, options, in: givenFiles, meter: Terminal.meter())
     }
     Terminal.endProgress()
     report.elapsed = ContinuousClock.now - start

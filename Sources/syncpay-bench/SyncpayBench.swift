@@ -42,6 +42,7 @@ struct SyncpayBench: AsyncParsableCommand {
       StatementsCommand.self, DatesCommand.self, ReconcileCommand.self, SearchCommand.self,
       FeedCommand.self,
       ReadsCommand.self, FailoverCommand.self, RedundancyCommand.self, RestartCommand.self,
+      BackupCommand.self,
       BudgetCommand.self, ReplayCommand.self,
       VerifyCommand.self, AuditCommand.self, LookupCommand.self,
       MergeCommand.self,

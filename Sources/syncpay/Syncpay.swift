@@ -1,3 +1,4 @@
+import Buckets
 import ArgumentParser
 import CommandKit
 import Glibc
@@ -60,6 +61,9 @@ extension OperatorCommand {
     } catch let failure as CommandFailure {
       Terminal.complain(failure.message)
       throw ExitCode(failure.reason.rawValue)
+    } catch let error as BucketError {
+      Terminal.complain(error.failure.message)
+      throw ExitCode(error.failure.reason.rawValue)
     } catch let error as ClientError {
       Terminal.complain(error.description)
       throw ExitCode(CommandFailure(error).reason.rawValue)

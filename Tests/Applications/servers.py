@@ -16,6 +16,7 @@ def serving(handle, tls=None):
 
     class Handler(http.server.BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
+        disable_nagle_algorithm = True
 
         def log_message(self, *_):
             pass
@@ -29,7 +30,7 @@ def serving(handle, tls=None):
                     self.send_header(name, value)
                 self.end_headers()
 
-        do_POST = do_CONNECT = do_GET
+        do_POST = do_PUT = do_CONNECT = do_GET
 
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     server.handle_error = lambda *_: None

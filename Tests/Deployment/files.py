@@ -8,7 +8,7 @@ import threading
 
 import httpx
 import yaml
-from Applications.conftest import ROOT, free_address, run
+from Applications.conftest import BIN, ROOT, free_address, run
 
 CONFIGS = ROOT / "configs"
 CHART = CONFIGS / "helm/syncpay"
@@ -63,6 +63,20 @@ def kubernetes(installed):
 def unit(name, key):
     lines = (CONFIGS / "systemd" / name).read_text().splitlines()
     return next(line.partition("=")[2] for line in lines if line.startswith(key + "="))
+
+
+@contextlib.contextmanager
+def stuck_follower():
+    """A backup whose node and store do not answer. Gives the URL of its metrics."""
+    address, nobody = free_address(), f"http://{free_address()}"
+    login = {"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b", "AWS_ENDPOINT_URL": nobody}
+    words = "backup", "s3://books", "--follow", f"--metrics={address}", f"--node={nobody}"
+    with subprocess.Popen([f"{BIN}/syncpay", *words], env=login, stderr=subprocess.PIPE) as process:
+        try:
+            assert b"tried again" in process.stderr.readline()
+            yield f"http://{address}"
+        finally:
+            process.kill()
 
 
 def discover(directory, jobs):

@@ -13,7 +13,7 @@ def test_systemd_accepts_the_units_and_finds_them_hardened(tmp_path):
         (tmp_path / path.name).write_text(path.read_text().replace("=/usr/bin/", f"={BIN}/"))
     verify = ["systemd-analyze", "verify", "--recursive-errors=no", "--man=no"]
     assert run(*verify, *tmp_path.iterdir()) == ""
-    for name in ["syncpayd.service", "syncpay-backup.service"]:
+    for name in ["syncpayd.service", "syncpay-backup.service", "syncpay-bucket.service"]:
         run("systemd-analyze", "security", "--offline=true", "--threshold=20", tmp_path / name)
 
 
@@ -33,6 +33,7 @@ def test_compose_publishes_on_loopback_and_shares_no_key():
 @pytest.mark.parametrize(
     ("release", "values"),
     [
+        ("a", "bucket.url=s3://books/a,bucket.env.AWS_MAX_ATTEMPTS=3"),
         ("a", "replicas=3"),
         ("l" * 53, "replicas=6,founders=5,shareHosts=true,storage.className=fast"),
         ("b", "archive.enabled=true,backup.open=true,numbers.1=7,paused={0},mayFound=false"),

@@ -7,7 +7,7 @@ import httpx
 import pytest
 import yaml
 from Applications.conftest import BIN, ROOT, eventually, run
-from files import CONFIGS, prometheus
+from files import CONFIGS, prometheus, stuck_follower
 
 RULES = CONFIGS / "prometheus/alerts.yml"
 ALERTS = yaml.safe_load(RULES.read_text())["groups"][0]["rules"]
@@ -28,7 +28,11 @@ def test_every_alert_fires_is_silent_and_is_explained():
 
 
 def test_alerts_and_panels_use_metrics_that_exist():
-    known = set(re.findall(r"^syncpay_\w+", run(f"{BIN}/syncpayd", "--metrics"), re.MULTILINE))
+    with stuck_follower() as url:
+        text = (
+            run(f"{BIN}/syncpayd", "--metrics") + httpx.get(url + "/metrics", trust_env=False).text
+        )
+    known = set(re.findall(r"^syncpay_\w+", text, re.MULTILINE))
     used = re.findall(r"syncpay_\w+", " ".join(QUERIES + [alert["expr"] for alert in ALERTS]))
     assert {name.removesuffix("_bucket") for name in used} - known == set()
 

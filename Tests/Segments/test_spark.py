@@ -13,7 +13,7 @@ from pathlib import Path
 import duckdb
 import httpx
 import pytest
-from Applications.conftest import BIN, ROOT, eventually
+from Applications.conftest import BIN, ROOT, Cluster, eventually, run
 from logs import AUDIT, FORGERIES, audit, forge
 from pyarrow import fs
 from pyspark.sql import SparkSession
@@ -152,7 +152,29 @@ def test_the_data_source_and_the_export_have_the_same_rows(job, spark, made, tmp
     assert period.load(str(backup)).count() == exported.count() > 0
 
 
-def test_it_reads_and_writes_an_object_store(job, made, tmp_path):
+def reads_what_a_backup_has_uploaded(job, spark, directory):
+    cluster, url = Cluster(directory, 1, ["segment.bytes_max=65536"], None), "s3://audit/live"
+    cluster.start(0)
+    try:
+        eventually(lambda: cluster.is_ready(cluster.urls[0]))
+        for _ in range(2):
+            cluster.fill(3)
+            run(f"{BIN}/syncpay", "backup", url, f"--node={cluster.urls[0]}", env=os.environ)
+    finally:
+        cluster.kill(0)
+    assert job("verify", url)[0] == job("skew", url)[0] == 0
+    single = json.loads(
+        run(AUDIT, "ledger", url, "--format=json", env=os.environ), parse_float=Decimal
+    )
+    assert same_ledger(job("ledger", url), (0, single))
+    register(spark)
+    options = {"claims": str(directory / "claims"), "from_sequence": single["last_sequence"] - 9}
+    assert spark.read.format("syncpay").options(**options).load(url).count() == 10
+    parquet = Path(sys.executable).with_name("syncpay-parquet")
+    assert "4800 entries" in run(parquet, url, directory / "books", env=os.environ)
+
+
+def test_it_reads_and_writes_an_object_store(job, spark, made, tmp_path):
     secrets = {"MINIO_ROOT_USER": "auditor", "MINIO_ROOT_PASSWORD": "a test's secret"}
     quiet = {"MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "HOME": str(tmp_path)}
     command = [
@@ -183,6 +205,7 @@ def test_it_reads_and_writes_an_object_store(job, made, tmp_path):
             with store.open_input_file("audit/out/manifest.json") as file:
                 assert (status, json.load(file)["entries"]) == (0, report["entries"])
             assert job("verify", "s3://audit/nothing")[0] == 2
+            reads_what_a_backup_has_uploaded(job, spark, tmp_path)
         finally:
             minio.kill()
 

@@ -16,7 +16,7 @@ enum Rules {
     "LedgerModel": 4, "Timeline": 4, "PaymentFiles": 4, "Replica": 4, "HostFiles": 5,
     "Certificates": 5, "Reconciliation": 5,
     "NodeRuntime": 5, "Audit": 5, "NodeServer": 6, "Simulation": 6, "CommandKit": 6,
-    "SyncpayKit": 6, "SyncpayClient": 6, "ClusterKit": 6,
+    "SyncpayKit": 6, "SyncpayClient": 6, "ClusterKit": 6, "Buckets": 6,
     "LedgerRecords": 3, "Reports": 4, "Backups": 5, "ClockAudit": 5, "NodeAPI": 6,
     "NodeCommand": 7,
     "syncpayd": 8, "syncpayd-wrong-clock": 8, "syncpay": 7,
@@ -28,7 +28,7 @@ enum Rules {
   static let arrowsWithinLevel: Set<String> = [
     "ClockSync→HybridTime", "PlainText→JSONText", "SyncpayClient→SyncpayKit",
     "CommandKit→SyncpayClient", "ClusterKit→CommandKit", "Backups→Audit", "ClockAudit→Audit",
-    "NodeServer→NodeAPI", "Ledger→LedgerRecords",
+    "NodeServer→NodeAPI", "Ledger→LedgerRecords", "Buckets→CommandKit",
   ]
 
   private static let levelRuntime = 5

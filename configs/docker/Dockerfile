@@ -12,9 +12,10 @@ RUN /source/tools/install.sh /out && strip /out/bin/*
 FROM ${PROGRAMS} AS programs
 
 FROM ${BASE}
-# The index by date needs SQLite, and the zone of the books needs tzdata.
-RUN dpkg -s libsqlite3-0 tzdata >/dev/null 2>&1 \
- || { apt-get update && apt-get install -y --no-install-recommends libsqlite3-0 tzdata \
+# The index by date needs SQLite, and the zone of the books tzdata. A bucket needs the other two.
+ARG PACKAGES="libsqlite3-0 tzdata libexpat1 ca-certificates"
+RUN dpkg -s ${PACKAGES} >/dev/null 2>&1 \
+ || { apt-get update && apt-get install -y --no-install-recommends ${PACKAGES} \
       && rm -rf /var/lib/apt/lists/*; }
 RUN useradd --uid 10001 --user-group --no-log-init --home-dir /var/lib/syncpay syncpay \
  && install -d -o syncpay -g syncpay -m 750 /var/lib/syncpay

@@ -129,6 +129,13 @@ groups:
         for: 20m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.job }} has no backup of the last 26 hours."}
+      - alert: SyncpayBucketBehind
+        expr: >-
+          min by (job) (syncpay_bucket_lag_seconds) > 60
+          or max by (job) (last_over_time(syncpay_bucket_lag_seconds[1d])) unless on (job) syncpay_bucket_lag_seconds
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "The bucket of {{ $labels.job }} may lack more than a minute of payments."}
       - alert: SyncpayArchiveAbsent
         expr: syncpay_archive_out_of_reach > 0 or syncpay_archive_directory_missing > 0
         for: 5m

@@ -293,6 +293,23 @@ tests:
     alert_rule_test: [{alertname: SyncpayNoBackup, eval_time: 30m}]
   - interval: 1m
     input_series:
+      - {series: 'syncpay_bucket_lag_seconds{job="late",instance="a"}', values: 2+60x10}
+      - {series: 'syncpay_bucket_lag_seconds{job="gone",instance="b"}', values: 2 2 stale}
+    alert_rule_test:
+      - alertname: SyncpayBucketBehind
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: late}
+            exp_annotations: {summary: "The bucket of late may lack more than a minute of payments."}
+          - exp_labels: {severity: critical, job: gone}
+            exp_annotations: {summary: "The bucket of gone may lack more than a minute of payments."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_bucket_lag_seconds{job="bucket",instance="a"}', values: 2+60x10}
+      - {series: 'syncpay_bucket_lag_seconds{job="bucket",instance="b"}', values: 2x10}
+    alert_rule_test: [{alertname: SyncpayBucketBehind, eval_time: 5m}]
+  - interval: 1m
+    input_series:
       - {series: 'syncpay_archive_failures_total{job="syncpay",instance="a"}', values: 0x10 1x50}
     alert_rule_test:
       - alertname: SyncpayArchiveFails

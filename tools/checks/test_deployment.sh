@@ -29,11 +29,14 @@ if [ "${1:-}" = --slow ]; then
   [ "$(id -u)" -eq 0 ] || fail "--slow needs root"
   for tool in buildah curl debootstrap lintian strace; do need "$tool" "$tool"; done
   need ip iproute2
-  if [ ! -d "$home/debian" ]; then
+  [ -x .build/minio/bin/minio ] ||
+    micromamba create -q -y -p "$PWD/.build/minio" -c conda-forge minio-server >/dev/null ||
+    fail "missing: micromamba, to install minio"
+  if ! grep -qs '^Package: ca-certificates' "$home/debian/var/lib/dpkg/status"; then
     say "test_deployment: making a Debian root file system in $home/debian"
-    rm -rf --one-file-system "$home/debian.partial"
+    rm -rf --one-file-system "$home"/debian{,.partial}
     unshare --mount debootstrap --variant=minbase \
-      --include=systemd,adduser,libsqlite3-0,tzdata bookworm \
+      --include=systemd,adduser,libsqlite3-0,tzdata,libexpat1,ca-certificates bookworm \
       "$home/debian.partial" >"$home/debootstrap.log"
     # Its hosts have no network, so apt must know no package that ours recommends.
     rm -f "$home"/debian.partial/var/lib/apt/lists/*_*

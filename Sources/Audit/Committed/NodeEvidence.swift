@@ -45,10 +45,9 @@ extension LogSurvey {
   func open(
     _ place: BatchPlace, with opener: inout BatchOpener, into records: inout [UInt8]
   ) -> BatchHeader? {
-    segments[place.segment].bytes.withBytes { span in
-      guard let header = try? BatchHeader.decode(at: place.offset, in: span),
-        header.hash == place.hash
-      else { return nil }
+    guard let header = header(of: place), header.hash == place.hash else { return nil }
+    let range = place.offset..<place.offset + header.batchByteCount
+    return segments[place.segment].bytes.withBytes(needing: range) { span in
       let batch = span.extracting(droppingFirst: place.offset)
       do throws(BatchError) {
         try opener.openRecords(header, batch: batch, into: &records)

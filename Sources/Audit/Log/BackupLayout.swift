@@ -10,8 +10,11 @@ package enum BackupLayout {
   package static let successionName = "succession"
   /// The folder of the segments.
   package static let logName = "log"
+  /// The folder with the checkpoints of earlier runs. The list leaves it out.
+  package static let earlierName = "checkpoints"
   /// All names that a backup's directory may have.
   package static let names = [
     listName, SegmentClaims.directoryName, logName, checkpointName, policyName, successionName,
+    earlierName,
   ]
 }

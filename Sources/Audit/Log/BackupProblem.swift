@@ -23,6 +23,10 @@ package enum BackupProblem: Error, Sendable {
   case newerVersion(String)
   /// The log names no member with this number.
   case notAMember(UInt16)
+  /// The backup has no checkpoint for the end that a restore is to have. The string says why.
+  case notReached(String)
+  /// The restore would open closed periods. The string names them.
+  case reopens(String)
   /// A file operation failed, or the log or the evidence is invalid.
   case audit(AuditError)
   /// The hard state could not be written.
@@ -44,6 +48,9 @@ package enum BackupProblem: Error, Sendable {
     case .missing(let path): "\(path) is missing, although \(BackupLayout.listName) lists it."
     case .unproven(let reason): "the log does not match its signed checkpoint: \(reason)"
     case .newerVersion(let sentence): sentence
+    case .notReached(let reason): "nothing is restored: \(reason)"
+    case .reopens(let reason):
+      "nothing is restored: \(reason) Give a later --until, or --reopen-periods."
     case .notAMember(let number):
       "the log names no member \(number). Add a node with a new number to the running cluster; it "
         + "then gets the log from the cluster."

@@ -39,7 +39,7 @@ struct BatchPlaces: Sendable {
 
     /// The positions of its batches; empty if their headers have changed.
     func read() -> [BatchPlace] {
-      segment.bytes.withBytes { span in
+      segment.bytes.withBytes(needing: bytes) { span in
         var places: [BatchPlace] = []
         var offset = bytes.lowerBound
         while offset < bytes.upperBound,

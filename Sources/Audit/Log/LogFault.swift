@@ -29,6 +29,11 @@ package struct LogFault: Hashable, Sendable {
 
   /// The fault that a log error in `directory` describes; nil for an error that is not damage.
   init?(_ error: LogError, directory: String) {
+    if case .file(let error) = error, let damage = error.damage {
+      self.init(
+        path: error.path, offset: 0, index: damage.segment.firstIndex, reason: damage.reason)
+      return
+    }
     guard case .damaged(let segment, let offset, let index, let reason, _) = error,
       !reason.isOfNewerVersion
     else {

@@ -339,8 +339,12 @@ extension LogSurvey {
     return [LogStretch(header, places)] + later
   }
 
-  private func header(of place: BatchPlace) -> BatchHeader? {
-    segments[place.segment].bytes.withBytes { try? BatchHeader.decode(at: place.offset, in: $0) }
+  func header(of place: BatchPlace) -> BatchHeader? {
+    segments[place.segment].bytes.withBytes(
+      needing: place.offset..<place.offset + BatchHeader.byteCount
+    ) {
+      try? BatchHeader.decode(at: place.offset, in: $0)
+    }
   }
 
   /// This log as its node will have it after the other nodes have supplied its missing or damaged

@@ -45,7 +45,7 @@ package struct NodeVerification: Sendable {
         LogVerification(
           directory: $0, isLedger: false, in: files, meter: meter)
       }
-      backupFault = LogFault(backup: source.label, in: files)
+      backupFault = options.bucketFaults[source.label] ?? LogFault(backup: source.label, in: files)
       log = LogVerification(
         directory: source.log, isLedger: true, marking: marking, since: since, in: files,
         meter: meter, claims: options.claimsPath,
@@ -173,6 +173,8 @@ package struct VerifyOptions {
   package var threadCount: Int?
   /// Number of processors that may be used.
   package var coreCount = 1
+  /// By a bucket's URL: a missing or changed object that the caller has found.
+  package var bucketFaults: [String: LogFault] = [:]
 
   /// The defaults.
   package init() {}

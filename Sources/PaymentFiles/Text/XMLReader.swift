@@ -1,8 +1,9 @@
 import SharedLibrary
 
 /// Reads XML in pieces, with Expat. A document type is refused, and with it all entities.
-final class XMLReader {
-  enum Event {
+package final class XMLReader {
+  /// A part of a document.
+  package enum Event {
     /// `attributes`: names and values in turn.
     case start(space: String, name: String, attributes: [String])
     case text([UInt8])
@@ -34,7 +35,7 @@ final class XMLReader {
   private var space: (bytes: [UInt8], text: String) = ([], "")
 
   /// The text must be UTF-8, whatever it declares.
-  init() throws(FileFault) {
+  package init() throws(FileFault) {
     guard let expat = SharedLibrary("libexpat.so.1"),
       let create: @convention(c) (Text?, CChar) -> Parser? = expat["XML_ParserCreateNS"],
       let setData: @convention(c) (Parser, UnsafeRawPointer) -> Void = expat["XML_SetUserData"],
@@ -90,7 +91,7 @@ final class XMLReader {
   }
 
   /// What the next piece completes. An empty piece is the end.
-  func read(_ piece: [UInt8]) throws(FileFault) -> [(line: Int, event: Event)] {
+  package func read(_ piece: [UInt8]) throws(FileFault) -> [(line: Int, event: Event)] {
     let isValid = parse(parser, piece, Int32(piece.count), piece.isEmpty ? 1 : 0) == 1
     let line = Int(currentLine(parser))
     guard !hasDocumentType else {

@@ -34,6 +34,18 @@ package enum FileOperation: String, Hashable, Sendable {
   case lock
 }
 
+/// An object of a bucket is missing or changed.
+package struct ObjectDamage: Hashable, Sendable {
+  /// Which of both, as a clause.
+  package let reason: String
+  /// The segment that the object belongs to.
+  package let segment: SegmentID
+
+  package init(_ reason: String, in segment: SegmentID) {
+    (self.reason, self.segment) = (reason, segment)
+  }
+}
+
 /// A file operation that failed.
 package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The operation that failed.
@@ -42,9 +54,12 @@ package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
   package let path: String
   /// The operating system's error number.
   package let errno: Int32
+  /// Nil for a file of the host.
+  package let damage: ObjectDamage?
 
   /// Creates an error from its parts.
-  package init(operation: FileOperation, path: String, errno: Int32) {
+  package init(operation: FileOperation, path: String, errno: Int32, damage: ObjectDamage? = nil) {
+    self.damage = damage
     self.operation = operation
     self.path = path
     self.errno = errno
@@ -78,7 +93,7 @@ package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
 
   /// The operation, the path and the system's reason.
   package var description: String {
-    "cannot \(operation.words) \(path): \(systemErrorText(errno))"
+    "cannot \(operation.words) \(path): \(damage?.reason ?? systemErrorText(errno))"
   }
 }
 
@@ -233,9 +248,14 @@ package protocol LogFile: AnyObject, Sendable {
   /// Returns all bytes of a file that nobody changes any more, without reading them now. Nil if
   /// that is not possible.
   func mapped() throws(FileError) -> MappedBytes?
+  /// Whether nobody can change or cut the file.
+  var isImmutable: Bool { get }
 }
 
 extension LogFile {
+  /// Default: somebody can.
+  package var isImmutable: Bool { false }
+
   /// Default: not possible.
   package func mapped() throws(FileError) -> MappedBytes? { nil }
 
@@ -280,23 +300,35 @@ final class FileMemory {
   }
 }
 
+/// Fills the memory of a file that is stored elsewhere, when it is needed.
+package protocol ByteSupply: AnyObject, Sendable {
+  /// Makes these bytes readable until ``release()``. The others may read as zeros meanwhile.
+  func hold(_ range: Range<Int>)
+  /// Ends one ``hold(_:)``.
+  func release()
+}
+
 /// A file's bytes in memory, mapped or read. They are released with the last reference.
 ///
 /// `@unchecked Sendable`: nothing writes the memory between `init` and `deinit`.
 package final class MappedBytes: @unchecked Sendable {
-  /// The memory. Valid only while a reference to this object is held.
+  /// The memory. Valid only while a reference to this object is held, and while ``supply`` holds
+  /// it.
   let pointer: UnsafeRawBufferPointer
+  /// Nil if all bytes are always there.
+  let supply: (any ByteSupply)?
   private let release: (UnsafeRawBufferPointer) -> Void
   private let rest: (UnsafeRawBufferPointer) -> Void
 
   /// Takes ownership of memory that `release` frees. `rest` is called when the bytes are not needed
   /// for a while; it must not change them.
   package init(
-    _ pointer: UnsafeRawBufferPointer,
+    _ pointer: UnsafeRawBufferPointer, supply: (any ByteSupply)? = nil,
     rest: @escaping (UnsafeRawBufferPointer) -> Void = { _ in },
     release: @escaping (UnsafeRawBufferPointer) -> Void
   ) {
     self.pointer = pointer
+    self.supply = supply
     self.rest = rest
     self.release = release
   }
@@ -321,10 +353,12 @@ package final class MappedBytes: @unchecked Sendable {
   /// read again.
   package func putAside() { rest(pointer) }
 
-  /// Calls `body` with the bytes.
+  /// Calls `body` with the bytes. It relies only on those in `range`.
   package func withBytes<R, E: Error>(
-    _ body: (borrowing RawSpan) throws(E) -> R
+    needing range: Range<Int> = 0..<Int.max, _ body: (borrowing RawSpan) throws(E) -> R
   ) throws(E) -> R {
-    try body(pointer.bytes)
+    supply?.hold(range)
+    defer { supply?.release() }
+    return try body(pointer.bytes)
   }
 }

@@ -66,9 +66,18 @@ package struct SegmentScanner<FS: LogFileSystem>: Sendable {
     }
     let looksSealed = tail.count == 4 && tail.span.bytes.littleEndian(at: 0) == FrameTag.trailer
     let bytes = try files { () throws(FileError) in
-      try looksSealed ? fileSystem.map(path) : content(of: file, byteCount: size)
+      try looksSealed || file.isImmutable
+        ? fileSystem.map(path) : content(of: file, byteCount: size)
     }
-    defer { withExtendedLifetime(bytes) {} }
+    return try Self.segment(id, successor: successor, bytes, looksSealed: looksSealed)
+  }
+
+  /// Opens a segment whose file is in memory. `looksSealed`: whether it may have a footer.
+  package static func segment(
+    _ id: SegmentID, successor: SegmentID?, _ bytes: MappedBytes, looksSealed: Bool
+  ) throws(LogError) -> ScannedSegment? {
+    bytes.supply?.hold(0..<bytes.byteCount)
+    defer { withExtendedLifetime(bytes) { bytes.supply?.release() } }
     let footer = looksSealed ? SegmentFooter.find(in: bytes.pointer.bytes)?.footer : nil
     let header: SegmentHeader
     do throws(Damage) {
@@ -159,7 +168,8 @@ extension ScannedSegment {
   /// Offset of the footer in the file; the file's length if there is no footer.
   package var footerOffset: Int {
     guard footer != nil else { return bytes.byteCount }
-    return bytes.withBytes { span in
+    return bytes.withBytes(needing: bytes.byteCount - SegmentFooter.byteCountMin..<Int.max) {
+      span in
       span.byteCount
         - (SegmentFooter.announcedByteCount(span, fileByteCount: UInt64(span.byteCount)) ?? 0)
     }
@@ -169,7 +179,8 @@ extension ScannedSegment {
   package var index: SegmentIndex? {
     guard let footer else { return nil }
     let pointer = bytes.pointer
-    defer { withExtendedLifetime(bytes) {} }
+    bytes.supply?.hold(footerOffset..<pointer.count)
+    defer { withExtendedLifetime(bytes) { bytes.supply?.release() } }
     guard
       let byteCount = SegmentFooter.announcedByteCount(
         pointer.bytes, fileByteCount: UInt64(pointer.count))
@@ -244,7 +255,9 @@ package struct SegmentIterator: ~Copyable {
       return nil
     }
     // `segment` keeps the memory valid for the lifetime of this iterator.
-    let pointer = segment.bytes.pointer
+    let (pointer, supply) = (segment.bytes.pointer, segment.bytes.supply)
+    supply?.hold(0..<pointer.count)
+    defer { supply?.release() }
     let item: SegmentItem
     do {
       item = try walker.next(in: pointer.bytes)

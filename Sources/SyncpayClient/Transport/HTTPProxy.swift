@@ -46,14 +46,14 @@ package struct HTTPProxy: Sendable {
   }
 
   /// Addresses a request to a proxy that forwards it.
-  func address(_ request: inout HTTPClientRequest) {
+  func address(_ url: inout String, _ headers: inout HTTPHeaders) {
     guard kind == .forwarding else { return }
-    let rest = request.url.dropFirst("http://".count)
+    let rest = url.dropFirst("http://".count)
     let host = rest.prefix { !"/?".contains($0) }
-    request.url = server.url + rest.dropFirst(host.count)
-    request.headers.replaceOrAdd(name: "host", value: String(host))
+    url = server.url + rest.dropFirst(host.count)
+    headers.replaceOrAdd(name: "host", value: String(host))
     if let authorization {
-      request.headers.replaceOrAdd(name: "proxy-authorization", value: authorization.headerValue)
+      headers.replaceOrAdd(name: "proxy-authorization", value: authorization.headerValue)
     }
   }
 }

@@ -246,7 +246,7 @@ package struct NodeClient: Sendable {
       wire.headers.add(name: name, value: value)
     }
     if let ledger = node.ledger { wire.headers.add(name: "syncpay-ledger", value: ledger) }
-    proxy?.address(&wire)
+    proxy?.address(&wire.url, &wire.headers)
     // The library sends no Host to a Unix socket, but HTTP/1.1 demands one (RFC 9112 §3.2).
     if node.isSocket { wire.headers.add(name: "host", value: "localhost") }
     if let apiKey, !isKeySecret || node.isSocket || node.url.hasPrefix("https:") {
@@ -276,6 +276,35 @@ package struct NodeClient: Sendable {
       throw Self.noAnswer(error)
     }
   }
+
+  /// Sends a request once, with no fields but its own, and blocks the thread until the answer is
+  /// complete. The names of the answer's fields are in small letters.
+  package func sendBlocking(
+    _ request: NodeRequest, to server: NodeAddress, within timeout: Duration, byteCountMax: Int
+  ) throws(NoAnswer) -> (status: Int, fields: [String: String], body: [UInt8]) {
+    var (url, headers) = (server.url + request.path, HTTPHeaders(request.headers.map { ($0, $1) }))
+    headers.add(name: "user-agent", value: Self.agent)
+    proxy?.address(&url, &headers)
+    do {
+      let wire = try HTTPClient.Request(
+        url: url, method: HTTPMethod(rawValue: request.method), headers: headers,
+        body: request.body.map { .byteBuffer(ByteBuffer(bytes: $0)) })
+      let response = try http.execute(
+        request: wire, delegate: ResponseAccumulator(request: wire, maxBodySize: byteCountMax),
+        deadline: .now() + TimeAmount(timeout)
+      ).futureResult.wait()
+      return (
+        Int(response.status.code),
+        Dictionary(response.headers.map { ($0.name.lowercased(), $0.value) }) { $1 },
+        response.body.map { Array(buffer: $0) } ?? []
+      )
+    } catch {
+      throw Self.noAnswer(error)
+    }
+  }
+
+  /// Like ``close()``, and blocks the thread meanwhile.
+  package func closeBlocking() { try? http.syncShutdown() }
 
   /// The library's own time limit ends with the head of the answer.
   private static func body(

@@ -117,7 +117,7 @@ struct RestartBenchmark: Sendable {
 
   /// Creates the data directories: one generated log, copied to every node, and hard states that
   /// certify it.
-  private static func makeData(_ settings: RestartSettings, in directories: [String]) throws {
+  static func makeData(_ settings: RestartSettings, in directories: [String]) throws {
     let files = PosixFileSystem()
     let first = directories[0]
     for (number, own) in zip(1..., directories) {

@@ -105,12 +105,18 @@ struct BackupIncrement {
     where Glibc.link("\(earlier.path)/\(name)", "\(partial)/\(name)") != 0 && errno != ENOENT {
       throw Self.failure("\(name) cannot get a hard link in \(partial)")
     }
-    // Claims can be made again, so a failure does no harm.
-    let claims = SegmentClaims.directoryName
-    try? Files.makeDirectory("\(partial)/\(claims)")
-    for name in (try? PosixFileSystem().list("\(earlier.path)/\(claims)")) ?? [] {
-      _ = Glibc.link("\(earlier.path)/\(claims)/\(name)", "\(partial)/\(claims)/\(name)")
+    // Claims can be made again, and the backup is whole without earlier checkpoints.
+    for folder in [SegmentClaims.directoryName, BackupLayout.earlierName] {
+      try? Files.makeDirectory("\(partial)/\(folder)")
+      for name in (try? PosixFileSystem().list("\(earlier.path)/\(folder)")) ?? [] {
+        _ = Glibc.link("\(earlier.path)/\(folder)/\(name)", "\(partial)/\(folder)/\(name)")
+      }
     }
+    let kept = "\(partial)/\(BackupLayout.earlierName)"
+    _ = Glibc.link(
+      "\(earlier.path)/\(BackupLayout.checkpointName)",
+      "\(kept)/\(LogCheckpoint.fileName(at: earlier.checkpoint.index))")
+    try? PosixFileSystem().syncDirectory(kept)
   }
 
   /// Puts the complete new backup in the place of the earlier one.

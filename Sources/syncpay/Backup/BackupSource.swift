@@ -25,8 +25,8 @@ final class BackupSource {
   }
 
   private let client: NodeClient
-  private let node: NodeAddress
-  private let timeout: Duration
+  let node: NodeAddress
+  let timeout: Duration
   private var known: [SegmentID: Listed] = [:]
 
   var name: String { node.name }
@@ -47,14 +47,20 @@ final class BackupSource {
     let clock = ContinuousClock()
     let end = clock.now + timeout
     while clock.now < end {
-      let answer = try await get("/v1/checkpoint")
-      guard let note = try? SignedNote(parsing: answer.text),
-        let checkpoint = try? LogCheckpoint(note)
-      else { throw .unreachable("its checkpoint is invalid") }
+      let (note, checkpoint) = try await checkpoint()
       if checkpoint.lastSequence.rawValue >= last { return (note, checkpoint) }
       do { try await clock.sleep(for: .milliseconds(50)) } catch { break }
     }
     throw .unreachable("no majority signed its log within the timeout")
+  }
+
+  /// The newest checkpoint that the node has.
+  func checkpoint() async throws(SourceLost) -> (SignedNote, LogCheckpoint) {
+    let answer = try await get("/v1/checkpoint")
+    guard let note = try? SignedNote(parsing: answer.text),
+      let checkpoint = try? LogCheckpoint(note)
+    else { throw .unreachable("its checkpoint is invalid") }
+    return (note, checkpoint)
   }
 
   func policy() async throws(SourceLost) -> String { try await get("/v1/trust-policy").text }
@@ -98,13 +104,18 @@ final class BackupSource {
       offset = 0
     }
     while offset < segment.byteCount {
-      let piece = try await get("/v1/log/\(id.fileName)?offset=\(offset)").bytes
+      let piece = try await bytes(of: id, from: Int(offset))
       let room = segment.byteCount - offset
       guard !piece.isEmpty else { throw SourceLost.unreachable("its log has become shorter") }
       try backup.write(Array(piece.prefix(Int(clamping: room))), to: id, at: offset)
       offset += UInt64(piece.count)
       progress(offset)
     }
+  }
+
+  /// Some bytes of a segment's file; none at its end.
+  func bytes(of id: SegmentID, from offset: Int) async throws(SourceLost) -> [UInt8] {
+    try await get("/v1/log/\(id.fileName)?offset=\(offset)", reading: .bytes).bytes
   }
 
   /// Warns that its copy of a segment is damaged, and asks the node to repair it.
@@ -114,10 +125,14 @@ final class BackupSource {
       .post("/v1/log/\(id.fileName)/check", [:]), to: node, within: timeout)
   }
 
-  private func get(_ path: String) async throws(SourceLost) -> Answer {
+  private func get(_ path: String, reading: NodeRequest.Reading = .parsed) async throws(SourceLost)
+    -> Answer
+  {
+    var request = NodeRequest.get(path)
+    request.reading = reading
     let answer: Answer
     do throws(NoAnswer) {
-      answer = try await client.send(.get(path), to: node, within: timeout)
+      answer = try await client.send(request, to: node, within: timeout)
     } catch {
       throw .unreachable(error.reason)
     }
@@ -126,5 +141,29 @@ final class BackupSource {
     }
     guard answer.isSuccess else { throw .unreachable(answer.sentence) }
     return answer
+  }
+}
+
+extension [BackupSource] {
+  /// The result of the first node with which `body` succeeds. It gets all, with that one first.
+  func withFirstThatServes<Value>(_ body: ([BackupSource]) async throws -> Value) async throws
+    -> Value
+  {
+    var (reasons, exit) = ([String](), ExitReason.unreachable)
+    for first in indices {
+      do { return try await body(Array(self[first...] + self[..<first])) } catch let lost
+        as SourceLost
+      {
+        switch lost {
+        case .final(let failure): throw failure
+        case .unreachable(let reason): reasons.append("\(self[first].name): \(reason)")
+        case .unsound(let reason):
+          exit = .refused
+          reasons.append("\(self[first].name): \(reason)")
+        }
+      }
+    }
+    throw CommandFailure(
+      exit, (exit == .refused ? "" : "no node sent its log: ") + reasons.joined(separator: "; "))
   }
 }

@@ -31,23 +31,8 @@ struct LogCopy {
   /// Creates the backup at `path`. `policy`: whose signatures count; nil for what the nodes say.
   static func make(
     _ path: String, from sources: [BackupSource], policy: String?, increment: BackupIncrement?
-  ) async throws(CommandFailure) -> CopiedLog {
-    var (reasons, exit) = ([String](), ExitReason.unreachable)
-    for first in sources.indices {
-      do throws(SourceLost) {
-        return try await make(path, Array(sources[first...] + sources[..<first]), policy, increment)
-      } catch {
-        switch error {
-        case .final(let failure): throw failure
-        case .unreachable(let reason): reasons.append("\(sources[first].name): \(reason)")
-        case .unsound(let reason):
-          exit = .refused
-          reasons.append("\(sources[first].name): \(reason)")
-        }
-      }
-    }
-    throw CommandFailure(
-      exit, (exit == .refused ? "" : "no node sent its log: ") + reasons.joined(separator: "; "))
+  ) async throws -> CopiedLog {
+    try await sources.withFirstThatServes { try await make(path, $0, policy, increment) }
   }
 
   private static func make(

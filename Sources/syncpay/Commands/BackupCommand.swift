@@ -1,3 +1,5 @@
+import FoundationEssentials
+import Buckets
 import ArgumentParser
 import Audit
 import Bytes
@@ -31,18 +33,27 @@ struct BackupCommand: OperatorCommand {
       A segment that one node cannot send intact is copied from another. Run as root, the command \
       acts as the directory's owner.
 
-      Exit codes: 0 the backup is complete; 1 it does not match what was signed, or cannot be \
-      written; 2 the node could not be reached; 9 a newer version wrote the log; 64 invalid \
-      command line.
+      To s3://BUCKET/PREFIX it uploads what is new, verified by hashes and signatures, and then a \
+      manifest. Nothing there is overwritten or deleted. With --follow it goes on, also through \
+      failures of nodes and of the store. It reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, \
+      AWS_SESSION_TOKEN, AWS_REGION, AWS_ENDPOINT_URL, AWS_CA_BUNDLE, AWS_PROFILE and the files in \
+      ~/.aws.
 
-      Example: syncpay backup backups/monday --node http://127.0.0.1:5001
+      Exit codes: 0 the backup is complete; 1 it does not match what was signed, or cannot be \
+      written; 2 the node or the store could not be reached; 9 a newer version wrote the log; 64 \
+      invalid command line.
+
+      Examples:
+        syncpay backup backups/monday --node http://127.0.0.1:5001
+        syncpay backup s3://books/payments --follow --metrics 127.0.0.1:9465
       """)
 
   @OptionGroup var nodes: NodeOptions
 
   @Argument(
     help: ArgumentHelp(
-      "The backup's directory; must not exist yet, unless it is continued.", valueName: "directory")
+      "s3://BUCKET/PREFIX, or a directory that must not exist yet, unless it is continued.",
+      valueName: "backup")
   )
   var path: String
 
@@ -54,23 +65,78 @@ struct BackupCommand: OperatorCommand {
   @Flag(help: "If the directory has a backup, add what is new to it.")
   var incremental = false
 
-  @Flag(help: "With --incremental: check the hashes of all earlier segments.")
+  @Flag(help: "With --incremental or a bucket: check and repair all earlier segments.")
   var checkAll = false
 
+  @Flag(help: "Keep a bucket up to date until the command is stopped.")
+  var follow = false
+
+  @Option(
+    help: ArgumentHelp(
+      "With --follow: least time between two uploads; default: 1.", valueName: "seconds"))
+  var interval: Double?
+
+  @Option(help: ArgumentHelp("With --follow: serve GET /metrics here.", valueName: "host:port"))
+  var metrics: String?
+
+  @Flag(help: "Show a bucket's histories, or a directory's checkpoints, and ask no node.")
+  var list = false
+
+  func validate() throws {
+    let isBucket = BucketURL.isMeant(by: path)
+    guard isBucket || !path.contains(/^\w+:\/\//) else {
+      throw ValidationError("A bucket is s3://BUCKET/PREFIX; AWS_ENDPOINT_URL names its store.")
+    }
+    guard isBucket || !follow else { throw ValidationError("--follow needs s3://BUCKET/PREFIX.") }
+    guard follow || interval == nil && metrics == nil else {
+      throw ValidationError("--interval and --metrics need --follow.")
+    }
+    guard (0.01...3600).contains(interval ?? 1) else {
+      throw ValidationError("--interval takes 0.01 to 3600 seconds.")
+    }
+    guard !list || !follow && !checkAll && !incremental else {
+      throw ValidationError("--list makes no backup: give it alone.")
+    }
+  }
+
   func perform() async throws {
+    if list { return try BackupList.show(path, as: nodes.format) }
     HostMemory.keepFreed()
+    try await BucketURL.isMeant(by: path) ? upload() : copy()
+  }
+
+  private func sources(_ client: NodeClient) async throws -> [BackupSource] {
+    let view = try await nodes.reach(client)
+    guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
+    return view.nodes.map { BackupSource(client, $0, timeout: nodes.timeoutDuration) }
+  }
+
+  private func upload() async throws {
+    let backup = try BucketBackup(path, trusted: try policy.map(Self.policy), checksAll: checkAll)
+    try await nodes.withClient { client in
+      guard follow else {
+        let (time, sources) = (Date.now.timeIntervalSince1970, try await sources(client))
+        let history = try await sources.withFirstThatServes(backup.run)
+        await Self.announce(to: sources.map(\.node), client)
+        return history.show(completeAsOf: time, as: nodes.format)
+      }
+      let follower = BackupFollower(backup.client)
+      if let metrics { try await follower.serve(at: metrics) }
+      try await follower.run(backup, every: .seconds(interval ?? 1), nodes: nodes, client)
+    }
+  }
+
+  private func copy() async throws {
     let copied = try await nodes.withClient { client in
       let trusted = try policy.map(Self.policy)
       BackupOwner.become(of: path)
       if incremental { try BackupOwner.require(of: path) }
       let increment = incremental ? try BackupIncrement(of: path, checksAll: checkAll) : nil
       defer { increment?.clear() }
-      let view = try await nodes.reach(client)
-      guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
-      let sources = view.nodes.map { BackupSource(client, $0, timeout: nodes.timeoutDuration) }
+      let sources = try await sources(client)
       let copied = try await LogCopy.make(
         path, from: sources, policy: trusted, increment: increment)
-      await Self.announce(to: view.nodes, client)
+      await Self.announce(to: sources.map(\.node), client)
       return copied
     }
     let checkpoint = copied.checkpoint
@@ -98,7 +164,7 @@ struct BackupCommand: OperatorCommand {
   }
 
   /// Notes the backup in the nodes' metrics. It does no harm if a node misses that.
-  private static func announce(to nodes: [NodeAddress], _ client: NodeClient) async {
+  static func announce(to nodes: [NodeAddress], _ client: NodeClient) async {
     let leaders = await NodeReport.all(of: nodes, client: client, within: .seconds(2))
       .filter(\.isLeader).map(\.name)
     guard leaders.count < 2 else {

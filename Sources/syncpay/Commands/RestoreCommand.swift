@@ -1,3 +1,7 @@
+import Evidence
+import PlainText
+import HybridTime
+import Buckets
 import ArgumentParser
 import Audit
 import Backups
@@ -19,6 +23,11 @@ struct RestoreCommand: OperatorCommand {
       --policy states whose signatures count: use your own copy of the nodes' keys. Without it the \
       keys in the backup count, and whoever created or changed the backup may have chosen them.
 
+      --until stops at the last signed checkpoint at or before an event or a time. A bucket has \
+      one for each upload, a directory one for each run. The operations after it can be paid \
+      again: DATA/left-out.jsonl lists those that the backup has. If a closing is among them, or \
+      if the rest of the backup cannot be read, the restore needs --reopen-periods.
+
       The restored node does not vote until it has an entry of a later leader, because the other \
       nodes may have acknowledged payments after the backup. A single node that is restored into a \
       running cluster therefore catches up by itself. But the cluster identifies a node by its \
@@ -28,12 +37,14 @@ struct RestoreCommand: OperatorCommand {
       replaced by new ones, and old trust policies do not lead to the new keys.
 
       Exit codes: 0 restored; 1 the backup is unfinished, changed or does not match what was \
-      signed, or needs 'syncpay upgrade' first; 9 a newer version wrote it; 64 invalid command line.
+      signed, or needs 'syncpay upgrade' first or --reopen-periods; 2 the store does not answer; \
+      9 a newer version wrote it; 64 invalid command line.
 
       Example: syncpay restore backups/monday --data run/node1/data --number 1 --policy trusted.txt
       """)
 
-  @Argument(help: ArgumentHelp("The backup's directory.", valueName: "directory"))
+  @Argument(
+    help: ArgumentHelp("The backup's directory, or s3://BUCKET/PREFIX.", valueName: "backup"))
   var backup: String
 
   @Option(
@@ -52,37 +63,101 @@ struct RestoreCommand: OperatorCommand {
     help: ArgumentHelp("The node's private key, a copy of evidence/key.", valueName: "file"))
   var key: String?
 
+  @Option(
+    help: ArgumentHelp(
+      "Restore no event after this sequence, or after a time such as 2026-01-02T03:04:05Z.",
+      valueName: "end"), transform: Self.limit)
+  var until: RestoreStop.Limit?
+
+  @Flag(help: "With --until: let the restore leave out closings.")
+  var reopenPeriods = false
+
   @Option(help: "Output format: table or json.")
   var format: OutputFormat = .table
 
+  private static func limit(_ text: String) throws -> RestoreStop.Limit {
+    if let sequence = UInt64(text) { return .sequence(EventSequence(sequence)) }
+    do { return .time(try TimeText.nanoseconds(text)) } catch {
+      throw ValidationError("write an event's sequence, or a time like 2026-01-02T03:04:05Z.")
+    }
+  }
+
+  func validate() throws {
+    guard until != nil || !reopenPeriods else {
+      throw ValidationError("--reopen-periods needs --until.")
+    }
+    guard !BucketURL.isMeant(by: data) else { throw ValidationError("--data is a directory.") }
+  }
+
   func perform() async throws {
     HostMemory.keepFreed()
+    let attached = AttachedBackups()
+    let history =
+      BucketURL.isMeant(by: backup) ? try attached.attach(backup, allowsDamage: until != nil) : nil
+    if let history, try BucketURL(backup) == history.fixedURL {
+      throw CommandFailure(.usage, "give \(history.url), and its end with --until.")
+    }
     var random = SystemRandomNumberGenerator()
     do throws(BackupProblem) {
-      let restored = try RestoredDirectory(
-        backup, at: data, number: number, policyPath: policy, keyPath: key,
-        newDirectoryID: UInt64.random(in: 1 ... .max, using: &random), in: GivenFiles(),
-        meter: Terminal.meter("verified"))
-      let signers = restored.log.confirmed.last?.signers.joined(separator: ", ") ?? "–"
-      if format == .json {
-        let result: JSONDocument = [
-          "directory": .string(data), "events": .number("\(restored.log.eventCount)"),
-          "last_index": .number("\(restored.log.lastIndex.rawValue)"),
-          "signed_by": .string(signers),
-        ]
-        return Terminal.data(result.description)
-      }
-      Terminal.line(
-        """
-        \(data): \(restored.log.eventCount) events up to batch \
-        \(restored.log.lastIndex.rawValue), replayed to the checkpoint that \(signers) signed.
-        """)
-      if policy == nil {
-        Terminal.note(
-          "The keys in the backup were trusted; give your own copy of the keys with --policy.")
-      }
+      show(
+        try RestoredDirectory(
+          backup, at: data, number: number, policyPath: policy, keyPath: key,
+          newDirectoryID: UInt64.random(in: 1 ... .max, using: &random), stop: stop(in: history),
+          isBucket: history != nil, in: BucketFiles(GivenFiles(), with: attached),
+          meter: Terminal.meter("verified")))
     } catch {
       throw CommandFailure(error.isOfNewerVersion ? .newerVersion : .refused, error.sentence)
     }
+  }
+
+  private func stop(in history: BucketHistory?) -> RestoreStop? {
+    guard let until else { return nil }
+    return RestoreStop(
+      until, reopensPeriods: reopenPeriods, damage: history?.damage?.description,
+      search: history?.checkpoint(through:))
+  }
+
+  private func show(_ restored: RestoredDirectory) {
+    let signers = restored.log.confirmed.last?.signers.joined(separator: ", ") ?? "–"
+    let file = "\(restored.path)/\(LeftOut.fileName)"
+    guard format == .table else {
+      let result: JSONDocument = [
+        "directory": .string(data), "events": .number("\(restored.log.eventCount)"),
+        "last_index": .number("\(restored.log.lastIndex.rawValue)"),
+        "signed_by": .string(signers), "left_out": restored.leftOut?.json(file: file) ?? .null,
+      ]
+      return Terminal.data(result.description)
+    }
+    Terminal.line(
+      "\(data): \(restored.log.eventCount) events up to batch \(restored.log.lastIndex.rawValue),"
+        + " replayed to the checkpoint that"
+        + " \(signers.isEmpty ? "earlier members" : signers) signed."
+    )
+    for line in restored.leftOut?.lines(file: file) ?? [] { Terminal.line(line) }
+    if policy == nil {
+      Terminal.note(
+        "The keys in the backup were trusted; give your own copy of the keys with --policy.")
+    }
+  }
+}
+
+extension LeftOut {
+  fileprivate func json(file: String) -> JSONDocument {
+    [
+      "operations": .number("\(operationCount)"), "applied": .number("\(appliedCount)"),
+      "file": .string(file), "unread": unread.map(JSONDocument.string) ?? .null,
+      "closings": .array(
+        closings.map { ["transaction_id": .string($0.id), "through": .string($0.through)] }),
+    ]
+  }
+
+  fileprivate func lines(file: String) -> [String] {
+    let ids = firstIDs + (operationCount > firstIDs.count ? ["…"] : [])
+    let operations =
+      "Left out: \(ReportText.count(operationCount, "operation")), \(appliedCount) of them applied."
+      + " These ids can be paid again: \(ids.joined(separator: ", ")). \(file) has all."
+    return [operationCount == 0 ? "Left out: no operation." : operations]
+      + closings.map { "Open again: the days that \($0.id) had closed, through \($0.through)." }
+      + (unread.map { ["More may be left out, because the rest cannot be read. \($0)"] } ?? [])
   }
 }

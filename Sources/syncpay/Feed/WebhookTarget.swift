@@ -34,7 +34,7 @@ final class WebhookTarget: RelayTarget {
 
     init(_ options: WebhookOptions, to server: NodeAddress) throws {
       (secrets, fields) = (try options.secrets(), try options.fields())
-      let proxy = try HTTPProxy.named(for: server)
+      let proxy = try HTTPProxy.named(for: server, by: NodeOptions.environment)
       name = server.name + (proxy.map { " through the proxy \($0.server.authority)" } ?? "")
       http = try NodeClient(tls: ClientTLSFiles(authorities: options.authorities), proxy: proxy)
     }

@@ -76,6 +76,20 @@ class Lab:
         run("install", Path(__file__).with_name("systemctl.sh"), root / "usr/bin/systemctl")
         return self.inside(name, root)
 
+    def store(self, bucket):
+        """Starts MinIO with a bucket. Returns the variables that name it."""
+        self.add("s3.example.net")
+        login = "MINIO_ROOT_USER=operator", "MINIO_ROOT_PASSWORD=test-secret"
+        quiet = "MINIO_UPDATE=off", "MINIO_BROWSER=off", f"HOME={self.directory}"
+        server = ROOT / ".build/minio/bin/minio", "server", "--quiet", self.directory / "s3"
+        self.spawn([*self.entry("s3.example.net"), "env", *login, *quiet, *server])
+        url = "http://s3.example.net:9000"
+        create = "curl", "-f", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "-XPUT"
+        create += "-uoperator:test-secret", f"{url}/{bucket}"
+        eventually(lambda: self.succeeds(*self.outside, *create))
+        names = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_ENDPOINT_URL"
+        return dict(zip(names, ["operator", "test-secret", url], strict=True))
+
     def succeeds(self, *command):
         return subprocess.run(command, capture_output=True, check=False).returncode == 0
 

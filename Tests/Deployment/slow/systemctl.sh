@@ -20,14 +20,15 @@ start() {
   [ -z "$(value RuntimeDirectory)" ] ||
     install -d -o "$user" -g "$user" -m 750 "/run/$(value RuntimeDirectory)"
   sh -c "$(value ExecStartPre)"
-  command="$(value Environment); $([ ! -e "$file" ] || cat "$file")
+  command="set -a; $(value Environment)
+    $([ ! -e "$file" ] || cat "$file")
     umask $(value UMask); cd /$(value WorkingDirectory)
     exec setpriv --reuid=$user --regid=$(value Group) --clear-groups --no-new-privs $(value ExecStart)"
-  if [ "$(value Type)" = oneshot ]; then exec sh -uec "${command#;}"; fi
+  if [ "$(value Type)" = oneshot ]; then exec sh -uec "$command"; fi
   : >"/var/log/$unit"
   setsid sh -uec "$command" >>"/var/log/$unit" 2>&1 </dev/null &
   echo $! >"/run/$unit.pid"
-  until grep -q ' ready$' "/var/log/$unit"; do
+  until [ "$(value Type)" = exec ] || grep -q ' ready$' "/var/log/$unit"; do
     is_active || { cat "/var/log/$unit" >&2 && exit 1; }
     sleep 0.05
   done

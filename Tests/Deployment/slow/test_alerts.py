@@ -10,7 +10,7 @@ import time
 
 import yaml
 from Applications.conftest import BIN, Cluster, certificate, eventually, flip, free_address, run
-from files import CONFIGS, discover, prometheus
+from files import CONFIGS, discover, prometheus, stuck_follower
 
 # These need a broken node, or a long time. The value of one metric of a real scrape is replaced.
 RECORDED = {
@@ -82,6 +82,9 @@ def test_every_alert_fires(start, tmp_path_factory):
         assert {one["metric"]["alertname"] for one in ask('ALERTS{job="syncpay"}')} <= {
             "SyncpayNoBackup"
         }
+        with stuck_follower() as url:
+            discover(home, {**jobs, "bucket": [url]})
+            fire("BucketBehind", "bucket")
         lone.start(0)
         try:
             fire("DiskFull CertificateExpires", "lone-syncpay")

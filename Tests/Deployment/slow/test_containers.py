@@ -63,7 +63,7 @@ def test_the_compose_file_forms_a_cluster_with_tls(lab, image, tmp_path):
 
 def test_the_chart_forms_a_cluster_with_the_longest_names(lab, image, tmp_path):
     release, namespace = "release-" + "r" * 45, "namespace-" + "n" * 53
-    options = [release, CHART, "-n", namespace, "--set=replicas=4"]
+    options = [release, CHART, "-n", namespace, "--set=replicas=4,bucket.url=s3://books"]
     made = json.loads(run("helm", "install", *options, "--dry-run=client", "-ojson"))
     by_kind = {kind: one for (kind, _), one in objects(made["manifest"]).items()}
     name, nodes = by_kind["StatefulSet"]["metadata"]["name"], by_kind["StatefulSet"]["spec"]
@@ -128,3 +128,12 @@ def test_the_chart_forms_a_cluster_with_the_longest_names(lab, image, tmp_path):
     for _ in range(2):
         run(*inside("job", job), *job["command"])
     assert "12.34" in lab.sh("syncpay-audit ledger jobbackups/hourly")
+
+    follower = by_kind["Deployment"]["spec"]["template"]["spec"]["containers"][0]
+    login = lab.store("books")
+    follower["env"].append({"name": "AWS_ENDPOINT_URL", "value": login["AWS_ENDPOINT_URL"]})
+    lines = "".join(f"{name}={value}\n" for name, value in login.items())
+    (volume(lab, "jobbucket") / "credentials").write_text("[default]\n" + lines)
+    lab.spawn([*inside("job", follower), *follower["command"]])
+    audit = f"env no_proxy='*' {' '.join(lines.split())} syncpay-audit ledger s3://books || true"
+    eventually(lambda: "12.34" in lab.sh(audit))

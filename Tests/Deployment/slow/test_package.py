@@ -71,14 +71,17 @@ def test_the_filters_of_the_units_allow_what_the_programs_do(lab, tmp_path):
         )
         eventually(lambda: lab.succeeds(*lab.outside, "syncpay", "status"))
         lab.sh(f"{backup}; syncpay pay --file p.csv; {backup}; syncpay events; syncpay doctor")
+        login = " ".join(f"{k}={v}" for k, v in lab.store("books").items())
+        upload = "strace -fqq -o syncpay-bucket syncpay backup s3://books --node unix:admin.sock"
+        lab.sh(f"no_proxy='*' {login} {upload}")
     finally:
         run("kill", (tmp_path / "syncpayd").read_text().split()[0])
         assert tracer.wait(60) == 0
-    for name in ["syncpayd", "syncpay-backup"]:
+    for name in ["syncpayd", "syncpay-backup", "syncpay-bucket"]:
         trace = (tmp_path / name).read_text()
         calls = set(re.findall(r"^\d+ +(\w+)\(", trace, re.MULTILINE))
         filters = unit(name + ".service", "SystemCallFilter").split()
-        assert "fdatasync" in calls or "fsync" in calls
+        assert calls & ({"pwrite64"} if name == "syncpay-bucket" else {"fdatasync", "fsync"})
         assert calls - {call for group in filters for call in allowed(group)} == set()
         families = set(unit(name + ".service", "RestrictAddressFamilies").split())
         assert set(re.findall(r" socket\((AF_\w+)", trace)) <= families
@@ -102,8 +105,10 @@ def test_production_in_ten_minutes_works_as_written(lab, packages, tmp_path):
     blocks.insert(-1, f"for h in $hosts; do ssh root@$h 'systemctl stop syncpayd;{loss}'; done\n")
     after = """SYNCPAY_API_KEY=$(cat shop.key) syncpay pay --from shop/1 --to bank --amount 1
         ssh root@pay2.example.net 'systemctl restart syncpayd'
+        until [ $(syncpay backup --list $bucket --format json | wc -l) -ge 2 ]; do sleep 1; done
         curl -s --cacert pki/client-ca.crt https://pay1.example.net:5001/transactions"""
     start = "set -o pipefail; PATH=$PWD/bin:$PATH; export no_proxy='*'\n"
+    start += "".join(f"export {k}={v}\n" for k, v in lab.store("example-ledger").items())
     output = lab.sh(start + "echo ---\n".join([*blocks, after])).split("---\n")
     print(output[5])
     for check in ["members", "certificates", "access", "backups"]:

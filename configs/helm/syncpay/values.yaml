@@ -47,3 +47,15 @@ backup:
   # A secret whose entry "key" is an API key with the role backup. Empty: the chart's name with "-backup".
   secretName: ""
   storage: {size: 100Gi, className: ""}
+
+# A deployment that keeps a backup in a bucket, seconds behind. It uses the API key of `backup`.
+bucket:
+  # s3://BUCKET/PREFIX. Empty: there is none.
+  url: ""
+  # A secret whose entry "credentials" is a credentials file of AWS. A new one needs no restart.
+  # Empty: the chart's name with "-bucket".
+  secretName: ""
+  # Such as AWS_REGION and AWS_ENDPOINT_URL. The secret's entries are files in /bucket.
+  env: {}
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}

@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -38,7 +39,7 @@ def find_program(given: str | None = None) -> str:
 
 @dataclass(frozen=True)
 class Place:
-    """A path on a file system of pyarrow."""
+    """A path on a file system of pyarrow. Without one, only `syncpay-audit` can read it."""
 
     files: Any
     path: str
@@ -47,7 +48,7 @@ class Place:
     def of(text: str) -> "Place":
         if "://" not in text:
             return Place(fs.LocalFileSystem(), os.path.abspath(text))
-        endpoint = os.environ.get("AWS_ENDPOINT_URL")
+        endpoint = os.environ.get("AWS_ENDPOINT_URL_S3") or os.environ.get("AWS_ENDPOINT_URL")
         if text.startswith("s3://") and endpoint:
             region = os.environ.get("AWS_REGION", "us-east-1")
             store = fs.S3FileSystem(endpoint_override=endpoint, region=region)
@@ -58,6 +59,11 @@ class Place:
     def is_local(self) -> bool:
         return isinstance(self.files, fs.LocalFileSystem)
 
+    @property
+    def is_for_program(self) -> bool:
+        """Whether `syncpay-audit` takes the path as it is."""
+        return self.is_local or self.files is None
+
     def __truediv__(self, name: str) -> "Place":
         return Place(self.files, f"{self.path}/{name}")
 
@@ -67,8 +73,8 @@ class Place:
         return {one.base_name: one.size or 0 for one in found if one.type != fs.FileType.Directory}
 
     def fetch(self, directory: str) -> str:
-        """A local path with this file's name and content."""
-        if self.is_local:
+        """A path for `syncpay-audit` with this file's name and content."""
+        if self.is_for_program:
             return self.path
         os.makedirs(directory, exist_ok=True)
         target = f"{directory}/{self.path.rpartition('/')[2]}"
@@ -87,9 +93,13 @@ class Segment:
     claims: Place | None = None
     # The last batch that the claims are for.
     claimed_index: int = 0
+    program: str = PROGRAM
 
     def first_sequence(self) -> int:
         """By its header, which is not checked here."""
+        if self.file.files is None:
+            *_, (_, batch) = self.read(self.program, [], [f"--from={(1 << 63) - 1}"])
+            return int(summary_of(batch).get("first_sequence") or 1 << 63)
         with self.file.files.open_input_file(self.file.path) as file:
             return int.from_bytes(file.read_at(8, 40), "little") or 1 << 63
 
@@ -122,23 +132,54 @@ def summary_of(batch: Any) -> Json:
 
 
 class Log:
-    """A data directory, a backup or an archive."""
+    """A data directory, a backup or an archive; or what `syncpay backup` has put into a bucket."""
 
     def __init__(self, path: str, program: str, evidence_options: Sequence[str] = ()) -> None:
-        self.root, self.program = Place.of(path), program
+        self.program = program
+        absence = AuditError(f"{path} has no segments")
+        if path.startswith("s3://"):
+            try:
+                self._open_bucket(path, evidence_options)
+                return
+            except AuditError as error:
+                # The store may have a copy of a directory, which pyarrow reads.
+                if not re.search("no backup with|no credentials|answered [34]", error.sentence):
+                    raise
+                absence = error
+        self.root = Place.of(path)
         folder = self.root / "log"
-        if not (sizes := folder.sizes()):
-            folder, sizes = self.root, self.root.sizes()
-        names = sorted(name for name in sizes if re.fullmatch(r"\d{20}\.lz4", name))
-        if not names:
-            raise AuditError(f"{path} has no segments")
-        firsts = [int(name[:20]) for name in names]
-        self.segments = [
-            Segment(folder / name, sizes[name], first, successor)
-            for name, first, successor in zip(names, firsts, [*firsts[1:], None], strict=True)
-        ]
+        try:
+            if not (sizes := folder.sizes()):
+                folder, sizes = self.root, self.root.sizes()
+        except OSError as error:
+            raise (absence if path.startswith("s3://") else error) from None
+        self._list(folder, sizes)
+        if not self.segments:
+            raise absence
         self.take_claims(self.root / "claims")
         self.evidence = self._evidence(evidence_options)
+
+    def _open_bucket(self, url: str, options: Sequence[str]) -> None:
+        self.evidence = json.loads(self._checkpoints(url, options))
+        bucket = self.evidence["bucket"]
+        self.root = Place(None, bucket["manifest"])
+        self._list(self.root / "log", {one["name"]: one["bytes"] for one in bucket["segments"]})
+
+    def _list(self, folder: Place, sizes: dict[str, int]) -> None:
+        names = sorted(name for name in sizes if re.fullmatch(r"\d{20}\.lz4", name))
+        firsts = [int(name[:20]) for name in names]
+        self.segments = [
+            Segment(folder / name, sizes[name], first, successor, program=self.program)
+            for name, first, successor in zip(names, firsts, [*firsts[1:], None], strict=False)
+        ]
+
+    def _checkpoints(self, directory: str, options: Sequence[str]) -> str:
+        command = [self.program, "checkpoints", directory, *options]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise AuditError(done.stderr.strip().removeprefix(PROGRAM + ": "), done.returncode)
+        print(done.stderr, end="", file=sys.stderr)
+        return done.stdout
 
     def _evidence(self, options: Sequence[str]) -> Json:
         with tempfile.TemporaryDirectory() as copy:
@@ -152,12 +193,8 @@ class Log:
                 for name in set((self.root / "evidence").sizes()) - {"key"}:
                     (self.root / "evidence" / name).fetch(f"{copy}/evidence")
             directory = self.root.path if self.root.is_local else copy
-            command = [self.program, "checkpoints", directory, *options]
-            done = subprocess.run(command, capture_output=True, text=True, check=False)
-            if done.returncode:
-                sentence = done.stderr.strip().removeprefix(PROGRAM + ": ")
-                raise AuditError(sentence, done.returncode)
-            found: Json = json.loads(done.stdout.replace(copy, self.root.path))
+            text = self._checkpoints(directory, options)
+            found: Json = json.loads(text.replace(copy, self.root.path))
         # Only a replay from the start can compare a checkpoint of format 1 with a converted log.
         if "checkpoint" in (self.root / "format-1").sizes():
             raise AuditError("this backup was converted from format 1: use syncpay-audit verify")

@@ -111,11 +111,14 @@ class Parser(argparse.ArgumentParser):
 
 
 def export(directory: str, output: str, program: str, options: Sequence[str]) -> str:
-    if "://" in directory + output:
-        raise AuditError("it needs local directories; syncpay-spark export takes a store", USAGE)
+    elsewhere = AuditError("it needs local directories; syncpay-spark export takes a store", USAGE)
+    if "://" in directory.removeprefix("s3://") + output:
+        raise elsewhere
     if os.path.lexists(output):
         raise AuditError(f"{output} exists; name another directory", USAGE)
     log = Log(directory, program, options)
+    if not log.root.is_for_program:
+        raise elsewhere
     end = log.signed_end()
     partial = Place.of(f"{output.rstrip('/')}.{os.getpid()}.partial")
     try:

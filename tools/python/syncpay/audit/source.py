@@ -52,7 +52,7 @@ class LogReader(DataSourceReader):  # type: ignore[misc]
         if claims := options.get("claims"):
             log.take_claims(Place.of(claims))
         if log.lacks_claims(self.through):
-            if not claims or "://" in claims or not log.root.is_local:
+            if not claims or "://" in claims or not log.root.is_for_program:
                 raise AuditError(
                     "claims are missing: let the option claims name a directory for them"
                 )

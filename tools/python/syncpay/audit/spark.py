@@ -83,7 +83,8 @@ def _provide_claims(log: Log, through: int, given: str | None, temporary: str | 
     if given:
         log.take_claims(Place.of(given))
     directory = given or temporary
-    if log.lacks_claims(through) and log.root.is_local and directory and "://" not in directory:
+    is_possible = log.root.is_for_program and "://" not in (directory or "")
+    if log.lacks_claims(through) and directory and is_possible:
         print("syncpay-spark: claims are missing; one pass makes them", file=sys.stderr)
         log.make_claims(directory)
 

@@ -1,12 +1,12 @@
-import CommandKit
 import Glibc
 import PlainText
+package import SyncpayClient
 
 extension HTTPProxy {
   /// The proxy that the usual variables name for a server; nil for none. Small letters win, as in
   /// curl.
-  static func named(
-    for server: NodeAddress, by variable: (String) -> String? = NodeOptions.environment
+  package static func named(
+    for server: NodeAddress, by variable: (String) -> String?
   ) throws(CommandFailure) -> HTTPProxy? {
     let isSecure = server.url.hasPrefix("https:")
     let names = [isSecure ? "https_proxy" : "http_proxy", "all_proxy"].flatMap {

@@ -1,0 +1,136 @@
+import Audit
+import Bytes
+import CommandKit
+import Evidence
+import Glibc
+import HostFiles
+import SegmentLog
+import Synchronization
+
+/// The backups in buckets that a command reads, each with the files of a backup's directory.
+package final class AttachedBackups: Sendable {
+  private struct Backup {
+    let history: BucketHistory
+    let texts: [String: [UInt8]]
+    let segments: [String: FetchedFile]
+  }
+
+  private let backups = Mutex<[String: Backup]>([:])
+  private let room = FetchedFiles(in: PosixFileSystem()) { end("\($0).") }
+
+  package init() {}
+
+  /// Reads the manifests of the backup at a URL. With `allowsDamage`, an older manifest stands in
+  /// for a damaged one.
+  package func attach(_ text: String, allowsDamage: Bool = false) throws(BucketError)
+    -> BucketHistory
+  {
+    let url = try BucketURL(text)
+    if let known = backups.withLock({ $0[url.description] }) { return known.history }
+    let (history, otherCount) = try BucketHistory.one(at: url)
+    if let damage = history.damage, !allowsDamage { throw damage }
+    if otherCount > 0 {
+      Terminal.complain(
+        "note: \(url) has \(otherCount + 1) histories. The latest is read: \(history.url). For the"
+          + " others, see 'syncpay backup --list'.")
+    }
+    var texts = [BackupLayout.policyName: Array(history.policy.utf8)]
+    texts[BackupLayout.checkpointName] = history.newest.map { Array($0.note.description.utf8) }
+    texts[BackupLayout.successionName] = history.succession.map { Array($0.utf8) }
+    var segments: [String: FetchedFile] = [:]
+    for (id, pieces) in Dictionary(grouping: history.pieces, by: \.segment) {
+      do {
+        segments[id.fileName] = try FetchedFile(
+          id.fileName, byteCount: pieces.last?.range.upperBound ?? 0,
+          from: Self.origin(pieces, in: history.folder), in: room)
+      } catch {
+        throw .refused("\(error).")
+      }
+    }
+    backups.withLock {
+      $0[url.description] = Backup(history: history, texts: texts, segments: segments)
+    }
+    return history
+  }
+
+  /// The backup that has a path, and the rest of the path.
+  private func find(_ path: String) -> (backup: Backup, rest: [String])? {
+    let parts = BucketURL.parts(of: path.utf8)
+    return backups.withLock { backups in
+      for count in 0...2 {
+        guard let backup = backups[parts.dropLast(count).joined(separator: "/")] else { continue }
+        return (backup, parts.suffix(count))
+      }
+      return nil
+    }
+  }
+
+  func list(_ path: String) throws(FileError) -> [String] {
+    if let (backup, rest) = find(path) {
+      if rest.isEmpty { return (backup.texts.keys + [BackupLayout.logName]).sorted() }
+      if rest == [BackupLayout.logName] { return backup.segments.keys.sorted() }
+    }
+    throw FileError(operation: .list, path: path, errno: ENOENT)
+  }
+
+  func open(_ path: String) throws(FileError) -> BucketFile {
+    if let (backup, rest) = find(path), let name = rest.last {
+      if rest.count == 1, let bytes = backup.texts[name] { return BucketFile(.text(bytes)) }
+      if rest[0] == BackupLayout.logName, let file = backup.segments[name] {
+        return BucketFile(.segment(file))
+      }
+    }
+    throw FileError(operation: .open, path: path, errno: ENOENT)
+  }
+
+  private static func origin(_ pieces: [LogPiece], in folder: ClusterFolder) -> FetchedFile.Origin {
+    let size = BucketClient.partByteCount / 2
+    return FetchedFile.Origin { range, sink throws(FileError) in
+      let parts = pieces.filter { $0.range.overlaps(range) }.flatMap { piece in
+        let own = piece.range.clamped(to: range)
+        return stride(from: own.lowerBound, to: own.upperBound, by: size)
+          .map { (piece: piece, start: $0, count: min(size, own.upperBound - $0)) }
+      }
+      let isLarge = parts.contains { $0.count > 1 << 20 }
+      _ = try inParallel(parts.count, threadCount: isLarge ? 4 : 16) { number throws(FileError) in
+        let (piece, start, count) = parts[number]
+        let offset = start - piece.range.lowerBound
+        let bytes: [UInt8]
+        do throws(BucketError) {
+          bytes = try folder.read(piece.object, offset..<offset + count)
+        } catch {
+          throw fileError(error, in: piece.segment)
+        }
+        try sink(bytes, start)
+      }
+    } check: { copy throws(FileError) in
+      for piece in pieces {
+        var hasher = Digest256Hasher()
+        for start in stride(from: piece.range.lowerBound, to: piece.range.upperBound, by: 1 << 18) {
+          let count = min(1 << 18, piece.range.upperBound - start)
+          let bytes = try copy.read(at: UInt64(start), count: count)
+          hasher.update(bytes.span.bytes)
+        }
+        guard hasher.finalize() == piece.object.digest else {
+          throw fileError(folder.change(of: piece.object), in: piece.segment)
+        }
+      }
+    }
+  }
+}
+
+private func fileError(_ error: BucketError, in segment: SegmentID) -> FileError {
+  guard case .damaged(let url, let reason) = error else { end(error.failure.message) }
+  return FileError(
+    operation: .read, path: url, errno: EBADMSG, damage: ObjectDamage(reason, in: segment))
+}
+
+private let isEnding = Atomic(false)
+
+/// Ends the process from any thread, with one message.
+private func end(_ sentence: String) -> Never {
+  while isEnding.exchange(true, ordering: .relaxed) { pause() }
+  Terminal.complain(sentence)
+  Terminal.cleanUp.withLock { $0 }?()
+  _exit(ExitReason.unreachable.rawValue)
+}

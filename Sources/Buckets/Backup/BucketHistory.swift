@@ -1,0 +1,153 @@
+package import Bytes
+package import Evidence
+package import SegmentLog
+
+/// One history of a cluster's log in a bucket, as far as one of its manifests reaches.
+///
+/// The base of manifest n is n without its lowest bit, as in a Fenwick tree. So a reader needs at
+/// most log2(n) + 1 manifests, and most manifests list one or two objects.
+package struct BucketHistory: Sendable {
+  private typealias Link = (object: StoredObject, manifest: BucketManifest)
+
+  /// More than the bits of a manifest's number.
+  private static let chainCountMax = 64
+  /// So many damaged manifests are passed over.
+  private static let skippedCountMax = 64
+
+  package let folder: ClusterFolder
+  /// Counts the histories of the cluster from 1.
+  package let number: Int
+  /// The objects of the log, in its order. Invariant: without gaps.
+  package private(set) var pieces: [LogPiece] = []
+  /// The trust policy as text; empty before the first manifest.
+  package private(set) var policy = ""
+  /// The signed changes of members as text.
+  package private(set) var succession: String?
+  /// Why a newer manifest cannot be read; nil if there is none.
+  package private(set) var damage: BucketError?
+  /// The newest manifest and its bases, the oldest first.
+  private var chain: [Link] = []
+
+  /// A history without a manifest, which begins with these sealed segments.
+  package init(_ number: Int, in folder: ClusterFolder, sharing pieces: [LogPiece] = []) {
+    (self.folder, self.number, self.pieces) = (folder, number, pieces)
+  }
+
+  /// The newest manifest.
+  package var newest: BucketManifest? { chain.last?.manifest }
+
+  /// The name by which commands read it.
+  package var url: BucketURL { folder.url.appending(ClusterFolder.name(ofHistory: number)) }
+
+  /// The name by which commands read it as it is now.
+  package var fixedURL: BucketURL { chain.last.map { folder.url.appending($0.object.key) } ?? url }
+
+  // MARK: Reading
+
+  /// Reads the newest manifest whose bases are intact. Nil if there is no manifest at all.
+  package static func newest(_ number: Int, in folder: ClusterFolder) throws(BucketError)
+    -> BucketHistory?
+  {
+    var (start, damage) = (String?.none, BucketError?.none)
+    for _ in 0..<skippedCountMax {
+      guard let object = try folder.firstManifest(of: number, after: start) else { break }
+      var (history, reached) = (BucketHistory(number, in: folder), object)
+      do throws(BucketError) {
+        try history.read(&reached)
+        history.damage = damage
+        return history
+      } catch {
+        guard case .damaged = error else { throw error }
+        // All manifests between the two have the damaged one among their bases.
+        (start, damage) = (max(reached.key, object.key), damage ?? error)
+      }
+    }
+    if let damage { throw damage }
+    return nil
+  }
+
+  /// Reads a manifest with its bases. `reached` ends as the last one that was asked for.
+  mutating func read(_ reached: inout StoredObject) throws(BucketError) {
+    let (object, newest) = (reached, try folder.manifest(reached))
+    chain = [(object, newest)]
+    policy = String(decoding: try folder.content(of: newest.policy), as: UTF8.self)
+    succession = try newest.succession.map(folder.content).map {
+      String(decoding: $0, as: UTF8.self)
+    }
+    while let base = chain[0].manifest.base, chain.count < Self.chainCountMax {
+      reached = base
+      chain.insert((base, try folder.manifest(base)), at: 0)
+    }
+    reached = object
+    pieces.add(chain.flatMap(\.manifest.pieces))
+    let isWhole = zip(pieces, pieces.dropFirst()).allSatisfy { one, next in
+      one.segment == next.segment
+        ? one.range.upperBound == next.range.lowerBound
+        : one.segment < next.segment && next.range.lowerBound == 0
+    }
+    guard isWhole, pieces.first?.range.lowerBound == 0, chain[0].manifest.base == nil else {
+      throw folder.damage(of: object, "the manifest's objects do not form a log")
+    }
+  }
+
+  /// The checkpoint of the last manifest at or before a batch.
+  package func checkpoint(through index: LogIndex) throws(BucketError) -> SignedNote? {
+    let start = "\(ClusterFolder.name(ofHistory: number))/\(BucketManifest.position(of: index))"
+    return try folder.firstManifest(of: number, after: start).map(folder.manifest)?.note
+  }
+
+  /// Whether its newest manifest is the bucket's newest.
+  package func isCurrent() throws(BucketError) -> Bool {
+    guard let last = chain.last else { return false }
+    return try folder.firstManifest(of: number) == last.object
+  }
+
+  // MARK: Writing
+
+  /// The pieces that the last `count` manifests have added, if the next one is among them.
+  package func pieces(ofLast count: Int) -> [LogPiece] {
+    var recent: [LogPiece] = []
+    let first = (newest?.number ?? 0) + 1 - count
+    recent.add(chain.filter { $0.manifest.number > first }.flatMap(\.manifest.pieces))
+    return recent
+  }
+
+  /// Puts a stored piece in the place of an earlier one. The next manifest then lists all.
+  package mutating func replace(_ piece: LogPiece, with other: LogPiece) {
+    pieces = pieces.map { $0 == piece ? other : $0 }
+    isRepaired = true
+  }
+
+  /// Whether the manifests name an object that ``pieces`` no longer has.
+  package private(set) var isRepaired = false
+
+  /// Writes the next manifest. The store has the new pieces, and they end with the checkpoint.
+  package mutating func add(
+    _ new: [LogPiece], through note: SignedNote, _ checkpoint: LogCheckpoint,
+    timeNanoseconds: Int64, policy: String, succession: String?
+  ) throws(BucketError) {
+    let next = (newest?.number ?? 0) + 1
+    let kept = isRepaired ? [] : chain.prefix { $0.manifest.number <= next & (next - 1) }
+    var listed: [LogPiece] = []
+    listed.add(kept.isEmpty ? pieces : chain.dropFirst(kept.count).flatMap(\.manifest.pieces))
+    listed.add(new)
+    func stored(_ text: String, _ stem: String, _ known: StoredObject?) throws(BucketError)
+      -> StoredObject
+    {
+      let bytes = Array(text.utf8)
+      if let known, known.digest == Digest256Hasher.digest(bytes.span.bytes) { return known }
+      return try folder.store(bytes, stem: stem)
+    }
+    let manifest = BucketManifest(
+      number: next, note: note, checkpoint: checkpoint, timeNanoseconds: timeNanoseconds,
+      policy: try stored(policy, "trust/policy", newest?.policy),
+      succession: try succession.map { text throws(BucketError) in
+        try stored(text, "trust/succession", newest?.succession)
+      }, previous: chain.last?.object, base: kept.last?.object, pieces: listed,
+      newCount: min(new.count, listed.count))
+    let stem = "\(ClusterFolder.name(ofHistory: number))/\(manifest.stem)"
+    chain = kept + [(try folder.store(manifest.bytes, stem: stem), manifest)]
+    pieces.add(new)
+    (self.policy, self.succession, isRepaired) = (policy, succession, false)
+  }
+}

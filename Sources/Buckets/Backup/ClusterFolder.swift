@@ -1,0 +1,161 @@
+package import Audit
+import Bytes
+package import SegmentLog
+
+/// The objects of one cluster in a bucket. Each is checked against its key.
+package struct ClusterFolder: Sendable {
+  private static let historyPrefix = "history-"
+  /// So many keys are tried for one content.
+  private static let copyCountMax: UInt8 = 16
+
+  package let client: BucketClient
+  package let url: BucketURL
+
+  /// The folder of a cluster below a prefix that a user has given.
+  package init(of cluster: ClusterID, in prefix: BucketURL, _ client: BucketClient)
+    throws(BucketError)
+  {
+    guard prefix.key.utf8.count <= BucketURL.prefixByteCountMax else {
+      throw .settings("a prefix has at most \(BucketURL.prefixByteCountMax) bytes.")
+    }
+    self.init(url: prefix.appending(cluster.description), client)
+  }
+
+  init(url: BucketURL, _ client: BucketClient) { (self.url, self.client) = (url, client) }
+
+  static func isName(_ name: String) -> Bool {
+    [UInt8](hexadecimal: name).flatMap(ClusterID.init(bytes:))?.description == name
+  }
+
+  static func name(ofHistory number: Int) -> String { historyPrefix + String(number) }
+
+  static func history(named name: String) -> Int? {
+    UInt32(name.dropFirst(historyPrefix.count)).map(Int.init)
+      .flatMap { Self.name(ofHistory: $0) == name ? $0 : nil }
+  }
+
+  /// The numbers of its histories, ascending.
+  package func historyNumbers() throws(BucketError) -> [Int] {
+    try client.folders(in: url).compactMap(Self.history(named:)).sorted()
+  }
+
+  func damage(of object: StoredObject, _ reason: String) -> BucketError {
+    .damaged(url: url.appending(object.key).description, reason: reason)
+  }
+
+  func change(of object: StoredObject) -> BucketError {
+    damage(of: object, "the object was changed or replaced: its key has another hash or length")
+  }
+
+  /// Some bytes of an object. Only its length is checked.
+  package func read(_ object: StoredObject, _ range: Range<Int>) throws(BucketError) -> [UInt8] {
+    guard let found = try client.get(url.prefix + object.key, range) else {
+      throw damage(of: object, "the object is missing")
+    }
+    guard found.bytes.count == range.count, found.wholeCount ?? object.byteCount == object.byteCount
+    else { throw change(of: object) }
+    return found.bytes
+  }
+
+  /// Reads and checks a whole object. `body` gets its parts before the check.
+  func check(_ object: StoredObject, _ body: ([UInt8]) -> Void = { _ in }) throws(BucketError) {
+    var hasher = Digest256Hasher()
+    for start in stride(from: 0, to: object.byteCount, by: BucketClient.partByteCount) {
+      let part = try read(object, start..<min(start + BucketClient.partByteCount, object.byteCount))
+      hasher.update(part.span.bytes)
+      body(part)
+    }
+    guard hasher.finalize() == object.digest else { throw change(of: object) }
+  }
+
+  /// Whether an object is there and unchanged.
+  package func isIntact(_ object: StoredObject) throws(BucketError) -> Bool {
+    do { try check(object) } catch {
+      guard case .damaged = error else { throw error }
+      return false
+    }
+    return true
+  }
+
+  /// The checked content of a manifest, a policy or a succession.
+  func content(of object: StoredObject) throws(BucketError) -> [UInt8] {
+    guard object.byteCount <= BucketManifest.byteCountMax else {
+      throw damage(of: object, "the object is too long for its kind")
+    }
+    var bytes: [UInt8] = []
+    try check(object) { bytes += $0 }
+    return bytes
+  }
+
+  /// Stores bytes. An object that has their key counts only after it has been read.
+  package func store(_ bytes: MappedBytes, stem: String, meter: ProgressMeter = ProgressMeter())
+    throws(BucketError) -> StoredObject
+  {
+    var hasher = Digest256Hasher()
+    for start in stride(from: 0, to: bytes.byteCount, by: BucketClient.partByteCount) {
+      let range = start..<min(start + BucketClient.partByteCount, bytes.byteCount)
+      bytes.withBytes { hasher.update($0.extracting(range)) }
+      bytes.putAside()
+    }
+    var object = StoredObject(stem: stem, byteCount: bytes.byteCount, digest: hasher.finalize())
+    while object.copy < Self.copyCountMax {
+      let isNew = try client.create(url.prefix + object.key, bytes) {
+        meter.advance(by: UInt64($0))
+      }
+      if isNew { return object }
+      if try isIntact(object) { return object }
+      object.copy += 1
+    }
+    throw .refused("the store keeps other bytes than it gets for \(url.appending(object.key)).")
+  }
+
+  /// Like ``store(_:stem:meter:)``.
+  package func store(_ bytes: [UInt8], stem: String) throws(BucketError) -> StoredObject {
+    let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: bytes.count, alignment: 16)
+    memory.copyBytes(from: bytes)
+    return try store(MappedBytes(UnsafeRawBufferPointer(memory)) { $0.deallocate() }, stem: stem)
+  }
+
+  func manifest(_ object: StoredObject) throws(BucketError) -> BucketManifest {
+    let bytes = try content(of: object)
+    let manifest: BucketManifest
+    do { manifest = try BucketManifest(parsing: bytes) } catch {
+      guard error == .malformed else { throw .newerVersion(url: "\(url.appending(object.key))") }
+      throw damage(of: object, "the object is no manifest")
+    }
+    guard object.stem.hasSuffix("/" + manifest.stem),
+      manifest.checkpoint.cluster.description == url.parts.last
+    else { throw damage(of: object, "the manifest belongs to another position or cluster") }
+    return manifest
+  }
+
+  /// The manifests of a history from the newest to the oldest, a page at a time while `body`
+  /// returns true. `start`: a key in this folder after which they begin.
+  func listManifests(
+    of history: Int, after start: String? = nil, pageCount: Int,
+    _ body: ([StoredObject]) throws(BucketError) -> Bool
+  ) throws(BucketError) {
+    let prefix = url.prefix
+    try client.list(
+      prefix + Self.name(ofHistory: history) + "/", after: start.map { prefix + $0 },
+      pageCount: pageCount
+    ) { keys throws(BucketError) in
+      try body(
+        keys.compactMap {
+          StoredObject(key: String(decoding: $0.utf8.dropFirst(prefix.utf8.count), as: UTF8.self))
+        })
+    }
+  }
+
+  /// The newest manifest of a history, or the next one after a key.
+  func firstManifest(of history: Int, after start: String? = nil) throws(BucketError)
+    -> StoredObject?
+  {
+    var first: StoredObject?
+    try listManifests(of: history, after: start, pageCount: 4) { page in
+      first = page.first { $0.key > start ?? "" }
+      return first == nil
+    }
+    return first
+  }
+}

@@ -1,0 +1,115 @@
+import CommandKit
+import HostFiles
+
+/// Who signs the requests. It has no description, so that no message can show it.
+struct Credentials: Equatable, Sendable {
+  let keyID: String
+  let secret: String
+  /// Of temporary credentials.
+  let token: String?
+}
+
+/// Where a store is and how to ask it, from the variables and files of AWS's tools.
+struct BucketSettings: Sendable {
+  typealias Variables = @Sendable (String) -> String?
+
+  let region: String
+  /// The server of the bucket.
+  let server: NodeAddress
+  /// What a path has before the key: nothing if the server's name has the bucket.
+  let root: String
+  /// A file with the authorities of the store's certificate; nil for the system's.
+  let authorities: String?
+  /// How often a request is sent at most.
+  let attemptCountMax: Int
+  private let variable: Variables
+
+  init(bucket: String, _ variable: @escaping Variables) throws(BucketError) {
+    self.variable = variable
+    let profile = Self.profile(variable)
+    region =
+      variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? profile["region"] ?? "us-east-1"
+    guard region.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) })
+    else { throw .settings("AWS_REGION must be the name of a region, such as eu-central-1.") }
+    authorities = variable("AWS_CA_BUNDLE") ?? profile["ca_bundle"]
+    guard let count = Int(variable("AWS_MAX_ATTEMPTS") ?? profile["max_attempts"] ?? "8"), count > 0
+    else { throw .settings("AWS_MAX_ATTEMPTS must be a number from 1 on.") }
+    attemptCountMax = count
+
+    let own =
+      variable("AWS_ENDPOINT_URL_S3") ?? variable("AWS_ENDPOINT_URL") ?? profile["s3.endpoint_url"]
+      ?? profile["endpoint_url"]
+    // Without this, a setting that is not understood would send the log to AWS.
+    guard own != nil || profile["services"] == nil else {
+      throw .settings("the profile's 'services' have no endpoint_url for s3: set AWS_ENDPOINT_URL.")
+    }
+    let endpoint =
+      own ?? "https://s3.\(region).amazonaws.com\(region.hasPrefix("cn-") ? ".cn" : "")"
+    guard endpoint.hasPrefix("http"), endpoint.contains("://"),
+      let address = NodeAddress(typed: endpoint)
+    else {
+      throw .settings("AWS_ENDPOINT_URL must be https://HOST:PORT, without a login and a path.")
+    }
+    let style = variable("AWS_S3_ADDRESSING_STYLE") ?? profile["s3.addressing_style"] ?? "auto"
+    guard ["auto", "path", "virtual"].contains(style) else {
+      throw .settings("AWS_S3_ADDRESSING_STYLE must be auto, path or virtual.")
+    }
+    // The certificate of AWS does not cover a name with more dots.
+    let isLabel = bucket.allSatisfy { $0.isLowercase || $0.isNumber || $0 == "-" }
+    if style == "virtual" || style == "auto" && own == nil && isLabel {
+      (server, root) = (NodeAddress(url: address.url.replacing("://", with: "://\(bucket).")), "")
+    } else {
+      (server, root) = (address, "/" + bucket)
+    }
+  }
+
+  /// The field `Host`. Proxies remove a default port, which would break the signature.
+  var host: String {
+    let usual = server.url.hasPrefix("https:") ? ":443" : ":80"
+    return String(server.authority.dropLast(server.authority.hasSuffix(usual) ? usual.count : 0))
+  }
+
+  /// Reads them now, because temporary ones are replaced in their file.
+  func credentials() throws(BucketError) -> Credentials {
+    let names = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"]
+    var values = names.map { variable($0.uppercased()) }
+    if values[0] == nil && values[1] == nil {
+      let profile = Self.profile(variable)
+      values = names.map { profile[$0] }
+    }
+    // A value from a file may end with a line break.
+    values = values.map { $0?.filter { !$0.isWhitespace } }
+    guard let keyID = values[0], let secret = values[1] else {
+      throw .settings(
+        "there are no credentials for the bucket. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,"
+          + " or put both into the profile '\(Self.profileName(variable))' of"
+          + " \(Self.path(of: "credentials", variable)). No role is assumed, and no metadata"
+          + " service is asked.")
+    }
+    guard (keyID + (values[2] ?? "")).utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
+      throw .settings("the access key's id or the session token has characters outside ASCII.")
+    }
+    return Credentials(keyID: keyID, secret: secret, token: values[2])
+  }
+
+  private static func profileName(_ variable: Variables) -> String {
+    variable("AWS_PROFILE") ?? variable("AWS_DEFAULT_PROFILE") ?? "default"
+  }
+
+  private static func path(of file: String, _ variable: Variables) -> String {
+    let given = variable(file == "config" ? "AWS_CONFIG_FILE" : "AWS_SHARED_CREDENTIALS_FILE")
+    let path = given ?? "~/.aws/\(file)"
+    return variable("HOME").flatMap { path.hasPrefix("~/") ? $0 + path.dropFirst() : nil } ?? path
+  }
+
+  /// The profile's settings in both files.
+  private static func profile(_ variable: Variables) -> [String: String] {
+    func sections(_ file: String) -> [String: [String: String]] {
+      ProfileFile((try? PosixFileSystem().content(path(of: file, variable))) ?? []).sections
+    }
+    let (name, config) = (profileName(variable), sections("config"))
+    let own = config["profile \(name)"] ?? (name == "default" ? config[name] : nil) ?? [:]
+    let services = own["services"].flatMap { config["services \($0)"] } ?? [:]
+    return own.merging(services) { $1 }.merging(sections("credentials")[name] ?? [:]) { $1 }
+  }
+}

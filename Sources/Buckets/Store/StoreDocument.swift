@@ -1,0 +1,39 @@
+import PaymentFiles
+
+/// The XML of a store's answer.
+package struct StoreDocument: Sendable {
+  private static let depthMax = 8
+
+  /// The name of the outermost element; empty if the bytes are no XML.
+  package private(set) var root = ""
+  /// Why they are none.
+  private(set) var problem = "it is empty."
+  private var texts: [String: [String]] = [:]
+
+  package init(_ bytes: [UInt8]) {
+    guard !bytes.isEmpty else { return }
+    var (path, text, root) = ([String](), [UInt8](), "")
+    do throws(FileFault) {
+      let reader = try XMLReader()
+      // During a long request, S3 sends spaces.
+      for (_, event) in try reader.read(Array(bytes.drop { $0 <= 0x20 })) + reader.read([]) {
+        switch event {
+        case .start(_, let name, _):
+          guard path.count < Self.depthMax else { throw FileFault("it is nested too deeply.") }
+          (path, text, root) = (path + [name], [], path.first ?? name)
+        case .text(let more): text += more
+        case .end:
+          texts[path.dropFirst().joined(separator: "/"), default: []]
+            .append(String(decoding: exchange(&text, with: []), as: UTF8.self))
+          path.removeLast()
+        }
+      }
+      self.root = root
+    } catch {
+      (problem, texts) = (error.message, [:])
+    }
+  }
+
+  /// The texts of the elements at a path below the root, such as `Contents/Key`.
+  package subscript(path: String) -> [String] { texts[path] ?? [] }
+}

@@ -1,0 +1,43 @@
+import Buckets
+import Bytes
+import Evidence
+import SegmentLog
+
+/// Fuzzing of what a store sends, and of the files that name it.
+enum BucketFuzzing {
+  static var seeds: [[UInt8]] {
+    let checkpoint = LogCheckpoint(
+      cluster: Samples.cluster, index: LogIndex(7), hash: .zero, lastSequence: EventSequence(9),
+      root: .zero, ledgerDigest: .zero)
+    let signature = [UInt8](repeating: 1, count: 68).base64
+    let note = "\(checkpoint.text)\n— node \(signature)\n".replacing("\n", with: "\\n")
+    let (end, first) = ("-200-" + Digest256.zero.hexadecimal, String(repeating: "0", count: 19))
+    return [
+      """
+      {"format":1,"number":3,"time":"2026-01-02T03:04:05Z","checkpoint":"\(note)",\
+      "trust_policy":"trust/policy\(end)","succession":null,"previous":"history-1/1-2\(end).1",\
+      "base":null,"objects":["segments/\(first)1\(end)","pieces/\(first)5/0000000000\(end)"],\
+      "new_objects":1}
+      """,
+      "segments/\(first)1\(end)", "s3://bucket/a/b",
+      "<ListBucketResult><Contents><Key>a&amp;b</Key></Contents></ListBucketResult>",
+      "[profile a]\r\nregion = b # c\ns3 =\n  addressing_style=path\n",
+    ].map { Array($0.utf8) }
+  }
+
+  static func run(_ input: [UInt8]) {
+    let text = String(decoding: input, as: UTF8.self)
+    _ = StoreDocument(input)
+    _ = ProfileFile(input)
+    if let url = try? BucketURL(text) {
+      precondition((try? BucketURL(url.description)) == url, "a URL can be read as it is shown")
+    }
+    if let object = StoredObject(key: text) {
+      precondition(!object.key.contains(".."), "no key leads out of its folder")
+      _ = LogPiece(object)
+    }
+    guard let manifest = try? BucketManifest(parsing: input) else { return }
+    precondition(
+      (try? BucketManifest(parsing: manifest.bytes)) == manifest, "a manifest survives its writing")
+  }
+}

@@ -1,0 +1,47 @@
+import ArgumentParser
+import Audit
+import Buckets
+import CommandKit
+import HostFiles
+import Synchronization
+
+typealias AuditFiles = BucketFiles<PosixFileSystem>
+
+private let wasMemoryNoted = Atomic(false)
+
+/// Says once if data must stay in memory: at once, because the kernel may end the process before
+/// the report is complete.
+private let localFiles = PosixFileSystem { reason in
+  guard !wasMemoryNoted.exchange(true, ordering: .relaxed) else { return }
+  Terminal.complain(
+    "note: temporary files cannot be used (\(reason)). The report stays correct, but its memory"
+      + " grows with the log. Set TMPDIR to a directory with free space.")
+}
+
+private let backups = AttachedBackups()
+
+/// The files of all reports.
+let hostFiles = AuditFiles(localFiles, with: backups)
+/// The same, where a user may name a pipe.
+let givenFiles = BucketFiles(GivenFiles(localFiles), with: backups)
+
+/// Makes a backup readable if a path is the URL of one, and returns its history. With
+/// `allowsDamage`, an older manifest stands in for a damaged one.
+@discardableResult
+func attach(_ path: String, allowsDamage: Bool = false) throws -> BucketHistory? {
+  guard BucketURL.isMeant(by: path) else { return nil }
+  do { return try backups.attach(path, allowsDamage: allowsDamage) } catch {
+    throw complain(of: error, isVerdict: allowsDamage)
+  }
+}
+
+/// Prints an error. `isVerdict`: damage is a finding, and not only a file that cannot be read.
+func complain(of error: BucketError, isVerdict: Bool) -> ExitCode {
+  Terminal.complain(error.failure.message)
+  return switch error {
+  case .damaged: ExitCode(isVerdict ? .fault : .unreadable)
+  case .refused, .unreachable: ExitCode(.unreadable)
+  case .settings: ExitCode(.usage)
+  case .newerVersion: ExitCode(.newerVersion)
+  }
+}

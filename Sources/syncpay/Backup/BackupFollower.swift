@@ -1,0 +1,107 @@
+import Bytes
+import Buckets
+import CommandKit
+import FoundationEssentials
+import HybridTime
+import SegmentLog
+import Synchronization
+import Telemetry
+
+/// Runs a backup to a bucket again and again, and reports how far behind the bucket is.
+final class BackupFollower: Sendable {
+  /// Time between two lines about the same state, and between two reports to the nodes.
+  private static let intervals = (line: Duration.seconds(10), announcement: Duration.seconds(30))
+
+  private struct State {
+    /// All that was acknowledged before this time is in the bucket; seconds since 1970.
+    var completeAsOf = 0.0
+    var sequence: UInt64?
+    var failureCount = 0
+  }
+
+  private let state = Mutex(State())
+  private let client: BucketClient
+
+  init(_ client: BucketClient) { self.client = client }
+
+  /// Runs until the process ends. Only errors that waiting cannot end are thrown, and those of
+  /// credentials only before the first success.
+  func run(
+    _ backup: BucketBackup, every interval: Duration, nodes: NodeOptions, _ http: NodeClient
+  ) async throws {
+    var sources: [BackupSource] = []
+    var (shown, line, announced) = (BucketURL?.none, ContinuousClock.now, ContinuousClock.now)
+    var complaint: String?
+    while true {
+      let (start, time) = (ContinuousClock.now, Date.now.timeIntervalSince1970)
+      do {
+        if sources.isEmpty || complaint != nil {
+          let view = try await nodes.reach(http)
+          let found = view.nodes.map { BackupSource(http, $0, timeout: nodes.timeoutDuration) }
+          if !found.isEmpty { sources = found }
+          guard !sources.isEmpty else { throw CommandFailure.silent(view) }
+        }
+        let history: BucketHistory
+        (history, sources) = try await sources.withFirstThatServes {
+          (try await backup.run(from: $0), $0)
+        }
+        let sequence = history.newest?.checkpoint.lastSequence.rawValue
+        state.withLock { ($0.completeAsOf, $0.sequence) = (time, sequence) }
+        let hasRecovered = complaint.take() != nil
+        if hasRecovered || shown != history.fixedURL && (nodes.format == .json || line <= .now) {
+          history.show(completeAsOf: time, as: nodes.format)
+          (shown, line) = (history.fixedURL, .now + Self.intervals.line)
+        }
+        if announced <= .now {
+          announced = .now + Self.intervals.announcement
+          Task { [all = sources.map(\.node)] in await BackupCommand.announce(to: all, http) }
+        }
+        try await Task.sleep(until: start + interval)
+      } catch {
+        guard let failure = error as? CommandFailure ?? (error as? BucketError)?.failure,
+          failure.reason == .unreachable || shown != nil && failure.reason != .newerVersion
+        else { throw error }
+        state.withLock { $0.failureCount += 1 }
+        if complaint == nil || line <= .now {
+          Terminal.complain("\(failure.message) It is tried again.\(lagSentence)")
+          line = .now + Self.intervals.line
+        }
+        complaint = failure.message
+        try await Task.sleep(for: .seconds(1))
+      }
+    }
+  }
+
+  private var lagSentence: String {
+    let time = state.withLock { $0.completeAsOf }
+    return time > 0 ? " The bucket is \(Int(Date.now.timeIntervalSince1970 - time)) s behind." : ""
+  }
+
+  /// Answers `GET /metrics` until the program ends.
+  func serve(at address: String) async throws {
+    _ = try await SmallServer(address, option: "--metrics").listen { method, path, _ in
+      guard method == "GET", path == "/metrics" else { return .init(404, "use GET /metrics") }
+      return .init(200, MetricText.prometheus(self.families), type: MetricText.contentType)
+    }
+  }
+
+  private var families: [MetricFamily] {
+    let now = state.withLock { $0 }
+    func family(_ kind: Metric.Kind, _ name: String, _ help: String, _ value: Int?) -> MetricFamily
+    {
+      MetricFamily(
+        Metric(kind, name, help, prefix: "syncpay_bucket_"), value.map { [Sample($0)] } ?? [])
+    }
+    let lag = Date.now.timeIntervalSince1970 - now.completeAsOf
+    return [
+      family(
+        .gauge, "lag_seconds", "All that was acknowledged so long ago is in the bucket",
+        Int(lag.rounded(.up))),
+      family(
+        .gauge, "last_sequence", "The last event in the bucket",
+        now.sequence.map(Int.init(clamping:))),
+      family(.counter, "requests_total", "Requests to the store", client.requestCount),
+      family(.counter, "failures_total", "Runs that have failed", now.failureCount),
+    ]
+  }
+}

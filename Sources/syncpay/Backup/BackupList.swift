@@ -1,0 +1,80 @@
+import Bytes
+import Audit
+import Backups
+import Buckets
+import CommandKit
+import HostFiles
+import HybridTime
+import PlainText
+import SegmentLog
+
+/// What `syncpay backup --list` shows.
+enum BackupList {
+  static func show(_ path: String, as format: OutputFormat) throws {
+    guard BucketURL.isMeant(by: path) else { return try showCheckpoints(of: path, as: format) }
+    var table = TextTable([.init("history"), .init("events", .right), .init("last event")])
+    var damage: [BucketError] = []
+    for found in try BucketHistory.all(at: BucketURL(path)) {
+      do { damage += [try found.get().damage].compactMap(\.self) } catch { damage.append(error) }
+      guard let history = try? found.get(), let newest = history.newest else { continue }
+      table.add([
+        "\(history.url)", "\(newest.checkpoint.lastSequence.rawValue)",
+        TimeText.text(nanoseconds: newest.timeNanoseconds, decimals: 0),
+      ])
+      if format == .json { Terminal.data(history.json.description) }
+    }
+    // A URL that is folded cannot be copied.
+    if format == .table { for line in table.lines() { Terminal.data(line) } }
+    for error in damage.dropLast() { Terminal.complain(error.failure.message) }
+    if let last = damage.last { throw last }
+  }
+
+  /// The checkpoints at which a restore of a directory can stop.
+  private static func showCheckpoints(of path: String, as format: OutputFormat) throws {
+    let found: [LogCheckpoint]
+    do {
+      let last = try EarlierBackup(path, in: PosixFileSystem()).checkpoint
+      found =
+        try EarlierBackup.checkpoints(of: path, in: PosixFileSystem()).map(\.checkpoint)
+        .filter { $0.index < last.index } + [last]
+    } catch {
+      throw CommandFailure(.refused, error.sentence)
+    }
+    var table = TextTable([.init("events", .right), .init("batch", .right)])
+    for checkpoint in found {
+      let row = ["\(checkpoint.lastSequence.rawValue)", "\(checkpoint.index.rawValue)"]
+      let json: JSONDocument = ["last_sequence": .number(row[0]), "last_index": .number(row[1])]
+      if format == .json { Terminal.data(json.description) } else { table.add(row) }
+    }
+    if format == .table { Terminal.show(table) }
+  }
+}
+
+extension BucketHistory {
+  private var segmentCount: Int { pieces.count { $0.range.lowerBound == 0 } }
+  private var byteCount: Int { pieces.reduce(0) { $0 + $1.range.count } }
+
+  fileprivate var json: JSONDocument {
+    [
+      "history": .string("\(url)"), "manifest": .string("\(fixedURL)"),
+      "segments": .number("\(segmentCount)"), "bytes": .number("\(byteCount)"),
+      "last_sequence": .number("\(newest?.checkpoint.lastSequence.rawValue ?? 0)"),
+      "last_index": .number("\(newest?.checkpoint.index.rawValue ?? 0)"),
+      "last_time": .string(TimeText.text(nanoseconds: newest?.timeNanoseconds ?? 0, decimals: 9)),
+    ]
+  }
+
+  /// Shows the result of a run that began at a time, in seconds since 1970.
+  func show(completeAsOf seconds: Double, as format: OutputFormat) {
+    let time = TimeText.text(nanoseconds: Int64(seconds * 1e9), decimals: format == .json ? 6 : 0)
+    guard format == .table else {
+      let result = json.setting(["complete_as_of"], to: .string(time))
+        .setting(["requests"], to: .number("\(folder.client.requestCount)"))
+      return Terminal.data(result.description)
+    }
+    let events = ReportText.count(newest?.checkpoint.lastSequence.rawValue ?? 0, "event")
+    Terminal.data(
+      "\(url): \(ReportText.count(segmentCount, "segment")), \(byteCount) bytes, \(events). It has"
+        + " all that was acknowledged before \(time).")
+  }
+}

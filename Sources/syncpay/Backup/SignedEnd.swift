@@ -1,0 +1,36 @@
+import Audit
+import Evidence
+import SegmentLog
+import Trust
+
+/// A checkpoint that covers all that was acknowledged before it was asked for, and what proves it.
+struct SignedEnd {
+  let note: SignedNote
+  let checkpoint: LogCheckpoint
+  let policy: String
+  let succession: String?
+
+  /// `trusted`: whose signatures count; nil for what the node says.
+  init(from source: BackupSource, trusted: String?) async throws(SourceLost) {
+    (note, checkpoint) = try await source.newest()
+    policy = if let trusted { trusted } else { try await source.policy() }
+    succession = try await source.succession()
+    guard let rejection = rejection(by: policy) else { return }
+    let reason = "its checkpoint is not trusted: \(rejection.sentence)."
+    // The node's own policy may be of members who came after the checkpoint.
+    throw trusted == nil ? .unreachable(reason) : .unsound(reason)
+  }
+
+  /// Why a policy does not lead to the signers; nil if it does.
+  func rejection(by policy: String) -> EvidenceError? {
+    do throws(EvidenceError) {
+      let steps = try succession.map { text throws(EvidenceError) in
+        try SuccessionFile(parsing: text).steps
+      }
+      _ = try MemberTrust(TrustPolicy(parsing: policy), steps: steps ?? []).verify(note)
+      return nil
+    } catch {
+      return error
+    }
+  }
+}
