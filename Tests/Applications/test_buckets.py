@@ -7,6 +7,7 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 import threading
 import time
@@ -195,6 +196,7 @@ def test_a_check_of_all_repairs_without_overwriting(site):
     del s.bucket[second]
     assert s.back_up("--check-all").count("is stored again") == 3
     assert s.bucket[first] == s.bucket[piece] == b"older"
+    s.verify()
     for round in range(3):
         assert s.restore()["events"] == s.sequence()
         s.cluster.pay(f"after{round}")
@@ -203,6 +205,46 @@ def test_a_check_of_all_repairs_without_overwriting(site):
     s.bucket[s.bucket.names("/history-")[0]] = b"{}"
     assert "history-2 begins" in s.back_up()
     s.verify("--policy=policy")
+
+
+def test_what_the_store_has_lost_is_uploaded_again(site):
+    s = site()
+    s.cluster.fill(4)
+    s.back_up()
+    s.cluster.back_up()
+    for is_restored in False, True:
+        del s.bucket[s.bucket.names("/segments/")[0]]
+        del s.bucket[s.bucket.names("/pieces/")[-1]]
+        if is_restored:
+            s.cluster.replace(restores=True)
+        assert "is stored again" in s.back_up()
+        s.verify()
+    assert len(s.histories()) == 2
+
+
+@pytest.mark.slow
+def test_a_follower_notices_lost_objects_and_new_members(site):
+    s = site(3)
+    s.nodes = s.nodes[:1]
+    follower = s.follow()
+    for id in "a", "b":
+        s.cluster.pay(id)
+        eventually(lambda: follower.sequence() == s.sequence())
+    del s.bucket[s.bucket.names("/pieces/")[-1]]
+    s.cluster.kill(0)
+    eventually(lambda: "is stored again" in follower.said(), 100)
+    s.verify()
+
+
+def test_histories_whose_order_and_times_disagree_need_a_url(site):
+    s = site()
+    s.back_up()
+    s.cluster.pay("later")
+    s.back_up()
+    newest, older = s.bucket.names("/history-1/")
+    s.bucket[older.replace("history-1", "history-2")] = s.bucket[older]
+    assert "has later events" in s.restore(status=64)
+    s.verify(url=f"s3://{s.bucket.name}/{newest}")
 
 
 def test_after_a_restore_both_histories_stay(site):
@@ -227,7 +269,9 @@ def test_after_a_restore_both_histories_stay(site):
         timeline = s.run("syncpay-audit", "timeline", url, "--format=csv")
         assert f",{has}," in timeline and f",{lacks}," not in timeline
     assert f"The latest is read: {new}" in s.verify("--policy=later")
-    assert "does not match" in s.restore(status=1)
+    assert all(words in s.restore(status=1) for words in ("does not match", f"give {old}"))
+    for s.url in new, new.rpartition("/")[0]:
+        assert f"give {s.bucket.url}." in s.back_up(status=64)
 
 
 def test_a_new_ledger_with_the_same_name_gets_a_history_of_its_own(site):
@@ -391,7 +435,7 @@ def test_requests_grow_with_what_is_new(site, store):
     s.back_up()
     with proxy(store) as seen:
         s.back_up(AWS_ENDPOINT_URL=seen.url)
-        assert [one.command for one in seen.requests] == ["GET"] * 5
+        assert [one.command for one in seen.requests] == ["GET"] * 7
         follower = s.follow(AWS_ENDPOINT_URL=seen.url)
         eventually(follower.sequence)
         seen.requests.clear()
@@ -399,7 +443,7 @@ def test_requests_grow_with_what_is_new(site, store):
             s.cluster.pay(f"p{round}")
             eventually(lambda: follower.sequence() == s.sequence())
         sizes = [len(one.body) for one in seen.requests if one.command == "PUT"]
-        assert len(sizes) in (4, 5) and len(seen.requests) <= len(sizes) + 1
+        assert len(sizes) in (4, 5) and len(seen.requests) <= len(sizes) + 4
 
 
 @pytest.mark.slow
@@ -435,6 +479,8 @@ def test_each_request_may_fail_once_in_each_way(site, store):
                 200 if "uploadId" in request.path and request.command == "POST" else 503, "SlowDown"
             )
         answer = forward()
+        if count == 3 and "list-type" in request.path:
+            return *answer[:2], answer[2][:-9]
         return None if count == 2 else answer
 
     with proxy(store, change) as seen:
@@ -458,6 +504,14 @@ def test_lists_in_pages_a_wrong_clock_and_a_store_without_conditions(site, store
         command = "faketime", "--exclude-monotonic", "-f", "+1d", f"{BIN}/syncpay", "backup"
         run(*command, s.url, *s.nodes, env=store.variables(AWS_ENDPOINT_URL=seen.url))
     first, second = (one.headers["x-amz-date"][:8] for one in seen.requests[:2])
+    swapped = re.compile(rb"(<Contents>.*?</Contents>)(<Contents>.*</Contents>)", re.DOTALL)
+
+    def unordered(_, forward):
+        status, fields, body = forward()
+        return status, fields, swapped.sub(rb"\2\1", body)
+
+    with proxy(store, unordered) as other:
+        assert "in their order" in s.verify(status=2, AWS_ENDPOINT_URL=other.url)
     assert first > second and any("continuation-token" in one.path for one in seen.requests)
     assert s.restore()["events"] == s.sequence()
 
@@ -529,6 +583,13 @@ def test_mistakes_get_a_clear_answer(site, store):
     wrong = s.back_up("--follow", status=1, AWS_SECRET_ACCESS_KEY="mistyped-secret")
     assert "SignatureDoesNotMatch" in wrong and "mistyped" not in wrong
     assert "has no backup" in s.verify(status=2)
+    assert "--policy" in s.run("syncpay", "restore", s.url, "--data=d", "--number=1", status=64)
+    assert "no profile 'typo'" in s.back_up(status=64, AWS_PROFILE="typo")
+    assert "cannot be read" in s.back_up(status=64, AWS_CONFIG_FILE="/nowhere")
+    with socket.create_server(("127.0.0.1", 0)) as frozen:
+        url = f"http://127.0.0.1:{frozen.getsockname()[1]}"
+        words = "backup", "--list", s.url, "--timeout=0.2"
+        assert "no answer in time" in s.run("syncpay", *words, status=2, AWS_ENDPOINT_URL=url)
     nowhere = {"AWS_ENDPOINT_URL": f"http://{free_address()}", "AWS_MAX_ATTEMPTS": "1"}
     assert "connection refused" in s.back_up(status=2, **nowhere)
     assert "hunter2" not in s.back_up(status=64, AWS_ENDPOINT_URL="http://me:hunter2@127.0.0.1:1")

@@ -27,12 +27,13 @@ package final class AttachedBackups: Sendable {
   {
     let url = try BucketURL(text)
     if let known = backups.withLock({ $0[url.description] }) { return known.history }
-    let (history, otherCount) = try BucketHistory.one(at: url)
+    let (history, earlier) = try BucketHistory.one(at: url)
     if let damage = history.damage, !allowsDamage { throw damage }
-    if otherCount > 0 {
+    if let before = earlier.last {
       Terminal.complain(
-        "note: \(url) has \(otherCount + 1) histories. The latest is read: \(history.url). For the"
-          + " others, see 'syncpay backup --list'.")
+        "note: \(url) has \(earlier.count + 1) histories. The latest is read:"
+          + " \(history.url). For older"
+          + " signers or an earlier point, give \(before.url), or see 'syncpay backup --list'.")
     }
     var texts = [BackupLayout.policyName: Array(history.policy.utf8)]
     texts[BackupLayout.checkpointName] = history.newest.map { Array($0.note.description.utf8) }

@@ -3,14 +3,14 @@ import SegmentLog
 extension BucketHistory {
   /// What a URL has: a prefix of backups, a cluster's folder, a history or one manifest. A history
   /// without any intact manifest is an error in the list.
-  package static func all(at url: BucketURL) throws(BucketError) -> [Result<
-    BucketHistory, BucketError
-  >] {
-    let client = try BucketClient(for: url)
+  package static func all(at url: BucketURL, patience: Duration = .seconds(30)) throws(BucketError)
+    -> [Result<
+      BucketHistory, BucketError
+    >]
+  {
+    let client = try BucketClient(for: url, patience: patience)
     let parts = url.parts
-    let place = parts.indices.dropFirst().last {
-      ClusterFolder.isName(parts[$0 - 1]) && ClusterFolder.history(named: parts[$0]) != nil
-    }
+    let place = ClusterFolder.placeOfHistory(in: url)
     var wanted: [(folder: ClusterFolder, number: Int)] = []
     if let place, let number = ClusterFolder.history(named: parts[place]) {
       let own = BucketURL(bucket: url.bucket, parts: Array(parts[..<place]))
@@ -41,31 +41,30 @@ extension BucketHistory {
     return found
   }
 
-  /// The history at a URL. Of several it is the one that reaches the latest time.
+  /// The history at a URL, and the earlier ones there. Of several it is the one that began last.
   package static func one(at url: BucketURL) throws(BucketError) -> (
-    history: BucketHistory, otherCount: Int
+    history: BucketHistory, earlier: [BucketHistory]
   ) {
-    let found = try all(at: url)
-    let intact = found.compactMap { try? $0.get() }
-    guard Set(intact.map(\.folder.url)).count <= 1 else {
-      throw .settings(
-        "\(url) has backups of several clusters. Give a URL from 'syncpay backup --list \(url)'.")
+    var found = try all(at: url)
+    let last = try found.removeLast().get()
+    let earlier = found.compactMap { try? $0.get() }
+    let advice = "Give a URL from 'syncpay backup --list \(url)'."
+    guard earlier.allSatisfy({ $0.folder.url == last.folder.url }) else {
+      throw .settings("\(url) has backups of several clusters. \(advice)")
     }
-    let latest = intact.max {
-      ($0.newest?.timeNanoseconds ?? 0, $0.number) < ($1.newest?.timeNanoseconds ?? 0, $1.number)
+    // Its cluster has gone on, or a clock was wrong.
+    let time = last.newest?.timeNanoseconds ?? 0
+    if let other = earlier.last(where: { $0.newest?.timeNanoseconds ?? 0 > time }) {
+      throw .settings("\(last.url) began last, but \(other.url) has later events. \(advice)")
     }
-    // A history that cannot be read may be the latest.
-    for later in found.drop(while: { (try? $0.get())?.number != latest?.number }) {
-      _ = try later.get()
-    }
-    if let latest { return (latest, found.count - 1) }
-    return (try found[0].get(), 0)
+    return (last, earlier)
   }
 
   /// Reads up to `count` manifests from the newest on, and the objects that only they need.
   /// Returns the number of manifests.
   package func checkManifests(count: Int) throws(BucketError) -> Int {
-    let needed = Set(pieces.map(\.object))
+    // A repair may have stored the same bytes under another key.
+    let needed = Set(pieces.map(\.object.digest))
     var (doneCount, trust) = (0, Set<StoredObject>())
     let start = newest.map {
       "\(ClusterFolder.name(ofHistory: number))/\(BucketManifest.position(of: $0.checkpoint.index))"
@@ -75,7 +74,7 @@ extension BucketHistory {
       let named = try inParallel(page.count) { [folder] place throws(BucketError) in
         let manifest = try folder.manifest(page[place])
         let new = manifest.pieces.suffix(manifest.newCount).map(\.object)
-        for object in new where !needed.contains(object) { try folder.check(object) }
+        for object in new where !needed.contains(object.digest) { try folder.check(object) }
         if let previous = manifest.previous, !listed.contains(previous) {
           try folder.check(previous)
         }

@@ -25,6 +25,8 @@ package struct BucketHistory: Sendable {
   package private(set) var succession: String?
   /// Why a newer manifest cannot be read; nil if there is none.
   package private(set) var damage: BucketError?
+  /// Whether the manifests name an object that ``pieces`` no longer has.
+  package private(set) var isRepaired = false
   /// The newest manifest and its bases, the oldest first.
   private var chain: [Link] = []
 
@@ -96,10 +98,14 @@ package struct BucketHistory: Sendable {
     return try folder.firstManifest(of: number, after: start).map(folder.manifest)?.note
   }
 
-  /// Whether its newest manifest is the bucket's newest.
-  package func isCurrent() throws(BucketError) -> Bool {
-    guard let last = chain.last else { return false }
-    return try folder.firstManifest(of: number) == last.object
+  /// The objects that a reader needs, without the pieces that an earlier state of it has.
+  package func objects(since earlier: BucketHistory? = nil) -> [StoredObject] {
+    let known = Set((earlier?.chain ?? []).map(\.object))
+    let new = chain.filter { !known.contains($0.object) }
+    let listed = Set(new.flatMap(\.manifest.pieces))
+    let trust = new.isEmpty ? [] : [newest?.policy, newest?.succession].compactMap(\.self)
+    return new.map(\.object) + chain.suffix(1).map(\.object) + trust
+      + pieces.filter(listed.contains).map(\.object)
   }
 
   // MARK: Writing
@@ -114,12 +120,10 @@ package struct BucketHistory: Sendable {
 
   /// Puts a stored piece in the place of an earlier one. The next manifest then lists all.
   package mutating func replace(_ piece: LogPiece, with other: LogPiece) {
+    guard other != piece else { return }
     pieces = pieces.map { $0 == piece ? other : $0 }
     isRepaired = true
   }
-
-  /// Whether the manifests name an object that ``pieces`` no longer has.
-  package private(set) var isRepaired = false
 
   /// Writes the next manifest. The store has the new pieces, and they end with the checkpoint.
   package mutating func add(

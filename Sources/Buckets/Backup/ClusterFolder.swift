@@ -18,6 +18,15 @@ package struct ClusterFolder: Sendable {
     guard prefix.key.utf8.count <= BucketURL.prefixByteCountMax else {
       throw .settings("a prefix has at most \(BucketURL.prefixByteCountMax) bytes.")
     }
+    // Readers would take the URL for the backup that is there.
+    if let place = prefix.parts.firstIndex(of: cluster.description)
+      ?? Self.placeOfHistory(in: prefix).map({ $0 - 1 }),
+      place == prefix.parts.count - 1 || Self.placeOfHistory(in: prefix) != nil
+    {
+      let outer = BucketURL(bucket: prefix.bucket, parts: Array(prefix.parts[..<place]))
+      throw .settings(
+        "\(prefix) is inside a backup: give \(outer). The history is chosen by the log.")
+    }
     self.init(url: prefix.appending(cluster.description), client)
   }
 
@@ -25,6 +34,13 @@ package struct ClusterFolder: Sendable {
 
   static func isName(_ name: String) -> Bool {
     [UInt8](hexadecimal: name).flatMap(ClusterID.init(bytes:))?.description == name
+  }
+
+  /// Which part of a URL names a history; nil if none does.
+  static func placeOfHistory(in url: BucketURL) -> Int? {
+    url.parts.indices.dropFirst().last {
+      isName(url.parts[$0 - 1]) && history(named: url.parts[$0]) != nil
+    }
   }
 
   static func name(ofHistory number: Int) -> String { historyPrefix + String(number) }
@@ -140,11 +156,38 @@ package struct ClusterFolder: Sendable {
       prefix + Self.name(ofHistory: history) + "/", after: start.map { prefix + $0 },
       pageCount: pageCount
     ) { keys throws(BucketError) in
-      try body(
-        keys.compactMap {
-          StoredObject(key: String(decoding: $0.utf8.dropFirst(prefix.utf8.count), as: UTF8.self))
-        })
+      let objects = keys.compactMap(object)
+      guard zip(objects, objects.dropFirst()).allSatisfy({ $0.key < $1.key }) else {
+        throw .refused(
+          "the store does not list keys in their order, so the newest manifest cannot be found.")
+      }
+      return try body(objects)
     }
+  }
+
+  private func object(_ key: String) -> StoredObject? {
+    StoredObject(key: String(decoding: key.utf8.dropFirst(url.prefix.utf8.count), as: UTF8.self))
+  }
+
+  /// Those of some objects that the store does not list. A request covers up to 1,000 adjacent
+  /// keys.
+  package func missing(among objects: some Sequence<StoredObject>) throws(BucketError) -> Set<
+    StoredObject
+  > {
+    var (left, missing) = (Set(objects).sorted { $0.key < $1.key }[...], Set<StoredObject>())
+    while let first = left.first {
+      let folder = BucketURL.parts(of: first.key.utf8)[0] + "/"
+      var listed: [StoredObject] = []
+      try client.list(url.prefix + folder, after: url.prefix + first.key.dropLast()) { keys in
+        listed = keys.compactMap(object)
+        return listed.last.map { $0.key < first.key } ?? true
+      }
+      let (found, end) = (Set(listed), max(listed.last?.key ?? "", first.key))
+      let covered = left.prefix { $0.key <= end }
+      missing.formUnion(covered.filter { !found.contains($0) })
+      left.removeFirst(covered.count)
+    }
+    return missing
   }
 
   /// The newest manifest of a history, or the next one after a key.

@@ -69,7 +69,9 @@ extension BucketClient {
     throws(BucketError) -> Bool
   {
     let (size, isConditional) = (Self.partByteCount, !lacksConditions.load(ordering: .relaxed))
-    if !isConditional || bytes.byteCount > 1 << 20, try get(key, 0..<1) != nil { return false }
+    if !isConditional, try get(key, 0..<1) != nil { return false }
+    // This only saves an upload. Some rights make S3 answer 403 for a key without an object.
+    if isConditional, bytes.byteCount > 1 << 20, (try? get(key, 0..<1)) != nil { return false }
     let condition = isConditional ? ["if-none-match": "*"] : [:]
     do {
       guard bytes.byteCount > size else {
@@ -121,12 +123,9 @@ extension BucketClient {
   private func document(_ root: String, _ request: StoreRequest) throws(BucketError)
     -> StoreDocument
   {
-    let document = StoreDocument(try send(request).body)
-    guard document.root == root else {
-      let reason = document.root.isEmpty ? document.problem : "check AWS_ENDPOINT_URL."
-      throw .refused("the store's answer is no \(root) of S3: \(reason)")
-    }
-    return document
+    var request = request
+    request.root = root
+    return StoreDocument(try send(request).body)
   }
 }
 

@@ -22,6 +22,7 @@ package final class BucketClient: Sendable {
   let bucket: String
   private let settings: BucketSettings
   private let http: NodeClient
+  private let patience: Duration
   private let credentials: Mutex<Credentials>
   /// The store's clock minus this host's, seconds. S3 refuses a difference of 15 minutes.
   private let clockOffset = Atomic<Int64>(0)
@@ -29,18 +30,23 @@ package final class BucketClient: Sendable {
   /// Whether the store has refused `If-None-Match`.
   let lacksConditions = Atomic(false)
 
-  /// A client for the URL's bucket, by the variables of this process.
-  package init(for url: BucketURL) throws(BucketError) {
+  /// A client for the URL's bucket, by the variables of this process. `patience`: how long a
+  /// request is tried again after its first failure.
+  package init(for url: BucketURL, patience: Duration = .seconds(30)) throws(BucketError) {
     let variable: BucketSettings.Variables = { name in
       getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
     }
-    bucket = url.bucket
+    if case let probe = StoreDocument(Array("<a/>".utf8)), probe.root.isEmpty {
+      throw .settings("a store answers in XML, which needs the library Expat: install libexpat1.")
+    }
+    (bucket, self.patience) = (url.bucket, patience)
     settings = try BucketSettings(bucket: bucket, variable)
     credentials = Mutex(try settings.credentials())
     do {
       http = try NodeClient(
         tls: ClientTLSFiles(authorities: settings.authorities),
-        proxy: try HTTPProxy.named(for: settings.server, by: variable))
+        proxy: try HTTPProxy.named(for: settings.server, by: variable),
+        silence: min(patience, .seconds(10)))
     } catch {
       throw .settings("\(error)")
     }
@@ -56,7 +62,7 @@ package final class BucketClient: Sendable {
   /// Sends a request until it succeeds, is refused, or has had all its tries.
   func send(_ request: StoreRequest) throws(BucketError) -> Answer {
     // One more try is for a clock or for credentials that have been corrected.
-    var (attempt, mayCorrect) = (0, true)
+    var (attempt, mayCorrect, end) = (0, true, ContinuousClock.Instant?.none)
     while true {
       let signer = currentCredentials()
       let failure: BucketError
@@ -72,14 +78,20 @@ package final class BucketClient: Sendable {
           pause = max(pause, .seconds(min(seconds, 10)))
         }
       } catch {
-        let reason = error.reason.replacing("--ca", with: "AWS_CA_BUNDLE")
+        // A connection that is closed during the handshake looks like a server without TLS.
+        let reason =
+          error.reason.hasSuffix("write http://")
+          ? "the TLS handshake has failed" : error.reason.replacing("--ca", with: "AWS_CA_BUNDLE")
         failure = .unreachable(
           "\(settings.server.url): \(reason.replacing("the node", with: "it")).")
-        if reason.contains("TLS") || reason.contains("certificate") { throw failure }
+        if reason.contains("certificate") { throw failure }
       }
       if isCorrected, exchange(&mayCorrect, with: false) { continue }
       attempt += 1
-      guard case .unreachable = failure, attempt < settings.attemptCountMax else { throw failure }
+      end = end ?? .now + patience
+      guard case .unreachable = failure, attempt < settings.attemptCountMax,
+        end.map({ .now < $0 }) == true
+      else { throw failure }
       usleep(UInt32(pause / .microseconds(1) * Double.random(in: 0.5...1)))
     }
   }
@@ -121,10 +133,10 @@ package final class BucketClient: Sendable {
     -> BucketError?
   {
     let isSuccess = answer.status / 100 == 2
-    if isSuccess, request.method != "POST" { return nil }
+    if isSuccess, request.root == nil { return nil }
     let document = StoreDocument(answer.body)
-    // The answer to CompleteMultipartUpload has its status before its result.
-    if isSuccess, document.root != "Error" { return nil }
+    // S3 may send the status before it has the result.
+    if isSuccess, document.root == request.root { return nil }
     let byStatus = [412: "PreconditionFailed", 416: "InvalidRange", 501: "NotImplemented"]
     let code = byStatus[answer.status] ?? document["Code"].first ?? ""
     var said = ([code] + document["Message"].prefix(1)).filter { !$0.isEmpty }.joined(
@@ -140,11 +152,14 @@ package final class BucketClient: Sendable {
       !region.isEmpty, region != settings.region
     {
       sentence += " Set AWS_REGION=\(String(region.prefix(40)).printable)."
+    } else if isSuccess, code.isEmpty {
+      sentence += " That is no whole answer of S3: check AWS_ENDPOINT_URL."
     } else if answer.status / 100 == 3 {
       sentence += " Redirects are not followed: check AWS_ENDPOINT_URL."
     }
     let isPassing =
-      answer.status >= 500 && answer.status != 501 || [408, 429].contains(answer.status)
+      isSuccess && code.isEmpty || answer.status >= 500 && answer.status != 501
+      || [408, 429].contains(answer.status)
       || Self.passingCodes.contains(code)
     return isPassing ? .unreachable(sentence) : .refused(sentence, code: code)
   }

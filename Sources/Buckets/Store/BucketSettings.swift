@@ -26,7 +26,19 @@ struct BucketSettings: Sendable {
 
   init(bucket: String, _ variable: @escaping Variables) throws(BucketError) {
     self.variable = variable
-    let profile = Self.profile(variable)
+    // The profile may name the store, so without it the log could go to another one.
+    guard let profile = Self.profile(variable) ?? (variable("AWS_PROFILE") == nil ? [:] : nil)
+    else {
+      throw .settings(
+        "\(Self.path(of: "config", variable)) and \(Self.path(of: "credentials", variable))"
+          + " have no profile '\(Self.profileName(variable))', or cannot be read."
+      )
+    }
+    if let path = variable("AWS_CONFIG_FILE").map({ _ in Self.path(of: "config", variable) }),
+      (try? PosixFileSystem().content(path)) == nil
+    {
+      throw .settings("\(path) cannot be read, which AWS_CONFIG_FILE names.")
+    }
     region =
       variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? profile["region"] ?? "us-east-1"
     guard region.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) })
@@ -75,7 +87,7 @@ struct BucketSettings: Sendable {
     var values = names.map { variable($0.uppercased()) }
     if values[0] == nil && values[1] == nil {
       let profile = Self.profile(variable)
-      values = names.map { profile[$0] }
+      values = names.map { profile?[$0] }
     }
     // A value from a file may end with a line break.
     values = values.map { $0?.filter { !$0.isWhitespace } }
@@ -102,14 +114,16 @@ struct BucketSettings: Sendable {
     return variable("HOME").flatMap { path.hasPrefix("~/") ? $0 + path.dropFirst() : nil } ?? path
   }
 
-  /// The profile's settings in both files.
-  private static func profile(_ variable: Variables) -> [String: String] {
+  /// The profile's settings in both files; nil if neither has it.
+  private static func profile(_ variable: Variables) -> [String: String]? {
     func sections(_ file: String) -> [String: [String: String]] {
       ProfileFile((try? PosixFileSystem().content(path(of: file, variable))) ?? []).sections
     }
     let (name, config) = (profileName(variable), sections("config"))
-    let own = config["profile \(name)"] ?? (name == "default" ? config[name] : nil) ?? [:]
-    let services = own["services"].flatMap { config["services \($0)"] } ?? [:]
-    return own.merging(services) { $1 }.merging(sections("credentials")[name] ?? [:]) { $1 }
+    let own = config["profile \(name)"] ?? (name == "default" ? config[name] : nil)
+    let login = sections("credentials")[name]
+    guard own != nil || login != nil else { return nil }
+    let services = own?["services"].flatMap { config["services \($0)"] } ?? [:]
+    return (own ?? [:]).merging(services) { $1 }.merging(login ?? [:]) { $1 }
   }
 }

@@ -19,6 +19,7 @@ package struct ProfileFile: Sendable {
       let line = whole[..<(end ?? whole.endIndex)].drop { $0 <= 0x20 }
       if line.first == UInt8(ascii: "["), let close = line.lastIndex(of: UInt8(ascii: "]")) {
         (section, outer) = (trimmed(line[..<close].dropFirst()), nil)
+        sections[section] = sections[section] ?? [:]
       } else if let sign = line.firstIndex(of: UInt8(ascii: "=")) {
         let (name, value) = (trimmed(line[..<sign]).lowercased(), trimmed(line[(sign + 1)...]))
         let parent = line.startIndex > whole.startIndex ? outer : nil

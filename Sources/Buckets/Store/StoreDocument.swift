@@ -6,8 +6,6 @@ package struct StoreDocument: Sendable {
 
   /// The name of the outermost element; empty if the bytes are no XML.
   package private(set) var root = ""
-  /// Why they are none.
-  private(set) var problem = "it is empty."
   private var texts: [String: [String]] = [:]
 
   package init(_ bytes: [UInt8]) {
@@ -30,7 +28,7 @@ package struct StoreDocument: Sendable {
       }
       self.root = root
     } catch {
-      (problem, texts) = (error.message, [:])
+      texts = [:]
     }
   }
 

@@ -14,6 +14,8 @@ struct StoreRequest: Sendable {
   var body: [UInt8]?
   /// Most bytes of the answer's body; an error may always have 64 KiB.
   var answerByteCountMax = 0
+  /// The outermost element of a success, if that is XML.
+  var root: String?
 
   /// With a signature of version 4 in its header, for a time in seconds since 1970.
   func signed(by credentials: Credentials, _ settings: BucketSettings, at seconds: Int64)

@@ -212,16 +212,18 @@ package struct NodeClient: Sendable {
     }
   }
 
-  /// A client that must be closed.
+  /// A client that must be closed. `silence`: a request ends after so long without a byte.
   package init(
     connectionsPerNode: Int = 64, tls: ClientTLSFiles, apiKey: String? = nil,
-    isKeySecret: Bool = false, proxy: HTTPProxy? = nil
+    isKeySecret: Bool = false, proxy: HTTPProxy? = nil, silence: Duration? = nil
   ) throws(ClientError) {
     var configuration = HTTPClient.Configuration()
     configuration.tlsConfiguration = try tls.configuration()
     configuration.redirectConfiguration = .disallow
     configuration.httpVersion = .http1Only
     configuration.timeout.connect = .seconds(2)
+    configuration.timeout.read = silence.map { TimeAmount($0) }
+    configuration.timeout.write = configuration.timeout.read
     configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = connectionsPerNode
     configuration.connectionPool.retryConnectionEstablishment = false
     proxy?.configure(&configuration)
@@ -325,7 +327,8 @@ package struct NodeClient: Sendable {
   private static func noAnswer(_ error: any Error) -> NoAnswer {
     if let error = error as? HTTPClientError {
       switch error {
-      case .deadlineExceeded, .readTimeout: return NoAnswer(reason: "no answer in time")
+      case .deadlineExceeded, .readTimeout, .writeTimeout:
+        return NoAnswer(reason: "no answer in time")
       case .connectTimeout: return NoAnswer(reason: "no connection in time", isUnsent: true)
       case .remoteConnectionClosed: return NoAnswer(reason: "closed the connection")
       default: return NoAnswer(reason: error.shortDescription)

@@ -30,7 +30,13 @@ struct BackupBenchmark: Sendable {
     }
     for (name, command) in [
       ("verify", ["syncpay-audit", "verify", url]), ("ledger", ["syncpay-audit", "ledger", url]),
-      ("restore", ["syncpay", "restore", url, "--data", scratch.path + "/data", "--number=1"]),
+      (
+        "restore",
+        [
+          "syncpay", "restore", url, "--data", scratch.path + "/data", "--number=1", "--policy",
+          url + "/trust-policy",
+        ]
+      ),
       ("verify the restored directory", ["syncpay-audit", "verify", scratch.path + "/data"]),
     ] {
       section.results.append(try await row(name, command))

@@ -9,7 +9,8 @@ import Telemetry
 
 /// Runs a backup to a bucket again and again, and reports how far behind the bucket is.
 final class BackupFollower: Sendable {
-  /// Time between two lines about the same state, and between two reports to the nodes.
+  /// Time between two lines about the same state, and between two looks at the members,
+  /// who then hear of the backup.
   private static let intervals = (line: Duration.seconds(10), announcement: Duration.seconds(30))
 
   private struct State {
@@ -35,8 +36,12 @@ final class BackupFollower: Sendable {
     while true {
       let (start, time) = (ContinuousClock.now, Date.now.timeIntervalSince1970)
       do {
-        if sources.isEmpty || complaint != nil {
-          let view = try await nodes.reach(http)
+        if sources.isEmpty || complaint != nil || announced <= .now {
+          // Those that were given may have left the cluster.
+          let seeds = try nodes.addresses()
+          let others = sources.map { NodeAddress(url: $0.node.url, name: $0.name) }
+            .filter { other in !seeds.contains { $0.url == other.url } }
+          let view = try await nodes.reach(http, also: others)
           let found = view.nodes.map { BackupSource(http, $0, timeout: nodes.timeoutDuration) }
           if !found.isEmpty { sources = found }
           guard !sources.isEmpty else { throw CommandFailure.silent(view) }

@@ -10,11 +10,11 @@ import SegmentLog
 
 /// What `syncpay backup --list` shows.
 enum BackupList {
-  static func show(_ path: String, as format: OutputFormat) throws {
+  static func show(_ path: String, as format: OutputFormat, patience: Duration) throws {
     guard BucketURL.isMeant(by: path) else { return try showCheckpoints(of: path, as: format) }
     var table = TextTable([.init("history"), .init("events", .right), .init("last event")])
     var damage: [BucketError] = []
-    for found in try BucketHistory.all(at: BucketURL(path)) {
+    for found in try BucketHistory.all(at: BucketURL(path), patience: patience) {
       do { damage += [try found.get().damage].compactMap(\.self) } catch { damage.append(error) }
       guard let history = try? found.get(), let newest = history.newest else { continue }
       table.add([

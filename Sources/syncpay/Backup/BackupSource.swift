@@ -164,6 +164,8 @@ extension [BackupSource] {
       }
     }
     throw CommandFailure(
-      exit, (exit == .refused ? "" : "no node sent its log: ") + reasons.joined(separator: "; "))
+      exit,
+      (exit == .refused ? "" : "no node sent its log: ")
+        + reasons.joined(separator: "; ").replacing(".; ", with: "; "))
   }
 }

@@ -1,3 +1,4 @@
+import Audit
 import Buckets
 import Bytes
 import CommandKit
@@ -6,20 +7,30 @@ import SegmentLog
 /// Keeps a cluster's backup in a bucket up to date. It finds the history that the log continues, or
 /// begins one. Its only state is what it has read from the bucket.
 final class BucketBackup {
-  /// After this time it asks whether the bucket still has its last manifest as the newest.
-  private static let lookInterval = Duration.seconds(60)
+  /// After the first time it asks whether the store still lists what was added meanwhile. After the
+  /// second it begins anew, as at its start.
+  private static let intervals = (look: Duration.seconds(60), start: Duration.seconds(3600))
+  /// At its start it asks whether the store lists so many of the log's last objects.
+  private static let listedCount = 1000
+
+  private struct Known {
+    var history: BucketHistory
+    /// The history at the last look.
+    var seen: (history: BucketHistory, time: ContinuousClock.Instant)
+    let start = ContinuousClock.now
+  }
 
   let client: BucketClient
   private let prefix: BucketURL
   private let trusted: String?
   private var checksAll: Bool
-  private var known: (history: BucketHistory, lookedAt: ContinuousClock.Instant)?
+  private var known: Known?
 
   /// `trusted`: whose signatures count; nil for what the nodes say. `checksAll`: the first run
   /// reads and repairs what the bucket has.
-  init(_ url: String, trusted: String?, checksAll: Bool) throws(BucketError) {
+  init(_ url: String, trusted: String?, checksAll: Bool, patience: Duration) throws(BucketError) {
     prefix = try BucketURL(url)
-    client = try BucketClient(for: prefix)
+    client = try BucketClient(for: prefix, patience: patience)
     (self.trusted, self.checksAll) = (trusted, checksAll)
   }
 
@@ -37,8 +48,12 @@ final class BucketBackup {
   }
 
   private func add(from sources: [BackupSource]) async throws -> BucketHistory {
-    if let (history, lookedAt) = known, lookedAt + Self.lookInterval < .now {
-      known = try history.isCurrent() ? (history, .now) : nil
+    if let before = known, before.seen.time + Self.intervals.look < .now {
+      let new = before.history.objects(since: before.seen.history)
+      let isWhole = try before.history.folder.missing(among: new).isEmpty
+      known?.seen = (before.history, .now)
+      if !isWhole { Terminal.complain("warning: \(before.history.url) has lost objects.") }
+      if !isWhole || before.start + Self.intervals.start < .now { known = nil }
     }
     if let history = known?.history {
       let end = try await SignedEnd(from: sources[0], trusted: trusted)
@@ -86,10 +101,30 @@ final class BucketBackup {
     }
     var increment = BucketIncrement(sources: sources, end: end, history: history)
     guard try await increment.run() else { return nil }
-    if checksAll { try await increment.repair() }
+    if known == nil {
+      let earlier = Set(history.pieces)
+      try await increment.repair(
+        damaged(increment.history.pieces.filter(earlier.contains), of: history))
+      known = Known(history: increment.history, seen: (history, .now))
+    }
+    known?.history = increment.history
     checksAll = false
-    known = (increment.history, known?.lookedAt ?? .now)
     return increment.history
+  }
+
+  /// Those pieces of a history that are missing, or with `checksAll` changed.
+  private func damaged(_ pieces: [LogPiece], of history: BucketHistory) throws -> [LogPiece] {
+    guard checksAll else {
+      let listed = history.newest == nil ? pieces[...] : pieces.suffix(Self.listedCount)
+      let missing = try history.folder.missing(among: listed.map(\.object))
+      return listed.filter { missing.contains($0.object) }
+    }
+    let meter = Terminal.meter("checked")
+    meter.begin(total: pieces.reduce(0) { $0 + UInt64($1.range.count) })
+    return try pieces.filter { piece in
+      defer { meter.advance(by: UInt64(piece.range.count)) }
+      return try !history.folder.isIntact(piece.object)
+    }
   }
 
   /// The sealed segments of a history that the node's log has too. A segment's header has the hash

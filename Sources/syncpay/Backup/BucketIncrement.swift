@@ -153,31 +153,39 @@ struct BucketIncrement {
 
   // MARK: Repairing
 
-  /// Reads all objects of the log, and stores again what is missing or changed. Precondition:
-  /// ``run()`` has returned true.
-  mutating func repair() async throws {
-    let (pieces, meter) = (history.pieces, Terminal.meter("checked"))
-    meter.begin(total: pieces.reduce(0) { $0 + UInt64($1.range.count) })
+  /// Stores pieces of the history again. Precondition: ``run()`` has returned true.
+  mutating func repair(_ damaged: [LogPiece]) async throws {
     var tail: FetchedPiece?
-    for (place, piece) in pieces.enumerated() {
-      defer { meter.advance(by: UInt64(piece.range.count)) }
-      guard try !history.folder.isIntact(piece.object) else { continue }
+    for piece in damaged {
       Terminal.complain(
         "warning: \(history.folder.url.appending(piece.object.key)) is changed or missing, and is"
           + " stored again. Find out who can write to that bucket.")
       let segment = BackupSource.Listed(
         id: piece.segment, byteCount: UInt64(piece.range.upperBound), isSealed: piece.isSealed)
-      if piece.isSealed, let successor = pieces.dropFirst(place + 1).first?.segment {
-        let fetched = try await fetch(segment, successor: successor, marking: nil)
+      if piece.isSealed, let next = history.pieces.first(where: { $0.segment > piece.segment }) {
+        let fetched = try await fetch(segment, successor: next.segment, marking: nil)
         history.replace(piece, with: try store(fetched))
-      } else if tail == nil {
-        tail = try await fetch(segment, successor: nil, marking: nil)
+        continue
       }
+      if tail == nil { tail = try await fetch(segment, successor: nil, marking: nil) }
+      guard let tail else { continue }
+      let bytes = tail.bytes.withBytes {
+        $0.extracting(piece.range.clamped(to: 0..<$0.byteCount)).withUnsafeBytes { Array($0) }
+      }
+      // A node's archive has the same batches in other bytes.
+      guard Digest256Hasher.digest(bytes.span.bytes) == piece.object.digest else {
+        return try finishRepair([try store(tail)])
+      }
+      history.replace(
+        piece, with: Self.piece(try history.folder.store(bytes, stem: piece.object.stem)))
     }
-    guard tail != nil || history.isRepaired else { return }
+    if history.isRepaired { try finishRepair([]) }
+  }
+
+  private mutating func finishRepair(_ pieces: [LogPiece]) throws {
     guard history.newest?.checkpoint == end.checkpoint else {
       throw SourceLost.unreachable("its checkpoint is older than the bucket's")
     }
-    try finish(try tail.map { [try store($0)] } ?? [], at: history.newest?.timeNanoseconds ?? 0)
+    try finish(pieces, at: history.newest?.timeNanoseconds ?? 0)
   }
 }

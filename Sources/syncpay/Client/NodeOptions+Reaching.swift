@@ -6,9 +6,10 @@ extension NodeOptions {
   /// - Throws: `CommandFailure` if they belong to several clusters: a repeated payment would be
   ///   made in each. Also if no node answers and one refuses the credentials: that is no outage.
   func reach(
-    _ client: NodeClient, within limit: Duration? = nil
+    _ client: NodeClient, also others: [NodeAddress] = [], within limit: Duration? = nil
   ) async throws(CommandFailure) -> ClusterView {
-    let view = await client.cluster(from: try addresses(), within: limit ?? timeoutDuration)
+    let view = await client.cluster(
+      from: try addresses() + others, within: limit ?? timeoutDuration)
     if view.nodes.isEmpty, let denial = view.denial { throw CommandFailure(.refused, denial) }
     guard view.foreign.isEmpty else {
       let (own, others) = (view.nodes.map(\.name), view.foreign.map(\.name))
@@ -20,7 +21,7 @@ extension NodeOptions {
     return view
   }
 
-  /// Repeats ``reach(_:within:)`` until a node answers or the time is up.
+  /// Repeats ``reach(_:also:within:)`` until a node answers or the time is up.
   func reachOne(_ client: NodeClient) async throws(CommandFailure) -> ClusterView {
     var rounds = NodeRounds(try addresses(), RetryPolicy(total: timeoutDuration))
     var view = try await reach(client)

@@ -100,7 +100,7 @@ struct BackupCommand: OperatorCommand {
   }
 
   func perform() async throws {
-    if list { return try BackupList.show(path, as: nodes.format) }
+    if list { return try BackupList.show(path, as: nodes.format, patience: nodes.timeoutDuration) }
     HostMemory.keepFreed()
     try await BucketURL.isMeant(by: path) ? upload() : copy()
   }
@@ -112,7 +112,9 @@ struct BackupCommand: OperatorCommand {
   }
 
   private func upload() async throws {
-    let backup = try BucketBackup(path, trusted: try policy.map(Self.policy), checksAll: checkAll)
+    let backup = try BucketBackup(
+      path, trusted: try policy.map(Self.policy), checksAll: checkAll,
+      patience: nodes.timeoutDuration)
     try await nodes.withClient { client in
       guard follow else {
         let (time, sources) = (Date.now.timeIntervalSince1970, try await sources(client))

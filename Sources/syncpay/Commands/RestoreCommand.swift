@@ -21,7 +21,8 @@ struct RestoreCommand: OperatorCommand {
       directory get its final name. Until then it is DATA.partial.
 
       --policy states whose signatures count: use your own copy of the nodes' keys. Without it the \
-      keys in the backup count, and whoever created or changed the backup may have chosen them.
+      keys in the backup count, and whoever created or changed the backup may have chosen them. \
+      A bucket needs it.
 
       --until stops at the last signed checkpoint at or before an event or a time. A bucket has \
       one for each upload, a directory one for each run. The operations after it can be paid \
@@ -85,6 +86,12 @@ struct RestoreCommand: OperatorCommand {
   func validate() throws {
     guard until != nil || !reopenPeriods else {
       throw ValidationError("--reopen-periods needs --until.")
+    }
+    guard policy != nil || !BucketURL.isMeant(by: backup) else {
+      throw ValidationError(
+        "A bucket needs --policy: your own copy of GET /v1/trust-policy. If you have none,"
+          + " and trust"
+          + " all who can write to the bucket, give its URL with /trust-policy at the end.")
     }
     guard !BucketURL.isMeant(by: data) else { throw ValidationError("--data is a directory.") }
   }
