@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# Runs the linters: swift format; tsc and eslint for the console; shellcheck, ruff, and mypy --strict
-# outside Tests. The last three skip the files in .ci/unlinted. Installs what is missing.
+# Runs the linters: swift format; tsc and eslint for the console; tsc, biome and golangci-lint for the
+# clients; actionlint; shellcheck, ruff, and mypy --strict outside Tests.
+# The last three skip the files in .ci/unlinted. Installs what is missing.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 
-python_tools=(ruff==0.17.8 mypy==2.5.0 httpx==0.28.1 cryptography==51.0.1 numpy==2.4.6)
+python_tools=(ruff==0.17.8 mypy==2.5.0 httpx==0.28.1 cryptography==51.0.1 numpy==2.4.6 pytest==9.2.0)
 environment=.build/lint
 
 # checked ENDING: prints the project's files with this ending, without those in .ci/unlinted.
@@ -21,6 +22,7 @@ command -v shellcheck >/dev/null || install_packages shellcheck || fail "missing
 type tsc eslint >/dev/null 2>&1 || install_packages node-typescript eslint ||
   fail "missing: node-typescript, eslint"
 python_environment "$environment" "${python_tools[@]}"
+use_languages
 
 status=0
 shellcheck --external-sources "${shell[@]}" || status=1
@@ -36,6 +38,13 @@ tsc -p Sources/Console || status=1
 # Debian's eslint needs the path if node is not Debian's.
 NODE_PATH=/usr/share/nodejs eslint --format unix --no-eslintrc -c Sources/Console/eslintrc.json \
   Sources/Console/Web || status=1
+tsc -p tools/typescript --noEmit || status=1
+biome ci --colors=off --config-path=.ci/biome.json tools/typescript/src/*.ts Tests/Applications/drivers/*.mjs \
+  >.build/biome.log 2>&1 || { cat .build/biome.log >&2 && status=1; }
+for module in tools/go Tests/Applications/drivers/go; do
+  (cd "$module" && golangci-lint run --show-stats=false && gofmt -d .) || status=1
+done
+actionlint .github/workflows/*.yml || status=1
 swift format lint --strict --parallel -r Sources Tests Package.swift || status=1
 [ "$status" -ne 0 ] || say "The linters found nothing."
 exit "$status"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Builds the three programs, and makes a Debian package and a plain archive of them:
+# Builds the three programs, and makes a Debian package, a plain archive, a wheel and the clients:
 #   tools/package.sh [DIRECTORY]   default: .build/packages
-# Both need no Swift, but the C library of the system that built them, or a newer one.
+# They need no Swift, but the C library of the system that built them, or a newer one.
 # SYNCPAY_PACKAGE_VERSION and DEBEMAIL replace the version and the maintainer, which git supplies.
 set -euo pipefail
 
@@ -45,6 +45,7 @@ install -Dm644 -t "$root/usr/share/syncpay" configs/prometheus/{alerts.yml,dashb
 {
   echo "The Swift runtime, Foundation and ICU: see https://www.swift.org/legal/license.html"
   echo "and https://www.unicode.org/license.txt"
+  printf '\n== LZ4\n\n' && cat /usr/share/doc/liblz4-dev/copyright
   find .build/checkouts -maxdepth 2 -type f \( -iname 'licen[sc]e*' -o -iname 'notice*' \) | sort |
     while IFS= read -r file; do printf '\n== %s\n\n' "${file#.build/checkouts/}" && cat "$file"; done
 } >"$docs/NOTICES"
@@ -56,6 +57,26 @@ cp LICENSE "$work/$name/share/doc/syncpay"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" \
   -czf "$output/$name.tar.gz" "$name"
 rm -r "${work:?}/$name"
+
+# pip puts the programs beside its python. auditwheel finds the platforms that they run on.
+number=${version%%[+~-]*}
+wheel=$work/wheel/syncpay_programs-$number
+mkdir -p "$wheel".{data/scripts,dist-info/licenses}
+cp -al "$root"/usr/bin/* "$wheel.data/scripts"
+cp LICENSE "$docs/NOTICES" "$wheel.dist-info/licenses"
+cat >"$wheel.dist-info/METADATA" <<END
+Metadata-Version: 2.1
+Name: syncpay-programs
+Version: $number
+Summary: The programs of the payment ledger syncpay: syncpayd, syncpay and syncpay-audit
+License: Apache-2.0
+END
+printf 'Wheel-Version: 1.0\nRoot-Is-Purelib: false\nTag: py3-none-linux_%s\n' "$(uname -m)" \
+  >"$wheel.dist-info/WHEEL"
+python_environment .build/wheels "${wheel_tools[@]}"
+.build/wheels/bin/wheel pack --dest-dir "$work" "$work/wheel" >/dev/null
+PATH=$PWD/.build/wheels/bin:$PATH auditwheel repair --wheel-dir "$output" "$work"/*.whl \
+  >"$work/log" 2>&1 || fail "$(<"$work/log")"
 
 mv "$root"/usr/share/zsh/{site-functions,vendor-completions}
 sed -i '1{/^#!/d}' "$root"/usr/share/bash-completion/completions/*
@@ -78,4 +99,7 @@ echo /etc/syncpay/syncpayd.json >"$root/DEBIAN/conffiles"
 (cd "$root" && find lib usr -type f | sort | xargs md5sum >DEBIAN/md5sums)
 package=$output/syncpay_${version}_$(dpkg --print-architecture).deb
 dpkg-deb --root-owner-group -Zxz -z3 --build "$root" "$package" >/dev/null
-du -h --apparent-size "$package" "$output/$name.tar.gz"
+du -h --apparent-size "$package" "$output/$name.tar.gz" "$output/syncpay_programs-$number"-*.whl
+tools/package_clients.sh "$output"
+(cd "$output" && find . -maxdepth 1 -type f -name 'syncpay*' -printf '%f\0' | sort -z |
+  xargs -0 sha256sum >SHA256SUMS)

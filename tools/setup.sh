@@ -71,6 +71,34 @@ python_environment() {
   echo "$*" >"$environment/versions"
 }
 
+# What makes wheels.
+wheel_tools=(setuptools==80.9.0 wheel==0.45.1 auditwheel==6.4.2 patchelf==0.17.2.4)
+export wheel_tools
+
+# conda_environment NAME PACKAGE...: installs packages of conda-forge in .build/NAME, unless it has them.
+conda_environment() {
+  local environment=$PWD/.build/$1
+  shift
+  [ "$(cat "$environment/versions" 2>/dev/null)" != "$*" ] || return 0
+  say "setup: installing $* into $environment"
+  rm -rf "$environment"
+  micromamba create -q -y -p "$environment" -c conda-forge "$@" >/dev/null ||
+    fail "missing: micromamba, to install $*"
+  echo "$*" >"$environment/versions"
+}
+
+# Puts Go, Node 20 or later, and their linters into PATH. Go downloads nothing.
+use_languages() {
+  conda_environment languages go-nocgo=1.26.3 golangci-lint=2.12.2 biome=2.4.10 actionlint=1.7.12
+  PATH=$PWD/.build/languages/bin:$PATH
+  export GOPROXY=off GOTOOLCHAIN=local GOFLAGS=-buildvcs=false CGO_ENABLED=0
+  command -v tsc >/dev/null || install_packages node-typescript || fail "missing: node-typescript"
+  if ! command -v npm >/dev/null || [ "$(node -p 'parseInt(process.versions.node)')" -lt 20 ]; then
+    conda_environment node nodejs=20
+    PATH=$PWD/.build/node/bin:$PATH
+  fi
+}
+
 check_swift() {
   command -v swift >/dev/null ||
     fail "'swift' was not found; install Swift 6.3 or newer from https://www.swift.org/install"
@@ -153,10 +181,17 @@ mkdir -p "$toolchain/bin"
 [ "$(readlink "$toolchain/lib")" = "$libraries" ] || ln -sfn "$libraries" "$toolchain/lib"
 cmp -s tools/frontend.sh "$toolchain/bin/frontend" || install tools/frontend.sh "$toolchain/bin/frontend"
 
+# The linker takes LZ4 from here if the system has its archive. The programs then need no liblz4.
+mkdir -p .build/static
+for archive in /usr/lib/"$(uname -m)"-linux-gnu/liblz4.a /usr/lib{64,}/liblz4.a; do
+  [ -e .build/static/liblz4.a ] || [ ! -e "$archive" ] || ln -sf "$archive" .build/static
+done
+
 # How programs are built for use and for tests. With Swift's runtime inside, they make a fifth more
 # payments and need no Swift on the machine. Other options would build everything again. The test
 # program has the shared runtime, but its modules name libraries that only the static one has.
 release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L$libraries/swift_static/linux"
+  -Xlinker "-L$PWD/.build/static"
   -Xswiftc -driver-use-frontend-path -Xswiftc "$toolchain/bin/frontend")
 
 # build_release [PROGRAM...]: builds these programs in release mode, by default the three that users

@@ -21,20 +21,33 @@ struct Syncpay: AsyncParsableCommand {
       reached or none answered in time, 9 a newer version wrote the files, 64 invalid command line.
       """,
     version: CommandLineTool.version(of: "syncpay"),
-    subcommands: [
-      PayCommand.self, TransactionsCommand.self, ExportCommand.self, BalanceCommand.self,
-      AccountsCommand.self, CurrenciesCommand.self, HoldCommand.self, CaptureCommand.self,
-      VoidCommand.self, HoldsCommand.self, RefundCommand.self, GroupCommand.self, ShowCommand.self,
-      FindCommand.self,
-      StatementCommand.self, TrialBalanceCommand.self, PeriodCommand.self, ReconcileCommand.self,
-      EventsCommand.self,
-      RelayCommand.self, WitnessCommand.self,
-      StatusCommand.self, DoctorCommand.self,
-      ClockCommand.self,
-      MembersCommand.self, LeaderCommand.self, PolicyCommand.self, AccessCommand.self,
-      KeysCommand.self, BackupCommand.self,
-      RestoreCommand.self, UpgradeCommand.self, PKICommand.self, ClusterCommand.self,
-      DemoCommand.self,
+    groupedSubcommands: [
+      CommandGroup(name: "Getting started", subcommands: [DemoCommand.self, ClusterCommand.self]),
+      CommandGroup(
+        name: "Application",
+        subcommands: [
+          AccountsCommand.self, CurrenciesCommand.self, PayCommand.self, HoldCommand.self,
+          CaptureCommand.self, VoidCommand.self, RefundCommand.self, GroupCommand.self,
+          BalanceCommand.self, HoldsCommand.self, ShowCommand.self, FindCommand.self,
+          TransactionsCommand.self, EventsCommand.self, RelayCommand.self,
+        ]),
+      CommandGroup(
+        name: "Accounting",
+        subcommands: [
+          StatementCommand.self, TrialBalanceCommand.self, ReconcileCommand.self,
+          PeriodCommand.self,
+          ExportCommand.self,
+        ]),
+      CommandGroup(
+        name: "Operator",
+        subcommands: [
+          StatusCommand.self, DoctorCommand.self, MembersCommand.self, LeaderCommand.self,
+          PolicyCommand.self, ClockCommand.self, BackupCommand.self, RestoreCommand.self,
+          UpgradeCommand.self,
+        ]),
+      CommandGroup(
+        name: "Security",
+        subcommands: [PKICommand.self, AccessCommand.self, KeysCommand.self, WitnessCommand.self]),
     ])
 }
 

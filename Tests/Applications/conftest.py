@@ -29,6 +29,7 @@ ENVIRONMENT = {
     for k, v in os.environ.items()
     if not k.startswith(("SYNCPAY_", "PG")) and not k.lower().endswith("_proxy")
 }
+OFFLINE = {"npm_config_offline": "true", "npm_config_update_notifier": "false"}
 SECRETS = ["whsec_" + base64.b64encode(bytes([n]) * 32).decode() for n in (1, 2)]
 
 
@@ -231,6 +232,25 @@ def start(tmp_path):
     for cluster in clusters:
         for n in cluster.processes:
             cluster.kill(n)
+
+
+@pytest.fixture(scope="session")
+def client_packages(tmp_path_factory):
+    """The directory with the clients' packages."""
+    directory = tmp_path_factory.mktemp("packages")
+    run(ROOT / "tools/package_clients.sh", directory)
+    return directory
+
+
+@pytest.fixture(scope="session")
+def node_project(client_packages, tmp_path_factory):
+    """A directory with the TypeScript client's package, and the programs that test it."""
+    directory = tmp_path_factory.mktemp("node")
+    [package] = client_packages.glob("*node*.tgz")
+    run("npm", "install", "--prefix=.", package, cwd=directory, env=ENVIRONMENT | OFFLINE)
+    for path in ROOT.glob("Tests/Applications/drivers/*.mjs"):
+        shutil.copy(path, directory)
+    return directory
 
 
 class Guarded:

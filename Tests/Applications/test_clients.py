@@ -24,16 +24,23 @@ import sys
 from contextlib import ExitStack
 
 import pytest
-from conftest import ROOT, operate, payment, swift_program
+from conftest import ROOT, operate, payment, run, swift_program
 from servers import serving
 
 HERE = ROOT / "Tests/Applications"
 
 
 @pytest.fixture(
-    scope="module", params=["python", pytest.param("asyncio", marks=pytest.mark.slow), "swift"]
+    scope="module",
+    params=["python", pytest.param("asyncio", marks=pytest.mark.slow), "swift", "typescript", "go"],
 )
 def driver(request, tmp_path_factory):
+    if request.param == "typescript":
+        return ["node", request.getfixturevalue("node_project") / "driver.mjs"]
+    if request.param == "go":
+        program = tmp_path_factory.mktemp("driver") / "driver"
+        run("go", "build", "-o", program, cwd=HERE / "drivers/go")
+        return [program]
     if request.param == "swift":
         source = (HERE / "drivers/driver.swift").read_text()
         return [swift_program(source, tmp_path_factory.mktemp("driver"))]

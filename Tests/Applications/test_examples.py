@@ -1,44 +1,109 @@
-"""The examples of the manual, run outside the checkout as a user would."""
+"""The manual's lines of installation and its examples, run outside the checkout as a user would."""
 
+import os
 import re
 import shutil
+import subprocess
 import sys
 
 import pytest
-from conftest import ENVIRONMENT, ROOT, run, swift_program
+from conftest import BIN, ENVIRONMENT, OFFLINE, ROOT, run, swift_program
 
-PAGE = (ROOT / "Sources/Manual/Clients.md").read_text()
-OUTPUT = ["ann has 60.00", "rejected: insufficient_funds", "top-up-1 payment", "order-17 payment"]
+MANUAL = ROOT / "Sources/Manual"
+PAGE = (MANUAL / "Clients.md").read_text()
+OUTPUT = ["ann has 65.00", "rejected: insufficient_funds", "order-17 hold", "shipment-17 capture"]
+VARIABLES = {k: v for k, v in ENVIRONMENT.items() if k != "PYTHONPATH"} | OFFLINE
+LINES = [
+    line
+    for page in [ROOT / "README.md", *MANUAL.glob("*.md")]
+    for line in re.findall(r"(?m)^(?:pip|npm|go|tar) .*/path/to/.*", page.read_text())
+]
 
 
-def example(language):
-    [code] = re.findall(f"```{language}\n(.*?)```", PAGE, re.DOTALL)
-    assert code.count("\n") < 40
-    return code
+def example(language, url, page=PAGE):
+    code = re.findall(f"```{language}\n(.*?)```", page, re.DOTALL)[0]
+    assert code.count("\n") < 60
+    return code.replace("http://127.0.0.1:5001", url)
 
 
-@pytest.mark.parametrize("source", ["wheel", pytest.param("git", marks=pytest.mark.slow)])
-def test_the_python_package_installs_and_runs_the_example(source, start, tmp_path):
-    environment = {k: v for k, v in ENVIRONMENT.items() if k != "PYTHONPATH"}
-    copy = tmp_path / "syncpay"
-    shutil.copytree(ROOT / "tools/python", copy / "tools/python")
-    run(sys.executable, "-m", "venv", tmp_path / "venv")
-    pip = [tmp_path / "venv/bin/pip", "--disable-pip-version-check", "--quiet"]
-    if source == "wheel":
-        run(*pip, "wheel", "--no-deps", "-w", tmp_path, copy / "tools/python", env=environment)
-        [target] = tmp_path.glob("syncpay-*.whl")
-    else:
-        git = ["git", "-C", copy, "-c", "user.name=test", "-c", "user.email=test@example.org"]
-        for arguments in ["init"], ["add", "."], ["commit", "-m", "The package"]:
-            run(*git, *arguments)
-        target = f"git+file://{copy}#subdirectory=tools/python"
-    run(*pip, "install", target, env=environment)
+class User:
+    """An empty directory with a Python environment, and a shell there."""
+
+    def __init__(self, directory, packages):
+        self.directory, self.packages = directory, packages
+        self.variables = VARIABLES | {"PATH": f"{directory}/venv/bin:{VARIABLES['PATH']}"}
+
+    def sh(self, script):
+        script = script.replace("/path/to/packages", str(self.packages))
+        script = script.replace("/path/to/syncpay", f"{self.directory}/clone")
+        return run("bash", "-ec", script, cwd=self.directory, env=self.variables)
+
+    def install(self, program):
+        """Runs the lines of the clients' page that begin with one of these programs."""
+        if "pip" in program:
+            run(sys.executable, "-m", "venv", self.directory / "venv")
+        lines = re.findall(rf"(?m)^(?:{program}) .*", PAGE)
+        self.sh("\n".join(line for line in lines if "git+" not in line))
+
+    def runs(self, language, url):
+        if language == "swift":
+            return run(swift_program(example("swift", url), self.directory)).splitlines()
+        name, setup, command = {
+            "python": ("main.py", "pip", "python main.py"),
+            "ts": ("main.mts", "npm", f"tsc {TSC} main.mts && node main.mjs"),
+            "go": ("main.go", "go|tar", "go run ."),
+        }[language]
+        (self.directory / name).write_text(example(language, url))
+        self.sh({"ts": "npm init -y", "go": "go mod init shop"}.get(language, ":"))
+        self.install(setup)
+        return self.sh(command).splitlines()
+
+
+TSC = "--strict --target es2022 --module node16 --typeRoots none"
+LANGUAGES = "python", "ts", "go", "swift"
+
+
+@pytest.mark.parametrize("language", LANGUAGES)
+def test_a_client_installs_and_runs_its_example(language, start, client_packages, tmp_path):
+    user = User(tmp_path, client_packages)
+    assert user.runs(language, start(1).urls[0]) == OUTPUT
+    if language != "python":
+        return
     assert list(tmp_path.glob("venv/lib/*/site-packages/syncpay/py.typed"))
-    (tmp_path / "wallet.py").write_text(example("python"))
-    python = tmp_path / "venv/bin/python"
-    output = run(python, "wallet.py", start(1).urls[0], cwd=tmp_path, env=environment)
-    assert output.splitlines() == OUTPUT
+    (tmp_path / "readme.py").write_text(example("python", start(1).urls[0], (ROOT / "README.md").read_text()))
+    assert user.sh("python readme.py") == "65.00\n"
+    [test] = re.findall(r"```python\n(import pytest.*?)```", PAGE, re.DOTALL)
+    (tmp_path / "test_shop.py").write_text(test + test.replace("def test_", "def test_again_"))
+    user.variables |= {"PATH": f"{user.variables['PATH']}:{BIN}", "SYNCPAY_NODE_ID": "7"}
+    assert "2 passed" in user.sh("pip install pytest && pytest --strict-markers")
 
 
-def test_the_swift_example_needs_only_the_library(start, tmp_path):
-    assert run(swift_program(example("swift"), tmp_path), start(1).urls[0]).splitlines() == OUTPUT
+def test_the_other_lines_of_installation_work_as_written(client_packages, tmp_path):
+    others = [line for line in LINES if "git+" in line or line not in PAGE]
+    assert len(others) >= 3 and all(line.startswith("pip ") for line in others)
+    shutil.copytree(ROOT / "tools/python", tmp_path / "clone/tools/python")
+    user = User(tmp_path, client_packages)
+    run(sys.executable, "-m", "venv", tmp_path / "venv")
+    git = "git -C clone -c user.name=test -c user.email=test@example.org"
+    user.sh(f"{git} init; {git} add .; {git} commit -m 'The package'")
+    # test_segments.sh installs Spark.
+    user.variables["PIP_NO_DEPS"] = "1"
+    for line in set(others):
+        user.sh(f"{line}\ntest -x venv/bin/syncpay-spark; pip uninstall -y syncpay")
+
+
+@pytest.mark.slow
+def test_from_the_wheel_to_a_captured_hold_in_each_language(tmp_path):
+    run(ROOT / "tools/package.sh", tmp_path / "packages", env=os.environ)
+    run("sha256sum", "--check", "SHA256SUMS", cwd=tmp_path / "packages")
+    [wheel] = tmp_path.glob("packages/syncpay_programs-*-py3-none-manylinux_2_*.whl")
+    first = User(tmp_path, wheel.parent)
+    first.install("pip")
+    # The environment is not activated, and nothing else has the programs.
+    script = "from syncpay.testing import *\nwith fresh_ledger(strict=True) as url: print(url, flush=True); open(0).read()"
+    for language in LANGUAGES:
+        (tmp_path / language).mkdir()
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True, "env": {}}
+        with subprocess.Popen([tmp_path / "venv/bin/python", "-c", script], **pipes) as ledger:
+            url = ledger.stdout.readline().strip()
+            assert User(tmp_path / language, wheel.parent).runs(language, url) == OUTPUT

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests what applications use, with its real counterparts: the OpenAPI document with schemathesis and
-# a generated client, both clients from outside the checkout, and the relays with the verifier of
+# a generated client, the clients from outside the checkout, and the relays with the verifier of
 # Standard Webhooks and with PostgreSQL, and statements and books with hledger and readers of ISO 20022,
 # witnesses with one of another make, and backups with MinIO (or SYNCPAY_STORE=seaweedfs).
 # Installs these. Arguments go to pytest.
@@ -23,9 +23,8 @@ PATH=$PATH:/usr/sbin type pgbouncer kcat jq faketime >/dev/null 2>&1 ||
   micromamba create -q -y -p "$PWD/.build/postgres14" -c conda-forge postgresql=14 >/dev/null ||
   fail "missing: micromamba, to install PostgreSQL 14"
 store=${SYNCPAY_STORE:-minio}
-[ -d ".build/$store/bin" ] ||
-  micromamba create -q -y -p "$PWD/.build/$store" -c conda-forge "${store/minio/minio-server}" >/dev/null ||
-  fail "missing: micromamba, to install $store"
+conda_environment "$store" "${store/minio/minio-server}"
+use_languages
 [ -e /usr/share/zoneinfo/Europe/Berlin ] || install_packages tzdata || fail "missing: tzdata"
 command -v openssl >/dev/null || install_packages openssl || fail "missing: openssl"
 

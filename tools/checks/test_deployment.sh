@@ -29,9 +29,7 @@ if [ "${1:-}" = --slow ]; then
   [ "$(id -u)" -eq 0 ] || fail "--slow needs root"
   for tool in buildah curl debootstrap lintian strace; do need "$tool" "$tool"; done
   need ip iproute2
-  [ -x .build/minio/bin/minio ] ||
-    micromamba create -q -y -p "$PWD/.build/minio" -c conda-forge minio-server >/dev/null ||
-    fail "missing: micromamba, to install minio"
+  conda_environment minio minio-server
   if ! grep -qs '^Package: ca-certificates' "$home/debian/var/lib/dpkg/status"; then
     say "test_deployment: making a Debian root file system in $home/debian"
     rm -rf --one-file-system "$home"/debian{,.partial}

@@ -17,9 +17,7 @@ if [ "${1:-}" = --spark ]; then
   packages+=(pyspark==4.3.0 pandas==2.3.3)
   environment=$PWD/.build/spark tests=Tests/Segments/test_spark.py
   command -v java >/dev/null || install_packages default-jre-headless || fail "missing: java"
-  [ -x .build/minio/bin/minio ] ||
-    micromamba create -q -y -p "$PWD/.build/minio" -c conda-forge minio-server >/dev/null ||
-    fail "missing: micromamba, to install minio"
+  conda_environment minio minio-server
 fi
 python_environment "$environment" "${packages[@]}"
 # From a copy, because the build leaves files in the package's directory.

@@ -10,6 +10,8 @@ struct RequestFacts: Sendable {
   private(set) var idempotencyKey = IdempotencyKey()
   private(set) var headers = RequestHeaders()
   private(set) var requestID: String?
+  /// The field of W3C Trace Context, as it was sent.
+  private(set) var traceParent: String?
   /// Where a browser is sent that asks for `/`; nil for other requests.
   private(set) var wayToConsole: String?
   /// The host and port of the page that has sent it, if a browser may have.
@@ -74,6 +76,7 @@ struct RequestFacts: Sendable {
       case .lastEventID: headers.lastEventID = value
       case .ledger: headers.ledger = value
       case .requestID: requestID = value
+      case .traceParent: traceParent = value
       case .upgrade: leavesHTTP = true
       case nil: break
       }
@@ -105,6 +108,7 @@ struct RequestFacts: Sendable {
     case fetchSite = "sec-fetch-site"
     case lastEventID = "last-event-id"
     case requestID = "x-request-id"
+    case traceParent = "traceparent"
     case ledger = "syncpay-ledger"
     case contentType = "content-type"
     case contentEncoding = "content-encoding"

@@ -39,6 +39,17 @@ final class RequestLog: Sendable {
       metadata: [
         "request_id": "\(id)", "method": "\(facts.method)", "route": "\(facts.route)",
         "status": "\(status)", "microseconds": "\(nanoseconds / 1000)",
-      ])
+      ].merging(Self.traceID(facts.traceParent).map { ["trace_id": "\($0)"] } ?? [:]) { $1 })
+  }
+
+  /// The trace id of a valid `traceparent` (W3C Trace Context §3.2). Later versions may add parts.
+  private static func traceID(_ field: String?) -> Substring? {
+    guard let parts = field?.split(separator: "-", maxSplits: 4, omittingEmptySubsequences: false),
+      parts.prefix(4).map(\.utf8.count) == [2, 32, 16, 2],
+      parts.prefix(4).allSatisfy({ $0.utf8.allSatisfy("0123456789abcdef".utf8.contains) }),
+      parts[0] != "ff", parts[0] != "00" || parts.count == 4,
+      parts[1...2].allSatisfy({ $0.contains { $0 != "0" } })
+    else { return nil }
+    return parts[1]
   }
 }

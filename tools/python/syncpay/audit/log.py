@@ -1,5 +1,6 @@
 """A log on a file system or in an object store, and the program that reads its segments."""
 
+import contextlib
 import json
 import os
 import re
@@ -13,6 +14,8 @@ from typing import Any
 
 import pyarrow as pa
 from pyarrow import fs
+
+from .. import programs
 
 PROGRAM = "syncpay-audit"
 UNREADABLE, USAGE = 2, 64
@@ -31,10 +34,10 @@ class AuditError(Exception):
 
 
 def find_program(given: str | None = None) -> str:
-    found = shutil.which(given or PROGRAM)
-    if not found:
-        raise AuditError(f"{given or PROGRAM} was not found: install syncpay, or name the program")
-    return os.path.abspath(found)
+    with contextlib.suppress(FileNotFoundError):
+        if found := shutil.which(given) if given else programs.find_program(PROGRAM):
+            return os.path.abspath(found)
+    raise AuditError(f"{given or PROGRAM} was not found: install syncpay, or name the program")
 
 
 @dataclass(frozen=True)

@@ -35,7 +35,7 @@ def _parser() -> Parser:
         "--conf", action="append", default=[], metavar="KEY=VALUE", help="for Spark"
     )
     shared.add_argument("--claims", help="a shared directory that has or gets missing claims")
-    shared.add_argument("--program", help="syncpay-audit; default: the one in PATH")
+    shared.add_argument("--program", help="syncpay-audit; default: the wheel's, or in PATH")
     shared.add_argument("--policy", help="whose signatures count; default: the log's own")
     for name, purpose in ("checkpoint", "a further checkpoint"), ("succession", "signed changes"):
         shared.add_argument(f"--{name}", action="append", default=[], help=purpose)

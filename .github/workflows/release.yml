@@ -1,0 +1,42 @@
+name: Release
+on:
+  push: {tags: ["v*"]}
+permissions: {contents: read}
+jobs:
+  packages:
+    strategy:
+      matrix: {runner: [ubuntu-24.04, ubuntu-24.04-arm]}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with: {persist-credentials: false}
+      # In Debian 12, whose C library decides where the programs run.
+      - run: >-
+          docker run --rm --volume "$PWD:/source" --workdir /source
+          --env SYNCPAY_PACKAGE_VERSION="${GITHUB_REF_NAME#v}" swift:6.3-bookworm
+          sh -c 'git config --global --add safe.directory /source && tools/package.sh packages'
+      # The image gets the programs of the archive.
+      - run: |
+          mkdir -p "$RUNNER_TEMP/programs/out"
+          tar -C "$RUNNER_TEMP/programs/out" --strip-components=1 -xf packages/*.tar.gz
+          docker build --file configs/docker/Dockerfile --tag "syncpay:${GITHUB_REF_NAME#v}" \
+            --build-context programs="$RUNNER_TEMP/programs" .
+          docker save "syncpay:${GITHUB_REF_NAME#v}" | gzip |
+            sudo tee "packages/syncpay-image-${GITHUB_REF_NAME#v}-$(uname -m).tgz" >/dev/null
+        shell: bash
+      - uses: actions/upload-artifact@v4
+        with: {name: "${{ matrix.runner }}", path: packages/syncpay*}
+  release:
+    needs: packages
+    runs-on: ubuntu-24.04
+    permissions: {contents: write}
+    steps:
+      - uses: actions/download-artifact@v4
+        with: {path: built}
+      # Both have the clients' packages.
+      - run: |
+          mkdir files && cp built/ubuntu-24.04-arm/* files && cp built/ubuntu-24.04/* files
+          cd files && sha256sum syncpay* >SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --notes "" ./*
+        env: {GH_TOKEN: "${{ github.token }}"}

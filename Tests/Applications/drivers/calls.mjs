@@ -1,0 +1,133 @@
+// Every call of the TypeScript client, on a new node. test_languages.py runs it.
+
+import assert from "node:assert/strict";
+import test from "node:test";
+import * as s from "syncpay";
+
+const client = new s.Client(process.env.NODE_URL);
+const [ann, currency] = ["wallets/ann é+%", "EUR"];
+const pay = (fields) =>
+  s.payment({ sender: ann, receiver: "shop", amount: 1, currency, ...fields });
+
+async function all(items) {
+  const found = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+
+test("amounts stay exact, and floats are refused", () => {
+  for (const amount of [Number.NaN, Infinity, 0.1, 2 ** 53, "NaN", "1e3", "", null, true]) {
+    assert.throws(() => pay({ amount }), TypeError);
+    assert.throws(() => s.refund({ payment: "p", amount }), TypeError);
+  }
+  assert.throws(() => s.capture({ hold: "h", member: Number.NaN }), TypeError);
+  for (const id of [undefined, null, " "]) assert.throws(() => pay().withId(id), TypeError);
+  assert.throws(() => pay({ transaction_id: "ignored" }), TypeError);
+  assert.equal(s.toMinorUnits("-1234.000000000000000001", 18), -1234000000000000000001n);
+  assert.equal(s.fromMinorUnits(-5, 2), "-0.05");
+  assert.throws(() => s.toMinorUnits("0.001", 2), RangeError);
+  const shares = [
+    ["a", 1],
+    ["b", "1.0"],
+    ["c", 4n],
+  ];
+  const parts = s.split({ sender: "x", shares, amount: "0.10", decimals: 2 });
+  assert.deepEqual(
+    parts.map((part) => part.fields.amount),
+    ["0.02", "0.02", "0.06"],
+  );
+  assert.throws(
+    () => new s.Client("http://me:hunter2@host"),
+    (error) => !/hunter2/.test(error),
+  );
+});
+
+test("every type is applied, and every read gives it back", async () => {
+  const outcomes = await client.sendAll([
+    s.openAccount({ account: ann, currency, floor: 0, ceiling: "500", metadata: { tier: "a b" } }),
+    s.defineCurrency({ currency: "WEI", decimals: 18 }),
+    pay({ sender: "bank", receiver: ann, amount: 100n, value_date: "2020-01-02" }).withId("top-up"),
+    s
+      .hold({ sender: ann, receiver: "shop", amount: "40", currency, timeout_seconds: 900 })
+      .withId("h"),
+    s.capture({ hold: "h", amount: "5.50", final: false, reference: "a+b" }).withId("c"),
+    s.refund({ payment: "c", amount: 1 }),
+    s.group([s.check({ account: ann, currency, balance_min: 1 }), pay()]),
+    s.changeAccount({ account: ann, currency, ceiling: null }),
+    s.closePeriod({ through: "2020-01-31" }),
+    pay({ sender: "bank", receiver: "chain", currency: "WEI", amount: "9.000000000000000001" }),
+  ]);
+  assert.deepEqual(
+    outcomes.map((outcome) => outcome.code),
+    Array(10).fill("applied"),
+  );
+  const account = await client.account(ann);
+  assert.deepEqual([account.balance, account.available, account.ceiling], ["94.50", "60.00", null]);
+  assert.equal((await client.account("chain")).balance, "9.000000000000000001");
+  assert.equal((await client.hold("h")).remaining, "34.50");
+  assert.equal((await all(client.holds({ account: ann, currency }))).length, 1);
+  assert.equal((await client.send(s.voidHold({ hold: "h" }))).type, "void");
+  assert.equal(await client.hold("none"), null);
+  assert.equal((await client.dryRun(pay({ amount: 999 }))).code, "insufficient_funds");
+  await assert.rejects(client.send(pay({ amount: 999 }).withId("no")), s.Rejected);
+  await assert.rejects(client.dryRun(pay({ receiver: ann })), s.Refused);
+  assert.equal((await client.sumsAfter(ann, outcomes[2].sequence)).balance, "100.00");
+  assert.equal((await client.balanceAt(ann, new Date(0))).least, "-6.50");
+  assert.equal(await client.balanceOn(ann, "2020-01-02"), "100.00");
+  const days = { from: "2020-01-01", to: "2020-02-01", dates: "value" };
+  assert.equal((await client.statement(ann, days)).closing.balance, "100.00");
+  const books = await client.trialBalance({ from: "2020-01-01", through: "2020-01-31", currency });
+  assert.deepEqual([books.final, books.rows.length], [true, 2]);
+  assert.equal(await client.closedThrough(), "2020-01-31");
+  assert.equal((await client.totals({ prefix: "wallets/" }))[0].balance, "94.50");
+  assert.equal((await all(client.branches())).at(-1).name, "wallets/");
+  assert.ok((await client.currencies()).some((one) => one.currency === "WEI"));
+  assert.equal((await all(client.accounts({ metadata: { tier: "a b" } })))[0].account, ann);
+  const found = await all(client.operations({ reference: "a+b", type: ["capture", "void"] }));
+  assert.deepEqual(
+    found.map((event) => event.transaction_id),
+    ["c"],
+  );
+  assert.equal((await client.get("/v1/periods")).zone, "UTC");
+});
+
+test("lists go in several requests, and come in several pages", async () => {
+  const payments = Array.from({ length: 1001 }, () => pay({ sender: "bank", receiver: "many" }));
+  const outcomes = await client.sendAll(payments, { entries: false });
+  const ids = payments.map((payment) => payment.id);
+  assert.deepEqual(
+    outcomes.map((outcome) => outcome.transaction_id),
+    ids,
+  );
+  assert.deepEqual(
+    (await all(client.entries("many"))).map((entry) => entry.transaction_id),
+    ids,
+  );
+  assert.equal((await client.receipt(ids[0], await client.trustPolicy())).outcome, "applied");
+});
+
+test("a receipt proves its outcome, and no changed one does", async () => {
+  const policy = await client.trustPolicy();
+  const receipt = await client.receipt("c", policy);
+  assert.deepEqual(receipt.steps, [`capture of 5.50 EUR from ${ann} to shop`]);
+  const rejection = await client.receipt("no", policy, { anyOutcome: true });
+  assert.equal(rejection.outcome, "insufficient_funds");
+  const hidden = rejection.text.replace(/— syncpay\/outcome .*\n/, "");
+  for (const text of [rejection.text, hidden, receipt.text.replace("index ", "index 1"), ""]) {
+    await assert.rejects(s.verifyReceipt(text, policy), s.Unproven);
+  }
+});
+
+test("an abort says whether the operation was sent", async () => {
+  await assert.rejects(client.send(pay(), { signal: AbortSignal.abort() }), s.Unavailable);
+  const ending = new AbortController();
+  const aborting = new s.Client(process.env.NODE_URL, {
+    fetch(url, options) {
+      if (options.method === "POST") ending.abort();
+      return fetch(url, options);
+    },
+  });
+  await assert.rejects(aborting.send(pay(), { signal: ending.signal }), s.InDoubt);
+  const events = client.events({ after: "end", signal: AbortSignal.timeout(50) });
+  await assert.rejects(events.next(), s.Unavailable);
+});

@@ -1,0 +1,85 @@
+// Drives the Go client for test_clients.py, which describes the lines.
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	s "syncpay.local/syncpay"
+)
+
+func word(event s.Event, err error) string {
+	switch own := err.(type) {
+	case nil:
+		return map[bool]string{true: "again", false: "applied"}[event.Duplicate]
+	case *s.RejectedError:
+		return "rejected:" + own.Code
+	case *s.RefusedError:
+		return "refused:" + own.Code
+	case *s.InDoubtError:
+		return "in_doubt"
+	case *s.UnavailableError:
+		return "unavailable"
+	}
+	panic(err)
+}
+
+func say(err error, words ...any) {
+	if errors.Is(err, s.ErrNotFound) {
+		words = []any{"none"}
+	} else if err != nil {
+		words = []any{word(s.Event{}, err)}
+	}
+	fmt.Println(words...)
+}
+
+func main() {
+	timeout, _ := time.ParseDuration(os.Args[1] + "s")
+	client, err := s.NewClient(s.Config{Nodes: os.Args[2:], Timeout: timeout})
+	if err != nil {
+		panic(err)
+	}
+	var next func() (s.Event, error, bool)
+	ctx, lines := context.Background(), bufio.NewScanner(os.Stdin)
+	for lines.Scan() {
+		switch words := strings.Fields(lines.Text()); words[0] {
+		case "send":
+			var payments []s.Operation
+			for _, one := range words[1:] {
+				fields := strings.Split(one, ",")
+				length, _ := strconv.Atoi(fields[3])
+				payments = append(payments, s.WithID(fields[0], s.Payment{
+					Sender: fields[1], Receiver: "shop", Amount: s.Amount(fields[2]),
+					Reference: strings.Repeat("x", length),
+				}))
+			}
+			var answer []any
+			for _, result := range client.SendAll(ctx, payments...) {
+				answer = append(answer, word(result.Event, result.Err))
+			}
+			say(nil, answer...)
+		case "account":
+			account, err := client.Account(ctx, words[1], "")
+			say(err, account.Currency, account.Balance)
+		case "operation":
+			event, err := client.Operation(ctx, words[1])
+			say(err, event.Code)
+		case "next":
+			if event, err, isThere := next(); isThere {
+				say(err, event.TransactionID, event.Type, event.Position)
+			} else {
+				say(nil, "end")
+			}
+		default:
+			next, _ = iter.Pull2(client.Events(ctx, s.Feed{After: words[1], Follow: words[0] == "follow"}))
+			say(nil)
+		}
+	}
+}

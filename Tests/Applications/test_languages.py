@@ -1,0 +1,41 @@
+"""The TypeScript and Go clients, beyond the scenarios of test_clients.py."""
+
+import re
+
+from conftest import ENVIRONMENT, ROOT, eventually, run
+from syncpay.outcomes import CODES
+
+
+def test_every_call_of_the_typescript_client(start, node_project):
+    variables = ENVIRONMENT | {"NODE_URL": start(1).urls[0]}
+    output = run("node", "--test-reporter=tap", "calls.mjs", cwd=node_project, env=variables)
+    assert "# pass 5" in output
+
+
+def test_every_call_of_the_go_client(start):
+    variables = ENVIRONMENT | {"NODE_URL": start(1).urls[0]}
+    module = ROOT / "Tests/Applications/drivers/go"
+    output = run("go", "test", "-v", "-count=1", "-vet=off", cwd=module, env=variables)
+    assert output.count("--- PASS") == 5
+
+
+def test_the_go_client_knows_the_ledgers_codes():
+    source = (ROOT / "tools/go/records.go").read_text()
+    listed = re.search("`(.*?)`", source, re.DOTALL)[1].split()
+    assert listed == [name for number, name in CODES.items() if number >= 16]
+
+
+def test_a_node_logs_the_trace_id_of_a_valid_traceparent(start):
+    cluster = start(1, "log.level=debug")
+    trace, span = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
+    fields = {
+        f"00-{trace}-{span}-01": True, f"cc-{trace}-{span}-01-later-parts": True,
+        f"00-{trace}-{span}-01-": False, f"ff-{trace}-{span}-01": False,
+        f"00-{trace.upper()}-{span}-01": False, f"00-{'0' * 32}-{span}-01": False,
+        f"00-{trace}-{'0' * 16}-01": False, f"00-{trace}": False, "": False,
+    }  # fmt: skip
+    with cluster.http() as http:
+        for number, (field, is_valid) in enumerate(fields.items()):
+            http.get("/v1/totals", headers={"TraceParent": field, "X-Request-Id": f"r{number}r"})
+            line = eventually(lambda n=number: re.search(f".*r{n}r.*", cluster.said()))[0]
+            assert ("trace_id" in line, trace in line) == (is_valid, is_valid), field

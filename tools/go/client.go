@@ -1,0 +1,264 @@
+// Package syncpay is a client of the payment ledger syncpay.
+//
+// A [Client] finds the members of a cluster, and sends each request to one after the other until
+// there is a definite answer. The type of an error says what became of an operation:
+// [RejectedError], [RefusedError], [UnavailableError] or [InDoubtError].
+package syncpay
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// tryLimit is a little more than a node takes to say that an outcome is unknown.
+const tryLimit = 4 * time.Second
+
+var visible = regexp.MustCompile(`^[!-~]+$`)
+
+// Config has the settings of a [Client].
+type Config struct {
+	// Nodes has one URL or several. The other members are found through them.
+	Nodes []string
+	// Timeout is the time for one call with all its tries, unless the context ends it earlier. By
+	// default it is 10 seconds.
+	Timeout time.Duration
+	// Key is an API key or a token. KeyFunc, if it is set, returns a fresh one for each request.
+	Key     string
+	KeyFunc func(context.Context) (string, error)
+	// TLS has the authorities of the nodes' certificates, and this client's certificate.
+	TLS *tls.Config
+	// Transport sends the requests instead, for example with a traceparent. TLS is then not used.
+	Transport http.RoundTripper
+}
+
+// Client stays with the ledger that it has met first. Goroutines may share it.
+type Client struct {
+	http     *http.Client
+	timeout  time.Duration
+	key      func(context.Context) (string, error)
+	isSecret bool
+
+	mutex sync.Mutex
+	urls  []string
+	// confirmed has the URLs that have shown their cluster. Nothing else is sent to the others.
+	confirmed  map[string]bool
+	memberKeys map[string]bool
+	// Requests name the ledger, and a node of another one refuses them.
+	ledger string
+}
+
+// NewClient checks the settings. It does not connect yet.
+func NewClient(config Config) (*Client, error) {
+	if len(config.Nodes) == 0 || config.Timeout < 0 {
+		return nil, errors.New("syncpay: give the URL of at least one node, and no negative timeout")
+	}
+	// A key from a file ends with a line break.
+	if config.Key != "" && !visible.MatchString(strings.TrimSpace(config.Key)) {
+		return nil, errors.New("syncpay: the key has a space, or a character that is not ASCII")
+	}
+	c := &Client{
+		timeout: cmp.Or(config.Timeout, 10*time.Second), key: config.KeyFunc,
+		confirmed: map[string]bool{}, memberKeys: map[string]bool{},
+	}
+	if c.key == nil {
+		c.key = func(context.Context) (string, error) { return config.Key, nil }
+	}
+	for _, text := range config.Nodes {
+		node, isValid := nodeURL(text)
+		if !isValid {
+			// The text may have a password.
+			shown := text[strings.LastIndex(text, "@")+1:]
+			return nil, fmt.Errorf("syncpay: %q is not a node's URL; write http://HOST:PORT", shown)
+		}
+		c.urls, c.isSecret = append(c.urls, node), c.isSecret || isSecure(node)
+	}
+	if config.Transport == nil {
+		config.Transport = &http.Transport{
+			TLSClientConfig: config.TLS, MaxIdleConnsPerHost: 100, IdleConnTimeout: 30 * time.Second,
+		}
+	}
+	c.http = &http.Client{
+		Transport:     config.Transport,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	return c, nil
+}
+
+// Close ends the connections that are idle.
+func (c *Client) Close() { c.http.CloseIdleConnections() }
+
+func nodeURL(text string) (string, bool) {
+	if !strings.Contains(text, "://") {
+		text = "http://" + text
+	}
+	parts, err := url.Parse(text)
+	isValid := err == nil && (parts.Scheme == "http" || parts.Scheme == "https") && parts.Host != ""
+	return strings.TrimRight(text, "/"), isValid && !strings.ContainsAny(text, "@?#")
+}
+
+func isSecure(node string) bool { return strings.HasPrefix(strings.ToLower(node), "https:") }
+
+func isLoopback(node string) bool {
+	parts, err := url.Parse(node)
+	return err == nil && (parts.Hostname() == "localhost" || net.ParseIP(parts.Hostname()).IsLoopback())
+}
+
+// question is a request with all its tries.
+type question struct {
+	path string
+	// body makes that of the next try. It is nil for a read.
+	body    func() []byte
+	isFinal func(*reply) bool
+	// wait is how long a node may wait before it answers.
+	wait time.Duration
+	// refusesOthers makes another ledger at all addresses a refusal.
+	refusesOthers bool
+}
+
+func (c *Client) try(ctx context.Context, node string, q question) reply {
+	header := http.Header{"Content-Type": {"application/json"}}
+	key, err := c.key(ctx)
+	if err != nil {
+		return reply{cause: "there is no key: " + err.Error()}
+	}
+	if key = strings.TrimSpace(key); key != "" && (isSecure(node) || !c.isSecret) {
+		header.Set("Authorization", "Bearer "+key)
+	}
+	c.mutex.Lock()
+	if c.ledger != "" {
+		header.Set("Syncpay-Ledger", c.ledger)
+	}
+	c.mutex.Unlock()
+	var body []byte
+	if q.body != nil {
+		body = q.body()
+	}
+	return attempt(ctx, c.http, node+q.path, header, body, tryLimit+q.wait)
+}
+
+// confirm learns the members from a node. It returns the failure if that is none of this cluster.
+func (c *Client) confirm(ctx context.Context, node string) *reply {
+	answer := c.try(ctx, node, question{path: "/v1/members"})
+	if answer.body == nil {
+		answer.mayHaveRecorded = false
+		return &answer
+	}
+	var found struct {
+		Ledger  json.RawMessage
+		Members []struct {
+			Client    string
+			PublicKey string `json:"public_key"`
+		}
+	}
+	if json.Unmarshal(answer.body, &found) != nil || found.Members == nil {
+		return &reply{cause: "no syncpay node answers there"}
+	}
+	var ledger string
+	_ = json.Unmarshal(found.Ledger, &ledger) // It may be absent.
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	isKnown := len(c.memberKeys) == 0 || ledger != "" && ledger == c.ledger
+	for _, member := range found.Members {
+		isKnown = isKnown || c.memberKeys[member.PublicKey]
+	}
+	if !isKnown {
+		return &reply{cause: "it belongs to another cluster"}
+	}
+	c.ledger = cmp.Or(c.ledger, ledger)
+	// A cluster has no ledger at its very start, and none at all before 1.3.0.
+	c.confirmed[node] = c.ledger != "" || found.Ledger == nil
+	for _, member := range found.Members {
+		if member.PublicKey != "" {
+			c.memberKeys[member.PublicKey] = true
+		}
+		other, isValid := nodeURL(member.Client)
+		isSafe, isReachable := isSecure(other) || !c.isSecret, isLoopback(node) || !isLoopback(other)
+		if isValid && isSafe && isReachable && !slices.Contains(c.urls, other) {
+			c.urls = append(c.urls, other)
+		}
+	}
+	return nil
+}
+
+// next returns the first node that has not been asked, or nothing.
+func (c *Client) next(asked map[string]bool) (node string, isConfirmed bool) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	for _, node := range c.urls {
+		if !asked[node] {
+			return node, c.confirmed[node]
+		}
+	}
+	return "", false
+}
+
+// demote makes a node that has failed the last to be asked. It may be another node by then.
+func (c *Client) demote(node string) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.urls = append(slices.DeleteFunc(c.urls, func(other string) bool { return other == node }), node)
+	clear(c.confirmed)
+}
+
+// ask tries one node after the other, until a reply is final. It returns a *RefusedError or an
+// *UnavailableError.
+func (c *Client) ask(outer context.Context, q question) error {
+	ctx, cancel := context.WithTimeout(outer, c.timeout+q.wait)
+	defer cancel()
+	causes := map[string]string{}
+	for pause := 50 * time.Millisecond; ctx.Err() == nil; pause = min(2*pause, time.Second) {
+		asked, rest, isOtherLedger := map[string]bool{}, pause, q.refusesOthers
+		for node, isConfirmed := c.next(asked); node != "" && ctx.Err() == nil; node, isConfirmed = c.next(asked) {
+			asked[node] = true
+			var answer *reply
+			if !isConfirmed {
+				answer = c.confirm(ctx, node)
+			}
+			if answer == nil {
+				own := c.try(ctx, node, q)
+				answer = &own
+			}
+			if answer.problem != nil && answer.problem.isLasting() {
+				return answer.problem
+			}
+			if q.isFinal(answer) {
+				return nil
+			}
+			causes[node], rest = answer.cause, max(rest, min(answer.retryAfter, time.Second))
+			isOtherLedger = isOtherLedger && answer.problem != nil && answer.problem.Code == "other_ledger"
+			if outer.Err() == nil {
+				c.demote(node)
+			}
+		}
+		if isOtherLedger && ctx.Err() == nil {
+			const message = "Another cluster is at the nodes' addresses"
+			return &RefusedError{Status: http.StatusMisdirectedRequest, Code: "other_ledger", Message: message}
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(rest/2 + rand.N(rest/2)):
+		}
+	}
+	var lines []string
+	for _, node := range slices.Sorted(maps.Keys(causes)) {
+		lines = append(lines, node+": "+causes[node])
+	}
+	if outer.Err() != nil {
+		lines = append(lines, outer.Err().Error())
+	}
+	return &UnavailableError{causes: strings.Join(lines, "; "), ended: outer.Err()}
+}

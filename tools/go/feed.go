@@ -1,0 +1,111 @@
+package syncpay
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// waitSeconds is how long a node waits for an event. A node that hangs is left a little later.
+const waitSeconds = "5"
+
+// Feed chooses events.
+type Feed struct {
+	// After is a position or a sequence; empty for the beginning. "end" begins when the loop does.
+	After  string
+	Prefix string
+	Types  []string
+	// Follow waits for new events. Without it, the loop ends with those that exist when it begins.
+	Follow bool
+}
+
+// feedPage has, from nodes before 1.3.0, no rights and no positions.
+type feedPage struct {
+	Events    []Event
+	Next      uint64
+	Position  string
+	Positions []string
+	Rights    map[string][]string
+}
+
+func (p feedPage) fits() bool {
+	return p.Events != nil && (p.Positions == nil || len(p.Positions) == len(p.Events))
+}
+
+func (p feedPage) end() string { return cmp.Or(p.Position, strconv.FormatUint(p.Next, 10)) }
+
+func (p feedPage) covers(before map[string][]string) bool {
+	for kind, prefixes := range before {
+		now, isLimited := p.Rights[kind]
+		for _, prefix := range prefixes {
+			if isLimited && !slices.ContainsFunc(now, func(own string) bool { return strings.HasPrefix(prefix, own) }) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// Events yields events in order and each once, whichever nodes fail; or an error as the last.
+//
+// To go on after an error or a restart, pass the Position of the last event. That is refused if the
+// cluster has another history up to there: it is another one, or was restored from a backup.
+func (c *Client) Events(ctx context.Context, feed Feed) iter.Seq2[Event, error] {
+	return func(yield func(Event, error) bool) {
+		if err := c.events(ctx, feed, yield); err != nil {
+			yield(Event{}, err)
+		}
+	}
+}
+
+func (c *Client) events(ctx context.Context, feed Feed, yield func(Event, error) bool) error {
+	query := queryOf(nil, "prefix", feed.Prefix, "type", strings.Join(feed.Types, ","), "after", "end")
+	position, end := cmp.Or(feed.After, "0"), uint64(math.MaxUint64)
+	// A request for the end that is sent again would pass what happens meanwhile.
+	if !feed.Follow || position == "end" {
+		last, err := read(ctx, c, "/v1/events", query, feedPage.fits)
+		if err != nil {
+			return err
+		}
+		if !feed.Follow {
+			end = last.Next
+		}
+		if position == "end" {
+			position = last.end()
+		}
+	}
+	if feed.Follow {
+		query.Set("wait", waitSeconds)
+	}
+	var rights map[string][]string
+	for {
+		query.Set("after", position)
+		found, err := read(ctx, c, "/v1/events", query, feedPage.fits)
+		if err != nil {
+			return err
+		}
+		if !found.covers(rights) {
+			const message = "The reader may read less than before; it would pass events or entries"
+			return &RefusedError{Status: http.StatusForbidden, Code: "rights_changed", Message: message}
+		}
+		for place, event := range found.Events {
+			if event.Position = strconv.FormatUint(event.Sequence, 10); found.Positions != nil {
+				event.Position = found.Positions[place]
+			}
+			if event.Sequence > end || !yield(event, nil) {
+				return nil
+			}
+		}
+		if found.Next >= end {
+			return nil
+		}
+		if position = found.end(); found.Rights != nil {
+			rights = found.Rights
+		}
+	}
+}

@@ -1,0 +1,3 @@
+module syncpay.local/syncpay
+
+go 1.24

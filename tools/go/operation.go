@@ -1,0 +1,151 @@
+package syncpay
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math/big"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Operation is a request with its id. It never changes, so sending it again is always safe.
+type Operation struct {
+	id     string
+	kind   string
+	fields map[string]json.RawMessage
+	err    error
+}
+
+// New gives a request a new id, a ULID. What is wrong with the request, sending reports.
+func New(request Request) Operation {
+	var bits [16]byte
+	binary.BigEndian.PutUint64(bits[:], uint64(time.Now().UnixMilli())<<16)
+	_, _ = rand.Read(bits[6:]) // It never fails.
+	return WithID(compactID(bits[:]), request)
+}
+
+// WithID gives a request an id that the application can derive again after its own crash.
+func WithID(id string, request Request) Operation {
+	fields, err := fieldsOf(request)
+	if err != nil {
+		return Operation{id: id, err: err}
+	}
+	return Operation{id: id, kind: request.kind(), fields: fields}
+}
+
+// ID is the transaction id.
+func (o Operation) ID() string { return o.id }
+
+// MarshalJSON writes it as an item of POST /v1/operations.
+func (o Operation) MarshalJSON() ([]byte, error) {
+	if o.err != nil {
+		return nil, o.err
+	}
+	// A node makes a new id for each request without one, so a retry would pay again.
+	if strings.TrimSpace(o.id) == "" {
+		return nil, errors.New("an id must not be empty")
+	}
+	fields := maps.Clone(o.fields)
+	fields["transaction_id"], _ = json.Marshal(o.id)
+	return json.Marshal(fields)
+}
+
+func compactID(bits []byte) string {
+	const letters = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
+	number, id := new(big.Int).SetBytes(bits), []byte("txn_")
+	for shift := 125; shift >= 0; shift -= 5 {
+		id = append(id, letters[new(big.Int).Rsh(number, uint(shift)).Uint64()&31])
+	}
+	return string(id)
+}
+
+func fieldsOf(request Request) (map[string]json.RawMessage, error) {
+	value := reflect.Indirect(reflect.ValueOf(request))
+	if !value.IsValid() {
+		return nil, errors.New("a request is nil")
+	}
+	text, err := json.Marshal(request)
+	if err != nil {
+		return nil, err
+	}
+	// The encoder replaces invalid bytes, so two names could become equal.
+	if bytes.Contains(bytes.ReplaceAll(text, []byte(`\\`), nil), []byte(`\ufffd`)) {
+		return nil, errors.New("a text is not UTF-8")
+	}
+	fields := map[string]json.RawMessage{"type": fmt.Appendf(nil, "%q", request.kind())}
+	if err := json.Unmarshal(text, &fields); err != nil {
+		return nil, err
+	}
+	// A node would take null for an amount that is absent, and so move all.
+	if string(fields["amount"]) == "null" {
+		return nil, errors.New("NoLimit is no amount")
+	}
+	switch own := value.Interface().(type) {
+	case Capture:
+		if own.KeepOpen {
+			fields["final"] = []byte("false")
+		}
+	case Group:
+		members := make([]map[string]json.RawMessage, len(own.Members))
+		for place, member := range own.Members {
+			if members[place], err = fieldsOf(member); err != nil {
+				return nil, err
+			}
+		}
+		fields["operations"], err = json.Marshal(members)
+	}
+	return fields, err
+}
+
+// Share is the weight of one receiver in [Split].
+type Share struct {
+	Receiver string
+	Weight   Amount
+}
+
+// Split divides a payment by shares into members of a group, which add up to it exactly.
+//
+// decimals are those of the currency. Each receiver gets its share, rounded down to a minor unit.
+// The units that are left go to those that lost most by that, and among equals to the earlier ones.
+// A part may be 0.
+func Split(whole Payment, decimals uint8, shares ...Share) ([]Request, error) {
+	units, err := whole.Amount.MinorUnits(decimals)
+	if err != nil {
+		return nil, err
+	}
+	weights, total, isNegative := make([]*big.Int, len(shares)), new(big.Int), units.Sign() < 0
+	for place, share := range shares {
+		if weights[place], err = share.Weight.MinorUnits(18); err != nil {
+			return nil, err
+		}
+		total.Add(total, weights[place])
+		isNegative = isNegative || weights[place].Sign() < 0
+	}
+	if isNegative || total.Sign() == 0 {
+		return nil, errors.New("syncpay: the amount and the shares must be 0 or more, and one share must be more")
+	}
+	parts, lost := make([]*big.Int, len(shares)), make([]*big.Int, len(shares))
+	order, left := make([]int, len(shares)), new(big.Int).Set(units)
+	for place, weight := range weights {
+		parts[place], lost[place] = new(big.Int).QuoRem(new(big.Int).Mul(units, weight), total, new(big.Int))
+		order[place] = place
+		left.Sub(left, parts[place])
+	}
+	slices.SortStableFunc(order, func(one, other int) int { return lost[other].Cmp(lost[one]) })
+	for _, place := range order[:left.Int64()] {
+		parts[place].Add(parts[place], big.NewInt(1))
+	}
+	members := make([]Request, len(shares))
+	for place, share := range shares {
+		whole.Receiver, whole.Amount = share.Receiver, FromBigMinorUnits(parts[place], decimals)
+		members[place] = whole
+	}
+	return members, nil
+}

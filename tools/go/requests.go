@@ -1,0 +1,131 @@
+package syncpay
+
+// Request is what can be asked of the ledger: one of the types of this file. Without a currency it
+// is USD, and a day is like "2026-11-30".
+type Request interface {
+	kind() string
+}
+
+// Metadata are an application's own pairs.
+type Metadata map[string]string
+
+// Payment moves money.
+type Payment struct {
+	Sender   string `json:"sender"`
+	Receiver string `json:"receiver"`
+	Amount   Amount `json:"amount"`
+	Currency string `json:"currency,omitzero"`
+	// Balancing is "sender", "receiver" or "both". Amount is then the most to move, or [All].
+	Balancing string   `json:"balancing,omitzero"`
+	Reference string   `json:"reference,omitzero"`
+	Metadata  Metadata `json:"metadata,omitzero"`
+	// ValueDate is the day on which it is booked.
+	ValueDate string `json:"value_date,omitzero"`
+}
+
+// Hold reserves money.
+type Hold struct {
+	Sender         string   `json:"sender"`
+	Receiver       string   `json:"receiver"`
+	Amount         Amount   `json:"amount"`
+	Currency       string   `json:"currency,omitzero"`
+	Balancing      string   `json:"balancing,omitzero"`
+	TimeoutSeconds int      `json:"timeout_seconds,omitzero"`
+	Reference      string   `json:"reference,omitzero"`
+	Metadata       Metadata `json:"metadata,omitzero"`
+}
+
+// Capture moves what a hold has reserved: Amount, or without one all that remains.
+type Capture struct {
+	// Hold is the id of the hold, or of the group that has it as its Member.
+	Hold   string `json:"hold"`
+	Member *int   `json:"member,omitzero"`
+	Amount Amount `json:"amount,omitzero"`
+	// KeepOpen leaves the rest reserved.
+	KeepOpen  bool     `json:"-"`
+	Reference string   `json:"reference,omitzero"`
+	Metadata  Metadata `json:"metadata,omitzero"`
+	ValueDate string   `json:"value_date,omitzero"`
+}
+
+// Void releases a hold.
+type Void struct {
+	Hold      string   `json:"hold"`
+	Member    *int     `json:"member,omitzero"`
+	Reference string   `json:"reference,omitzero"`
+	Metadata  Metadata `json:"metadata,omitzero"`
+}
+
+// Refund moves money back: Amount, or without one all that is left.
+type Refund struct {
+	// Payment is the id of a payment, a capture or a group.
+	Payment   string   `json:"payment"`
+	Member    *int     `json:"member,omitzero"`
+	Amount    Amount   `json:"amount,omitzero"`
+	Reference string   `json:"reference,omitzero"`
+	Metadata  Metadata `json:"metadata,omitzero"`
+	ValueDate string   `json:"value_date,omitzero"`
+}
+
+// Check is a member of a group that rejects the group unless the account meets all that is given.
+type Check struct {
+	Account      string  `json:"account"`
+	Currency     string  `json:"currency,omitzero"`
+	EntryCount   *uint64 `json:"entry_count,omitzero"`
+	BalanceMin   Amount  `json:"balance_min,omitzero"`
+	BalanceMax   Amount  `json:"balance_max,omitzero"`
+	AvailableMin Amount  `json:"available_min,omitzero"`
+	AvailableMax Amount  `json:"available_max,omitzero"`
+}
+
+// Group applies all of its members or none.
+type Group struct {
+	Members   []Request `json:"-"`
+	Reference string    `json:"reference,omitzero"`
+	Metadata  Metadata  `json:"metadata,omitzero"`
+	ValueDate string    `json:"value_date,omitzero"`
+}
+
+// OpenAccount opens an account. Floor may be [Unlimited].
+type OpenAccount struct {
+	Account  string   `json:"account"`
+	Currency string   `json:"currency,omitzero"`
+	Floor    Amount   `json:"floor,omitzero"`
+	Ceiling  Amount   `json:"ceiling,omitzero"`
+	Metadata Metadata `json:"metadata,omitzero"`
+}
+
+// ChangeAccount changes what is given. [NoLimit] removes a floor or a ceiling.
+type ChangeAccount struct {
+	Account  string `json:"account"`
+	Currency string `json:"currency,omitzero"`
+	Floor    Amount `json:"floor,omitzero"`
+	Ceiling  Amount `json:"ceiling,omitzero"`
+	// State is "open", "frozen" or "closed".
+	State           string   `json:"state,omitzero"`
+	Metadata        Metadata `json:"metadata,omitzero"`
+	ExpectedVersion *uint64  `json:"expected_version,omitzero"`
+}
+
+// DefineCurrency defines a currency outside ISO 4217.
+type DefineCurrency struct {
+	Currency string `json:"currency"`
+	Decimals uint8  `json:"decimals"`
+}
+
+// ClosePeriod closes all days up to and including one, for good.
+type ClosePeriod struct {
+	Through string `json:"through"`
+}
+
+func (Payment) kind() string        { return "payment" }
+func (Hold) kind() string           { return "hold" }
+func (Capture) kind() string        { return "capture" }
+func (Void) kind() string           { return "void" }
+func (Refund) kind() string         { return "refund" }
+func (Check) kind() string          { return "check" }
+func (Group) kind() string          { return "group" }
+func (OpenAccount) kind() string    { return "open_account" }
+func (ChangeAccount) kind() string  { return "change_account" }
+func (DefineCurrency) kind() string { return "define_currency" }
+func (ClosePeriod) kind() string    { return "close_period" }

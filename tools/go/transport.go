@@ -1,0 +1,121 @@
+package syncpay
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// reply is what became of one try.
+type reply struct {
+	// body is nil unless a node has answered with a success.
+	body []byte
+	// problem is what a node has said instead.
+	problem         *RefusedError
+	cause           string
+	mayHaveRecorded bool
+	retryAfter      time.Duration
+}
+
+// attempt sends a request once, as POST if it has a body. It ends after silence without a byte.
+func attempt(
+	ctx context.Context, client *http.Client, target string, header http.Header, body []byte, silence time.Duration,
+) reply {
+	if ctx.Err() != nil {
+		return reply{cause: "no time was left"}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	timer := time.AfterFunc(silence, cancel)
+	defer timer.Stop()
+	method := http.MethodGet
+	if body != nil {
+		method = http.MethodPost
+	}
+	request, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
+	if err != nil {
+		return reply{cause: "the URL is invalid"}
+	}
+	request.Header = header
+	answer, err := client.Do(request)
+	if err != nil {
+		return failure(ctx, err)
+	}
+	defer func() { _ = answer.Body.Close() }()
+	content, err := io.ReadAll(watched{answer.Body, func() { timer.Reset(silence) }})
+	if err != nil {
+		return failure(ctx, err)
+	}
+	return replyOf(answer, content)
+}
+
+type watched struct {
+	io.Reader
+	beforeRead func()
+}
+
+func (w watched) Read(buffer []byte) (int, error) {
+	w.beforeRead()
+	return w.Reader.Read(buffer)
+}
+
+func failure(ctx context.Context, err error) reply {
+	var (
+		ofNetwork     *net.OpError
+		ofCertificate *tls.CertificateVerificationError
+		withURL       *url.Error
+	)
+	isUnsent := errors.As(err, &ofNetwork) && ofNetwork.Op == "dial" || errors.As(err, &ofCertificate)
+	if errors.As(err, &withURL) {
+		err = withURL.Err
+	}
+	if ctx.Err() != nil {
+		return reply{cause: "no answer in time", mayHaveRecorded: !isUnsent}
+	}
+	return reply{cause: err.Error(), mayHaveRecorded: !isUnsent}
+}
+
+func replyOf(answer *http.Response, content []byte) reply {
+	status := answer.StatusCode
+	// A page comes from a proxy.
+	if status == http.StatusOK && !strings.Contains(answer.Header.Get("Content-Type"), "html") {
+		return reply{body: content}
+	}
+	problem := &RefusedError{}
+	if json.Unmarshal(content, problem) != nil || problem.Code == "" || problem.Message == "" {
+		if status != http.StatusRequestEntityTooLarge {
+			return reply{cause: fmt.Sprintf("no syncpay node answers there (%d)", status), mayHaveRecorded: true}
+		}
+		problem = &RefusedError{Code: "body_too_large", Message: "A proxy refuses the size"}
+	}
+	problem.Status = status
+	seconds, _ := strconv.ParseUint(answer.Header.Get("Retry-After"), 10, 16)
+	return reply{
+		problem: problem, cause: problem.sentence(), mayHaveRecorded: problem.mayHaveRecorded(),
+		retryAfter: time.Duration(seconds) * time.Second,
+	}
+}
+
+func (e *RefusedError) mayHaveRecorded() bool {
+	return e.Status == http.StatusInternalServerError || e.Code == "outcome_unknown"
+}
+
+// isLasting reports whether no further try can succeed.
+func (e *RefusedError) isLasting() bool {
+	switch e.Status {
+	case http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests:
+		return false
+	}
+	// A node before 1.3.0 cannot check a position; another one may.
+	return e.Status/100 == 4 && e.Code != "other_ledger" && e.Message != "after must be a whole number"
+}

@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# Makes the packages of the clients for Python, TypeScript and Go. It compiles no Swift.
+#   tools/package_clients.sh [DIRECTORY]   default: .build/packages
+set -euo pipefail
+
+usage() { sed -n '2,3s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
+case ${1:-} in
+  -h | --help) usage && exit 0 ;;
+  -*) usage >&2 && exit 64 ;;
+esac
+[ $# -le 1 ] || { usage >&2 && exit 64; }
+# Before setup.sh changes the directory.
+output=${1:+$(realpath -m -- "$1")}
+
+# shellcheck source=tools/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+output=${output:-$PWD/.build/packages}
+command -v tsc >/dev/null || install_packages node-typescript || fail "missing: node-typescript"
+python_environment .build/wheels "${wheel_tools[@]}"
+version=$(sed -n 's/^version = "\(.*\)"/\1/p' tools/python/pyproject.toml)
+export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
+
+umask 022
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mkdir -p "$output" "$work/package"
+
+# From a copy, because the build leaves files in the package's directory.
+cp -R tools/python "$work" && cp LICENSE "$work/python"
+.build/wheels/bin/pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation \
+  --wheel-dir "$output" "$work/python"
+
+# pack FOLDER NAME
+pack() {
+  cp LICENSE "$work/$1"
+  tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" \
+    -czf "$output/$2-$version.tgz" "$1"
+}
+tsc -p tools/typescript --outDir "$work/package/lib"
+sed "s/\"version\": \".*\"/\"version\": \"$version\"/" tools/typescript/package.json >"$work/package/package.json"
+pack package syncpay-node
+cp -R tools/go "$work/syncpay-go"
+pack syncpay-go syncpay-go
+du -h --apparent-size "$output"/syncpay-{"$version"-py3-none-any.whl,{node,go}-"$version".tgz}

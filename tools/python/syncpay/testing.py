@@ -1,0 +1,77 @@
+"""A ledger of its own for a test."""
+
+import contextlib
+import os
+import socket
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+import httpx
+
+from .programs import find_program
+
+START_SECONDS = 60
+
+
+@contextlib.contextmanager
+def fresh_ledger(
+    *, strict: bool = False, settings: Mapping[str, object] | None = None
+) -> Iterator[str]:
+    """Runs one node with an empty ledger on loopback, gives its URL, and removes it afterwards.
+
+    With `strict`, only accounts that were opened exist, and none is overdrawn without a floor.
+    `settings` are those of syncpayd, such as `{"payment.amount_max": 500}`.
+    """
+    # The variables of an application's real cluster must not reach this one.
+    variables = {k: v for k, v in os.environ.items() if not k.startswith("SYNCPAY_")}
+    with tempfile.TemporaryDirectory(prefix="syncpay-") as home, contextlib.ExitStack() as stack:
+        url = _start(Path(home), settings or {}, variables, stack)
+        if strict:
+            command = [find_program("syncpay"), "policy", "strict", f"--node={url}"]
+            subprocess.run(command, env=variables, check=True, stdout=subprocess.DEVNULL)
+        yield url
+
+
+def _start(
+    home: Path,
+    settings: Mapping[str, object],
+    variables: dict[str, str],
+    stack: contextlib.ExitStack,
+) -> str:
+    log = home / "log"
+    # Another process may take a port between its choice and its use.
+    for attempt in range(5):
+        with socket.create_server(("127.0.0.1", 0)) as one, socket.socket() as other:
+            other.bind(("127.0.0.1", 0))
+            port, peer = one.getsockname()[1], other.getsockname()[1]
+        own = {
+            "node.id": 1, "node.data_directory": home / f"data{attempt}", "http.port": port,
+            "cluster.members": f"1=127.0.0.1:{peer}", "cluster.name": home.name, **settings,
+        }  # fmt: skip
+        texts = {k: str(v).lower() if isinstance(v, bool) else v for k, v in own.items()}
+        command = [find_program("syncpayd"), *(f"--set={k}={v}" for k, v in texts.items())]
+        with log.open("w") as output:
+            node = subprocess.Popen(command, env=variables, cwd=home, stdout=output, stderr=output)
+        stack.enter_context(node)
+        stack.callback(node.kill)
+        url = f"http://127.0.0.1:{own['http.port']}"
+        if _becomes_ready(node, url, str(own["cluster.name"])):
+            return url
+        if "in use" not in log.read_text():
+            break
+    raise RuntimeError("the node has not started:\n" + log.read_text()[-2000:])
+
+
+def _becomes_ready(node: "subprocess.Popen[bytes]", url: str, name: str) -> bool:
+    deadline = time.monotonic() + START_SECONDS
+    # Without TLS, loading the system's authorities would only take time.
+    with httpx.Client(base_url=url, trust_env=False, verify=False) as http:
+        while node.poll() is None and time.monotonic() < deadline:
+            with contextlib.suppress(httpx.TransportError):
+                if http.get("/readyz").is_success and name in http.get("/v1/members").text:
+                    return True
+            time.sleep(0.01)
+    return False

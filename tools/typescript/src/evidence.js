@@ -1,0 +1,1 @@
+../../../Sources/Console/Web/evidence.js

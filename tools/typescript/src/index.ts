@@ -1,0 +1,40 @@
+/** A client of the payment ledger syncpay. Fields have the names that they have in the HTTP API. */
+
+export { type Amount, type Decimal, fromMinorUnits, toMinorUnits } from "./amounts.js";
+export type {
+  Account,
+  BalanceRange,
+  Branch,
+  Currency,
+  Entry,
+  FeedEvent,
+  Hold,
+  LedgerEvent,
+  Metadata,
+  Statement,
+  StatementLine,
+  Sums,
+  Total,
+  Trial,
+  TrialBalance,
+  TrialBalanceRow,
+} from "./answers.js";
+export { type AccountOptions, Client, type Search, type Time } from "./client.js";
+export { InDoubt, Refused, Rejected, SyncpayError, Unavailable, Unproven } from "./errors.js";
+export type { CallOptions, ClientOptions } from "./nodes.js";
+export {
+  capture,
+  changeAccount,
+  check,
+  closePeriod,
+  defineCurrency,
+  group,
+  hold,
+  Operation,
+  openAccount,
+  payment,
+  refund,
+  split,
+  voidHold,
+} from "./operations.js";
+export { type Receipt, type ReceiptOptions, verifyReceipt } from "./receipts.js";

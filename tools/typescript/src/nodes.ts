@@ -1,0 +1,169 @@
+// The nodes of one cluster, and the tries of a request.
+
+import { list, object } from "./answers.js";
+import { Refused, Unavailable } from "./errors.js";
+import { attempt, pause, type Reply } from "./transport.js";
+
+export interface ClientOptions {
+  /** The time for one call, with all its tries. By default 10 seconds. */
+  timeoutMs?: number;
+  /** An API key or a token, or a function that returns a fresh one. */
+  key?: string | (() => string | Promise<string>);
+  /** Sends the requests, for example with a client's certificate or a `traceparent`. */
+  fetch?: typeof fetch;
+}
+
+export interface CallOptions {
+  /** Ends the call early, with `Unavailable` or `InDoubt`. */
+  signal?: AbortSignal;
+}
+
+interface Question extends CallOptions {
+  /** The request of the next try. */
+  request: () => { path: string; body?: string };
+  isFinal: (reply: Reply) => boolean;
+  /** How long a node may wait before it answers. */
+  waitMs?: number;
+  /** Whether another ledger at all addresses is a refusal. */
+  refusesOthers?: boolean;
+}
+
+/** A little more than a node takes to say that an outcome is unknown. */
+const tryMs = 4000;
+
+const isLoopback = (url: string): boolean =>
+  /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname);
+const isSecure = (url: string): boolean => url.startsWith("https:");
+
+function nodeUrl(text: string): string {
+  const url = (text.includes("://") ? text : `http://${text}`).replace(/\/+$/, "");
+  if (/^https?:\/\/[^@?#\s]+$/.test(url)) {
+    try {
+      return new URL(url).href.replace(/\/$/, "");
+    } catch {}
+  }
+  // The text may have a password.
+  throw new TypeError(`${text.replace(/^.*@/s, "")} is not a node's URL; write http://HOST:PORT`);
+}
+
+function authorization(key: string): string {
+  // A key from a file ends with a line break. Errors of fetch would quote the header.
+  if (/^[!-~]+$/.test(key.trim())) return `Bearer ${key.trim()}`;
+  throw new TypeError("the key has a space, or a character that is not ASCII");
+}
+
+/** Finds the members, and sends nothing to an address before it has shown its cluster. */
+export class Nodes {
+  #urls: string[];
+  readonly #options: ClientOptions;
+  readonly #isSecret: boolean;
+  readonly #confirmed = new Set<string>();
+  readonly #memberKeys = new Set<unknown>();
+  /** Requests name it, and a node of another ledger refuses them. */
+  #ledger?: string;
+
+  constructor(seeds: readonly string[], options: ClientOptions) {
+    this.#urls = seeds.map(nodeUrl);
+    if (!seeds.length) throw new TypeError("give the URL of at least one node");
+    if (!((options.timeoutMs ?? 1) > 0)) throw new RangeError("timeoutMs must be more than 0");
+    if (options.key && typeof options.key === "string") authorization(options.key);
+    this.#options = { ...options };
+    this.#isSecret = this.#urls.some(isSecure);
+  }
+
+  async #try(url: string, question: Question, deadline: number): Promise<Reply> {
+    const { key: given, fetch: send = fetch } = this.#options;
+    const headers: Record<string, string> = { "Content-Type": "application/json" };
+    try {
+      const key = typeof given === "function" ? await given() : given;
+      if (key && (isSecure(url) || !this.#isSecret)) headers.Authorization = authorization(key);
+    } catch (error) {
+      // If this were thrown, the caller would not learn that an earlier try is in doubt.
+      return { status: 0, cause: `there is no key: ${error}`, mayHaveRecorded: false };
+    }
+    if (this.#ledger) headers["Syncpay-Ledger"] = this.#ledger;
+    const { path, body } = question.request();
+    const silenceMs = tryMs + (question.waitMs ?? 0);
+    return attempt(send, {
+      url: url + path,
+      headers,
+      body,
+      silenceMs,
+      deadline,
+      signal: question.signal,
+    });
+  }
+
+  /** Learns the members from a node. Returns the failure if it is none of this cluster. */
+  async #confirm(url: string, question: Question, deadline: number): Promise<Reply | undefined> {
+    const request = () => ({ path: "/v1/members" });
+    const reply = await this.#try(url, { ...question, request, waitMs: 0 }, deadline);
+    const failure = (cause: string): Reply => ({ status: 0, cause, mayHaveRecorded: false });
+    if (reply.status !== 200) return { ...reply, mayHaveRecorded: false };
+    try {
+      const { ledger, members: all } = object(reply.body);
+      const members = list(object)(all);
+      const keys = members.map((member) => member.public_key).filter(Boolean);
+      const isKnown = ledger !== undefined && ledger === this.#ledger;
+      if (!isKnown && this.#memberKeys.size && !keys.some((key) => this.#memberKeys.has(key))) {
+        return failure("it belongs to another cluster");
+      }
+      for (const key of keys) this.#memberKeys.add(key);
+      if (typeof ledger === "string") this.#ledger ??= ledger;
+      // A cluster has no ledger at its very start, and none at all before 1.3.0.
+      if (this.#ledger || ledger === undefined) this.#confirmed.add(url);
+      for (const { client } of members) {
+        const found = client ? nodeUrl(String(client)) : url;
+        const isSafe = isSecure(found) || !this.#isSecret;
+        const isReachable = isLoopback(url) || !isLoopback(found);
+        if (!this.#urls.includes(found) && isSafe && isReachable) this.#urls.push(found);
+      }
+      return undefined;
+    } catch {
+      return failure("no syncpay node answers there");
+    }
+  }
+
+  /** Asks one node after the other, until a reply is final. Throws Refused or Unavailable. */
+  async ask(question: Question): Promise<void> {
+    const { signal } = question;
+    const deadline =
+      performance.now() + (this.#options.timeoutMs ?? 10_000) + (question.waitMs ?? 0);
+    const causes = new Map<string, string>();
+    for (let pauseMs = 50; ; pauseMs *= 2) {
+      const asked = new Set<string>();
+      const next = (): string | undefined => this.#urls.find((url) => !asked.has(url));
+      let [restMs, isOtherLedger] = [pauseMs, question.refusesOthers];
+      for (let url = next(); url; url = next()) {
+        asked.add(url);
+        if (signal?.aborted)
+          throw new Unavailable("the call was aborted", { cause: signal.reason });
+        if (performance.now() >= deadline) {
+          throw new Unavailable([...causes].map((cause) => cause.join(": ")).join("; "));
+        }
+        const failure = this.#confirmed.has(url)
+          ? undefined
+          : await this.#confirm(url, question, deadline);
+        const reply = failure ?? (await this.#try(url, question, deadline));
+        const isOther = reply.problem?.code === "other_ledger";
+        // A node before 1.3.0 cannot check a position; another one may.
+        const isOld = reply.cause.startsWith("after must be a whole number (");
+        const mayPass = reply.status >= 500 || [408, 425, 429].includes(reply.status);
+        if (reply.problem && reply.status >= 400 && !mayPass && !isOther && !isOld)
+          throw reply.problem;
+        if (question.isFinal(reply)) return;
+        causes.set(url, reply.cause);
+        // It has failed: it is asked last from now on, and may be another node by then.
+        this.#urls = [...this.#urls.filter((other) => other !== url), url];
+        this.#confirmed.clear();
+        restMs = Math.max(restMs, reply.retryAfterMs ?? 0);
+        isOtherLedger &&= isOther;
+      }
+      if (isOtherLedger) {
+        throw new Refused(421, "other_ledger", "Another cluster is at the nodes' addresses");
+      }
+      const drawn = Math.min(restMs, 1000) * (0.5 + Math.random() / 2);
+      await pause(Math.min(drawn, deadline - performance.now()), signal);
+    }
+  }
+}

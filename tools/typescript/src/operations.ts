@@ -1,0 +1,185 @@
+// What can be asked of the ledger. Without a currency, it is USD. A day is like "2026-11-30".
+
+import { type Amount, exact, fromMinorUnits, toMinorUnits } from "./amounts.js";
+import type { Fields, Metadata } from "./answers.js";
+
+/** A ULID. Ids that ascend with time cost a node least. */
+function newId(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(10));
+  const bits = bytes.reduce((sum, byte) => (sum << 8n) | BigInt(byte), BigInt(Date.now()));
+  const digits = [...bits.toString(32).padStart(26, "0")];
+  const letters = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
+  return `txn_${digits.map((digit) => letters[Number.parseInt(digit, 32)]).join("")}`;
+}
+
+/** It has its id from its creation on, so sending the same value again is always safe. */
+export class Operation {
+  readonly fields: Readonly<Fields>;
+
+  constructor(
+    fields: Fields,
+    readonly id: string,
+  ) {
+    // A node makes a new id for each request without one, so a retry would pay again.
+    if (typeof id !== "string" || !id.trim())
+      throw new TypeError("an id is a string, and not empty");
+    this.fields = JSON.parse(JSON.stringify(fields, refusingFloats));
+  }
+
+  /** The same with an id that the application can derive again after its own crash. */
+  withId(id: string): Operation {
+    return new Operation(this.fields, id);
+  }
+}
+
+// JSON would make null of NaN, which a node takes for a field that is absent.
+function refusingFloats(name: string, value: unknown): unknown {
+  if (typeof value !== "number" || Number.isSafeInteger(value)) return value;
+  throw new TypeError(`${name} is an integer, and not ${value}`);
+}
+
+function make(type: string, given: object): Operation {
+  const fields: Fields = { ...given, type };
+  if ("transaction_id" in fields || "id" in fields) throw new TypeError("give an id with withId()");
+  for (const [name, value] of Object.entries(fields)) {
+    const isLimit = name === "floor" || name === "ceiling";
+    const isWord = value === "all" || (isLimit && (value === null || value === "unlimited"));
+    if ((isLimit || /^amount$|_min$|_max$/.test(name)) && value !== undefined && !isWord) {
+      fields[name] = exact(value as Amount);
+    }
+  }
+  return new Operation(fields, newId());
+}
+
+interface Texts {
+  reference?: string;
+  metadata?: Metadata;
+}
+
+interface Dated extends Texts {
+  /** The day on which it is booked. */
+  value_date?: string;
+}
+
+interface Transfer {
+  sender: string;
+  receiver: string;
+  /** With `balancing` it is the most to move, and may be "all". */
+  amount: Amount;
+  currency?: string;
+  balancing?: "sender" | "receiver" | "both";
+}
+
+interface OfAccount {
+  account: string;
+  currency?: string;
+}
+
+/** Moves money. */
+export function payment(fields: Transfer & Dated): Operation {
+  return make("payment", fields);
+}
+
+/** Reserves money. */
+export function hold(fields: Transfer & Texts & { timeout_seconds?: number }): Operation {
+  return make("hold", fields);
+}
+
+/** Moves what the hold with this id has reserved: `amount`, or all that remains. */
+export function capture(
+  fields: Dated & { hold: string; member?: number; amount?: Amount; final?: boolean },
+): Operation {
+  return make("capture", fields);
+}
+
+/** Releases the hold with this id. */
+export function voidHold(fields: Texts & { hold: string; member?: number }): Operation {
+  return make("void", fields);
+}
+
+/** Moves money back along the payment, capture or group with this id. */
+export function refund(
+  fields: Dated & { payment: string; member?: number; amount?: Amount },
+): Operation {
+  return make("refund", fields);
+}
+
+/** A member of a group that rejects the group unless the account meets all that is given. */
+export function check(
+  fields: OfAccount & {
+    entry_count?: number;
+    balance_min?: Amount;
+    balance_max?: Amount;
+    available_min?: Amount;
+    available_max?: Amount;
+  },
+): Operation {
+  return make("check", fields);
+}
+
+/** Applies all of its members or none. Their own ids are not used. */
+export function group(members: Iterable<Operation>, fields: Dated = {}): Operation {
+  return make("group", { ...fields, operations: [...members].map((member) => member.fields) });
+}
+
+/** Opens an account. `floor` may be "unlimited". */
+export function openAccount(
+  fields: OfAccount & { floor?: Amount; ceiling?: Amount; metadata?: Metadata },
+): Operation {
+  return make("open_account", fields);
+}
+
+/** Changes what is given. Null removes a floor or a ceiling. */
+export function changeAccount(
+  fields: OfAccount & {
+    floor?: Amount | null;
+    ceiling?: Amount | null;
+    state?: "open" | "frozen" | "closed";
+    metadata?: Metadata;
+    expected_version?: number;
+  },
+): Operation {
+  return make("change_account", fields);
+}
+
+/** Defines a currency outside ISO 4217. */
+export function defineCurrency(fields: { currency: string; decimals: number }): Operation {
+  return make("define_currency", fields);
+}
+
+/** Closes all days up to and including one, for good. */
+export function closePeriod(fields: { through: string }): Operation {
+  return make("close_period", fields);
+}
+
+/**
+ * Payments that divide an amount by shares, as members of a group. They add up to it exactly.
+ *
+ * `shares` has each receiver with its share, and `decimals` are those of the currency. Each gets its
+ * share, rounded down to a minor unit. The units that are left go to those that lost most by that,
+ * and among equals to the earlier ones. A part may be 0.
+ */
+export function split(fields: {
+  sender: string;
+  shares: Iterable<readonly [string, Amount]>;
+  amount: Amount;
+  currency?: string;
+  decimals: number;
+}): Operation[] {
+  const { sender, currency, decimals } = fields;
+  const units = toMinorUnits(fields.amount, decimals);
+  const shares = [...fields.shares];
+  const weights = shares.map(([, share]) => toMinorUnits(share, 18));
+  const total = weights.reduce((sum, weight) => sum + weight, 0n);
+  if (units < 0n || total === 0n || weights.some((weight) => weight < 0n)) {
+    throw new RangeError("the amount and the shares must be 0 or more, and one share must be more");
+  }
+  const parts = weights.map((weight) => (units * weight) / total);
+  const lost = weights.map((weight) => (units * weight) % total);
+  const left = Number(parts.reduce((rest, part) => rest - part, units));
+  const order = [...parts.keys()].sort((one, other) => Number(lost[other] - lost[one]));
+  for (const place of order.slice(0, left)) parts[place] += 1n;
+  return shares.map(([receiver], place) =>
+    payment({ sender, receiver, currency, amount: fromMinorUnits(parts[place], decimals) }),
+  );
+}

@@ -1,0 +1,145 @@
+// Sends lists of operations until each has a definite outcome.
+
+import * as answers from "./answers.js";
+import { InDoubt, Refused, Rejected, SyncpayError } from "./errors.js";
+import type { CallOptions, Nodes } from "./nodes.js";
+import type { Operation } from "./operations.js";
+import { problemOf, type Reply } from "./transport.js";
+
+/** Most operations and bytes in one request. nginx takes 1 MiB by default. */
+const listMax = { count: 1000, bytes: 1_000_000 };
+
+export type Outcome = answers.LedgerEvent | SyncpayError;
+
+/** An operation as it is sent. */
+interface Line {
+  id: string;
+  type: unknown;
+  json: string;
+  outcome?: Outcome;
+  /** Whether a try may have recorded it. */
+  isInDoubt?: boolean;
+}
+
+function asLine({ id, fields }: Operation): Line {
+  if (typeof id !== "string" || !fields)
+    throw new TypeError("make an operation with payment() or the like");
+  return { id, type: fields.type, json: JSON.stringify({ ...fields, transaction_id: id }) };
+}
+
+function request(lines: Line[], query: string): { path: string; body: string } {
+  return { path: `/v1/operations${query}`, body: `[${lines.map((line) => line.json).join(",")}]` };
+}
+
+/** The answers about these operations; none unless all can be read, and are about these. */
+function itemsAbout<T>(reply: Reply, lines: Line[], read: answers.Reader<T>): (T | Refused)[] {
+  if (reply.status !== 200) return [];
+  try {
+    const items = answers.list(answers.object)(reply.body);
+    if (items.length !== lines.length) throw new RangeError();
+    return items.map((item, place) => {
+      const { id, type } = lines[place];
+      const isProblem = "http_status" in item;
+      // A node does not repeat an id that it cannot read.
+      const isUnnamed =
+        isProblem && (item.transaction_id === undefined || !/^[!-~]{1,100}$/.test(id));
+      if (item.transaction_id !== id && !isUnnamed) throw new RangeError();
+      return isProblem ? problemOf(answers.count(item.http_status), item) : read({ type, ...item });
+    });
+  } catch {
+    reply.cause = "the answer does not fit the request";
+    reply.mayHaveRecorded = true;
+    return [];
+  }
+}
+
+function end(line: Line, error: SyncpayError): void {
+  line.outcome ??= line.isInDoubt ? new InDoubt(line.id, error) : error;
+}
+
+/** Gives each line its outcome. Returns the failure that later operations would meet too. */
+async function send(
+  nodes: Nodes,
+  lines: Line[],
+  options: CallOptions & { entries?: boolean },
+): Promise<SyncpayError | undefined> {
+  const isBrief = options.entries === false;
+  const open = (): Line[] => lines.filter((line) => !line.outcome);
+  function isFinal(reply: Reply): boolean {
+    const asked = open();
+    const items = itemsAbout(reply, asked, isBrief ? answers.briefEvent : answers.event);
+    for (const line of asked) line.isInDoubt ||= reply.mayHaveRecorded;
+    for (const [place, item] of items.entries()) {
+      const line = asked[place];
+      if (!(item instanceof Refused)) {
+        line.outcome = item.code === "applied" ? item : new Rejected(item);
+      } else if (item.status >= 500) {
+        reply.cause = item.message;
+        line.isInDoubt ||= item.status === 500 || item.code === "outcome_unknown";
+      } else if (item.status === 422) {
+        line.outcome = item;
+      } else {
+        // This says nothing of an earlier try.
+        end(line, item);
+      }
+    }
+    return !open().length;
+  }
+  try {
+    const query = isBrief ? "?entries=false" : "";
+    await nodes.ask({ request: () => request(open(), query), isFinal, signal: options.signal });
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof SyncpayError)) throw error;
+    // One operation may spoil a list's JSON, and a node or a proxy may take shorter ones.
+    const isOfList = error instanceof Refused && [400, 413].includes(error.status);
+    let failure = isOfList ? undefined : error;
+    const rest = open();
+    const half = rest.length >> 1;
+    for (const part of half ? [rest.slice(0, half), rest.slice(half)] : []) {
+      failure ??= await send(nodes, part, options);
+    }
+    for (const line of rest) end(line, failure ?? error);
+    return failure;
+  }
+}
+
+export async function sendAll(
+  nodes: Nodes,
+  operations: Iterable<Operation>,
+  options: CallOptions & { entries?: boolean },
+): Promise<Outcome[]> {
+  const lines = [...operations].map(asLine);
+  const encoder = new TextEncoder();
+  let failure: SyncpayError | undefined;
+  for (let start = 0; start < lines.length && !failure; ) {
+    let size = 0;
+    const part = lines.slice(start, start + listMax.count).filter((line, place) => {
+      size += encoder.encode(line.json).length + 1;
+      return place === 0 || size <= listMax.bytes;
+    });
+    failure = await send(nodes, part, options);
+    start += part.length;
+  }
+  // Later ones would fail in the same way, each after its own time.
+  return lines.map((line) => (line.outcome ?? failure) as Outcome);
+}
+
+export async function dryRunAll(
+  nodes: Nodes,
+  operations: Iterable<Operation>,
+  { signal }: CallOptions,
+): Promise<(answers.Trial | Refused)[]> {
+  const lines = [...operations].map(asLine);
+  let trials: (answers.Trial | Refused)[] = [];
+  function isFinal(reply: Reply): boolean {
+    trials = itemsAbout(reply, lines, answers.trial);
+    for (const trial of trials) {
+      if (trial instanceof Refused && trial.status >= 500) reply.cause = trial.message;
+    }
+    return trials.length > 0 && !reply.cause;
+  }
+  if (lines.length)
+    await nodes.ask({ request: () => request(lines, "?dry_run=true"), isFinal, signal });
+  return trials;
+}

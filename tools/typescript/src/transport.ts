@@ -1,0 +1,117 @@
+// One try of a request.
+
+import { type Fields, object, text } from "./answers.js";
+import { Refused } from "./errors.js";
+
+export interface Reply {
+  /** 0 without an answer of a node. */
+  status: number;
+  body?: unknown;
+  /** What the node has said instead of a success. */
+  problem?: Refused;
+  cause: string;
+  mayHaveRecorded: boolean;
+  retryAfterMs?: number;
+}
+
+export interface Attempt {
+  url: string;
+  headers: Record<string, string>;
+  /** Without one, the method is GET. */
+  body?: string;
+  /** It ends after so long without a byte, or at the deadline of `performance.now()`. */
+  silenceMs: number;
+  deadline: number;
+  signal?: AbortSignal;
+}
+
+/** Errors of Node's fetch before a connection exists. */
+const unsent =
+  /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
+
+export function problemOf(status: number, body: Fields): Refused {
+  return new Refused(status, text(body.code), text(body.error), body);
+}
+
+function reply(answer: Response, content: string, isRead: boolean): Reply {
+  const { status } = answer;
+  const kind = answer.headers.get("Content-Type") ?? "";
+  // A page comes from a proxy.
+  if (status === 200 && isRead && /^(text\/(?!html)|application\/xml)/.test(kind)) {
+    return { status, body: content, cause: "", mayHaveRecorded: false };
+  }
+  try {
+    const body: unknown = JSON.parse(content);
+    if (status === 200) return { status, body, cause: "", mayHaveRecorded: false };
+    const problem = problemOf(status, object(body));
+    const mayHaveRecorded = status === 500 || problem.code === "outcome_unknown";
+    const retryAfterMs = 1000 * (Number(answer.headers.get("Retry-After")) || 0);
+    return { status, problem, cause: problem.message, mayHaveRecorded, retryAfterMs };
+  } catch {
+    if (status !== 413) {
+      return {
+        status: 0,
+        cause: `no syncpay node answers there (${status})`,
+        mayHaveRecorded: true,
+      };
+    }
+    const problem = new Refused(status, "body_too_large", "A proxy refuses the size");
+    return { status, problem, cause: problem.message, mayHaveRecorded: false };
+  }
+}
+
+export async function attempt(send: typeof fetch, request: Attempt): Promise<Reply> {
+  const { url, headers, body, signal } = request;
+  if (signal?.aborted) return { status: 0, cause: "aborted", mayHaveRecorded: false };
+  const ending = new AbortController();
+  const end = (): void => ending.abort();
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const wait = (): void => {
+    clearTimeout(timer);
+    timer = setTimeout(end, Math.min(request.silenceMs, request.deadline - performance.now()));
+  };
+  signal?.addEventListener("abort", end);
+  try {
+    wait();
+    const method = body === undefined ? "GET" : "POST";
+    const answer = await send(url, {
+      method,
+      headers,
+      body,
+      redirect: "manual",
+      signal: ending.signal,
+    });
+    const reader = answer.body?.pipeThrough(new TextDecoderStream()).getReader();
+    let content = "";
+    for (let piece = await reader?.read(); piece && !piece.done; piece = await reader?.read()) {
+      content += piece.value;
+      if (performance.now() < request.deadline) wait();
+    }
+    return reply(answer, content, body === undefined);
+  } catch (error) {
+    const { cause, message } = error as {
+      cause?: { code?: string; message?: string };
+      message: string;
+    };
+    const said = ending.signal.aborted
+      ? "no answer in time"
+      : cause?.message || cause?.code || message;
+    return { status: 0, cause: said, mayHaveRecorded: !unsent.test(cause?.code ?? "") };
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", end);
+  }
+}
+
+/** Waits for a time, or until the signal. */
+export function pause(milliseconds: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = setTimeout(end, signal?.aborted ? 0 : Math.max(milliseconds, 0));
+    signal?.addEventListener("abort", end);
+  });
+}
