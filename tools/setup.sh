@@ -182,16 +182,20 @@ mkdir -p "$toolchain/bin"
 cmp -s tools/frontend.sh "$toolchain/bin/frontend" || install tools/frontend.sh "$toolchain/bin/frontend"
 
 # The linker takes LZ4 from here if the system has its archive. The programs then need no liblz4.
+check_lz4
 mkdir -p .build/static
 for archive in /usr/lib/"$(uname -m)"-linux-gnu/liblz4.a /usr/lib{64,}/liblz4.a; do
-  [ -e .build/static/liblz4.a ] || [ ! -e "$archive" ] || ln -sf "$archive" .build/static
+  if [ -e "$archive" ] && [ ! -e .build/static/liblz4.pc ]; then
+    ln -sf "$archive" .build/static
+    printf 'Libs: -L%s -llz4\n' "$PWD/.build/static" >.build/static/liblz4.pc
+  fi
 done
 
 # How programs are built for use and for tests. With Swift's runtime inside, they make a fifth more
 # payments and need no Swift on the machine. Other options would build everything again. The test
 # program has the shared runtime, but its modules name libraries that only the static one has.
 release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L$libraries/swift_static/linux"
-  -Xlinker "-L$PWD/.build/static"
+  --pkg-config-path "$PWD/.build/static"
   -Xswiftc -driver-use-frontend-path -Xswiftc "$toolchain/bin/frontend")
 
 # build_release [PROGRAM...]: builds these programs in release mode, by default the three that users
@@ -209,5 +213,3 @@ build_release() {
   BIN=$PWD/.build/release
   export BIN
 }
-
-check_lz4

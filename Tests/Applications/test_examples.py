@@ -70,7 +70,9 @@ def test_a_client_installs_and_runs_its_example(language, start, client_packages
     if language != "python":
         return
     assert list(tmp_path.glob("venv/lib/*/site-packages/syncpay/py.typed"))
-    (tmp_path / "readme.py").write_text(example("python", start(1).urls[0], (ROOT / "README.md").read_text()))
+    (tmp_path / "readme.py").write_text(
+        example("python", start(1).urls[0], (ROOT / "README.md").read_text())
+    )
     assert user.sh("python readme.py") == "65.00\n"
     [test] = re.findall(r"```python\n(import pytest.*?)```", PAGE, re.DOTALL)
     (tmp_path / "test_shop.py").write_text(test + test.replace("def test_", "def test_again_"))

@@ -6,17 +6,15 @@ import Testing
 /// A page of the documentation whose commands are run.
 private enum GuidePage: String, CaseIterable {
   case readme = "README.md"
-  case gettingStarted = "Sources/Manual/GettingStarted.md"
-  case wallet = "Sources/Manual/Wallet.md"
-  case recipes = "Sources/Manual/Recipes.md"
-  case books = "Sources/Manual/Books.md"
-  case operatorsGuide = "Sources/Manual/Operating.md"
+  case start = "Sources/Manual/Start.md"
+  case marketplace = "Sources/Manual/Marketplace.md"
+  case operations = "Sources/Manual/Operations.md"
+  case monthEnd = "Sources/Manual/MonthEnd.md"
   case security = "Sources/Manual/Security.md"
-  case secureCluster = "Sources/Manual/SecureCluster.md"
+  case maintain = "Sources/Manual/Maintain.md"
+  case audit = "Sources/Manual/Audit.md"
 
-  /// The page's `sh` blocks that are run, in order. In the operator's guide and on the page of
-  /// security these are the blocks after `<!-- run by the test -->`; in other pages all except
-  /// those after `<!-- not run by the test: reason -->`.
+  /// The page's `sh` blocks in order, except those after `<!-- not run by the test: reason -->`.
   func blocks() throws -> [GuideBlock] {
     let text = try String(contentsOfFile: SecondReader.repository + "/" + rawValue, encoding: .utf8)
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
@@ -29,9 +27,7 @@ private enum GuidePage: String, CaseIterable {
       }
       start = nil
       let mark = first > 0 ? lines[first - 1] : ""
-      let isRun =
-        self == .operatorsGuide || self == .security
-        ? mark == "<!-- run by the test -->" : !mark.hasPrefix("<!-- not run by the test: ")
+      let isRun = !mark.hasPrefix("<!-- not run by the test: ")
       let content = lines[(first + 1)..<position].map(String.init)
       if lines[first] == "```text", let last = blocks.indices.last, blocks[last].sample == nil {
         blocks[last].sample = GuideSample(

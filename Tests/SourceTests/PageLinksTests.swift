@@ -4,6 +4,7 @@ import Testing
 /// Every page can be found from the README and read on a code host.
 @Suite struct PageTests {
   private let pages = SourceTree.pages
+  private let contents = "Sources/Manual/Contents.md"
 
   @Test func `the links of every page work as plain Markdown`() {
     #expect(pages.contains("README.md") && pages.contains(".github/CONTRIBUTING.md"))
@@ -18,8 +19,20 @@ import Testing
     #expect(pages.filter { SourceTree.text($0).isEmpty } == [])
   }
 
-  @Test func `the README links every page of the manual, and links lead on to all others`() {
-    let linked = PageLinks.links("README.md", text: SourceTree.text("README.md")).map(\.path)
+  /// The pages that the contents link, under `## Guides` or anywhere.
+  private func listed(onlyGuides: Bool) -> [String] {
+    let text = SourceTree.text(contents)
+    let part = onlyGuides ? text.components(separatedBy: "## Reference")[0] : text
+    return PageLinks.links(contents, text: part).map(\.path)
+  }
+
+  @Test func `the guides have at most 25,000 words`() {
+    let words = listed(onlyGuides: true).map { SourceTree.text($0).split { $0.isWhitespace }.count }
+    #expect(words.count >= 15 && words.reduce(0, +) <= 25_000)
+  }
+
+  @Test func `the contents link every page of the manual, and links lead on to all others`() {
+    let linked = listed(onlyGuides: false) + [contents]
     #expect(pages.filter { $0.hasPrefix("Sources/Manual/") && !linked.contains($0) } == [])
     let reached = PageLinks.reached(from: "README.md", read: SourceTree.read)
     #expect(pages.filter { !reached.contains($0) } == [])

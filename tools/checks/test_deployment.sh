@@ -30,11 +30,11 @@ if [ "${1:-}" = --slow ]; then
   for tool in buildah curl debootstrap lintian strace; do need "$tool" "$tool"; done
   need ip iproute2
   conda_environment minio minio-server
-  if ! grep -qs '^Package: ca-certificates' "$home/debian/var/lib/dpkg/status"; then
+  if ! grep -qs '^Package: python3-venv' "$home/debian/var/lib/dpkg/status"; then
     say "test_deployment: making a Debian root file system in $home/debian"
     rm -rf --one-file-system "$home"/debian{,.partial}
     unshare --mount debootstrap --variant=minbase \
-      --include=systemd,adduser,libsqlite3-0,tzdata,libexpat1,ca-certificates bookworm \
+      --include=systemd,adduser,libsqlite3-0,tzdata,libexpat1,ca-certificates,python3-venv bookworm \
       "$home/debian.partial" >"$home/debootstrap.log"
     # Its hosts have no network, so apt must know no package that ours recommends.
     rm -f "$home"/debian.partial/var/lib/apt/lists/*_*

@@ -49,6 +49,18 @@ def test_install_pay_upgrade_remove_and_purge_keep_the_data(lab, packages, tmp_p
     assert "12.34" in sh("apt-get install -y /new.deb; syncpay balance bob")
 
 
+def test_the_wheel_runs_the_demo_in_a_root_without_swift(lab, packages, tmp_path):
+    host = lab.debian("host")
+    run("cp", *packages.glob("*.whl"), tmp_path / "host")
+    script = """! command -v swift && python3 -m venv /venv && . /venv/bin/activate
+        pip install --no-index --no-deps /*.whl
+        head -c4 /venv/bin/syncpayd | grep -q ELF
+        syncpay demo quick; echo "$SECONDS s" """
+    output = run(*host, "bash", "-ec", script)
+    print(output)
+    assert "Successfully installed syncpay-" in output and "syncpay-programs-" in output
+
+
 def allowed(name):
     if not name.startswith("@"):
         return {name}
@@ -99,7 +111,7 @@ def test_production_in_ten_minutes_works_as_written(lab, packages, tmp_path):
     )
     (tmp_path / "bin/ssh").chmod(0o755)
     run("cp", *packages.glob("*.deb"), tmp_path / "syncpay.deb")
-    page = (ROOT / "Sources/Manual/Production.md").read_text()
+    page = (ROOT / "Sources/Manual/Deploy.md").read_text().split("## The image")[0]
     blocks = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
     loss = " rm -r /var/lib/syncpay/payments"
     blocks.insert(-1, f"for h in $hosts; do ssh root@$h 'systemctl stop syncpayd;{loss}'; done\n")
