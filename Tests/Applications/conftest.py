@@ -235,6 +235,16 @@ def start(tmp_path):
 
 
 @pytest.fixture(scope="session")
+def packages(tmp_path_factory):
+    """The directory with all packages. SYNCPAY_PACKAGES may name one, since they take minutes."""
+    if given := os.environ.get("SYNCPAY_PACKAGES"):
+        return Path(given)
+    directory = tmp_path_factory.mktemp("packages")
+    print(run(ROOT / "tools/package.sh", directory, env=os.environ))
+    return directory
+
+
+@pytest.fixture(scope="session")
 def client_packages(tmp_path_factory):
     """The directory with the clients' packages."""
     directory = tmp_path_factory.mktemp("packages")

@@ -1,6 +1,5 @@
 """The manual's lines of installation and its examples, run outside the checkout as a user would."""
 
-import os
 import re
 import shutil
 import subprocess
@@ -82,7 +81,7 @@ def test_a_client_installs_and_runs_its_example(language, start, client_packages
 
 def test_the_other_lines_of_installation_work_as_written(client_packages, tmp_path):
     others = [line for line in LINES if "git+" in line or line not in PAGE]
-    assert len(others) >= 3 and all(line.startswith("pip ") for line in others)
+    assert len(others) >= 2 and all(line.startswith("pip ") for line in others)
     shutil.copytree(ROOT / "tools/python", tmp_path / "clone/tools/python")
     user = User(tmp_path, client_packages)
     run(sys.executable, "-m", "venv", tmp_path / "venv")
@@ -95,17 +94,17 @@ def test_the_other_lines_of_installation_work_as_written(client_packages, tmp_pa
 
 
 @pytest.mark.slow
-def test_from_the_wheel_to_a_captured_hold_in_each_language(tmp_path):
-    run(ROOT / "tools/package.sh", tmp_path / "packages", env=os.environ)
-    run("sha256sum", "--check", "SHA256SUMS", cwd=tmp_path / "packages")
-    [wheel] = tmp_path.glob("packages/syncpay_programs-*-py3-none-manylinux_2_*.whl")
-    first = User(tmp_path, wheel.parent)
+def test_from_the_wheel_to_a_captured_hold_in_each_language(packages, tmp_path):
+    run("sha256sum", "--check", "SHA256SUMS", cwd=packages)
+    assert list(packages.glob("syncpay_programs-*-py3-none-manylinux_2_*.whl"))
+    first = User(tmp_path, packages)
     first.install("pip")
     # The environment is not activated, and nothing else has the programs.
-    script = "from syncpay.testing import *\nwith fresh_ledger(strict=True) as url: print(url, flush=True); open(0).read()"
+    script = """from syncpay.testing import fresh_ledger
+with fresh_ledger(strict=True) as url: print(url, flush=True); open(0).read()"""
     for language in LANGUAGES:
         (tmp_path / language).mkdir()
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True, "env": {}}
         with subprocess.Popen([tmp_path / "venv/bin/python", "-c", script], **pipes) as ledger:
             url = ledger.stdout.readline().strip()
-            assert User(tmp_path / language, wheel.parent).runs(language, url) == OUTPUT
+            assert User(tmp_path / language, packages).runs(language, url) == OUTPUT

@@ -1,5 +1,4 @@
 import json
-import os
 
 import pytest
 from Applications.conftest import BIN, ROOT, run
@@ -11,13 +10,6 @@ def lab(tmp_path):
     made = Lab(tmp_path)
     yield made
     made.close()
-
-
-@pytest.fixture(scope="session")
-def packages(tmp_path_factory):
-    directory = tmp_path_factory.mktemp("packages")
-    print(run(ROOT / "tools/package.sh", directory, env=os.environ))
-    return directory
 
 
 class Image:
