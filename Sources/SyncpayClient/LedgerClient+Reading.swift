@@ -133,7 +133,7 @@ extension LedgerClient {
 
   /// The public keys whose signatures count. Save them at a time when you trust the nodes.
   public func trustPolicy() async throws(ClientError) -> String {
-    try await read(.get("/v1/trust-policy")) { $0.text }
+    try await read(.get("/v1/trust-policy")) { $0.text.contains("\nquorum ") ? $0.text : nil }
   }
 
   /// The proof of an operation's outcome, as text to keep, after it has been verified under a
@@ -144,7 +144,9 @@ extension LedgerClient {
     let name = id.pathEncoded
     let request = NodeRequest.get(
       anyOutcome ? "/v1/receipts/\(name)" : "/v1/payments/\(name)/receipt")
-    let text = try await read(request, wait: .seconds(2)) { $0.text }
+    let text = try await read(request, wait: .seconds(2)) {
+      $0.text.contains("\n— ") ? $0.text : nil
+    }
     var why = "it is of another operation"
     do {
       let verified = try VerifiedReceipt(receipt: text, policy: policy, anyOutcome: anyOutcome)

@@ -21,6 +21,7 @@ import re
 import signal
 import subprocess
 import sys
+import time
 from contextlib import ExitStack
 
 import pytest
@@ -53,6 +54,8 @@ class World:
 
     def __init__(self, start, stack, count, settings):
         self.change, self.byte_count_max = lambda answer: [answer], 1 << 20
+        # Replaces that of the answers to operations.
+        self.status = None
         if count == 1:
             self.urls = [stack.enter_context(serving(self.forward))]
             settings = [*settings, f"http.advertise={self.urls[0]}"]
@@ -71,7 +74,7 @@ class World:
         if pieces is None:
             request.close_connection = True
             return None
-        request.send_response(answer.status_code)
+        request.send_response(self.status if self.status and request.body else answer.status_code)
         request.send_header("Content-Type", answer.headers["Content-Type"])
         request.send_header("Transfer-Encoding", "chunked")
         request.end_headers()
@@ -86,6 +89,14 @@ def answers(change):
 
 def replaced(old, new):
     return answers(lambda answer: [answer.replace(old.encode(), new.encode())])
+
+
+def gateway(status, code):
+    def change(world):
+        world.status = status
+        world.change = lambda _: [json.dumps({"code": code, "error": "upstream failed"}).encode()]
+
+    return change
 
 
 def first_answer_lost(world):
@@ -145,6 +156,16 @@ SCENARIOS = {
         answers(lambda _: None),
         (f"send {A}", "in_doubt"),
         ("account shop", "unavailable"),
+    ],
+    "a gateway's error after the payment": [
+        gateway(504, "gateway_timeout"),
+        (f"send {A}", "in_doubt"),
+        gateway(503, 503),
+        (f"send {B}", "in_doubt"),
+    ],
+    "slow answers": [
+        answers(lambda answer: time.sleep(4.3) or [answer]),
+        (f"send {A}", "again"),
     ],
     "a dead node": [
         {"count": 3},
@@ -267,7 +288,9 @@ SCENARIOS = {
 }
 
 
-@pytest.mark.parametrize("name", SCENARIOS)
+@pytest.mark.parametrize(
+    "name", [pytest.param(n, marks=[pytest.mark.slow] * ("slow" in n)) for n in SCENARIOS]
+)
 def test_every_client(name, driver, start):
     steps = SCENARIOS[name]
     options, steps = (steps[0], steps[1:]) if isinstance(steps[0], dict) else ({}, steps)

@@ -1,22 +1,24 @@
-"""The TypeScript and Go clients, beyond the scenarios of test_clients.py."""
+"""The TypeScript and Go clients beyond the scenarios of test_clients.py, and pytest's fixtures."""
 
 import re
+import sys
+from pathlib import Path
 
-from conftest import ENVIRONMENT, ROOT, eventually, run
+from conftest import BIN, ENVIRONMENT, ROOT, eventually, run
 from syncpay.outcomes import CODES
 
 
 def test_every_call_of_the_typescript_client(start, node_project):
     variables = ENVIRONMENT | {"NODE_URL": start(1).urls[0]}
     output = run("node", "--test-reporter=tap", "calls.mjs", cwd=node_project, env=variables)
-    assert "# pass 5" in output
+    assert "# pass 7" in output
 
 
 def test_every_call_of_the_go_client(start):
     variables = ENVIRONMENT | {"NODE_URL": start(1).urls[0]}
     module = ROOT / "Tests/Applications/drivers/go"
     output = run("go", "test", "-v", "-count=1", "-vet=off", cwd=module, env=variables)
-    assert output.count("--- PASS") == 5
+    assert output.count("--- PASS") == 7
 
 
 def test_the_go_client_knows_the_ledgers_codes():
@@ -39,3 +41,25 @@ def test_a_node_logs_the_trace_id_of_a_valid_traceparent(start):
             http.get("/v1/totals", headers={"TraceParent": field, "X-Request-Id": f"r{number}r"})
             line = eventually(lambda n=number: re.search(f".*r{n}r.*", cluster.said()))[0]
             assert ("trace_id" in line, trace in line) == (is_valid, is_valid), field
+
+
+APPLICATION = """
+import os, pytest, syncpay
+pytestmark = pytest.mark.syncpay(strict=True, settings={"admin.socket": "admin.sock"})
+
+@pytest.mark.syncpay(settings={"log.level": "debug"})
+def test_it(syncpay_client):
+    with pytest.raises(syncpay.Rejected, match="unknown_account"):
+        syncpay_client.send(syncpay.payment("a", "b", 1))
+    print(open(f"/proc/self/task/{os.getpid()}/children").read(), file=open("pids", "w"))
+    os.kill(os.getpid(), 9)
+"""
+
+
+def test_markers_add_up_and_a_killed_pytest_leaves_nothing(tmp_path):
+    (tmp_path / "test_it.py").write_text(APPLICATION)
+    variables = {"PATH": BIN, "PYTHONPATH": f"{ROOT}/tools/python", "TMPDIR": str(tmp_path)}
+    words = sys.executable, "-B", "-m", "pytest", "-p", "syncpay.pytest_plugin", "test_it.py"
+    run(*words, cwd=tmp_path, env=variables, status=-9)
+    node = (tmp_path / "pids").read_text().split()[0]
+    eventually(lambda: not Path(f"/proc/{node}/exe").exists() and not [*tmp_path.glob("syncpay-*")])

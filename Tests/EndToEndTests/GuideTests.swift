@@ -155,6 +155,12 @@ private final class GuideCopy: Sendable {
     ports.reduce(text) { $0.replacingOccurrences(of: ":\($1.value)", with: ":\($1.key)") }
   }
 
+  /// Each block gets the variables that the earlier ones have exported.
+  private static let asOneShell = """
+    exec 2>&1; kept=$PWD/.exported; [ ! -e $kept ] || . $kept; trap 'export -p > $kept' EXIT
+
+    """
+
   /// Runs a block with bash, which stops at the first command that fails. Returns nil if the block
   /// needs a package that is not installed.
   func result(of block: GuideBlock) throws -> CommandResult? {
@@ -164,7 +170,7 @@ private final class GuideCopy: Sendable {
       "/usr/bin/env",
       [
         "-C", directory, "PATH=\(path)", "SYNCPAY_NODES=\(nodes.joined(separator: ","))",
-        "bash", "-e", "-c", "exec 2>&1\n" + withFreePorts(block.commands),
+        "bash", "-e", "-c", Self.asOneShell + withFreePorts(block.commands),
       ], seconds: 120)
   }
 

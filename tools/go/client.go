@@ -125,6 +125,8 @@ type question struct {
 	isFinal func(*reply) bool
 	// wait is how long a node may wait before it answers.
 	wait time.Duration
+	// began is the start of the call. Later tries wait longer, so that a slow answer arrives.
+	began time.Time
 	// refusesOthers makes another ledger at all addresses a refusal.
 	refusesOthers bool
 }
@@ -147,12 +149,12 @@ func (c *Client) try(ctx context.Context, node string, q question) reply {
 	if q.body != nil {
 		body = q.body()
 	}
-	return attempt(ctx, c.http, node+q.path, header, body, tryLimit+q.wait)
+	return attempt(ctx, c.http, node+q.path, header, body, max(tryLimit, time.Since(q.began))+q.wait)
 }
 
 // confirm learns the members from a node. It returns the failure if that is none of this cluster.
-func (c *Client) confirm(ctx context.Context, node string) *reply {
-	answer := c.try(ctx, node, question{path: "/v1/members"})
+func (c *Client) confirm(ctx context.Context, node string, began time.Time) *reply {
+	answer := c.try(ctx, node, question{path: "/v1/members", began: began})
 	if answer.body == nil {
 		answer.mayHaveRecorded = false
 		return &answer
@@ -217,7 +219,8 @@ func (c *Client) demote(node string) {
 // ask tries one node after the other, until a reply is final. It returns a *RefusedError or an
 // *UnavailableError.
 func (c *Client) ask(outer context.Context, q question) error {
-	ctx, cancel := context.WithTimeout(outer, c.timeout+q.wait)
+	q.began = time.Now()
+	ctx, cancel := context.WithDeadline(outer, q.began.Add(c.timeout).Add(q.wait))
 	defer cancel()
 	causes := map[string]string{}
 	for pause := 50 * time.Millisecond; ctx.Err() == nil; pause = min(2*pause, time.Second) {
@@ -226,7 +229,7 @@ func (c *Client) ask(outer context.Context, q question) error {
 			asked[node] = true
 			var answer *reply
 			if !isConfirmed {
-				answer = c.confirm(ctx, node)
+				answer = c.confirm(ctx, node, q.began)
 			}
 			if answer == nil {
 				own := c.try(ctx, node, q)

@@ -97,6 +97,9 @@ func (c *Client) events(ctx context.Context, feed Feed, yield func(Event, error)
 			if event.Position = strconv.FormatUint(event.Sequence, 10); found.Positions != nil {
 				event.Position = found.Positions[place]
 			}
+			if ctx.Err() != nil {
+				return ended(ctx)
+			}
 			if event.Sequence > end || !yield(event, nil) {
 				return nil
 			}

@@ -34,10 +34,19 @@ func New(request Request) Operation {
 // WithID gives a request an id that the application can derive again after its own crash.
 func WithID(id string, request Request) Operation {
 	fields, err := fieldsOf(request)
-	if err != nil {
-		return Operation{id: id, err: err}
+	return operationOf(id, fields, err)
+}
+
+func operationOf(id string, fields map[string]json.RawMessage, err error) Operation {
+	operation := Operation{id: id, fields: fields, err: err}
+	if err == nil && (json.Unmarshal(fields["type"], &operation.kind) != nil || operation.kind == "") {
+		operation.err = errors.New("an operation needs a type")
 	}
-	return Operation{id: id, kind: request.kind(), fields: fields}
+	// A node would take null for an amount that is absent, and so move all.
+	if string(fields["amount"]) == "null" {
+		operation.err = errors.New("NoLimit is no amount")
+	}
+	return operation
 }
 
 // ID is the transaction id.
@@ -57,6 +66,17 @@ func (o Operation) MarshalJSON() ([]byte, error) {
 	return json.Marshal(fields)
 }
 
+// UnmarshalJSON reads what MarshalJSON has written, so an application can store an operation.
+func (o *Operation) UnmarshalJSON(data []byte) error {
+	var fields map[string]json.RawMessage
+	var id string
+	if json.Unmarshal(data, &fields) != nil || json.Unmarshal(fields["transaction_id"], &id) != nil {
+		return errors.New("syncpay: an operation is an object with a transaction_id")
+	}
+	*o = operationOf(id, fields, nil)
+	return o.err
+}
+
 func compactID(bits []byte) string {
 	const letters = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 	number, id := new(big.Int).SetBytes(bits), []byte("txn_")
@@ -67,10 +87,10 @@ func compactID(bits []byte) string {
 }
 
 func fieldsOf(request Request) (map[string]json.RawMessage, error) {
-	value := reflect.Indirect(reflect.ValueOf(request))
-	if !value.IsValid() {
+	if !reflect.Indirect(reflect.ValueOf(request)).IsValid() {
 		return nil, errors.New("a request is nil")
 	}
+	kind, request := request.own()
 	text, err := json.Marshal(request)
 	if err != nil {
 		return nil, err
@@ -79,17 +99,17 @@ func fieldsOf(request Request) (map[string]json.RawMessage, error) {
 	if bytes.Contains(bytes.ReplaceAll(text, []byte(`\\`), nil), []byte(`\ufffd`)) {
 		return nil, errors.New("a text is not UTF-8")
 	}
-	fields := map[string]json.RawMessage{"type": fmt.Appendf(nil, "%q", request.kind())}
+	fields := map[string]json.RawMessage{"type": fmt.Appendf(nil, "%q", kind)}
 	if err := json.Unmarshal(text, &fields); err != nil {
 		return nil, err
 	}
-	// A node would take null for an amount that is absent, and so move all.
-	if string(fields["amount"]) == "null" {
-		return nil, errors.New("NoLimit is no amount")
+	if err := operationOf("", fields, nil).err; err != nil {
+		return nil, err
 	}
-	switch own := value.Interface().(type) {
+	switch own := request.(type) {
 	case Capture:
 		if own.KeepOpen {
+			delete(fields, "keep_open")
 			fields["final"] = []byte("false")
 		}
 	case Group:
@@ -116,6 +136,9 @@ type Share struct {
 // The units that are left go to those that lost most by that, and among equals to the earlier ones.
 // A part may be 0.
 func Split(whole Payment, decimals uint8, shares ...Share) ([]Request, error) {
+	if whole.ValueDate != "" {
+		return nil, errors.New("syncpay: give the date to the group, and not to its members")
+	}
 	units, err := whole.Amount.MinorUnits(decimals)
 	if err != nil {
 		return nil, err

@@ -43,7 +43,11 @@ func (c *Client) fetch(ctx context.Context, path string, query url.Values, accep
 	seconds, _ := strconv.ParseUint(query.Get("wait"), 10, 16)
 	q := question{path: path, wait: time.Duration(seconds) * time.Second, refusesOthers: path == "/v1/events"}
 	if len(query) > 0 {
-		q.path += "?" + strings.ReplaceAll(query.Encode(), "+", "%20")
+		separator := "?"
+		if strings.Contains(path, "?") {
+			separator = "&"
+		}
+		q.path += separator + strings.ReplaceAll(query.Encode(), "+", "%20")
 	}
 	q.isFinal = func(answer *reply) bool {
 		if answer.body == nil {
@@ -98,6 +102,10 @@ func (p *page[T]) UnmarshalJSON(data []byte) error {
 	return errors.New("syncpay: a page lacks its list")
 }
 
+func ended(ctx context.Context) error {
+	return &UnavailableError{causes: ctx.Err().Error(), ended: ctx.Err()}
+}
+
 // pages yields the items of page after page, or an error as the last.
 func pages[T any](ctx context.Context, c *Client, path string, metadata Metadata, pairs ...string) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
@@ -110,6 +118,10 @@ func pages[T any](ctx context.Context, c *Client, path string, metadata Metadata
 				return
 			}
 			for _, item := range found.items {
+				if ctx.Err() != nil {
+					yield(*new(T), ended(ctx))
+					return
+				}
 				if !yield(item, nil) {
 					return
 				}
@@ -119,6 +131,17 @@ func pages[T any](ctx context.Context, c *Client, path string, metadata Metadata
 			}
 		}
 	}
+}
+
+// textHaving reads a text. One without this part counts as none.
+func (c *Client) textHaving(ctx context.Context, path, part string) (text string, err error) {
+	err = c.fetch(ctx, path, nil, func(body []byte) bool {
+		if strings.Contains(string(body), part) {
+			text = string(body)
+		}
+		return text != ""
+	})
+	return text, err
 }
 
 // Get reads any route from any node.

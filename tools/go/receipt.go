@@ -26,8 +26,7 @@ type Receipt struct {
 
 // TrustPolicy reads the public keys whose signatures count. Save them when you trust the nodes.
 func (c *Client) TrustPolicy(ctx context.Context) (string, error) {
-	text, err := c.Get(ctx, "/v1/trust-policy", nil)
-	return string(text), err
+	return c.textHaving(ctx, "/v1/trust-policy", "\nquorum ")
 }
 
 // Receipt fetches the proof that an operation was applied, and verifies it under a trust policy.
@@ -43,11 +42,11 @@ func (c *Client) Outcome(ctx context.Context, id, policy string) (Receipt, error
 func (c *Client) receipt(
 	ctx context.Context, path, id, policy string, verify func(text, policy string) (Receipt, error),
 ) (Receipt, error) {
-	text, err := c.Get(ctx, path, nil)
+	text, err := c.textHaving(ctx, path, "\n— ")
 	if err != nil {
 		return Receipt{}, err
 	}
-	receipt, err := verify(string(text), policy)
+	receipt, err := verify(text, policy)
 	if err == nil && receipt.TransactionID != id {
 		return Receipt{}, fmt.Errorf("%w: it is of another operation", ErrUnproven)
 	}

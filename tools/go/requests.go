@@ -3,7 +3,8 @@ package syncpay
 // Request is what can be asked of the ledger: one of the types of this file. Without a currency it
 // is USD, and a day is like "2026-11-30".
 type Request interface {
-	kind() string
+	// own returns its type, and itself without a struct that embeds it.
+	own() (kind string, request Request)
 }
 
 // Metadata are an application's own pairs.
@@ -42,7 +43,7 @@ type Capture struct {
 	Member *int   `json:"member,omitzero"`
 	Amount Amount `json:"amount,omitzero"`
 	// KeepOpen leaves the rest reserved.
-	KeepOpen  bool     `json:"-"`
+	KeepOpen  bool     `json:"keep_open,omitzero"`
 	Reference string   `json:"reference,omitzero"`
 	Metadata  Metadata `json:"metadata,omitzero"`
 	ValueDate string   `json:"value_date,omitzero"`
@@ -80,7 +81,7 @@ type Check struct {
 
 // Group applies all of its members or none.
 type Group struct {
-	Members   []Request `json:"-"`
+	Members   []Request `json:"operations"`
 	Reference string    `json:"reference,omitzero"`
 	Metadata  Metadata  `json:"metadata,omitzero"`
 	ValueDate string    `json:"value_date,omitzero"`
@@ -118,14 +119,14 @@ type ClosePeriod struct {
 	Through string `json:"through"`
 }
 
-func (Payment) kind() string        { return "payment" }
-func (Hold) kind() string           { return "hold" }
-func (Capture) kind() string        { return "capture" }
-func (Void) kind() string           { return "void" }
-func (Refund) kind() string         { return "refund" }
-func (Check) kind() string          { return "check" }
-func (Group) kind() string          { return "group" }
-func (OpenAccount) kind() string    { return "open_account" }
-func (ChangeAccount) kind() string  { return "change_account" }
-func (DefineCurrency) kind() string { return "define_currency" }
-func (ClosePeriod) kind() string    { return "close_period" }
+func (r Payment) own() (string, Request)        { return "payment", r }
+func (r Hold) own() (string, Request)           { return "hold", r }
+func (r Capture) own() (string, Request)        { return "capture", r }
+func (r Void) own() (string, Request)           { return "void", r }
+func (r Refund) own() (string, Request)         { return "refund", r }
+func (r Check) own() (string, Request)          { return "check", r }
+func (r Group) own() (string, Request)          { return "group", r }
+func (r OpenAccount) own() (string, Request)    { return "open_account", r }
+func (r ChangeAccount) own() (string, Request)  { return "change_account", r }
+func (r DefineCurrency) own() (string, Request) { return "define_currency", r }
+func (r ClosePeriod) own() (string, Request)    { return "close_period", r }

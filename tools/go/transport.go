@@ -106,8 +106,10 @@ func replyOf(answer *http.Response, content []byte) reply {
 	}
 }
 
+// A node says with 503 or 507 that it has logged nothing. Other failures may be a gateway's.
 func (e *RefusedError) mayHaveRecorded() bool {
-	return e.Status == http.StatusInternalServerError || e.Code == "outcome_unknown"
+	isBusy := e.Status == http.StatusServiceUnavailable || e.Status == http.StatusInsufficientStorage
+	return e.Status/100 != 4 && !isBusy || e.Code == "outcome_unknown"
 }
 
 // isLasting reports whether no further try can succeed.

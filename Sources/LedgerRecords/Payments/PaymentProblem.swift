@@ -123,7 +123,7 @@ public enum PaymentProblem: Error, Hashable, Sendable {
     case .forbiddenScalar(let field, let scalar):
       "\(field.label) must be text without control or invisible characters; remove "
         + ReportText.codePoint(scalar)
-    case .amountNotANumber: "Amount must be a JSON number such as 150.75, without quotes"
+    case .amountNotANumber: "Amount must be a decimal number such as 150.75"
     case .amountNotPositive: "Amount must be positive"
     case .amountTooPrecise(let currency):
       "Amount must have at most \(currency.exponent) decimals in \(currency.code); round it"

@@ -6,7 +6,7 @@ import Synchronization
 package struct RetryPolicy: Sendable {
   /// Time limit for all tries together.
   package var total: Duration
-  /// Time limit for one try.
+  /// Time limit for one try. Later ones get the time that has passed, so a slow answer arrives.
   package var attempt: Duration
   /// The first pause.
   package var backoffMin: Duration = .milliseconds(50)
@@ -97,7 +97,7 @@ package struct NodeRounds {
     }
     let time = timeLeft
     guard time > .zero, !Task.isCancelled, let node = left.popFirst() else { return nil }
-    return Attempt(node: node, limit: min(time, policy.attempt))
+    return Attempt(node: node, limit: min(time, max(policy.attempt, policy.total - time)))
   }
 
   /// Makes a try, and notes whether the node answered and how long it asks to wait.

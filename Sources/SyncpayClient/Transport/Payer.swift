@@ -79,10 +79,11 @@ package struct Payer: Sendable {
 }
 
 extension Answer {
-  /// Whether a payment may be recorded despite this error. All other refusals of a node say that
-  /// the request recorded nothing.
+  /// Whether a payment may be recorded despite this error. A node says with 4xx, 503 or 507 that it
+  /// has recorded nothing. Other failures may be a gateway's.
   package var mayHaveRecorded: Bool {
-    !isOfNode || status == 500 || body?["code"]?.text == "outcome_unknown"
+    guard case .string(let code) = body?["code"], body?["error"]?.text != nil else { return true }
+    return code == "outcome_unknown" || !(status / 100 == 4 || status == 503 || status == 507)
   }
 }
 

@@ -1,6 +1,7 @@
 // Every call of the TypeScript client, on a new node. test_languages.py runs it.
 
 import assert from "node:assert/strict";
+import { getEventListeners } from "node:events";
 import test from "node:test";
 import * as s from "syncpay";
 
@@ -130,4 +131,40 @@ test("an abort says whether the operation was sent", async () => {
   await assert.rejects(aborting.send(pay(), { signal: ending.signal }), s.InDoubt);
   const events = client.events({ after: "end", signal: AbortSignal.timeout(50) });
   await assert.rejects(events.next(), s.Unavailable);
+});
+
+test("what JSON or a URL would lose is refused", async () => {
+  const metadata = new Map([["order", "17"]]);
+  assert.throws(() => pay({ metadata }), TypeError);
+  for (const search of [{ metadata }, { account: null }, { key: "secret" }]) {
+    await assert.rejects(client.operations(search).next(), TypeError);
+  }
+  const stored = JSON.parse(JSON.stringify(s.refund({ payment: "c", amount: "0.01" })));
+  for (const amount of [Number.NaN, null]) {
+    await assert.rejects(
+      client.send({ ...stored, fields: { ...stored.fields, amount } }),
+      TypeError,
+    );
+  }
+  assert.equal((await client.send(stored)).payment, "c");
+  assert.equal((await client.get("/v1/accounts?prefix=sh", { limit: 1 })).accounts.length, 1);
+});
+
+test("no wait outlasts its call, and no empty text is taken", async () => {
+  const key = () => new Promise(() => {});
+  const keyless = new s.Client(process.env.NODE_URL, { key, timeoutMs: 50 });
+  await assert.rejects(keyless.send(pay()), s.Unavailable);
+  const ending = new AbortController();
+  const { signal } = ending;
+  const lists = [client.events({ signal }), client.accounts({ signal })];
+  await Promise.all(lists.map((list) => list.next()));
+  assert.equal(getEventListeners(signal, "abort").length, 1);
+  ending.abort();
+  for (const list of lists) await assert.rejects(list.next(), s.Unavailable);
+  const seen = new Set();
+  const emptyOnce = new s.Client(process.env.NODE_URL, {
+    fetch: (url, options) =>
+      seen.size < seen.add(url).size ? Promise.resolve(new Response("")) : fetch(url, options),
+  });
+  assert.equal((await emptyOnce.receipt("c", await emptyOnce.trustPolicy())).outcome, "applied");
 });

@@ -34,6 +34,12 @@ PAGE_COUNT = 1000
 Time = datetime | date | str
 
 
+def _having(part: str, text: object) -> str:
+    if not isinstance(text, str) or part not in text:
+        raise ValueError("the text has another form")
+    return text
+
+
 def _segment(text: str) -> str:
     """Text as one part of a path. Dots too: httpx would resolve `..`."""
     return quote(text, safe="").replace(".", "%2E")
@@ -382,7 +388,7 @@ class Calls:
 
     def trust_policy(self) -> Call[str]:
         """The public keys whose signatures count. Save them when you trust the nodes."""
-        return str((yield from self.get("/v1/trust-policy")))
+        return self._read("/v1/trust-policy", {}, lambda text: _having("\nquorum ", text))
 
     def receipt(self, id: str, policy: str, *, any_outcome: bool = False) -> Call[Receipt]:
         """The proof that an operation was applied, verified under a trust policy.
@@ -391,7 +397,7 @@ class Calls:
         """
         name = _segment(id)
         path = f"/v1/receipts/{name}" if any_outcome else f"/v1/payments/{name}/receipt"
-        text = yield from self.get(path)
+        text = yield from self._read(path, {}, lambda text: _having("\n— ", text))
         receipt = verify_receipt(text, policy, any_outcome=any_outcome)
         if receipt.transaction_id != id:
             raise Unproven("the receipt is of another operation")

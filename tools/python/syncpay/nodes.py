@@ -74,9 +74,9 @@ class Nodes:
             headers["Syncpay-Ledger"] = self.ledger
         return Request(silence, deadline, {"url": url + path, "headers": headers, **options})
 
-    def _confirm(self, url: str, deadline: float) -> Call[Reply | None]:
+    def _confirm(self, url: str, silence: float, deadline: float) -> Call[Reply | None]:
         """Learns the members from a node. Returns the failure if it is none of this cluster."""
-        reply = yield self._request(url, TRY_SECONDS, deadline, "/v1/members", method="GET")
+        reply = yield self._request(url, silence, deadline, "/v1/members", method="GET")
         reply.may_have_recorded = False
         if reply.status != 200:
             return reply
@@ -113,7 +113,8 @@ class Nodes:
         `wait` is how long a node may wait before it answers. Raises Refused or Unavailable; with
         `refuses_others` the former, if another ledger is at all addresses.
         """
-        deadline, pause = time.monotonic() + seconds + wait, 0.05
+        began = time.monotonic()
+        deadline, pause = began + seconds + wait, 0.05
         causes: dict[str, str] = {}
         while True:
             asked, retry_after, is_other_ledger = set(), 0.0, refuses_others
@@ -121,9 +122,13 @@ class Nodes:
                 asked.add(url)
                 if time.monotonic() >= deadline:
                     raise Unavailable("; ".join(map(": ".join, causes.items())))
-                reply = None if url in self.confirmed else (yield from self._confirm(url, deadline))
+                # Later tries wait longer, so that a slow answer arrives.
+                silence = max(TRY_SECONDS, time.monotonic() - began)
+                reply = None
+                if url not in self.confirmed:
+                    reply = yield from self._confirm(url, silence, deadline)
                 if reply is None:
-                    reply = yield self._request(url, TRY_SECONDS + wait, deadline, **request())
+                    reply = yield self._request(url, silence + wait, deadline, **request())
                 reply.raise_refusal()
                 if is_final(reply):
                     return reply

@@ -1,6 +1,7 @@
 """The fixtures that pytest finds once this package is installed."""
 
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
@@ -15,8 +16,14 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.fixture
 def syncpay_url(request: pytest.FixtureRequest) -> Iterator[str]:
     """The URL of an empty ledger that only this test has."""
-    marker = request.node.get_closest_marker("syncpay")
-    with fresh_ledger(**(marker.kwargs if marker else {})) as url:
+    options: dict[str, Any] = {"settings": {}}
+    # From the module's marker to the test's own.
+    for marker in reversed(list(request.node.iter_markers("syncpay"))):
+        if marker.args:
+            raise TypeError("the marker syncpay takes only keywords, such as strict=True")
+        settings = options["settings"] | dict(marker.kwargs.get("settings") or {})
+        options |= {**marker.kwargs, "settings": settings}
+    with fresh_ledger(**options) as url:
         yield url
 
 

@@ -14,6 +14,7 @@ import httpx
 from .programs import find_program
 
 START_SECONDS = 60
+GUARD = 'exec >/dev/null 2>&1; read -r _; kill -9 "$1"; command -p rm -rf "$2"'
 
 
 @contextlib.contextmanager
@@ -30,8 +31,10 @@ def fresh_ledger(
     with tempfile.TemporaryDirectory(prefix="syncpay-") as home, contextlib.ExitStack() as stack:
         url = _start(Path(home), settings or {}, variables, stack)
         if strict:
-            command = [find_program("syncpay"), "policy", "strict", f"--node={url}"]
-            subprocess.run(command, env=variables, check=True, stdout=subprocess.DEVNULL)
+            admin = (settings or {}).get("admin.socket")
+            node = f"unix:{admin}" if admin else url
+            command = [find_program("syncpay"), "policy", "strict", f"--node={node}"]
+            subprocess.run(command, env=variables, cwd=home, check=True, stdout=subprocess.DEVNULL)
         yield url
 
 
@@ -57,6 +60,11 @@ def _start(
             node = subprocess.Popen(command, env=variables, cwd=home, stdout=output, stderr=output)
         stack.enter_context(node)
         stack.callback(node.kill)
+        # Its input ends if this process is killed.
+        words = ["/bin/sh", "-c", GUARD, "-", str(node.pid), str(home)]
+        guard = subprocess.Popen(words, stdin=subprocess.PIPE, start_new_session=True)
+        stack.enter_context(guard)
+        stack.callback(guard.kill)
         url = f"http://127.0.0.1:{own['http.port']}"
         if _becomes_ready(node, url, str(own["cluster.name"])):
             return url

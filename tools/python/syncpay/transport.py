@@ -74,12 +74,14 @@ def _reply(answer: httpx.Response, content: bytes) -> Reply:
             return Reply(status, content)
     try:
         body = json.loads(content, parse_float=Decimal)
-        cause = "" if status == 200 else f"{body['error']} ({body['code']})"
+        cause = "" if status == 200 else body["error"] + " (" + body["code"] + ")"
     except (ValueError, KeyError, TypeError):
         if status == 413:
             return Reply(status, {"code": "body_too_large", "error": "A proxy refuses the size"})
         return Reply(cause=f"no syncpay node answers there ({status})", may_have_recorded=True)
-    in_doubt = status == 500 or status != 200 and body["code"] == "outcome_unknown"
+    # A node says with 503 or 507 that it has logged nothing. Other failures may be a gateway's.
+    is_clear = status // 100 == 4 or status in (503, 507)
+    in_doubt = status != 200 and (not is_clear or body["code"] == "outcome_unknown")
     return Reply(status, body, cause, in_doubt, int(delay) if delay.isdecimal() else 0)
 
 

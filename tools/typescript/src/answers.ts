@@ -54,6 +54,14 @@ export interface Trial {
   receiver?: string;
   reference?: string;
   metadata?: Metadata;
+  value_date?: string;
+  /** The id of what is captured, voided or has expired; that of what is refunded. */
+  hold?: string;
+  payment?: string;
+  /** In a rejection, the one at fault. */
+  account?: string;
+  /** The position of the original in its group; in a rejected group, the member at fault. */
+  member?: number;
   error?: string;
   /** The accounts whose limits the client may not try out. */
   unchecked?: string[];
@@ -155,6 +163,8 @@ function checked<T>(test: (value: unknown) => boolean): Reader<T> {
 }
 
 export const text = checked<string>((value) => typeof value === "string");
+export const policy = checked<string>((value) => /^quorum /m.test(text(value)));
+export const signed = checked<string>((value) => text(value).includes("\n— "));
 export const count = checked<number>(Number.isSafeInteger);
 export const decimal = checked<Decimal>(isDecimal);
 export const object = checked<Fields>((value) => typeof value === "object" && value !== null);

@@ -282,7 +282,7 @@ export class Client {
 
   /** The public keys whose signatures count. Save them when you trust the nodes. */
   trustPolicy(options: CallOptions = {}): Promise<string> {
-    return ask(this.#nodes, "/v1/trust-policy", { ...options }, answers.text);
+    return ask(this.#nodes, "/v1/trust-policy", { ...options }, answers.policy);
   }
 
   /** The proof that an operation was applied, verified under a trust policy. */
@@ -294,7 +294,7 @@ export class Client {
     const path = options.anyOutcome
       ? `/v1/receipts/${segment(id)}`
       : `/v1/payments/${segment(id)}/receipt`;
-    const text = await ask(this.#nodes, path, { signal: options.signal }, answers.text);
+    const text = await ask(this.#nodes, path, { signal: options.signal }, answers.signed);
     const receipt = await verifyReceipt(text, policy, options);
     if (receipt.transaction_id !== id) throw new Unproven("the receipt is of another operation");
     return receipt;

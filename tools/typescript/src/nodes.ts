@@ -2,7 +2,8 @@
 
 import { list, object } from "./answers.js";
 import { Refused, Unavailable } from "./errors.js";
-import { attempt, pause, type Reply } from "./transport.js";
+import { attempt, type Reply } from "./transport.js";
+import { pause, requireLive } from "./waiting.js";
 
 export interface ClientOptions {
   /** The time for one call, with all its tries. By default 10 seconds. */
@@ -26,6 +27,12 @@ interface Question extends CallOptions {
   waitMs?: number;
   /** Whether another ledger at all addresses is a refusal. */
   refusesOthers?: boolean;
+}
+
+/** Times of `performance.now()`. */
+interface Span {
+  began: number;
+  deadline: number;
 }
 
 /** A little more than a node takes to say that an outcome is unknown. */
@@ -71,11 +78,18 @@ export class Nodes {
     this.#isSecret = this.#urls.some(isSecure);
   }
 
-  async #try(url: string, question: Question, deadline: number): Promise<Reply> {
+  async #try(url: string, question: Question, { began, deadline }: Span): Promise<Reply> {
     const { key: given, fetch: send = fetch } = this.#options;
     const headers: Record<string, string> = { "Content-Type": "application/json" };
+    // Later tries wait longer, so that a slow answer arrives.
+    const limitMs = Math.max(tryMs, performance.now() - began);
     try {
-      const key = typeof given === "function" ? await given() : given;
+      let key = given;
+      if (typeof key === "function") {
+        const made = Promise.resolve(key()).then((text) => text ?? "");
+        key = await pause(Math.min(limitMs, deadline - performance.now()), question.signal, made);
+        if (key === undefined) throw new Error("its function has not returned in time");
+      }
       if (key && (isSecure(url) || !this.#isSecret)) headers.Authorization = authorization(key);
     } catch (error) {
       // If this were thrown, the caller would not learn that an earlier try is in doubt.
@@ -83,7 +97,7 @@ export class Nodes {
     }
     if (this.#ledger) headers["Syncpay-Ledger"] = this.#ledger;
     const { path, body } = question.request();
-    const silenceMs = tryMs + (question.waitMs ?? 0);
+    const silenceMs = limitMs + (question.waitMs ?? 0);
     return attempt(send, {
       url: url + path,
       headers,
@@ -95,9 +109,9 @@ export class Nodes {
   }
 
   /** Learns the members from a node. Returns the failure if it is none of this cluster. */
-  async #confirm(url: string, question: Question, deadline: number): Promise<Reply | undefined> {
+  async #confirm(url: string, question: Question, span: Span): Promise<Reply | undefined> {
     const request = () => ({ path: "/v1/members" });
-    const reply = await this.#try(url, { ...question, request, waitMs: 0 }, deadline);
+    const reply = await this.#try(url, { ...question, request, waitMs: 0 }, span);
     const failure = (cause: string): Reply => ({ status: 0, cause, mayHaveRecorded: false });
     if (reply.status !== 200) return { ...reply, mayHaveRecorded: false };
     try {
@@ -127,8 +141,8 @@ export class Nodes {
   /** Asks one node after the other, until a reply is final. Throws Refused or Unavailable. */
   async ask(question: Question): Promise<void> {
     const { signal } = question;
-    const deadline =
-      performance.now() + (this.#options.timeoutMs ?? 10_000) + (question.waitMs ?? 0);
+    const began = performance.now();
+    const deadline = began + (this.#options.timeoutMs ?? 10_000) + (question.waitMs ?? 0);
     const causes = new Map<string, string>();
     for (let pauseMs = 50; ; pauseMs *= 2) {
       const asked = new Set<string>();
@@ -136,15 +150,14 @@ export class Nodes {
       let [restMs, isOtherLedger] = [pauseMs, question.refusesOthers];
       for (let url = next(); url; url = next()) {
         asked.add(url);
-        if (signal?.aborted)
-          throw new Unavailable("the call was aborted", { cause: signal.reason });
+        requireLive(signal);
         if (performance.now() >= deadline) {
           throw new Unavailable([...causes].map((cause) => cause.join(": ")).join("; "));
         }
         const failure = this.#confirmed.has(url)
           ? undefined
-          : await this.#confirm(url, question, deadline);
-        const reply = failure ?? (await this.#try(url, question, deadline));
+          : await this.#confirm(url, question, { began, deadline });
+        const reply = failure ?? (await this.#try(url, question, { began, deadline }));
         const isOther = reply.problem?.code === "other_ledger";
         // A node before 1.3.0 cannot check a position; another one may.
         const isOld = reply.cause.startsWith("after must be a whole number (");

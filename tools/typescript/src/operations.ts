@@ -23,7 +23,7 @@ export class Operation {
     // A node makes a new id for each request without one, so a retry would pay again.
     if (typeof id !== "string" || !id.trim())
       throw new TypeError("an id is a string, and not empty");
-    this.fields = JSON.parse(JSON.stringify(fields, refusingFloats));
+    this.fields = JSON.parse(JSON.stringify(fields, refusingLoss));
   }
 
   /** The same with an id that the application can derive again after its own crash. */
@@ -32,10 +32,21 @@ export class Operation {
   }
 }
 
-// JSON would make null of NaN, which a node takes for a field that is absent.
-function refusingFloats(name: string, value: unknown): unknown {
-  if (typeof value !== "number" || Number.isSafeInteger(value)) return value;
-  throw new TypeError(`${name} is an integer, and not ${value}`);
+// JSON would make null of NaN, and {} of a Map. A node takes these for absent, and then moves all.
+function refusingLoss(name: string, value: unknown): unknown {
+  if (typeof value === "number" && !Number.isSafeInteger(value)) {
+    throw new TypeError(`${name} is an integer, and not ${value}`);
+  }
+  if (name === "amount" && value === null) throw new TypeError("an amount is not null");
+  if (name === "metadata" && value !== null && typeof value === "object") pairsOf(value);
+  return value;
+}
+
+export function pairsOf(metadata: unknown): [string, unknown][] {
+  if (Object.prototype.toString.call(metadata) === "[object Object]") {
+    return Object.entries(metadata as object);
+  }
+  throw new TypeError("metadata is a plain object");
 }
 
 function make(type: string, given: object): Operation {

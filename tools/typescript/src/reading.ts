@@ -3,7 +3,9 @@
 import * as answers from "./answers.js";
 import { Refused } from "./errors.js";
 import type { CallOptions, Nodes } from "./nodes.js";
+import { pairsOf } from "./operations.js";
 import type { Reply } from "./transport.js";
+import { requireLive } from "./waiting.js";
 
 /** Parameters, and the options of the call. `metadata` becomes one parameter for each pair. */
 export type Query = CallOptions & { metadata?: answers.Metadata } & Record<string, unknown>;
@@ -21,16 +23,22 @@ export function segment(text: string): string {
 }
 
 function target(path: string, { signal: _, metadata = {}, ...query }: Query): string {
-  const own = Object.entries(metadata).map(([key, value]) => [`metadata.${key}`, value]);
+  const own = pairsOf(metadata).map(([key, value]) => [`metadata.${key}`, value]);
   // Without the pair, a search would find more than was asked for.
   if (own.some(([, value]) => typeof value !== "string")) {
     throw new TypeError("the values of metadata are strings");
+  }
+  for (const [name, value] of Object.entries(query)) {
+    if (value === null) throw new TypeError(`${name} is null; leave it out instead`);
+    if (["key", "timeoutMs", "fetch"].includes(name)) {
+      throw new TypeError(`${name} is an option of new Client(), and not of a call`);
+    }
   }
   const pairs = [...Object.entries(query), ...own]
     .filter(([, value]) => value !== undefined && !(Array.isArray(value) && !value.length))
     .map((pair) => pair.map((part) => (part instanceof Date ? part.toISOString() : String(part))))
     .map((pair) => pair.map(encodeURIComponent).join("="));
-  return pairs.length ? `${path}?${pairs.join("&")}` : path;
+  return pairs.length ? path + (path.includes("?") ? "&" : "?") + pairs.join("&") : path;
 }
 
 /** An answer that `read` does not understand counts as none. */
@@ -88,6 +96,13 @@ export function cursorOf(page: unknown): string | undefined {
   return cursor === null ? undefined : answers.text(cursor);
 }
 
+function* whileLive<T>(items: T[], signal?: AbortSignal): Generator<T, void, undefined> {
+  for (const item of items) {
+    requireLive(signal);
+    yield item;
+  }
+}
+
 export async function* pages<T>(
   nodes: Nodes,
   path: string,
@@ -101,7 +116,7 @@ export async function* pages<T>(
       items: answers.list(read)(answers.object(body)[name]),
       cursor: cursorOf(body),
     }));
-    yield* page.items;
+    yield* whileLive(page.items, query.signal);
     query.cursor = page.cursor;
   } while (query.cursor);
 }
@@ -153,7 +168,8 @@ export async function* feed(
       const message = "The reader may read less than before; it would pass events or entries";
       throw new Refused(403, "rights_changed", message);
     }
-    yield* page.events.filter((event) => event.sequence <= end);
+    const events = page.events.filter((event) => event.sequence <= end);
+    yield* whileLive(events, query.signal);
     if (page.next >= end) return;
     [position, rights] = [page.position, page.rights ?? rights];
   }

@@ -3,8 +3,8 @@
 import * as answers from "./answers.js";
 import { InDoubt, Refused, Rejected, SyncpayError } from "./errors.js";
 import type { CallOptions, Nodes } from "./nodes.js";
-import type { Operation } from "./operations.js";
-import { problemOf, type Reply } from "./transport.js";
+import { Operation } from "./operations.js";
+import { leavesDoubt, problemOf, type Reply } from "./transport.js";
 
 /** Most operations and bytes in one request. nginx takes 1 MiB by default. */
 const listMax = { count: 1000, bytes: 1_000_000 };
@@ -21,9 +21,10 @@ interface Line {
   isInDoubt?: boolean;
 }
 
-function asLine({ id, fields }: Operation): Line {
-  if (typeof id !== "string" || !fields)
-    throw new TypeError("make an operation with payment() or the like");
+function asLine(operation: Operation): Line {
+  if (!operation.fields) throw new TypeError("make an operation with payment() or the like");
+  // It may have been stored as JSON, or changed.
+  const { id, fields } = new Operation(operation.fields, operation.id);
   return { id, type: fields.type, json: JSON.stringify({ ...fields, transaction_id: id }) };
 }
 
@@ -75,7 +76,7 @@ async function send(
         line.outcome = item.code === "applied" ? item : new Rejected(item);
       } else if (item.status >= 500) {
         reply.cause = item.message;
-        line.isInDoubt ||= item.status === 500 || item.code === "outcome_unknown";
+        line.isInDoubt ||= leavesDoubt(item);
       } else if (item.status === 422) {
         line.outcome = item;
       } else {

@@ -2,6 +2,7 @@
 
 import { type Fields, object, text } from "./answers.js";
 import { Refused } from "./errors.js";
+import { onAbort } from "./waiting.js";
 
 export interface Reply {
   /** 0 without an answer of a node. */
@@ -33,6 +34,13 @@ export function problemOf(status: number, body: Fields): Refused {
   return new Refused(status, text(body.code), text(body.error), body);
 }
 
+/** A node says with 503 or 507 that it has logged nothing. Other failures may be a gateway's. */
+export function leavesDoubt({ status, code }: Refused): boolean {
+  return (
+    code === "outcome_unknown" || !((status >= 400 && status < 500) || [503, 507].includes(status))
+  );
+}
+
 function reply(answer: Response, content: string, isRead: boolean): Reply {
   const { status } = answer;
   const kind = answer.headers.get("Content-Type") ?? "";
@@ -44,8 +52,8 @@ function reply(answer: Response, content: string, isRead: boolean): Reply {
     const body: unknown = JSON.parse(content);
     if (status === 200) return { status, body, cause: "", mayHaveRecorded: false };
     const problem = problemOf(status, object(body));
-    const mayHaveRecorded = status === 500 || problem.code === "outcome_unknown";
     const retryAfterMs = 1000 * (Number(answer.headers.get("Retry-After")) || 0);
+    const mayHaveRecorded = leavesDoubt(problem);
     return { status, problem, cause: problem.message, mayHaveRecorded, retryAfterMs };
   } catch {
     if (status !== 413) {
@@ -70,7 +78,7 @@ export async function attempt(send: typeof fetch, request: Attempt): Promise<Rep
     clearTimeout(timer);
     timer = setTimeout(end, Math.min(request.silenceMs, request.deadline - performance.now()));
   };
-  signal?.addEventListener("abort", end);
+  const forget = onAbort(signal, end);
   try {
     wait();
     const method = body === undefined ? "GET" : "POST";
@@ -99,19 +107,6 @@ export async function attempt(send: typeof fetch, request: Attempt): Promise<Rep
     return { status: 0, cause: said, mayHaveRecorded: !unsent.test(cause?.code ?? "") };
   } finally {
     clearTimeout(timer);
-    signal?.removeEventListener("abort", end);
+    forget();
   }
-}
-
-/** Waits for a time, or until the signal. */
-export function pause(milliseconds: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", end);
-      resolve();
-    };
-    const timer = setTimeout(end, signal?.aborted ? 0 : Math.max(milliseconds, 0));
-    signal?.addEventListener("abort", end);
-  });
 }

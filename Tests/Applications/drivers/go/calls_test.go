@@ -3,9 +3,11 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"net/http"
 	"os"
 	"regexp"
@@ -159,4 +161,49 @@ func TestAnEndedContextSaysWhetherTheOperationWasSent(t *testing.T) {
 		event, err := client.Send(ctx, s.New(pay("a", "b", "1")))
 		same(t, want, word(event, err), errors.Is(err, context.Canceled))
 	}
+}
+
+func TestWhatIsStoredOrEmbeddedLosesNothing(t *testing.T) {
+	ctx, client := t.Context(), connect(nil)
+	must(client.Send(ctx, s.WithID("h2", s.Hold{Sender: "bank", Receiver: "b", Amount: "10"})))
+	var shipment struct {
+		s.Capture
+		Parcel string
+	}
+	text := must(json.Marshal(s.Capture{Hold: "h2", Amount: "1", KeepOpen: true}))
+	must(0, json.Unmarshal(text, &shipment))
+	var stored s.Operation
+	must(0, json.Unmarshal(must(json.Marshal(s.WithID("c2", shipment))), &stored))
+	event := must(client.Send(ctx, stored))
+	same(t, "c2 9.00", event.TransactionID, must(client.Hold(ctx, "h2")).Remaining)
+	for _, text := range []string{"null", `{"type":"void"}`, `{"transaction_id":"a"}`} {
+		same(t, "true", json.Unmarshal([]byte(text), &stored) != nil)
+	}
+	_, err := s.Split(s.Payment{Amount: "1", ValueDate: "2020-01-02"}, 2, s.Share{Weight: "1"})
+	same(t, "true", err != nil)
+}
+
+// emptyOnce gives an empty answer to the first request for each path.
+type emptyOnce map[string]bool
+
+func (seen emptyOnce) RoundTrip(request *http.Request) (*http.Response, error) {
+	if seen[request.URL.Path] {
+		return http.DefaultTransport.RoundTrip(request)
+	}
+	seen[request.URL.Path] = true
+	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+}
+
+func TestAFeedEndsWithItsContextAndNoEmptyTextIsTaken(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	config := s.Config{Nodes: []string{os.Getenv("NODE_URL")}, Transport: emptyOnce{}, Timeout: math.MaxInt64}
+	client := must(s.NewClient(config))
+	same(t, "applied", must(client.Receipt(ctx, "c", must(client.TrustPolicy(ctx)))).Outcome)
+	var ends []bool
+	for _, err := range client.Events(ctx, s.Feed{Follow: true}) {
+		ends = append(ends, errors.Is(err, context.Canceled))
+		cancel()
+	}
+	same(t, "[false true]", ends)
 }
