@@ -329,3 +329,17 @@ let package = Package(
 if let wanted = Context.environment["SYNCPAY_ONLY_TESTS"]?.split(separator: ","), !wanted.isEmpty {
   package.targets.removeAll { $0.isTest && !wanted.contains($0.name[...]) }
 }
+
+// The first build names its programs here, and `swift build` then makes them side by side. With
+// `--product` it makes one after the other, and a core waits at the end of each.
+if let programs = Context.environment["SYNCPAY_ONLY_PROGRAMS"]?.split(separator: " ") {
+  var needed = programs.map(String.init)
+  for place in package.targets.indices where place < needed.count {
+    let target = package.targets.first { $0.name == needed[place] }
+    for case .byNameItem(let name, _) in target?.dependencies ?? [] where !needed.contains(name) {
+      needed.append(name)
+    }
+  }
+  package.targets.removeAll { $0.type != .plugin && !needed.contains($0.name) }
+  package.products.removeAll { !needed.contains($0.name) }
+}

@@ -203,8 +203,10 @@ release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L$libraries/
 build_release() {
   local programs=("$@") number building
   [ $# -gt 0 ] || programs=(syncpayd syncpay syncpay-audit)
-  [ -e .build/release/syncpayd ] ||
-    say "Building; the first time takes about 15 minutes on 2 cores. Log: .build/build.log"
+  if [ ! -e .build/release/syncpayd ]; then
+    say "Building; the first time takes up to 25 minutes on 2 slow cores. Log: .build/build.log"
+    SYNCPAY_ONLY_PROGRAMS=${programs[*]} building=programs build "${release[@]}"
+  fi
   for number in "${!programs[@]}"; do
     # Not exported: SwiftPM plans a build again if the environment differs.
     building="${programs[number]} ($((number + 1)) of ${#programs[@]})"

@@ -79,6 +79,7 @@ def test_a_client_installs_and_runs_its_example(language, start, client_packages
     assert "2 passed" in user.sh("pip install pytest && pytest --strict-markers")
 
 
+@pytest.mark.slow
 def test_the_other_lines_of_installation_work_as_written(client_packages, tmp_path):
     others = [line for line in LINES if "git+" in line or line not in PAGE]
     assert len(others) >= 2 and all(line.startswith("pip ") for line in others)
