@@ -206,12 +206,13 @@ build_release() {
   if [ ! -e .build/release/syncpayd ]; then
     say "Building; the first time takes up to 25 minutes on 2 slow cores. Log: .build/build.log"
     SYNCPAY_ONLY_PROGRAMS=${programs[*]} building=programs build "${release[@]}"
+  else
+    for number in "${!programs[@]}"; do
+      # Not exported: SwiftPM plans a build again if the environment differs.
+      building="${programs[number]} ($((number + 1)) of ${#programs[@]})"
+      build "${release[@]}" --product "${programs[number]}"
+    done
   fi
-  for number in "${!programs[@]}"; do
-    # Not exported: SwiftPM plans a build again if the environment differs.
-    building="${programs[number]} ($((number + 1)) of ${#programs[@]})"
-    build "${release[@]}" --product "${programs[number]}"
-  done
   BIN=$PWD/.build/release
   export BIN
 }

@@ -47,8 +47,8 @@ class Store:
         return [
             ROOT / ".build/seaweedfs/bin/weed", "server", "-dir=.", "-ip=127.0.0.1",
             "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.volumeSizeLimitMB=256",
-            "-volume.max=200", "-s3", "-s3.config=s3.json", f"-s3.port={self.address.split(':')[1]}",
-            "-s3.port.iceberg=0", f"-s3.domainName={HOST}",
+            "-volume.max=200", "-s3", "-s3.config=s3.json", "-s3.port.iceberg=0",
+            f"-s3.port={self.address.split(':')[1]}", f"-s3.domainName={HOST}",
             *(f"-{name}={port}" for name, port in ports.items()),
         ]  # fmt: skip
 

@@ -146,7 +146,8 @@ def test_every_report_reads_from_a_bucket_what_it_reads_from_a_directory(site):
     assert len(files) > 8
     for report, *words in [
         ["ledger"], ["ledger", "--account=annr1-"], ["timeline"], ["skew"], ["trial-balance"],
-        ["find", "--id=r0-1"], ["statement", "--account=shop", "--from=2020-01-01", "--to=2021-01-01"], ["checkpoints"],
+        ["find", "--id=r0-1"], ["checkpoints"],
+        ["statement", "--account=shop", "--from=2020-01-01", "--to=2021-01-01"],
     ]:  # fmt: skip
         ours, theirs = (s.run("syncpay-audit", report, at, *words) for at in (s.url, "backup"))
         ours = re.sub(r',"bucket":.*}', "}", ours.replace(s.url, "backup"))

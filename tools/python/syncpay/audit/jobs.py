@@ -38,6 +38,7 @@ def ship(spark: Any, program: str) -> None:
     archive = Path(tempfile.mkdtemp(dir=SparkFiles.getRootDirectory())) / "syncpay-audit.zip"
     with zipfile.ZipFile(archive, "w") as package:
         package.writestr("syncpay/__init__.py", "")
+        package.write(Path(__file__).parents[1] / "programs.py", "syncpay/programs.py")
         for module in Path(__file__).parent.glob("*.py"):
             package.write(module, f"syncpay/audit/{module.name}")
     context.addPyFile(str(archive))
