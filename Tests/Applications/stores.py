@@ -13,7 +13,7 @@ import botocore
 from conftest import ENVIRONMENT, ROOT, eventually, free_address
 from servers import serving
 
-KEY, SECRET = "root-of-the-test", "the/test's+secret"
+KEY, SECRET = "root-of-the-test", "the/test's+own secret"
 HOST = "store.test"
 
 

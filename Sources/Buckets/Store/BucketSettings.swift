@@ -90,7 +90,11 @@ struct BucketSettings: Sendable {
       values = names.map { profile?[$0] }
     }
     // A value from a file may end with a line break.
-    values = values.map { $0?.filter { !$0.isWhitespace } }
+    values = values.map { value in
+      value.map {
+        String($0.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
+      }
+    }
     guard let keyID = values[0], let secret = values[1] else {
       throw .settings(
         "there are no credentials for the bucket. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,"
