@@ -145,11 +145,13 @@ extension EndToEnd {
         let earlier = try Data(contentsOf: hardState)
         try #require(try intact.post(#"{"sender":"y","receiver":"z","amount":1}"#).status == 200)
         // Only a node whose hard state records the whole log as committed can detect the loss.
+        // The header of a later batch proves as much to the audit, but it is cut off below.
         try eventually("the hard states record the last batch") {
           let last = try cluster.waitForAgreement().index
           return try hurt.allSatisfy { node in
-            try run("syncpay-audit", ["ledger", "--format", "json", node.data])
-              .json["committed", "index"].integer == last
+            let committed = try run("syncpay-audit", ["ledger", "--format", "json", node.data])
+              .json["committed"]
+            return committed["index"].integer == last && committed["by"].string == "hard_state"
           }
         }
         // Otherwise the last two may elect a leader, and the earlier hard state has too low a term.
