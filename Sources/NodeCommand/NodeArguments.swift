@@ -35,8 +35,8 @@ package struct NodeArguments: ParsableArguments {
     help: ArgumentHelp(
       "Lets a node vote again although its disk lost acknowledged entries.",
       discussion: """
-        Use it for one start, if a majority is in this state and no leader can be elected: see the \
-        operator's guide. HAZARD: acknowledged payments that are in no node's log any more are \
+        Use it for one start, if a majority is in this state and no leader can be elected: see \
+        Troubleshoot.md. HAZARD: acknowledged payments that are in no node's log any more are \
         then lost permanently.
         """))
   var vouchForLog = false
@@ -48,7 +48,7 @@ package struct NodeArguments: ParsableArguments {
         Use it for one start. It writes a change of members into the log, and every audit shows \
         it. HAZARD: payments that the lost nodes had acknowledged and this node did not have are \
         lost permanently. Never start any of the other nodes again on its old data directory. See \
-        the operator's guide.
+        Troubleshoot.md.
         """))
   var forceNewCluster = false
 

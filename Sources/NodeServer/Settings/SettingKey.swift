@@ -220,7 +220,7 @@ extension SettingKey {
     "raft.lease_milliseconds", .integer(default: 0, 0...60_000),
     "How long after a round of heartbeats a leader confirms reads without asking a majority. 0: it"
       + " always asks. Less than raft.election_milliseconds_min. It needs a majority that sets it."
-      + " HAZARD: see the operator's guide.")
+      + " HAZARD: see Leases in Nodes.md.")
   static let batchEvents = SettingKey(
     "batch.events_max", .integer(default: 8192, 1...65_536),
     "Maximum number of events in one batch.")

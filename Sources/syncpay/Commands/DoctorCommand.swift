@@ -5,11 +5,11 @@ import Diagnosis
 import JSONText
 import PlainText
 
-/// `syncpay doctor`: checks a cluster, and says what to mend.
+/// `syncpay doctor`: checks a cluster, and says what to fix.
 struct DoctorCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "doctor",
-    abstract: "Check a cluster, and say what to mend.",
+    abstract: "Check a cluster, and say what to fix.",
     discussion: """
       Checks members, versions, disks, the time of a flush, the log, clocks, certificates, who \
       may use the nodes, the age of the last backup, the rules of accounts, and the index. It \

@@ -56,7 +56,7 @@ struct Setting: Equatable, Sendable {
   }
 
   static func meaning(of key: String) -> String {
-    meanings[key] ?? "see the operator's guide"
+    meanings[key] ?? "see Configuration.md"
   }
 
   private static let meanings = [
