@@ -6,15 +6,16 @@ import json
 import shutil
 import subprocess
 from collections import defaultdict
+from dataclasses import replace
 from decimal import Decimal
 
 import duckdb
 import pyarrow as pa
 import pytest
 from Applications.conftest import run
-from logs import AUDIT, FORGERIES, Claims, audit, forge
+from logs import AUDIT, FORGERIES, Claims, audit, first_sequence, forge
 from syncpay.audit import joins
-from syncpay.audit.log import Log, summary_of
+from syncpay.audit.log import Log, Place, summary_of
 from syncpay.audit.verdict import Verdict
 
 
@@ -135,6 +136,30 @@ def test_one_table_is_one_stream_and_damaged_claims_are_named(made, tmp_path):
     claims.path.write_bytes(claims.path.read_bytes()[:-1])
     done = subprocess.run(command, capture_output=True, check=False)
     assert done.returncode == 11 and b"damaged" in done.stderr
+
+
+def test_a_skipped_segment_has_its_first_sequence(made):
+    segment = Log(str(made[1]), AUDIT).segments[2]
+    *_, (_, batch) = segment.read(AUDIT, [], ["--to=0"])
+    assert summary_of(batch)["notes"] == [] and "last_index" not in summary_of(batch)
+    as_in_a_bucket = replace(segment, file=Place(None, segment.file.path))
+    assert as_in_a_bucket.first_sequence() == first_sequence(segment.file.path) > 1
+
+
+@pytest.mark.parametrize("sequence", [0, 1, 1 << 62])
+def test_a_damaged_header_hides_no_segment_of_a_range(made, tmp_path, sequence):
+    shutil.copytree(made[1], copy := tmp_path / "copy")
+    log = Log(str(copy), AUDIT)
+    middle = len(log.segments) // 2
+    wanted, damaged = log.segments[middle - 1 : middle + 2], log.segments[middle]
+    events = wanted[0].first_sequence(), wanted[-1].first_sequence()
+    assert log.segments_of(*events) == [*wanted, log.segments[middle + 2]]
+    with open(damaged.file.path, "r+b") as file:
+        file.seek(40)
+        file.write(sequence.to_bytes(8, "little"))
+    assert damaged in log.segments_of(*events)
+    *_, (_, batch) = damaged.read(AUDIT, [], ["--to=0"])
+    assert summary_of(batch)["status"] == 1
 
 
 def exact(row, key):

@@ -13,7 +13,7 @@ from pathlib import Path
 import duckdb
 import httpx
 import pytest
-from Applications.conftest import BIN, ROOT, Cluster, eventually, run
+from Applications.conftest import BIN, ROOT, Cluster, eventually, operate, payment, run
 from logs import AUDIT, FORGERIES, audit, forge
 from pyarrow import fs
 from pyspark.sql import SparkSession
@@ -159,6 +159,8 @@ def reads_what_a_backup_has_uploaded(job, spark, directory):
         eventually(lambda: cluster.is_ready(cluster.urls[0]))
         for _ in range(2):
             cluster.fill(3)
+            with cluster.http() as http:
+                last = operate(http, [payment("bank", "shop") for _ in range(10)])
             run(f"{BIN}/syncpay", "backup", url, f"--node={cluster.urls[0]}", env=os.environ)
     finally:
         cluster.kill(0)
@@ -168,10 +170,10 @@ def reads_what_a_backup_has_uploaded(job, spark, directory):
     )
     assert same_ledger(job("ledger", url), (0, single))
     register(spark)
-    options = {"claims": str(directory / "claims"), "from_sequence": single["last_sequence"] - 9}
+    options = {"claims": str(directory / "claims"), "from_sequence": last[0]["event"]["sequence"]}
     assert spark.read.format("syncpay").options(**options).load(url).count() == 10
     parquet = Path(sys.executable).with_name("syncpay-parquet")
-    assert "4800 entries" in run(parquet, url, directory / "books", env=os.environ)
+    assert "4840 entries" in run(parquet, url, directory / "books", env=os.environ)
 
 
 def test_it_reads_and_writes_an_object_store(job, spark, made, tmp_path):

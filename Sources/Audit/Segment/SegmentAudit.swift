@@ -67,8 +67,12 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
     let times = segment?.footer.map {
       $0.totals.correctedMin...max($0.totals.correctedMin, $0.totals.correctedMax)
     }
-    if let segment, times?.overlaps(request.times) ?? true { result = try read(segment) }
-    summary.take(LogVerification(of: result, in: directory, scanner), result)
+    if let segment, times?.overlaps(request.times) == false {
+      summary.skipped = segment.header
+    } else {
+      if let segment { result = try read(segment) }
+      summary.take(LogVerification(of: result, in: directory, scanner), result)
+    }
     if let table = tables[.clocks], let clocks {
       clocks.fill(table)
       summary.clocks = clocks.json

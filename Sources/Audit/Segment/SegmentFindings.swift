@@ -11,6 +11,8 @@ struct SegmentFindings {
   var opening: LedgerHead?
   var closing: (head: LedgerHead, index: LogIndex, paymentCount: UInt64)?
   var clocks: [JSONMembers] = []
+  /// The header of a segment that was not read, because it is outside the requested times.
+  var skipped: SegmentHeader?
   private var log: LogVerification?
   private var check: SegmentCheck?
   private var replay: SegmentReplay?
@@ -46,6 +48,7 @@ struct SegmentFindings {
       "invalid_end": log?.invalidEnd.map { Self.json($0.fault("a later batch is committed")) },
       "notes": log?.notes ?? [], "clocks": clocks,
     ]
+    if let skipped { members = members + ["first_sequence": skipped.firstSequence.rawValue] }
     if let check { members = members + place(of: check) }
     guard let opening, let closing else { return members }
     return members + [

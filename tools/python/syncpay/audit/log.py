@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
@@ -204,6 +205,16 @@ class Log:
         old = f"{self.root.path}/format-1/"
         found["checkpoints"] = [c for c in found["checkpoints"] if not c["path"].startswith(old)]
         return found
+
+    def segments_of(self, first: int, last: int) -> list[Segment]:
+        """The committed segments with these events, and the next one.
+
+        The search believes headers. Reading the segments at both ends checks those that decide.
+        """
+        through = self.evidence["committed_index"]
+        committed = [one for one in self.segments if one.first_index <= through]
+        start, end = (bisect_right(committed, n, key=Segment.first_sequence) for n in (first, last))
+        return committed[max(start - 1, 0) : end + 1]
 
     def take_claims(self, directory: Place) -> None:
         """Uses the claims in a directory, where they reach at least as far as the known ones."""

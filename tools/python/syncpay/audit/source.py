@@ -1,6 +1,5 @@
 """`spark.read.format("syncpay")`: the operations or the entries of a log."""
 
-from bisect import bisect_right
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -11,7 +10,7 @@ from pyspark.sql.datasource import DataSource, DataSourceReader, InputPartition
 from pyspark.sql.pandas.types import from_arrow_schema
 
 from .jobs import ship, shipped
-from .log import AuditError, Log, Place, Segment, find_program, summary_of
+from .log import AuditError, Log, Place, find_program, summary_of
 
 OPTIONS = {"path", "table", "program", "claims", "from", "to", "from_sequence", "to_sequence"}
 MOST = (1 << 63) - 1
@@ -58,9 +57,7 @@ class LogReader(DataSourceReader):  # type: ignore[misc]
                 )
             log.make_claims(claims)
         self.first = log.segments[0]
-        committed = [one for one in log.segments if one.first_index <= self.through]
-        start, end = (bisect_right(committed, n, key=Segment.first_sequence) for n in self.events)
-        self.segments = committed[max(start - 1, 0) : end]
+        self.segments = log.segments_of(*self.events)
 
     def partitions(self) -> list[Any]:
         return [InputPartition(segment) for segment in self.segments] or [InputPartition(None)]
