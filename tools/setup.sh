@@ -198,6 +198,11 @@ release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L$libraries/
   --pkg-config-path "$PWD/.build/static"
   -Xswiftc -driver-use-frontend-path -Xswiftc "$toolchain/bin/frontend")
 
+# Put before a command: runs it in a session of its own, with the lowest priority. Linux shares the
+# processors among sessions first, so nice alone is not enough.
+# shellcheck disable=SC2034 # The scripts that read this file use it.
+lowest_priority=(setsid bash -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' -)
+
 # build_release [PROGRAM...]: builds these programs in release mode, by default the three that users
 # run. Sets BIN to their directory.
 build_release() {

@@ -93,8 +93,7 @@ run_all() {
     fail "no end-to-end suite was found"
   local others=("${tests[@]}" --skip "$suite")
   grep -qvE "$suite" "$scratch/list" || others=(true)
-  setsid bash -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' - \
-    "${others[@]}" >"$scratch/others" 2>&1 &
+  "${lowest_priority[@]}" "${others[@]}" >"$scratch/others" 2>&1 &
   groups+=($!)
   setsid xargs -a "$scratch/suites" -d '\n' -P "${SYNCPAY_TEST_JOBS:-3}" -I '{}' bash -c '
     log=$(mktemp -p "$1")
