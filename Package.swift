@@ -180,8 +180,8 @@ let package = Package(
     library(
       "Buckets",
       [
-        "Audit", "Bytes", "CommandKit", "Evidence", "HostFiles", "HybridTime", "PaymentFiles",
-        "PlainText", "SegmentLog", crypto,
+        "Audit", "Bytes", "CommandKit", "Evidence", "HostFiles", "HybridTime", "LedgerRecords",
+        "PaymentFiles", "PlainText", "SegmentLog", crypto,
       ]),
     library("ClusterKit", ["CommandKit", "HostFiles", "JSONText", "PlainText", histogram]),
     library(

@@ -1,5 +1,6 @@
 import CommandKit
 import HostFiles
+import LedgerRecords
 
 /// Who signs the requests. It has no description, so that no message can show it.
 struct Credentials: Equatable, Sendable {
@@ -90,11 +91,7 @@ struct BucketSettings: Sendable {
       values = names.map { profile?[$0] }
     }
     // A value from a file may end with a line break.
-    values = values.map { value in
-      value.map {
-        String($0.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
-      }
-    }
+    values = values.map { $0.map(NameText.trimmed) }
     guard let keyID = values[0], let secret = values[1] else {
       throw .settings(
         "there are no credentials for the bucket. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,"

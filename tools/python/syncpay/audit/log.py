@@ -209,7 +209,8 @@ class Log:
     def segments_of(self, first: int, last: int) -> list[Segment]:
         """The committed segments with these events, and the next one.
 
-        The search believes headers. Reading the segments at both ends checks those that decide.
+        The search uses unverified headers. The first and the last segment decide its result,
+        and their headers are verified when they are read.
         """
         through = self.evidence["committed_index"]
         committed = [one for one in self.segments if one.first_index <= through]
