@@ -179,6 +179,44 @@ class Cluster:
                 notes = (os.urandom(60).hex() for _ in range(400))
                 operate(http, [payment("bank", "shop", reference=note) for note in notes])
 
+    def settle(self):
+        """Waits until no node will read its present sealed segments by itself.
+
+        A node's index reads each event once. Damage that it meets is repaired at once.
+        """
+
+        def end(n):
+            return self.ask("/status", n).json()["last_sequence"]
+
+        last = max(map(end, range(self.count)))
+        for n in range(self.count):
+            eventually(lambda n=n: end(n) >= last and self.metric("index_lag_events", n) == 0)
+
+    def damage(self):
+        """Adds segments, and damages four on the first node and one on each other node.
+
+        Returns the first node's files with their right bytes.
+        """
+        known = len(self.files("log"))
+        self.fill(9)
+        self.settle()
+        paths = [self.files("log", n)[known : known + 6] for n in range(self.count)]
+        for n, own in enumerate(paths):
+            sealed = re.compile(f"first={int(own[-1].stem)} .* segment sealed")
+            eventually(lambda n=n, sealed=sealed: sealed.search(self.said(n)))
+        whole = {path: path.read_bytes() for path in [paths[0][0], *paths[0][3:]]}
+        for n, own in enumerate(paths):
+            flip(own[n])
+        for path, share in zip(paths[0][3:], [0, 0.5, 0.999], strict=True):
+            os.truncate(path, int(len(whole[path]) * share))
+        return whole
+
+    def assert_reported(self, whole, output):
+        """Checks that a backup has named what `damage` did, and that the node repairs it."""
+        for path in whole:
+            assert f"{self.urls[0]} has no intact copy of {path.name}" in output
+        eventually(lambda: all(path.read_bytes() == bytes for path, bytes in whole.items()))
+
     def flood(self, count):
         """Makes so many lists of 8,000 payments."""
         with self.http() as http:

@@ -6,7 +6,7 @@ import shutil
 import tempfile
 
 import pytest
-from conftest import BIN, eventually, flip, run
+from conftest import BIN, flip, run
 
 QUIET = "segment.bytes_max=65536", "scrub.bytes_per_second=0"
 
@@ -57,15 +57,8 @@ def test_an_increment_repairs_what_the_backup_has_lost(start):
 
 def test_each_segment_comes_from_a_node_that_has_it_intact(start):
     cluster = start(3, *QUIET)
-    for round in range(2):
-        known = len(cluster.files("log"))
-        cluster.fill(8)
-        for n in range(3):
-            eventually(lambda n=n: len(cluster.files("log", n)) == len(cluster.files("log")))
-            flip(cluster.files("log", n)[known + n])
-        cluster.files("log")[known + 3].write_bytes(b"")
-        assert "has no intact copy" in back_up(cluster), round
-        eventually(lambda: "a sealed segment is repaired" in cluster.said())
+    for _ in range(2):
+        cluster.assert_reported(cluster.damage(), back_up(cluster))
         assert restores(cluster)
 
 

@@ -15,7 +15,7 @@ from datetime import datetime
 
 import httpx
 import pytest
-from conftest import BIN, certificate, eventually, every_type, flip, free_address, operate, run
+from conftest import BIN, certificate, eventually, every_type, free_address, operate, run
 from stores import HOST, KEY, SECRET, Bucket, Store, proxy, refusal
 
 SMALL = "segment.bytes_max=65536", "scrub.bytes_per_second=0"
@@ -347,11 +347,8 @@ def test_a_restore_until_lists_what_it_leaves_out(kind, site):
 
 def test_a_segment_comes_from_a_node_that_has_it_intact(site):
     s = site(3)
-    s.cluster.fill(6)
-    eventually(lambda: len({len(s.cluster.files("log", n)) for n in range(3)}) == 1)
-    for n in range(3):
-        flip(s.cluster.files("log", n)[n])
-    assert "has no intact copy" in s.back_up()
+    for _ in range(2):
+        s.cluster.assert_reported(s.cluster.damage(), s.back_up())
     s.verify("--policy=policy")
 
 

@@ -51,6 +51,16 @@ import Testing
     #expect(Int(extents[0].byteCount) == files.bytes(files.path(1))?.count)
   }
 
+  @Test func `a sealed segment that was cut short is still listed as sealed`() throws {
+    let files = MemoryFileSystem()
+    var store = try MemoryStore.open(files, directory: directory, clusterID: cluster) { _ in }
+    try store.append(batches)
+    try store.sealAll()
+    try files.open(files.path(21), .update).truncate(to: 7)
+    let extents = try LogReader(files, directory: directory, positions: store.positions).extents()
+    #expect(extents[1].isSealed && extents[1].byteCount == 7)
+  }
+
   @Test(arguments: [false, true])
   func `every batch is found, also if the footers are damaged`(isDamaged: Bool) throws {
     for first in [1, 21, 41, 61] as [UInt64] where isDamaged {

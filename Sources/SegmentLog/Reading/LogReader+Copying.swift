@@ -26,7 +26,9 @@ extension LogReader {
     let file = try file(of: place)
     let size = try files { () throws(FileError) in try file.size() }
     guard size >= place.end + UInt64(SegmentFooter.byteCountMin) else {
-      return SegmentExtent(id: place.segment, byteCount: place.end, isSealed: false)
+      // If it is sealed, it was cut short: a reader must not wait for its footer.
+      return SegmentExtent(
+        id: place.segment, byteCount: isSealed ? size : place.end, isSealed: isSealed)
     }
     if !isSealed {
       let tail = try files { () throws(FileError) in try file.read(at: size - 4, count: 4) }

@@ -92,6 +92,9 @@ final class BackupSource {
   }
 
   /// Copies a segment. With `resumes`, it keeps the part of a sealed one that the backup has.
+  ///
+  /// A file that ends early is copied as it is: the verification shows whether it lacks committed
+  /// bytes.
   func copy(
     _ id: SegmentID, to backup: BackupDirectory<PosixFileSystem>, resumes: Bool,
     progress: (UInt64) -> Void
@@ -106,7 +109,7 @@ final class BackupSource {
     while offset < segment.byteCount {
       let piece = try await bytes(of: id, from: Int(offset))
       let room = segment.byteCount - offset
-      guard !piece.isEmpty else { throw SourceLost.unreachable("its log has become shorter") }
+      if piece.isEmpty { return }
       try backup.write(Array(piece.prefix(Int(clamping: room))), to: id, at: offset)
       offset += UInt64(piece.count)
       progress(offset)
