@@ -14,6 +14,19 @@ def test_repaired_damage_is_still_reported_after_a_restart(start):
     assert "a file was damaged" in cluster.doctor()[1]
 
 
+def test_an_index_that_meets_damage_names_the_segment_to_the_operator_alone(start):
+    cluster = start(1, "segment.bytes_max=65536", "scrub.bytes_per_second=0")
+    cluster.fill(4)
+    cluster.settle()
+    flip(segment := cluster.files("log")[1])
+    (cluster.directory / "node0/index/books.sqlite").unlink()
+    eventually(lambda: "the index does not go on" in cluster.said())
+    assert f"reason=segment {segment.name} is damaged or missing [" in cluster.said()
+    answer = cluster.ask("/v1/periods").json()
+    assert answer["code"] == "index_building" and segment.name not in answer["error"]
+    assert "does not go on: its log says why" in answer["error"]
+
+
 def test_an_absent_archive_is_no_damage_and_is_not_copied_back(start, tmp_path):
     cluster = start(2, "segment.bytes_max=65536", "scrub.pause_seconds=1")
     nodes = f"--node={cluster.urls[0]}"
@@ -21,6 +34,7 @@ def test_an_absent_archive_is_no_damage_and_is_not_copied_back(start, tmp_path):
     cluster.fill(8)
     run(f"{BIN}/syncpay", "policy", "set", "archive.after_days", "1", nodes)
     eventually(lambda: "archive.after_days has no effect" in cluster.doctor()[1])
+    cluster.settle()
     archive = tmp_path / "archive"
     archive.mkdir()
     # What the rule does after a day.
@@ -29,6 +43,7 @@ def test_an_absent_archive_is_no_damage_and_is_not_copied_back(start, tmp_path):
     links = [path for path in cluster.files("log") if path.is_symlink()]
     cluster.restart()
     eventually(lambda: "ledger_info{" in cluster.ask("/metrics").text)
+    cluster.settle()
     archive.rename(tmp_path / "away")
     archive.mkdir()
     passes = cluster.ask("/status").json()["scrub"]["passes"]

@@ -47,7 +47,7 @@ package final class BookIndex: Sendable {
     var reached = EventSequence.zero
     /// The event that a read waits for.
     var wanted = EventSequence.zero
-    /// Why it does not go on.
+    /// Why it does not go on, for the node's log.
     var failure: String?
     /// Whether a read has found damage.
     var isDamaged = false
@@ -115,7 +115,9 @@ package final class BookIndex: Sendable {
   private func recover(from error: any Error) async {
     guard !Task.isCancelled else { return }
     let isDamage = StoreDamage.isShown(by: error)
-    let failure = isDamage ? nil : "\(error)"
+    let reason =
+      if case ReadProblem.unreadable(let reason) = error { reason } else { "\(error)" }
+    let failure = isDamage ? nil : reason
     let isNew = progress.withLock { progress in
       if isDamage {
         (progress.committed, progress.reached, progress.isDamaged) = (nil, .zero, false)
@@ -126,7 +128,7 @@ package final class BookIndex: Sendable {
       logger.warning("the index is damaged, or of another history or setting; it is made again")
       for ending in ["-shm", "-wal", ""] { unlink(path + ending) }
     } else if isNew {
-      logger.error("the index does not go on", metadata: ["reason": "\(error)"])
+      logger.error("the index does not go on", metadata: ["reason": "\(reason)"])
     }
     try? await Task.sleep(for: .milliseconds(isDamage ? 100 : 1000))
   }
@@ -315,7 +317,7 @@ extension BookIndex {
     var problem = HTTPProblem(
       503, "index_building",
       "This node's index has \(reached.rawValue) of \(wanted.rawValue) events"
-        + (now.failure.map { ", and does not go on: \($0)" } ?? "")
+        + (now.failure == nil ? "" : ", and does not go on: its log says why")
         + "; ask again, or ask another node",
       retryAfterSeconds: 1)
     problem.progress = [reached.rawValue, wanted.rawValue]

@@ -20,7 +20,7 @@ extension HTTPProblem {
   init(_ refusal: EvidenceRefusal) {
     switch refusal {
     case .unsigned: self = .unsigned
-    case .unreadable(let error): self.init(ReadProblem.unreadable(reason: "\(error)"))
+    case .unreadable(let error): self.init(ReadProblem(error))
     case .stopping: self.init(ReadProblem.stopping)
     }
   }

@@ -1,5 +1,6 @@
 package import Bytes
 package import Ledger
+package import SegmentLog
 
 /// Filters, order and page of `GET /transactions`.
 package struct TransactionQuery: Hashable, Sendable {
@@ -59,6 +60,11 @@ package enum ReadProblem: Error, Hashable, Sendable {
   case unreadable(reason: String)
   /// A file of segment results is missing or damaged.
   case resultsUnreadable
+
+  package init(_ error: LogError) {
+    self = .unreadable(
+      reason: error.damagedSegment.map { "segment \($0) is damaged or missing" } ?? error.sentence)
+  }
 }
 
 /// Filter and page of `GET /get_ledger`.

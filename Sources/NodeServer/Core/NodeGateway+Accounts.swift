@@ -61,7 +61,7 @@ extension NodeGateway: AccountResource {
       }
     } catch let error as LogError {
       environment.scrub.met(error)
-      throw .unreadable(reason: "\(error)")
+      throw ReadProblem(error)
     } catch is DerivedFileProblem {
       throw .resultsUnreadable
     } catch is CancellationError {

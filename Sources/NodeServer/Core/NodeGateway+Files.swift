@@ -51,7 +51,7 @@ extension NodeGateway: LogResource {
       }
     } catch let error as LogError {
       environment.scrub.met(error)
-      throw .unreadable(reason: "\(error)")
+      throw ReadProblem(error)
     } catch { throw .stopping }
   }
 }

@@ -174,7 +174,7 @@ final class NodeGateway: PaymentResource, LedgerResource {
         (window, found) = (read, step.found)
       } catch let error as LogError {
         environment.scrub.met(error)
-        throw .unreadable(reason: "\(error)")
+        throw ReadProblem(error)
       } catch { throw .stopping }
       let sequences = found.payments.map(\.sequence)
       let applied: [Bool]

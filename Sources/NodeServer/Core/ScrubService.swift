@@ -176,7 +176,7 @@ extension DamagedStretch {
     let missing = missing.map { "\($0.lowerBound.rawValue)–\($0.upperBound.rawValue)" }
     return [
       "segment": "\(segment)", "bytes": "\(bytes)", "batches": "\(missing ?? "none")",
-      "reason": "\(reason)",
+      "reason": "\(reason.sentence)",
     ]
   }
 }
