@@ -25,7 +25,7 @@ import time
 from contextlib import ExitStack
 
 import pytest
-from conftest import ROOT, operate, payment, run, swift_program
+from conftest import ROOT, certificate, operate, payment, run, swift_program
 from servers import serving
 
 HERE = ROOT / "Tests/Applications"
@@ -315,3 +315,16 @@ def test_every_client(name, driver, start):
             match = re.fullmatch(f"(?:{step[1]})\n", answer)
             assert match, f"{step[0][:50]}: {answer}"
             kept = match[1] if match.groups() else kept
+
+
+@pytest.mark.parametrize(
+    ("driver", "variable"),
+    [("typescript", "NODE_EXTRA_CA_CERTS"), ("go", "AUTHORITY")],
+    indirect=["driver"],
+)
+def test_tls_needs_the_authority(driver, variable, start, tmp_path):
+    ca, key = certificate(tmp_path)
+    [url] = start(1, f"http.certificate={ca}", f"http.key={key}", ca=ca).urls
+    assert run(*driver, "1.5", url, input=f"send {A}\n") == "unavailable\n"
+    trusting = os.environ | {variable: ca}
+    assert run(*driver, "30", url, input=f"send {A}\n", env=trusting) == "applied\n"

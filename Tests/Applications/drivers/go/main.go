@@ -4,6 +4,8 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"iter"
@@ -42,7 +44,12 @@ func say(err error, words ...any) {
 
 func main() {
 	timeout, _ := time.ParseDuration(os.Args[1] + "s")
-	client, err := s.NewClient(s.Config{Nodes: os.Args[2:], Timeout: timeout})
+	config := s.Config{Nodes: os.Args[2:], Timeout: timeout}
+	if authority, err := os.ReadFile(os.Getenv("AUTHORITY")); err == nil {
+		config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
+		config.TLS.RootCAs.AppendCertsFromPEM(authority)
+	}
+	client, err := s.NewClient(config)
 	if err != nil {
 		panic(err)
 	}
