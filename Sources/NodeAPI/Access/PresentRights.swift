@@ -4,10 +4,7 @@ import Ledger
 extension NodeResources {
   /// Waits until ``StatusResource/access()`` has every change that was acknowledged earlier.
   package func confirmAccess() async throws(HTTPProblem) {
-    do throws(ReadProblem) {
-      try await ledger.confirmReads()
-      _ = try await feed.node.appliedEnd()
-    } catch { throw .accessUnknown }
+    do throws(ReadProblem) { try await ledger.confirmReads() } catch { throw .accessUnknown }
   }
 
   /// A request of which something was forbidden, with its client's newest rules; nil if these are

@@ -74,8 +74,8 @@ final class DriverLoop: @unchecked Sendable {
     }
   }
 
-  /// Waits until this node's ledger includes everything that was acknowledged before the call. From
-  /// any thread.
+  /// Waits until this node's ledger and its published progress include everything that was
+  /// acknowledged before the call. From any thread.
   func awaitLinearizable() async -> ReadResult {
     await withCheckedContinuation { continuation in
       loop.execute {
@@ -277,9 +277,13 @@ final class DriverLoop: @unchecked Sendable {
     if environment.takeStateChanged() || (isTick && environment.isSnapshotOld()) {
       environment.publishSnapshot(driver.snapshot())
     } else {
-      environment.updateSnapshot { driver.updateProgress(of: &$0) }
+      publishProgress()
     }
+    environment.resumeGrantedReads()
   }
+
+  /// Publishes what is applied now, and the rights as of that. On the loop.
+  func publishProgress() { environment.updateSnapshot { driver.updateProgress(of: &$0) } }
 }
 
 extension DriverLoop: PeerTransportDelegate {

@@ -13,9 +13,12 @@ extension NodeGateway: FeedResource {
       index: snapshot.applied.index, sequence: EventSequence(snapshot.counts.events))
   }
 
-  /// The loop publishes before it takes the next task.
   func appliedEnd() async throws(ReadProblem) -> AppliedEnd {
-    do { return try await core.loop.submit { self.publishedEnd() }.get() } catch { throw .stopping }
+    do {
+      // The loop may take this task before the one that publishes.
+      try await core.loop.submit { self.core.publishProgress() }.get()
+    } catch { throw .stopping }
+    return publishedEnd()
   }
 
   func markedIDsAfter() -> EventSequence? { environment.currentSnapshot().markedIDsAfter }

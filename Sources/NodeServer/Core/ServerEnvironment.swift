@@ -44,6 +44,8 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   private let snapshot: Mutex<RuntimeStatus?> = Mutex(nil)
   private var waiters: [UInt64: PaymentWaiter] = [:]
   private var readWaiters: [UInt64: CheckedContinuation<ReadResult, Never>] = [:]
+  /// Granted reads that wait until the state they were granted with is published.
+  private var grantedReads: [CheckedContinuation<ReadResult, Never>] = []
   private var operatorWaiters: [UInt64: CheckedContinuation<OperatorResult, Never>] = [:]
   private var nextToken: UInt64 = 0
   private var hasStateChanged = false
@@ -177,8 +179,19 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
 
   func answerReads(_ answers: [ReadAnswer]) {
     for answer in answers {
-      readWaiters.removeValue(forKey: answer.token)?.resume(returning: answer.result)
+      guard let waiter = readWaiters.removeValue(forKey: answer.token) else { continue }
+      if answer.result == .granted {
+        grantedReads.append(waiter)
+      } else {
+        waiter.resume(returning: answer.result)
+      }
     }
+  }
+
+  /// Lets the granted reads go on. Precondition: the present state is published.
+  func resumeGrantedReads() {
+    for waiter in grantedReads { waiter.resume(returning: .granted) }
+    grantedReads.removeAll(keepingCapacity: true)
   }
 
   func answerOperators(_ answers: [OperatorAnswer]) {
