@@ -99,6 +99,12 @@ def gateway(status, code):
     return change
 
 
+def after_the_head(answer):
+    """The body arrives when a client has seen the status."""
+    time.sleep(0.02)
+    yield answer
+
+
 def first_answer_lost(world):
     counter = itertools.count()
     world.change = lambda answer: [answer] if next(counter) else None
@@ -183,6 +189,7 @@ SCENARIOS = {
         ("next", "a .*"),
         lambda world: world.cluster.replace(restores=False),
         paid(30),
+        answers(after_the_head),
         (f"send {B}", "unavailable"),
         ("account shop", "unavailable"),
         ("next", "refused:other_ledger"),

@@ -27,8 +27,11 @@ export interface Attempt {
 }
 
 /** Errors of Node's fetch before a connection exists. */
-const unsent =
+const unconnected =
   /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
+
+/** After the answer 421, Node 20 repeats a request by itself, and may fail to send its body. */
+const bodyUnsent = "UND_ERR_REQ_CONTENT_LENGTH_MISMATCH";
 
 export function problemOf(status: number, body: Fields): Refused {
   return new Refused(status, text(body.code), text(body.error), body);
@@ -104,7 +107,8 @@ export async function attempt(send: typeof fetch, request: Attempt): Promise<Rep
     const said = ending.signal.aborted
       ? "no answer in time"
       : cause?.message || cause?.code || message;
-    return { status: 0, cause: said, mayHaveRecorded: !unsent.test(cause?.code ?? "") };
+    const isUnsent = cause?.code === bodyUnsent || unconnected.test(cause?.code ?? "");
+    return { status: 0, cause: said, mayHaveRecorded: !isUnsent };
   } finally {
     clearTimeout(timer);
     forget();
