@@ -430,18 +430,27 @@ def test_under_load_the_reported_lag_is_true_through_every_failure(site, store):
 def test_requests_grow_with_what_is_new(site, store):
     s = site()
     s.cluster.fill(20)
-    s.back_up()
     with proxy(store) as seen:
-        s.back_up(AWS_ENDPOINT_URL=seen.url)
+
+        def backs_up_twice_without_a_new_event():
+            """A node logs events about its clock at any time."""
+            s.url, before = Bucket(store).url, s.sequence()
+            s.back_up()
+            seen.requests.clear()
+            s.back_up(AWS_ENDPOINT_URL=seen.url)
+            return s.sequence() == before
+
+        eventually(backs_up_twice_without_a_new_event)
         assert [one.command for one in seen.requests] == ["GET"] * 7
         follower = s.follow(AWS_ENDPOINT_URL=seen.url)
-        eventually(follower.sequence)
+        before = eventually(follower.sequence)
         seen.requests.clear()
         for round in range(2):
             s.cluster.pay(f"p{round}")
             eventually(lambda: follower.sequence() == s.sequence())
-        sizes = [len(one.body) for one in seen.requests if one.command == "PUT"]
-        assert len(sizes) in (4, 5) and len(seen.requests) <= len(sizes) + 4
+        commands = [one.command for one in seen.requests]
+        puts, new = commands.count("PUT"), s.sequence() - before
+        assert 4 <= puts <= 2 * new + 1 and len(commands) <= puts + 2 * new
 
 
 @pytest.mark.slow
