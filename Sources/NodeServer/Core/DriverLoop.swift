@@ -188,19 +188,15 @@ final class DriverLoop: @unchecked Sendable {
     isLong: Bool = false, _ body: @escaping @Sendable (inout LedgerState) -> R
   ) -> EventLoopFuture<R> {
     if !isLong, let result = driver.withLedger(body) { return loop.makeSucceededFuture(result) }
-    let promise = loop.makePromise(of: R.self)
-    environment.stages.read(isLong: isLong) { work in promise.succeed(work.withLedger(body)) }
-    lendLedger()
-    return promise.futureResult
+    defer { lendLedger() }
+    return environment.stages.read(isLong: isLong) { $0.withLedger(body) }
   }
 
   /// The ledger and its position as they are now, for a snapshot; see ``Replica/LedgerWork``'s
   /// `image`. On the loop.
   func image() -> EventLoopFuture<StateImage?> {
-    let promise = loop.makePromise(of: StateImage?.self)
-    environment.stages.read { work in promise.succeed(work.image()) }
-    lendLedger()
-    return promise.futureResult
+    defer { lendLedger() }
+    return environment.stages.read { $0.image() }
   }
 
   /// Looks up an id among the waiting payments, and then in the ledger. In the other order, a

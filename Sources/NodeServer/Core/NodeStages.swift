@@ -29,7 +29,7 @@ final class NodeStages: @unchecked Sendable {
   private let lookups: NIOThreadPool
   private let listLimit = RequestLimit(listCountMax)
   private let lookupLimit = RequestLimit(lookupCountMax)
-  private let readings = Mutex(WaitingReads<@Sendable (LedgerWork) -> Void>())
+  private let readings = Mutex(WaitingReads<@Sendable (LedgerWork) -> @Sendable () -> Void>())
   /// Called on `loop` with each batch.
   var built: ((BatchWork) -> Void)?
   /// Called on `loop` when the ledger is back.
@@ -110,15 +110,29 @@ final class NodeStages: @unchecked Sendable {
       guard case .active = state else { return }
       var work = work
       work.run()
-      for reading in readings.withLock({ $0.take() }) { reading(work) }
+      let answers = readings.withLock { $0.take() }.map { $0(work) }
       let applied = work
-      loop.execute { self.applied?(applied) }
+      loop.execute {
+        // In this order, no reader knows more than the loop, which has the rights.
+        self.applied?(applied)
+        for answer in answers { answer() }
+      }
     }
   }
 
   /// Lets `body` read the ledger after a work of the ledger stage. `isLong`: it takes milliseconds.
-  func read(isLong: Bool = false, _ body: @escaping @Sendable (LedgerWork) -> Void) {
-    readings.withLock { $0.add(body, isLong: isLong) }
+  func read<R: Sendable>(
+    isLong: Bool = false, _ body: @escaping @Sendable (LedgerWork) -> R
+  ) -> EventLoopFuture<R> {
+    let promise = loop.makePromise(of: R.self)
+    readings.withLock {
+      $0.add(
+        { work in
+          let result = body(work)
+          return { promise.succeed(result) }
+        }, isLong: isLong)
+    }
+    return promise.futureResult
   }
 
   /// Whether a function still waits for the ledger.
