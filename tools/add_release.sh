@@ -12,7 +12,7 @@ commit=$(git rev-parse --short=8 HEAD)
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/test.sh --filter Released --filter StoredDataTests
-SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/checks/test_applications.sh -k python_name
+SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/checks/test_applications.sh -k public_names
 cp data/openapi.json "$scratch/$commit-openapi.json"
 cp "$scratch/$commit"* data/released
 say "Wrote data/released/$commit*. Add the release to Sources/Manual/Releases.md, and raise the"

@@ -5,7 +5,7 @@
 #     worlds    2,000 simulated clusters with new seeds, and 1,000 clocks
 #     chaos     10 minutes of faults on real nodes; needs root
 #     fuzz      one minute for each decoder
-#     upgrade   a rolling upgrade from each of the releases f1c1077d, d0bd516b and 484cbf6a
+#     upgrade   a rolling upgrade from each release since 1.0.0
 #     applications   the tests of tools/checks/test_applications.sh that are marked as slow
 #     clients   payments by real HTTP clients, directly and through nginx
 #     install   a fresh clone: installation, the demo, a package that uses SyncpayKit
@@ -36,7 +36,7 @@ for check in "$@"; do
       ;;
     chaos) tools/checks/chaos.sh --minutes 10 ;;
     fuzz) tools/checks/fuzz.sh all 60 ;;
-    upgrade) for release in f1c1077d d0bd516b 484cbf6a; do tools/upgrade_test.sh "$release"; done ;;
+    upgrade) for release in f1c1077d d0bd516b 484cbf6a d4bd6a75; do tools/upgrade_test.sh "$release"; done ;;
     applications) tools/checks/test_applications.sh -m slow ;;
     clients) tools/checks/test_clients.sh ;;
     install) tools/checks/test_install.sh ;;

@@ -272,6 +272,15 @@ def start(tmp_path):
             cluster.kill(n)
 
 
+@pytest.fixture(scope="module")
+def store(tmp_path_factory):
+    """A store with the interface of S3: MinIO, or the one that SYNCPAY_STORE names."""
+    kind = os.environ.get("SYNCPAY_STORE", "minio")
+    made = importlib.import_module("stores").Store(kind, tmp_path_factory.mktemp("store"))
+    yield made
+    made.kill()
+
+
 @pytest.fixture(scope="session")
 def packages(tmp_path_factory):
     """The directory with all packages. SYNCPAY_PACKAGES may name one, since they take minutes."""

@@ -16,16 +16,9 @@ from datetime import datetime
 import httpx
 import pytest
 from conftest import BIN, certificate, eventually, every_type, free_address, operate, run
-from stores import HOST, KEY, SECRET, Bucket, Store, proxy, refusal
+from stores import HOST, KEY, SECRET, Bucket, proxy, refusal
 
 SMALL = "segment.bytes_max=65536", "scrub.bytes_per_second=0"
-
-
-@pytest.fixture(scope="module")
-def store(tmp_path_factory):
-    made = Store(os.environ.get("SYNCPAY_STORE", "minio"), tmp_path_factory.mktemp("store"))
-    yield made
-    made.kill()
 
 
 class Site:

@@ -6,10 +6,12 @@ import json
 import os
 import shutil
 import tarfile
+from pathlib import Path
 from urllib.parse import quote
 
 import pytest
 from conftest import BIN, ROOT, run
+from stores import Bucket
 
 RELEASED = ROOT / "data/released"
 
@@ -43,19 +45,45 @@ def python_names():
                 yield from signature(f"{name}.{member}", inner) if is_function else ()
 
 
-def test_every_python_name_stays():
+def client_names(language):
+    drivers = ROOT / "Tests/Applications/drivers"
+    if language == "go":
+        return run("go", "run", "./names", ROOT / "tools/go", cwd=drivers / "go").splitlines()
+    if language == "typescript":
+        compiler = Path(shutil.which("tsc")).resolve().parents[1]
+        index = ROOT / "tools/typescript/src/index.ts"
+        return run("node", drivers / "names.mjs", compiler, index).splitlines()
+    return [line for line in python_names() if "._" not in line or ".__" in line]
+
+
+def broken_names(old, new):
+    """The names that are gone, and the arguments that a call of the release does not give."""
+    gone = {line for line in old - new if not line.endswith(" is needed")}
+    needed = {line for line in new - old if line.endswith(" is needed")}
+    return gone | {line for line in needed if line.split("(")[0] in old}
+
+
+@pytest.mark.parametrize("language", ["python", "typescript", "go"])
+def test_the_public_names_of_a_client_stay(language):
     """tools/add_release.sh sets SYNCPAY_WRITE_RELEASE."""
-    offered = {line for line in python_names() if "._" not in line or ".__" in line}
+    offered = set(client_names(language))
     if path := os.environ.get("SYNCPAY_WRITE_RELEASE"):
-        with open(f"{path}.python-api", "w") as file:
-            file.writelines(line + "\n" for line in sorted(offered))
-    files = list(RELEASED.glob("*.python-api"))
+        Path(f"{path}.{language}-api").write_text("".join(f"{line}\n" for line in sorted(offered)))
+    files = list(RELEASED.glob(f"*.{language}-api"))
     assert files
     for file in files:
         old = set(file.read_text().splitlines())
-        assert not {line for line in old - offered if not line.endswith(" is needed")}
-        needed = {line for line in offered - old if line.endswith(" is needed")}
-        assert not {line for line in needed if line.split("(")[0] in old}
+        assert any("Client" in line for line in old)
+        assert not broken_names(old, offered), file.name
+
+
+def test_a_lost_name_and_a_new_required_argument_are_found():
+    old = {"pay", "pay(0) is needed", "Hold"}
+    assert not broken_names(old, {"pay", "pay(0) is optional", "Hold", "new", "new(0) is needed"})
+    assert broken_names(old, {"pay", "pay(0) is needed", "pay(0).fee is needed"}) == {
+        "Hold",
+        "pay(0).fee is needed",
+    }
 
 
 def described(value, path=""):
@@ -144,23 +172,29 @@ def read(http, path):
     page = http.get(path).json()
     if "next_cursor" not in page:
         return page
-    [items] = [value for value in page.values() if isinstance(value, list)]
+    items = next(value for value in page.values() if isinstance(value, list))
     rest = (
         page["next_cursor"] and f"{path.split('&cursor=')[0]}&cursor={quote(page['next_cursor'])}"
     )
     return items + (read(http, rest) if rest else [])
 
 
+def unpack_operations(commit, directory):
+    with tarfile.open(RELEASED / f"{commit}-operations.tar.gz") as archive:
+        archive.extractall(directory, filter="data")
+
+
+@pytest.mark.parametrize("commit", ["484cbf6a", "d4bd6a75"])
 @pytest.mark.parametrize(
-    "removed", [[], pytest.param(["snapshots", "ids", "results"], marks=pytest.mark.slow)]
+    "removed", [[], pytest.param(["snapshots", "ids", "results", "index"], marks=pytest.mark.slow)]
 )
-def test_stored_operations_keep_their_answers_and_digests(removed, start, tmp_path):
-    with tarfile.open(RELEASED / "484cbf6a-operations.tar.gz") as archive:
-        archive.extractall(tmp_path, filter="data")
+def test_stored_operations_keep_their_answers_and_digests(commit, removed, start, tmp_path):
+    unpack_operations(commit, tmp_path)
     expected = json.loads((tmp_path / "expected.json").read_text())
     data = (tmp_path / "n1").rename(tmp_path / "node0")
-    for folder in removed:
-        shutil.rmtree(data / folder)
+    for folder in data.iterdir():
+        if folder.name in removed:
+            shutil.rmtree(folder)
 
     def audit(*words, status=0):
         run(f"{BIN}/syncpay-audit", *words, "--policy", tmp_path / "trusted.txt", status=status)
@@ -183,3 +217,22 @@ def test_stored_operations_keep_their_answers_and_digests(removed, start, tmp_pa
         assert answer["duplicate"] and keeps(
             {k: old[k] for k in ("code", "event", "entries")}, answer
         )
+
+
+def test_the_bucket_of_a_release_verifies_and_restores(store, tmp_path):
+    unpack_operations("d4bd6a75", tmp_path)
+    bucket, objects = Bucket(store, prefix="ledger"), tmp_path / "bucket"
+    for path in filter(Path.is_file, objects.rglob("*")):
+        bucket[str(path.relative_to(objects))] = path.read_bytes()
+
+    def command(program, *words):
+        return run(f"{BIN}/{program}", *words, cwd=tmp_path, env=store.variables())
+
+    def balances(directory):
+        report = command("syncpay-audit", "ledger", directory, "--format=json")
+        return json.JSONDecoder().raw_decode(report)[0]["accounts"]
+
+    policy = "--policy=trusted.txt"
+    command("syncpay-audit", "verify", bucket.url, policy)
+    command("syncpay", "restore", bucket.url, "--data=restored", "--number=1", policy)
+    assert balances("restored") == balances("n1") != []

@@ -8,8 +8,7 @@ extension EndToEnd {
     /// without their endings.
     @Test func `every name of every release is still offered`() async throws {
       let releases = try OfferedNames.released()
-      #expect(
-        Set(releases.map(\.commit)).isSuperset(of: ["c65e216", "f1c1077d", "d0bd516b", "484cbf6a"]))
+      #expect(Set(releases.map(\.commit)).isSuperset(of: StoredData.releases))
       try await withCluster { cluster in
         // Some fields appear only after the first clock reports and checkpoints.
         var offered: Set<String> = []

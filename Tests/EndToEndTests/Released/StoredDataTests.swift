@@ -6,7 +6,7 @@ extension EndToEnd {
   @Suite struct StoredDataTests {
     @Test func `the data of every release is there`() {
       let released = StoredData.archives(in: "released")
-      for commit in ["c65e216", "f1c1077d", "d0bd516b", "484cbf6a"] {
+      for commit in StoredData.releases {
         #expect(released.contains("released/\(commit).tar.gz"))
       }
       #expect(StoredData.archives(in: "format-1").count >= 4)
