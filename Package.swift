@@ -22,7 +22,6 @@ let jwt = Target.Dependency.product(name: "JWTKit", package: "jwt-kit")
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let arguments = Target.Dependency.product(
   name: "ArgumentParser", package: "swift-argument-parser")
-let hummingbird = Target.Dependency.product(name: "HummingbirdCore", package: "hummingbird")
 let systemPackage = Target.Dependency.product(name: "SystemPackage", package: "swift-system")
 let lifecycle = Target.Dependency.product(
   name: "ServiceLifecycle", package: "swift-service-lifecycle")
@@ -80,7 +79,6 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
     // Its trait JSON needs all of Foundation, whose Unicode tables add 39 MB to a program.
     .package(url: "https://github.com/apple/swift-configuration", from: "1.4.0", traits: []),
-    .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1"),
     .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
     .package(url: "https://github.com/swiftlang/swift-subprocess", from: "1.0.2"),
@@ -198,7 +196,7 @@ let package = Package(
         "CHost", "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger",
         "SegmentLog", "Trust", "Telemetry", "Certificates", "PlainText", "Diagnosis", "HostFiles",
         "OldPayments", "Replica", "NodeRuntime", "NodeAPI", nioCore, nioPosix, nioHTTP1, nioSSL,
-        x509, hummingbird, httpClient, lifecycle, logging, configuration,
+        x509, httpClient, lifecycle, logging, configuration,
       ]),
     library(
       "Simulation",

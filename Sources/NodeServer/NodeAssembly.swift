@@ -234,7 +234,7 @@ extension NodeAssembly {
         settings.authentication, tokens: tokens, counters: environment.counters
       ) { clock.clientSeconds }
     let isListening = Atomic(false)
-    let server = try makeHTTPServer(
+    let server = makeHTTPServer(
       configuration: configuration, tls: tls, authenticator: authenticator, node: node,
       eventLoopGroup: group, logger: logger,
       onRunning: { port in

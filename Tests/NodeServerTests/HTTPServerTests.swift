@@ -41,7 +41,7 @@ func withServer(
   configure(&configuration)
   let (ports, found) = AsyncStream.makeStream(of: Int.self)
   let logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
-  let server = try makeHTTPServer(
+  let server = makeHTTPServer(
     configuration: configuration, node: node, logger: logger,
     onRunning: {
       found.yield($0)

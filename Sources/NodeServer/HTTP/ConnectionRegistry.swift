@@ -125,26 +125,15 @@ final class ConnectionHandler: ChannelDuplexHandler {
   }
 
   func handlerAdded(context: ChannelHandlerContext) {
-    do { try tls?.protect(context.pipeline.syncOperations) } catch {
-      return context.close(promise: nil)
-    }
-    guard context.channel.isActive else { return }
-    // HAZARD: a channel that is closed while it is set up ends the server's accept loop.
-    let channel = context.channel
-    context.eventLoop.assumeIsolated().execute { [self] in enter(channel) }
+    do { try tls?.protect(context.pipeline.syncOperations) } catch { context.close(promise: nil) }
   }
 
   func channelActive(context: ChannelHandlerContext) {
-    enter(context.channel)
-    context.fireChannelActive()
-  }
-
-  private func enter(_ channel: any Channel) {
-    guard entry == nil, channel.isActive else { return }
-    let entry = ConnectionRegistry.Entry(channel)
+    let entry = ConnectionRegistry.Entry(context.channel)
     self.entry = entry
+    closeWhenIdle(context.channel, after: idleLimit)
+    context.fireChannelActive()
     registry.add(entry)
-    closeWhenIdle(channel, after: idleLimit)
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {

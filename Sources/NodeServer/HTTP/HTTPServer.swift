@@ -1,5 +1,4 @@
 import Glibc
-import HummingbirdCore
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -23,7 +22,7 @@ func makeHTTPServer(
   authenticator: Authenticator? = nil, node: NodeResources,
   eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton, logger: Logger,
   onRunning: @escaping @Sendable (_ port: Int) async -> Void = { _ in }
-) throws -> some Service {
+) -> some Service {
   let responder = HTTPResponder(
     node: node, configuration: configuration, authenticator: authenticator,
     certificates: tls?.clients, logger: logger)
@@ -33,28 +32,15 @@ func makeHTTPServer(
       "fewer HTTP connections than configured: the limit of open files is low",
       metadata: ["connections_max": "\(connectionsMax)"])
   }
-  let registry = ConnectionRegistry(connectionsMax: connectionsMax)
-  let connections = HTTPConnections(
-    responder: responder, registry: registry, tls: tls, configuration: configuration)
-  return Server(
-    childChannelSetup: connections,
-    configuration: ServerConfiguration(
-      address: configuration.socketPath.map { .unixDomainSocket(path: $0) }
-        ?? .hostname(configuration.host, port: configuration.port),
-      backlog: configuration.backlog),
-    onServerRunning: { channel in
-      try? await channel.pipeline.addHandler(AcceptErrorHandler(logger: logger), position: .first)
-        .get()
-      // Members of the node's group may connect, and others may not.
-      if let path = configuration.socketPath { chmod(path, 0o660) }
-      await onRunning(channel.localAddress?.port ?? configuration.port)
-    },
-    eventLoopGroup: eventLoopGroup, logger: logger)
+  return HTTPServer(
+    responder: responder, registry: ConnectionRegistry(connectionsMax: connectionsMax), tls: tls,
+    configuration: configuration, eventLoopGroup: eventLoopGroup, logger: logger,
+    onRunning: onRunning)
 }
 
-/// Sets up the connections of an HTTP server, and waits for their end.
-private struct HTTPConnections: ServerChildChannel {
-  struct Connection: ServerChildChannelValue {
+/// Accepts connections, sets them up, and waits for their end.
+private struct HTTPServer: Service {
+  private struct Connection {
     let channel: any Channel
     let handler: NIOLoopBound<RequestHandler>
   }
@@ -63,40 +49,85 @@ private struct HTTPConnections: ServerChildChannel {
   let registry: ConnectionRegistry
   let tls: HTTPTLS?
   let configuration: HTTPServerConfiguration
+  let eventLoopGroup: any EventLoopGroup
+  let logger: Logger
+  let onRunning: @Sendable (_ port: Int) async -> Void
 
-  func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Connection> {
-    channel.eventLoop.makeCompletedFuture {
-      let pipeline = channel.pipeline.syncOperations
-      var limits = NIOHTTPDecoderLimitConfiguration()
-      limits.maxHeaderFieldSize = configuration.headerByteCountMax
-      limits.maxHeaderListSize = configuration.headerByteCountMax
-      limits.maxHeaderFieldCount = configuration.headerCountMax
-      // The encoder would write chunks also for HTTP/1.0 and after HEAD.
-      var encoding = HTTPResponseEncoder.Configuration()
-      encoding.automaticallySetFramingHeaders = false
-      try pipeline.configureHTTPServerPipeline(
-        withPipeliningAssistance: false, withErrorHandling: false,
-        withOutboundHeaderValidation: false,
-        withEncoderConfiguration: encoding, withDecoderLimitConfiguration: limits)
-      let limit = TimeAmount.nanoseconds(configuration.requestNanosecondsMax)
-      let handler = RequestHandler(responder, registry, on: channel.eventLoop)
-      try pipeline.addHandlers([
-        RequestDeadlineHandler(limit: limit),
-        ConnectionHandler(
-          registry, tls, stallLimit: limit,
-          idleLimit: .nanoseconds(configuration.idleNanosecondsMax)
-        ), handler,
-      ])
-      return Connection(
-        channel: channel, handler: NIOLoopBound(handler, eventLoop: channel.eventLoop))
+  func run() async throws {
+    let (connections, accepted) = AsyncStream.makeStream(of: Connection.self)
+    let listener = try await listen(accepted)
+    listener.closeFuture.whenComplete { _ in accepted.finish() }
+    await withGracefulShutdownHandler {
+      await onRunning(listener.localAddress?.port ?? configuration.port)
+      await withDiscardingTaskGroup { group in
+        for await connection in connections { group.addTask { await serve(connection) } }
+        // Cancellation ends the loop too, and the listener is still open then.
+        try? await listener.close()
+      }
+    } onGracefulShutdown: {
+      listener.close(promise: nil)
     }
   }
 
+  private func listen(_ accepted: AsyncStream<Connection>.Continuation) async throws -> any Channel
+  {
+    let bootstrap = ServerBootstrap(group: eventLoopGroup)
+      .serverChannelOption(.backlog, value: Int32(clamping: configuration.backlog))
+      .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+      .serverChannelInitializer { $0.pipeline.addHandler(AcceptErrorHandler(logger: logger)) }
+      // A client may end its side of the connection after the request, and still read the response.
+      .childChannelOption(.allowRemoteHalfClosure, value: true)
+      .childChannelInitializer { channel in
+        channel.eventLoop.makeCompletedFuture {
+          // The error closes a connection that arrives after the server has stopped accepting.
+          if case .terminated = accepted.yield(try setUp(channel)) { throw CancellationError() }
+        }
+      }
+    guard let path = configuration.socketPath else {
+      return try await bootstrap.bind(host: configuration.host, port: configuration.port).get()
+    }
+    let listener =
+      try await bootstrap.bind(unixDomainSocketPath: path, cleanupExistingSocketFile: true).get()
+    // Members of the node's group may connect, and others may not.
+    chmod(path, 0o660)
+    return listener
+  }
+
+  private func setUp(_ channel: any Channel) throws -> Connection {
+    let pipeline = channel.pipeline.syncOperations
+    var limits = NIOHTTPDecoderLimitConfiguration()
+    limits.maxHeaderFieldSize = configuration.headerByteCountMax
+    limits.maxHeaderListSize = configuration.headerByteCountMax
+    limits.maxHeaderFieldCount = configuration.headerCountMax
+    // The encoder would write chunks also for HTTP/1.0 and after HEAD.
+    var encoding = HTTPResponseEncoder.Configuration()
+    encoding.automaticallySetFramingHeaders = false
+    try pipeline.configureHTTPServerPipeline(
+      withPipeliningAssistance: false, withErrorHandling: false,
+      withOutboundHeaderValidation: false,
+      withEncoderConfiguration: encoding, withDecoderLimitConfiguration: limits)
+    let limit = TimeAmount.nanoseconds(configuration.requestNanosecondsMax)
+    let handler = RequestHandler(responder, registry, on: channel.eventLoop)
+    try pipeline.addHandlers([
+      RequestDeadlineHandler(limit: limit),
+      ConnectionHandler(
+        registry, tls, stallLimit: limit,
+        idleLimit: .nanoseconds(configuration.idleNanosecondsMax)
+      ), handler,
+    ])
+    return Connection(
+      channel: channel, handler: NIOLoopBound(handler, eventLoop: channel.eventLoop))
+  }
+
   /// Returns when the connection is closed and no task works for it any more.
-  func handle(value connection: Connection, logger: Logger) async {
+  private func serve(_ connection: Connection) async {
     let channel = connection.channel
     await withTaskCancellationHandler {
-      try? await channel.closeFuture.get()
+      await withGracefulShutdownHandler {
+        try? await channel.closeFuture.get()
+      } onGracefulShutdown: {
+        channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
+      }
     } onCancel: {
       channel.close(promise: nil)
     }

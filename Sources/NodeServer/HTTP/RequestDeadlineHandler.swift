@@ -70,10 +70,8 @@ final class RequestDeadlineHandler: ChannelInboundHandler {
   }
 }
 
-/// Keeps the listening socket open when a connection cannot be accepted, for example because no
-/// file descriptor is free.
-///
-/// HAZARD: without this handler one such error ends the server's accept loop.
+/// Logs that a connection cannot be accepted, for example because no file descriptor is free. The
+/// listening socket stays open.
 final class AcceptErrorHandler: ChannelInboundHandler, Sendable {
   typealias InboundIn = Any
 
