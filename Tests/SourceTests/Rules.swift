@@ -144,23 +144,45 @@ enum Rules {
     return false
   }
 
-  /// The simulator's faults on purpose, and the targets that may name them.
-  static let canaries = [
-    "commitsEarlierTerms": ["Raft", "Simulation"], "appliesAgain": ["Ledger", "Simulation"],
-    "forgetsOldIDs": ["Ledger", "Simulation"], "ignoresCeilings": ["Ledger", "Simulation"],
-    "countsPresenceAlone": ["Audit", "Simulation"],
-    "countsDownMembers": ["Replica", "Simulation"], "logsAboveLevel": ["Replica", "Simulation"],
-  ]
-
-  static func misplacedCanaries(_ file: SourceFile) -> [String] {
-    var found: [String] = []
-    for (number, line) in file.code.enumerated() {
-      for (name, targets) in canaries.sorted(by: { $0.key < $1.key })
-      where line.hasToken(name) && !targets.contains(file.target) {
-        found.append("\(file.place(number + 1)): \(name) is the simulator's alone")
+  /// The deliberate bugs that the simulator can turn on in production code, each with the target
+  /// that declares it. They are the members of all types whose names end in `Canary`.
+  static func canaries(in files: [SourceFile]) -> [String: String] {
+    var found = ["appliesUncommitted": "Replica"]
+    for file in files where file.target != "Simulation" {
+      for (start, line) in file.code.enumerated()
+      where line.contains("Canary") && line.contains(/\b(enum|struct|extension) \w*Canary\b/) {
+        for member in file.code[start...(end(ofBodyFrom: start, in: file) ?? start)] {
+          if let name = declaredCanary(member) { found[name] = file.target }
+        }
       }
     }
     return found
+  }
+
+  private static func declaredCanary(_ line: String) -> String? {
+    line.firstMatch(of: /(?:static let|static var|case) (\w+)/).map { String($0.1) }
+  }
+
+  /// The replica decides when to expire holds, so it has its share of this bug of the ledger.
+  private static let canaryReaders = ["expiresEarly": "Replica"]
+
+  /// Only the simulator may turn a deliberate bug on. The target that declares it may test for it.
+  static func misplacedCanaries(_ file: SourceFile, _ canaries: [String: String]) -> [String] {
+    guard file.target != "Simulation" else { return [] }
+    return file.code.enumerated().flatMap { number, line in
+      line.split { !$0.isNamePart }.map(String.init).filter { name in
+        guard let owner = canaries[name] else { return false }
+        let uses = [
+          "contains(.\(name))", "== .\(name)", "!= .\(name)", "configuration.\(name) &&",
+          "var \(name) = false",
+        ]
+        // A local variable may have the same name.
+        let isMember = line.contains(".\(name)") || line.contains("\(name) =")
+        let isHarmless =
+          !isMember || declaredCanary(line) == name || uses.contains { line.contains($0) }
+        return !isHarmless || ![owner, canaryReaders[name]].contains(file.target)
+      }.map { "\(file.place(number + 1)): \($0) is the simulator's alone" }
+    }
   }
 
   static func unfinished(_ file: SourceFile) -> [String] {
@@ -202,7 +224,7 @@ enum Rules {
     return file.code.enumerated().compactMap { number, line in
       let text = line.trimmed
       guard starts.contains(where: { text.hasPrefix($0) || text.contains(" " + $0) }),
-        !text.contains("."), let end = end(ofBodyFrom: number, in: file)
+        let end = end(ofBodyFrom: number, in: file)
       else { return nil }
       let count = end - number + 1
       return count > functionLineCountMax

@@ -61,11 +61,13 @@ import Testing
   @Test func `nothing is left unfinished`() { expectNone(files.flatMap(Rules.unfinished)) }
 
   @Test func `only the simulator names what is broken on purpose`() {
-    expectNone(files.flatMap(Rules.misplacedCanaries))
+    let canaries = Rules.canaries(in: files)
+    expectNone(files.flatMap { Rules.misplacedCanaries($0, canaries) })
+    #expect(Set(canaries.values) == ["Audit", "Ledger", "Raft", "Replica"])
+    #expect(canaries.values.count { $0 == "Ledger" } >= 8)
     // A rule about a name that does not exist in the sources would check nothing.
-    for name in Rules.canaries.keys {
-      #expect(files.contains { $0.code.contains { $0.hasToken(name) } }, "\(name)")
-    }
+    let simulator = files.filter { $0.target == "Simulation" }.flatMap(\.code)
+    for name in canaries.keys { #expect(simulator.contains { $0.hasToken(name) }, "\(name)") }
   }
 
   @Test func `what the compiler must believe is proved in words`() {
@@ -153,10 +155,31 @@ import Testing
     #expect(Rules.banned(file(line, in: "HostFiles"), Rules.impurities).isEmpty)
   }
 
-  @Test func `a canary named elsewhere is found`() {
-    #expect(
-      Rules.misplacedCanaries(file("a.canary = .appliesAgain", in: "NodeServer")).count == 1)
-    #expect(Rules.misplacedCanaries(file("a.canary = .appliesAgain", in: "Simulation")).isEmpty)
+  @Test func `a canary that is named elsewhere or turned on is found`() {
+    let declaring = file(
+      """
+      struct LedgerCanary: OptionSet {
+        static let new = LedgerCanary(rawValue: 1)
+      }
+      struct Other {
+        static let other = 1
+        enum Canary {
+          case nested
+        }
+      }
+      """, in: "Ledger")
+    let canaries = Rules.canaries(in: [declaring])
+    #expect(canaries.filter { $0.value == "Ledger" }.keys.sorted() == ["nested", "new"])
+    #expect(Rules.misplacedCanaries(declaring, canaries).isEmpty)
+    func count(_ line: String, in target: String) -> Int {
+      Rules.misplacedCanaries(file(line, in: target), canaries).count
+    }
+    #expect(count("a.canary = .new", in: "Simulation") == 0)
+    #expect(count("a.canary = .new", in: "NodeServer") == 1)
+    #expect(count("a.canary = .new", in: "Ledger") == 1)
+    #expect(count("if canary.contains(.new) {", in: "Ledger") == 0)
+    #expect(count("if canary.contains(.new) {", in: "NodeServer") == 1)
+    #expect(count("configuration.appliesUncommitted = true", in: "Replica") == 1)
   }
 
   @Test func `an opening that is a method of ours is no impurity`() {
@@ -174,6 +197,10 @@ import Testing
   @Test func `a long function, a long file and a dead file are found`() {
     let body = String(repeating: "  a()\n", count: 69)
     #expect(Rules.longFunctions(file("func a(b: () -> Int = { 1 }) {\n\(body)}")).count == 1)
+    for head in ["func a(b: Self.B = .c) {", "init(a: Double = 0.5) {", "func a<T.U>(b: C...) {"] {
+      #expect(Rules.longFunctions(file("\(head)\n\(body)}")).count == 1, "\(head)")
+    }
+    #expect(Rules.longFunctions(file("let a: A = .init(b) {\n\(body)}")).isEmpty)
     let shorter = String(repeating: "  a()\n", count: 68)
     #expect(Rules.longFunctions(file("func a() {\n\(shorter)}")).isEmpty)
     #expect(Rules.longFunctions(file("protocol P {\n  func a()\n\n\(body)}")).isEmpty)
