@@ -216,8 +216,7 @@ let package = Package(
       "NodeCommand",
       [
         "Bytes", "HybridTime", "JSONText", "PlainText", "HostFiles", "NodeServer", "CommandKit",
-        arguments, logging,
-        lifecycle, unixSignals,
+        "BuildInfo", arguments, logging, lifecycle, unixSignals,
       ]),
     command("syncpayd", ["CommandKit", "NodeCommand", arguments]),
     command("syncpayd-wrong-clock", ["NodeCommand", "NodeServer", arguments]),
@@ -227,7 +226,7 @@ let package = Package(
         "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence",
         "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit",
         "Diagnosis", "Books", "Trust", "ClusterKit", "Telemetry", "Backups", "LedgerRecords",
-        "Reconciliation", "Buckets", x509,
+        "Reconciliation", "Buckets", "BuildInfo", x509,
         arguments, crypto, nioCore, nioPosix, nioHTTP1,
       ]),
     command(
@@ -242,7 +241,7 @@ let package = Package(
       [
         "CLZ4", "Bytes", "JSONText", "PlainText", "CommandKit", "Evidence", "HybridTime", "Ledger",
         "SegmentLog", "HostFiles", "Timeline", "Certificates", "Audit", "ClusterKit", "ClockAudit",
-        "LedgerRecords", arguments, histogram, nioCore, nioPosix, nioSSL,
+        "LedgerRecords", "BuildInfo", arguments, histogram, nioCore, nioPosix, nioSSL,
       ]),
     command(
       "syncpay-sim",
@@ -316,8 +315,11 @@ let package = Package(
       ]),
     tests(
       "BenchTests",
-      ["syncpay-bench", "CommandKit", "JSONText", "Bytes", arguments, nioCore, nioPosix]),
-    tests("EndToEndTests", ["Bytes", "CommandKit", "SyncpayClient", "SyncpayKit"]),
+      [
+        "syncpay-bench", "BuildInfo", "CommandKit", "JSONText", "Bytes", arguments, nioCore,
+        nioPosix,
+      ]),
+    tests("EndToEndTests", ["BuildInfo", "Bytes", "CommandKit", "SyncpayClient", "SyncpayKit"]),
     tests("SourceTests", []),
   ]
 )

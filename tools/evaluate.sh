@@ -27,7 +27,7 @@ if [[ " $* " != *" --help "* && " $* " != *" -h "* ]]; then
     fail "missing: etcd-server, nghttp2-client"
   compgen -G '/usr/lib/postgresql/*/bin/pg_basebackup' >/dev/null || without_service postgresql ||
     fail "missing: postgresql"
-  build_release syncpayd syncpay syncpay-audit syncpay-bench syncpay-sim
+  build_programs release syncpayd syncpay syncpay-audit syncpay-bench syncpay-sim
 fi
 
 ulimit -n "$(ulimit -Hn)" # For 5,000 clients.

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Stands between swiftc and the compiler in release builds, to give each module its options. SwiftPM
-# has no way to do that for dependencies. tools/setup.sh sets SYNCPAY_FRONTEND to the compiler, and
-# SYNCPAY_SOURCES to the directory of our modules.
+# Stands between swiftc and the compiler in the quick and the optimized build, to give each module its
+# options. SwiftPM has no way to do that for dependencies. tools/setup.sh sets SYNCPAY_FRONTEND to the
+# compiler, and SYNCPAY_SOURCES to the directory of our modules. SwiftPM does not notice a change of
+# this file: a module gets its new options when it is next compiled.
 set -euo pipefail
 
 # The compiler allocates many small objects: a larger cache and huge pages make it faster.
@@ -9,32 +10,43 @@ export GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=2000:glib
 
 module=
 previous=
+is_quick=no
 for argument in "$@"; do
   if [ "$previous" = -module-name ]; then module=$argument; fi
+  if [ "$argument" = SYNCPAY_QUICK ]; then is_quick=yes; fi
   previous=$argument
 done
 
+is_optimized() {
+  if [ "$is_quick" = yes ]; then
+    # Those that save the tests and the simulator more time than their optimization takes.
+    case $module in
+      Bytes | HybridTime | JSONText | Evidence | SegmentLog | LedgerRecords | Ledger | Raft | \
+        ClockSync | Replica | NodeRuntime | Simulation | LedgerModel | Books | \
+        NIOCore | NIOPosix | NIOConcurrencyHelpers | _NIODataStructures) return 0 ;;
+      *) return 1 ;;
+    esac
+  fi
+  # All but the tests, the libraries that read options or start processes, and those that are linked
+  # but hardly called. No payment passes through their compiled code.
+  case $module in
+    *Tests | ArgumentParser | ArgumentParserToolInfo | Configuration | Subprocess | SystemPackage | \
+      ServiceLifecycle | NIOHTTP2 | NIOHPACK | NIOSOCKS | NIOHTTPCompression | NIOEmbedded | \
+      Algorithms | AsyncAlgorithms | OrderedCollections | CryptoExtras) return 1 ;;
+  esac
+}
+
 options=("$@")
-case $module in
-  '') ;;
-  *Tests)
-    # Optimizing tests takes longer than running them. Only the shared runtime has swift-testing.
-    options=()
-    for argument in "$@"; do
-      [ "$argument" = -use-static-resource-dir ] || options+=("${argument/%swift_static/swift}")
-    done
-    options+=(-Onone)
-    ;;
-  # Libraries that read options or start processes, and those that are linked but hardly called. No
-  # payment passes through their compiled code.
-  ArgumentParser | ArgumentParserToolInfo | Configuration | Subprocess | SystemPackage | \
-    ServiceLifecycle | NIOHTTP2 | NIOHPACK | NIOSOCKS | NIOHTTPCompression | NIOEmbedded | \
-    Algorithms | AsyncAlgorithms | OrderedCollections | CryptoExtras)
-    options+=(-Onone)
-    ;;
-  *)
-    # The tests use the same modules as the programs.
-    if [ -d "$SYNCPAY_SOURCES/${module//_/-}" ]; then options+=(-enable-testing); fi
-    ;;
-esac
+if [[ $module == *Tests ]]; then
+  # Only the shared runtime has swift-testing.
+  options=()
+  for argument in "$@"; do
+    [ "$argument" = -use-static-resource-dir ] || options+=("${argument/%swift_static/swift}")
+  done
+elif [ -n "$module" ] && [ -d "$SYNCPAY_SOURCES/${module//_/-}" ]; then
+  # The tests use the same modules as the programs.
+  options+=(-enable-testing)
+  if [ "$is_quick" = yes ]; then options+=(-assert-config Debug); fi
+fi
+[ -z "$module" ] || is_optimized || options+=(-Onone)
 exec "$SYNCPAY_FRONTEND" "${options[@]}"

@@ -29,7 +29,7 @@ if ! mkdir -p "$target" 2>/dev/null || [ ! -w "$target" ]; then
   exit 1
 fi
 programs=(syncpayd syncpay syncpay-audit)
-build_release "${programs[@]}"
+build_programs release "${programs[@]}"
 
 # All are copied before any is renamed, so a full disk leaves the installed programs as they were.
 staged=$(mktemp -d "$target/.syncpay.XXXXXX")

@@ -7,7 +7,6 @@ set -euo pipefail
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 
-python_tools=(ruff==0.17.8 mypy==2.5.0 httpx==0.28.1 cryptography==51.0.1 numpy==2.4.6 pytest==9.2.0)
 environment=.build/lint
 
 # checked ENDING: prints the project's files with this ending, without those in .ci/unlinted.
@@ -18,11 +17,7 @@ checked() {
 mapfile -t shell < <(checked sh)
 mapfile -t python < <(checked py)
 mapfile -t typed < <(checked py | grep -v '^Tests/')
-command -v shellcheck >/dev/null || install_packages shellcheck || fail "missing: shellcheck"
-type tsc eslint >/dev/null 2>&1 || install_packages node-typescript eslint ||
-  fail "missing: node-typescript, eslint"
-python_environment "$environment" "${python_tools[@]}"
-use_languages
+require lint languages
 
 status=0
 shellcheck --external-sources "${shell[@]}" || status=1

@@ -3,7 +3,7 @@
 #   tools/manual.sh [DIRECTORY]   default: .build/share
 # DIRECTORY is laid out like /usr/local/share and ~/.local/share, where man and the shells find the
 # files. To read a page without installing it: man -l .build/share/man/man1/syncpay.1
-# The commands are found in PATH, .build/release or .build/debug. SYNCPAY_COMMANDS may name some.
+# The commands are found in PATH, .build/release, quick or debug. SYNCPAY_COMMANDS may name some.
 set -euo pipefail
 
 usage() { sed -n '2,6s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
@@ -19,7 +19,7 @@ fail() {
 }
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 output=${1:-$root/.build/share}
-PATH=$PATH:$root/.build/release:$root/.build/debug
+PATH=$PATH:$root/.build/release:$root/.build/quick:$root/.build/debug
 command -v python3 >/dev/null || fail "'python3' was not found; on Debian or Ubuntu: apt install python3"
 read -ra commands <<<"${SYNCPAY_COMMANDS:-syncpay syncpay-audit syncpay-bench syncpay-sim syncpayd}"
 for command in "${commands[@]}"; do

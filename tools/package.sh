@@ -19,8 +19,12 @@ source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 output=${output:-$PWD/.build/packages}
 command -v dpkg-shlibdeps >/dev/null || install_packages dpkg-dev || fail "missing: dpkg-dev"
 programs=(syncpayd syncpay syncpay-audit)
-[ -n "${SYNCPAY_BIN:-}" ] || build_release "${programs[@]}"
-BIN=$(realpath "${SYNCPAY_BIN:-$BIN}")
+require wheels
+use_programs release "${programs[@]}"
+[[ $("$BIN/syncpayd" --version) != *' build]'* ]] ||
+  say "warning: the programs in $BIN are not optimized. Do not publish these packages."
+# The notices are those of the dependencies' sources.
+[ -d .build/checkouts ] || swift package resolve
 
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 version=$("$BIN/syncpayd" --version | cut -d' ' -f2)+$(date -ud "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S)
@@ -73,7 +77,6 @@ License: Apache-2.0
 END
 printf 'Wheel-Version: 1.0\nRoot-Is-Purelib: false\nTag: py3-none-linux_%s\n' "$(uname -m)" \
   >"$wheel.dist-info/WHEEL"
-python_environment .build/wheels "${wheel_tools[@]}"
 .build/wheels/bin/wheel pack --dest-dir "$work" "$work/wheel" >/dev/null
 PATH=$PWD/.build/wheels/bin:$PATH auditwheel repair --wheel-dir "$output" "$work"/*.whl \
   >"$work/log" 2>&1 || fail "$(<"$work/log")"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the packages of the clients for Python, TypeScript and Go. It compiles no Swift.
+# Makes the packages of the clients for Python, TypeScript and Go. It needs no Swift.
 #   tools/package_clients.sh [DIRECTORY]   default: .build/packages
 set -euo pipefail
 
@@ -9,14 +9,13 @@ case ${1:-} in
   -*) usage >&2 && exit 64 ;;
 esac
 [ $# -le 1 ] || { usage >&2 && exit 64; }
-# Before setup.sh changes the directory.
+# Before requirements.sh changes the directory.
 output=${1:+$(realpath -m -- "$1")}
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+# shellcheck source=tools/requirements.sh
+source "$(dirname "${BASH_SOURCE[0]}")/requirements.sh"
 output=${output:-$PWD/.build/packages}
-command -v tsc >/dev/null || install_packages node-typescript || fail "missing: node-typescript"
-python_environment .build/wheels "${wheel_tools[@]}"
+require wheels
 version=$(sed -n 's/^version = "\(.*\)"/\1/p' tools/python/pyproject.toml)
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # A demonstration of half a minute: three nodes, payments, a leader killed under load, and an audit.
-# Arguments are passed to 'syncpay demo quick'.
+# It makes the quick build, which the tests use too. Arguments are passed to 'syncpay demo quick'.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 # The last one is the drifting clock of "syncpay demo live".
-build_release syncpayd syncpay syncpay-audit syncpayd-wrong-clock
+build_programs quick syncpayd syncpay syncpay-audit syncpayd-wrong-clock
 exec "$BIN/syncpay" demo quick "$@"

@@ -17,7 +17,7 @@ esac
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
-build_release
+use_programs quick
 
 started=no
 tail_pid=

@@ -1,103 +1,10 @@
 #!/usr/bin/env bash
-# Checks the requirements of the other tools: Swift 6.3 or newer, and LZ4 (library, headers and
-# command). Run it, or source it. It installs LZ4 packages only if they are missing.
+# Checks the requirements of a build: Swift 6.3 or newer, and LZ4 (library, headers and command).
+# Run it, or source it for the functions that build. It installs LZ4 only if that is missing.
 set -euo pipefail
 
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
-
-say() { printf '%s\n' "$*" >&2; }
-fail() {
-  say "setup: $*"
-  exit 1
-}
-
-# as_root COMMAND...: runs a command as root, with sudo if necessary.
-as_root() {
-  if [ "$(id -u)" -eq 0 ]; then
-    "$@"
-  elif command -v sudo >/dev/null; then
-    sudo "$@"
-  else
-    return 1
-  fi
-}
-
-# install_packages PACKAGE...: installs packages with apt-get. Prints the output only if it fails.
-install_packages() {
-  command -v apt-get >/dev/null || return 1
-  say "setup: installing $* with apt-get"
-  local log
-  log=$(mktemp)
-  if ! as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
-    "$@" </dev/null >"$log" 2>&1; then
-    # The package lists may be missing or old, for example in a new container: update them and
-    # retry.
-    if ! { as_root apt-get update -q && as_root env DEBIAN_FRONTEND=noninteractive \
-      apt-get install -y -q --no-install-recommends "$@"; } </dev/null >"$log" 2>&1; then
-      tail -n 20 "$log" >&2
-      rm -f "$log"
-      return 1
-    fi
-  fi
-  rm -f "$log"
-}
-
-# unpack NAME PACKAGE...: downloads packages and unpacks their files to .build/NAME. The packages
-# are not installed, so no daemon on this machine is replaced or started.
-unpack() {
-  local directory=$PWD/.build/$1 packages=("${@:2}")
-  [ ! -d "$directory/root" ] || return 0
-  command -v apt-get >/dev/null && command -v dpkg >/dev/null || return 1
-  mkdir -p "$directory/archives"
-  (
-    cd "$directory/archives"
-    apt-get download -q "${packages[@]}" >log 2>&1 ||
-      { as_root apt-get update -q >log 2>&1 && apt-get download -q "${packages[@]}" >log 2>&1; } ||
-      { tail -n 3 log >&2 && false; }
-  ) || return 1
-  for archive in "$directory"/archives/*.deb; do dpkg -x "$archive" "$directory/root"; done
-}
-
-# python_environment DIRECTORY PACKAGE...: makes a virtual environment, unless it has these packages.
-python_environment() {
-  local environment=$1
-  shift
-  [ "$(cat "$environment/versions" 2>/dev/null)" != "$*" ] || return 0
-  say "setup: installing $* into $environment"
-  python3 -m venv --clear "$environment" >/dev/null 2>&1 ||
-    { install_packages python3-venv && python3 -m venv --clear "$environment"; } ||
-    fail "python3 with its module venv is missing"
-  "$environment/bin/pip" install --quiet --disable-pip-version-check "$@"
-  echo "$*" >"$environment/versions"
-}
-
-# What makes wheels.
-wheel_tools=(setuptools==80.9.0 wheel==0.45.1 auditwheel==6.4.2 patchelf==0.17.2.4)
-export wheel_tools
-
-# conda_environment NAME PACKAGE...: installs packages of conda-forge in .build/NAME, unless it has them.
-conda_environment() {
-  local environment=$PWD/.build/$1
-  shift
-  [ "$(cat "$environment/versions" 2>/dev/null)" != "$*" ] || return 0
-  say "setup: installing $* into $environment"
-  rm -rf "$environment"
-  micromamba create -q -y -p "$environment" -c conda-forge "$@" >/dev/null ||
-    fail "missing: micromamba, to install $*"
-  echo "$*" >"$environment/versions"
-}
-
-# Puts Go, Node 20 or later, and their linters into PATH. Go downloads nothing.
-use_languages() {
-  conda_environment languages go-nocgo=1.26.3 golangci-lint=2.12.2 biome=2.4.10 actionlint=1.7.12
-  PATH=$PWD/.build/languages/bin:$PATH
-  export GOPROXY=off GOTOOLCHAIN=local GOFLAGS=-buildvcs=false CGO_ENABLED=0
-  command -v tsc >/dev/null || install_packages node-typescript || fail "missing: node-typescript"
-  if ! command -v npm >/dev/null || [ "$(node -p 'parseInt(process.versions.node)')" -lt 20 ]; then
-    conda_environment node nodejs=20
-    PATH=$PWD/.build/node/bin:$PATH
-  fi
-}
+# shellcheck source=tools/requirements.sh
+source "$(dirname "${BASH_SOURCE[0]}")/requirements.sh"
 
 check_swift() {
   command -v swift >/dev/null ||
@@ -132,10 +39,6 @@ check_lz4() {
       "on other systems, install LZ4 with its headers and its command."
 }
 
-# skip REASON: reports a check that cannot run here. With CI=true this fails, unless
-# .ci/allowed-skips has the reason.
-skip() { printf 'skipped: %s\n' "$*" | tools/checks/check_skips.sh >&2; }
-
 # show_progress TITLE: reads the output of a build. On a terminal it shows the newest step, in a log
 # file or a pipe one step every 20 seconds.
 show_progress() {
@@ -161,7 +64,8 @@ build() {
   mkdir -p .build
   printf '$ swift build %s\n' "$*" >>"$log"
   start=$(wc -l <"$log")
-  swift build "$@" 2>&1 | tee -a "$log" | show_progress "${building:-}" || status=$?
+  SYNCPAY_FRONTEND=$libraries/../bin/swift-frontend SYNCPAY_SOURCES=$PWD/Sources \
+    swift build "$@" 2>&1 | tee -a "$log" | show_progress "${building:-}" || status=$?
   if [ "$status" -ne 0 ]; then tail -n "+$start" "$log" | grep -v '^\[[0-9/]*\] ' >&2; fi
   return "$status"
 }
@@ -175,7 +79,6 @@ common=(-Xcxx -fmodules -Xcxx "-fmodules-cache-path=$PWD/.build/cxx-modules"
 # in a directory that is laid out like a toolchain.
 check_swift
 libraries=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/swift".*|\1|p')
-export SYNCPAY_FRONTEND=$libraries/../bin/swift-frontend SYNCPAY_SOURCES=$PWD/Sources
 toolchain=$PWD/.build/toolchain
 mkdir -p "$toolchain/bin"
 [ "$(readlink "$toolchain/lib")" = "$libraries" ] || ln -sfn "$libraries" "$toolchain/lib"
@@ -191,33 +94,54 @@ for archive in /usr/lib/"$(uname -m)"-linux-gnu/liblz4.a /usr/lib{64,}/liblz4.a;
   fi
 done
 
-# How programs are built for use and for tests. With Swift's runtime inside, they make a fifth more
-# payments and need no Swift on the machine. Other options would build everything again. The test
-# program has the shared runtime, but its modules name libraries that only the static one has.
+# The optimized build, for production and for measurements. With Swift's runtime inside, programs make
+# a fifth more payments and need no Swift on the machine. Other options would build everything again.
+# The test program has the shared runtime, but its modules name libraries that only the static one has.
 release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L$libraries/swift_static/linux"
   --pkg-config-path "$PWD/.build/static"
   -Xswiftc -driver-use-frontend-path -Xswiftc "$toolchain/bin/frontend")
 
-# Put before a command: runs it in a session of its own, with the lowest priority. Linux shares the
-# processors among sessions first, so nice alone is not enough.
-# shellcheck disable=SC2034 # The scripts that read this file use it.
-lowest_priority=(setsid bash -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' -)
+# The quick build, for the demo and the tests. tools/frontend.sh and tools/clang.sh say what it
+# optimizes. SwiftPM's release configuration is the base, because it compiles a module in one piece.
+quick=("${release[@]}" --scratch-path .build/quick.swiftpm -Xswiftc -DSYNCPAY_QUICK -Xswiftc -use-ld=lld)
 
-# build_release [PROGRAM...]: builds these programs in release mode, by default the three that users
-# run. Sets BIN to their directory.
-build_release() {
-  local programs=("$@") number building
-  [ $# -gt 0 ] || programs=(syncpayd syncpay syncpay-audit)
-  if [ ! -e .build/release/syncpayd ]; then
-    say "Building; the first time takes up to 25 minutes on 2 slow cores. Log: .build/build.log"
-    SYNCPAY_ONLY_PROGRAMS=${programs[*]} building=programs build "${release[@]}"
+# build_kind KIND ARGUMENT...: builds the kind quick, release or debug. Sets BIN to the directory of
+# its programs, to which .build/KIND links.
+build_kind() {
+  case $1 in
+    quick)
+      # The packages of the tests can bring newer C headers. If they came after this build, SwiftPM
+      # would compile SwiftNIO and BoringSSL again. The demo itself works without them.
+      [ -L .build/quick ] || install_system_packages tests || true
+      ln -sfn quick.swiftpm/release .build/quick
+      CC=$PWD/tools/clang.sh build "${quick[@]}" "${@:2}"
+      ;;
+    release) build "${release[@]}" "${@:2}" ;;
+    debug) build -c debug "${common[@]}" "${@:2}" ;;
+  esac
+  BIN=$(realpath ".build/$1")
+  export BIN
+}
+
+# build_programs KIND [PROGRAM...]: builds these programs, by default the three that users run.
+build_programs() {
+  local kind=$1 programs=("${@:2}") number building minutes=25
+  [ $# -gt 1 ] || programs=(syncpayd syncpay syncpay-audit)
+  if [ ! -e ".build/$kind/syncpayd" ]; then
+    if [ "$kind" = quick ]; then minutes=12; fi
+    say "Building; the first time takes up to $minutes minutes on 2 slow cores. Log: .build/build.log"
+    SYNCPAY_ONLY_PROGRAMS=${programs[*]} building=programs build_kind "$kind"
   else
     for number in "${!programs[@]}"; do
       # Not exported: SwiftPM plans a build again if the environment differs.
       building="${programs[number]} ($((number + 1)) of ${#programs[@]})"
-      build "${release[@]}" --product "${programs[number]}"
+      build_kind "$kind" --product "${programs[number]}"
     done
   fi
-  BIN=$PWD/.build/release
-  export BIN
+}
+
+# use_programs KIND [PROGRAM...]: sets BIN to SYNCPAY_BIN if that names built programs, and
+# otherwise builds them.
+use_programs() {
+  if [ -n "${SYNCPAY_BIN:-}" ]; then BIN=$(realpath "$SYNCPAY_BIN"); else build_programs "$@"; fi
 }

@@ -4,7 +4,7 @@
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-for syncpay in .build/release/syncpay .build/debug/syncpay "$(command -v syncpay || true)"; do
+for syncpay in .build/{release,quick,debug}/syncpay "$(command -v syncpay || true)"; do
   if [ -x "$syncpay" ]; then
     exec "$syncpay" cluster stop "$@"
   fi

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Builds everything and runs all tests:
-#   tools/test.sh [--debug] [--only TARGET]... [--filter REGEX | --skip REGEX]...
-# The tests use the release build, so the programs that tools/quick_demo.sh built are not built
-# again. --debug uses a debug build: it has assertions, and compiles a change sooner.
+#   tools/test.sh [--debug | --optimized] [--only TARGET]... [--filter REGEX | --skip REGEX]...
+# The tests use the quick build, so the programs that tools/quick_demo.sh built are not built again.
+# --debug uses a debug build, which compiles a change sooner; --optimized that of tools/build.sh.
 # --only builds and runs one test target, such as LedgerTests, and builds only what that needs.
 # Tests that print nothing for SYNCPAY_TEST_SILENCE seconds (600) are killed and named.
 # With CI=true a skipped test fails the run, unless .ci/allowed-skips has its reason.
@@ -15,12 +15,13 @@ esac
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 
-options=("${release[@]}")
+kind=quick
 only=()
 selection=()
 while [ $# -gt 0 ]; do
   case $1 in
-    --debug) options=(-c debug "${common[@]}") ;;
+    --debug) kind=debug ;;
+    --optimized) kind=release ;;
     --only)
       [[ ${2:-} == *Tests && -d Tests/$2 ]] ||
         { say "test: --only needs one of: $(cd Tests && echo *Tests)" && exit 64; }
@@ -32,30 +33,8 @@ while [ $# -gt 0 ]; do
   shift
 done
 
-unpack time-tools chrony ntpsec libfaketime ||
-  say "test: chrony, ntpsec and libfaketime are not available; tests that need them are skipped."
-unpack monitor-tools prometheus ||
-  say "test: promtool (package prometheus) is not available; its test is skipped."
-wanted=()
-# The second reader of the segment format is written in Python.
-[ -x /usr/bin/python3 ] || [ -x /usr/local/bin/python3 ] || wanted+=(python3)
-# The second implementation of receipts needs this package. Without it, only the audit checks them.
-python3 -c 'import cryptography' 2>/dev/null || /usr/bin/python3 -c 'import cryptography' 2>/dev/null ||
-  wanted+=(python3-cryptography)
-# The test of the commands in README.md runs curl.
-command -v curl >/dev/null || wanted+=(curl)
-# The test of the count of instructions.
-command -v valgrind >/dev/null || wanted+=(valgrind)
-# The tests of TLS use it as an independent client.
-command -v openssl >/dev/null || wanted+=(openssl)
-# Network tests create namespaces with these commands. They also need root, and are skipped without
-# it.
-[ -x /usr/sbin/ip ] || [ -x /sbin/ip ] || [ -x /usr/bin/ip ] || wanted+=(iproute2)
-[ -x /usr/sbin/nft ] || [ -x /sbin/nft ] || [ -x /usr/bin/nft ] || wanted+=(nftables)
-if [ ${#wanted[@]} -gt 0 ]; then
-  install_packages "${wanted[@]}" ||
-    say "test: ${wanted[*]} could not be installed; tests that need them are skipped."
-fi
+install_system_packages tests || say "test: tests that need these packages are skipped."
+download_tests
 
 wanted=(--build-tests)
 if [ ${#only[@]} -gt 0 ]; then
@@ -66,9 +45,8 @@ if [ ${#only[@]} -gt 0 ]; then
 fi
 say "Building ${only[*]:-everything with its tests}. Log: .build/build.log"
 building=tests
-build "${options[@]}" "${wanted[@]}"
-tests=(tools/checks/watch_tests.sh "$(swift build "${options[@]}" --show-bin-path)/syncpayPackageTests.xctest"
-  --testing-library swift-testing)
+build_kind "$kind" "${wanted[@]}"
+tests=(tools/checks/watch_tests.sh "$BIN/syncpayPackageTests.xctest" --testing-library swift-testing)
 export NO_COLOR=1
 scratch=$(mktemp -d)
 output=$scratch/output

@@ -40,7 +40,7 @@ if [ -z "$old" ]; then
   [ -d "$old" ] || build_commit "$commit" "$old"
 fi
 if [ -z "$new" ]; then
-  build_release syncpayd syncpay syncpay-audit
+  build_programs release syncpayd syncpay syncpay-audit
   new=$BIN
 fi
 shift

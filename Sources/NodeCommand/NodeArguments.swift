@@ -1,4 +1,6 @@
 import ArgumentParser
+import BuildInfo
+import Bytes
 import CommandKit
 import FoundationEssentials
 import Glibc
@@ -99,6 +101,7 @@ package struct NodeArguments: ParsableArguments {
     NodeLog.level.withLock { [loaded] in $0 = loaded.logLevel }
     LoggingSystem.bootstrap { [loaded] in NodeLog(label: $0, isJSON: loaded.isLogJSON) }
     let logger = Logger(label: loaded.name)
+    logger.notice("syncpayd starts", metadata: Self.build)
     if loaded.isLogJSON { LastWords.prepare { NodeLog.lastLine($0, node: loaded.name) } }
     if let shortage = loaded.memoryShortage { logger.warning("\(shortage)") }
     let hangups = await UnixSignalsSequence(trapping: .sighup)
@@ -122,6 +125,13 @@ package struct NodeArguments: ParsableArguments {
     } catch {
       throw failure("\(error)")
     }
+  }
+
+  private static var build: Logger.Metadata {
+    [
+      "version": "\(Release.version)", "commit": "\(BuildInfo.commit())",
+      "build": "\(BuildMode.current.rawValue)",
+    ]
   }
 
   /// Takes `log.level` from the settings as they are now. All others are read only at the start.

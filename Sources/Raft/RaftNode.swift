@@ -256,11 +256,11 @@ package struct RaftNode: Sendable {
   }
 
   private func assertInvariants() {
-    assert(commit <= last.index, "commit is within the log")
-    assert(durable <= last.index, "what is durable is within the log")
-    assert(term >= last.term, "no entry of a future term")
-    assert(votingStateChange != .pending, "a changed hard state was emitted")
-    assert(
+    precondition(commit <= last.index, "commit is within the log")
+    precondition(durable <= last.index, "what is durable is within the log")
+    precondition(term >= last.term, "no entry of a future term")
+    precondition(votingStateChange != .pending, "a changed hard state was emitted")
+    precondition(
       reported == Report(role: role, term: term, leader: leader), "a changed role was reported")
   }
 }

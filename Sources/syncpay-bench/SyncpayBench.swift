@@ -1,4 +1,5 @@
 import ArgumentParser
+import BuildInfo
 import CommandKit
 import Glibc
 import HostFiles
@@ -11,8 +12,8 @@ struct SyncpayBench: AsyncParsableCommand {
     abstract: "Measure payments, reads, failover, restarts and audits.",
     discussion: """
       Every report states the machine, the commit, the build mode, the settings and the seed, \
-      because figures mean nothing without them. Only release builds give valid figures; a debug \
-      build runs only with --toy.
+      because figures mean nothing without them. Only optimized builds give valid figures; a \
+      quick or a debug build runs only with --toy.
 
       A real payment has a UUID as text, names like customers/8f14e45f/wallet and a reference. \
       Accounts have floors, and one is in half of all payments. Clients use an API key and TLS. A \
@@ -79,17 +80,16 @@ struct SharedOptions: ParsableArguments {
   /// Runs benchmarks and prints their report. The exit status is 1 if a benchmark reports a
   /// failure.
   func report(_ benchmarks: () async throws -> [BenchSection]) async throws {
-    guard toy || BuildMode.current == .release else {
-      throw ValidationError(
-        "The figures of a debug build mean nothing: build with "
-          + "'tools/build.sh syncpay-bench', or try the benchmarks with --toy.")
+    let report = try await MeasuredProgram.$mustBeOptimized.withValue(!toy) {
+      try MeasuredProgram.check("syncpay-bench", .current)
+      HostMemory.keepFreed()
+      if BuildMode.current != .release {
+        Terminal.note(
+          "warning: this is a \(BuildMode.current) build; its figures say nothing about speed.")
+      }
+      let context = await RunContext.current(seed: seed, isToy: toy)
+      return BenchReport(context: context, sections: try await benchmarks())
     }
-    HostMemory.keepFreed()
-    if BuildMode.current == .debug {
-      Terminal.note("warning: this is a debug build; its figures say nothing about speed.")
-    }
-    let context = await RunContext.current(seed: seed, isToy: toy)
-    let report = BenchReport(context: context, sections: try await benchmarks())
     Terminal.endProgress()
     switch format {
     case .table: Terminal.line(report.table(width: Terminal.width))

@@ -95,7 +95,7 @@ def swift_program(source, directory):
     maps = [path for path in maps if os.path.exists(path)]
     maps += ROOT.glob("Sources/C*/**/module.modulemap")
     for name in (name.removesuffix(".build") for name in built):
-        maps += ROOT.glob(f".build/checkouts/*/Sources/{name}/include/module.modulemap")
+        maps += Path(BIN).parents[1].glob(f"checkouts/*/Sources/{name}/include/module.modulemap")
     options = [word for path in maps for word in ("-Xcc", f"-fmodule-map-file={path}")]
     run(
         "swiftc", "main.swift", "-swift-version", "6", "-package-name", "other", "-o", "program",

@@ -1,4 +1,5 @@
 import ArgumentParser
+import BuildInfo
 import CommandKit
 import Foundation
 import Glibc

@@ -12,7 +12,7 @@ func runCompiler(_ command: [String]) throws {
   let build = modules.deletingLastPathComponent().path
   let patterns = [
     "\(repository.path)/Sources/C*", "\(repository.path)/Sources/C*/include", "\(build)/C*.build",
-    "\(repository.path)/.build/checkouts/*/Sources/*/include",
+    "\(build)/../../checkouts/*/Sources/*/include",
   ]
   let maps = patterns.flatMap { paths(matching: $0 + "/module.modulemap") }.flatMap {
     ["-Xcc", "-fmodule-map-file=\($0)"]

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # chaos.sh [--minutes N] [--seed S]: runs a cluster under load with many kinds of faults on this
 # machine, then audits it. N is 20 by default. Exit status 3 means that the machine lacks the
-# required privileges. tools/checks/chaos.py describes the faults and the checks.
+# required privileges. tools/checks/chaos.py describes the faults and the checks. SYNCPAY_BIN may
+# name built programs.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
@@ -10,10 +11,8 @@ if [ "$(id -u)" -ne 0 ]; then
   say "chaos.sh needs root for network namespaces, mounts and separate clocks. Nothing was run."
   exit 3
 fi
-if ! compgen -G "/usr/lib/*/faketime/libfaketime.so.1" >/dev/null || ! command -v ip >/dev/null; then
-  install_packages libfaketime iproute2 || fail "missing: libfaketime or iproute2"
-fi
-build_release
+require chaos
+use_programs quick
 
 directory=$(mktemp -d "${TMPDIR:-/tmp}/syncpay-chaos.XXXXXX")
 status=0

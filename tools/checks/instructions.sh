@@ -23,8 +23,8 @@ file=${1:-data/instructions.txt}
 
 command -v valgrind >/dev/null || install_packages valgrind ||
   fail "valgrind is not installed"
-[ -n "${SYNCPAY_BIN:-}" ] || build_release syncpay-bench
-program=${SYNCPAY_BIN:-$BIN}/syncpay-bench
+use_programs release syncpay-bench
+program=$BIN/syncpay-bench
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 # Valgrind cannot read the compiler's debug information; the symbols are enough.

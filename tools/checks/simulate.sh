@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Simulates whole clusters: 150 fixed seeds, 50 new ones, and the canaries (deliberate bugs), each
 # of which must be found within 200 seeds. A failure prints its seed and writes a directory with its
-# files.
+# files. SYNCPAY_BIN may name built programs.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
-build_release syncpay-sim
+use_programs quick syncpay-sim
 
 bundles=${SYNCPAY_SIM_BUNDLES:-${TMPDIR:-/tmp}/syncpay-sim-failures}
 simulate() { "$BIN/syncpay-sim" --bundles "$bundles" "$@"; }

@@ -6,12 +6,10 @@ set -euo pipefail
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 
-if ! command -v qemu-aarch64 aarch64-linux-gnu-gcc python3 | wc -l | grep -qx 3; then
-  install_packages qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross python3 || {
-    skip "qemu-user or the libraries for aarch64 cannot be installed"
-    exit 0
-  }
-fi
+install_system_packages arm || {
+  skip "qemu-user or the libraries for aarch64 cannot be installed"
+  exit 0
+}
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 clang --target=aarch64-linux-gnu -fuse-ld=lld -O2 -static -I Sources/CSHA256/include \

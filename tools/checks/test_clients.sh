@@ -6,7 +6,7 @@ set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
-if [ -n "${SYNCPAY_BIN:-}" ]; then BIN=$(realpath "$SYNCPAY_BIN"); else build_release syncpayd; fi
+use_programs quick syncpayd
 
 missing=()
 for pair in curl:curl ab:apache2-utils node:nodejs javac:default-jdk-headless go:golang-go; do

@@ -7,29 +7,15 @@ set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
-[ -n "${SYNCPAY_BIN:-}" ] || build_release syncpayd syncpay syncpay-audit
-BIN=$(realpath "${SYNCPAY_BIN:-$BIN}")
+require deployment
 home=$PWD/.build/deployment
-PATH=$home/python/bin:$BIN:$PATH:$home/conda/bin:$PWD/.build/monitor-tools/root/usr/bin
 
-# need COMMAND PACKAGE
-need() { command -v "$1" >/dev/null || install_packages "$2" || fail "missing: $2"; }
-need systemd-analyze systemd
-unpack monitor-tools prometheus || fail "missing: prometheus"
-python_environment "$home/python" pytest==9.2.0 httpx==0.28.1 kubernetes-validate==1.37.0 pyyaml==6.0.5
-if ! type helm docker-compose >/dev/null 2>&1; then
-  micromamba create -q -y -p "$home/conda" -c conda-forge kubernetes-helm docker-compose >/dev/null ||
-    fail "missing: helm and docker-compose, or micromamba to install them"
-fi
-
-tests=(Tests/Deployment --ignore Tests/Deployment/slow)
+kind=quick tests=(Tests/Deployment --ignore Tests/Deployment/slow)
 if [ "${1:-}" = --slow ]; then
   shift
-  tests=(Tests/Deployment)
+  kind=release tests=(Tests/Deployment)
   [ "$(id -u)" -eq 0 ] || fail "--slow needs root"
-  for tool in buildah curl debootstrap lintian strace; do need "$tool" "$tool"; done
-  need ip iproute2
-  conda_environment minio minio-server
+  SYNCPAY_STORE=minio require images store
   if ! grep -qs '^Package: python3-venv' "$home/debian/var/lib/dpkg/status"; then
     say "test_deployment: making a Debian root file system in $home/debian"
     rm -rf --one-file-system "$home"/debian{,.partial}
@@ -41,6 +27,8 @@ if [ "${1:-}" = --slow ]; then
     mv "$home/debian.partial" "$home/debian"
   fi
 fi
+use_programs "$kind"
+PATH=$home/python/bin:$BIN:$PATH:$home/conda/bin:$PWD/.build/monitor-tools/root/usr/bin
 
 SYNCPAY_BIN=$BIN PYTHONPATH=$PWD/tools/checks:$PWD/Tests:$PWD/Tests/Deployment PYTHONDONTWRITEBYTECODE=1 \
   exec pytest -q -p no:cacheprovider \

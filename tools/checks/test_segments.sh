@@ -7,19 +7,17 @@ set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
-[ -n "${SYNCPAY_BIN:-}" ] || build_release syncpayd syncpay syncpay-audit
-BIN=$(realpath "${SYNCPAY_BIN:-$BIN}")
 
-packages=(pytest==9.2.0 httpx==0.28.1 cryptography==51.0.1 pyarrow==27.0.0 numpy==2.4.6 duckdb==2.0.1)
 environment=$PWD/.build/segments tests=Tests/Segments/test_segments.py
 if [ "${1:-}" = --spark ]; then
   shift
-  packages+=(pyspark==4.3.0 pandas==2.3.3)
   environment=$PWD/.build/spark tests=Tests/Segments/test_spark.py
-  command -v java >/dev/null || install_packages default-jre-headless || fail "missing: java"
-  conda_environment minio minio-server
+  SYNCPAY_STORE=minio require spark store
+  use_programs release
+else
+  require segments
+  use_programs quick
 fi
-python_environment "$environment" "${packages[@]}"
 # From a copy, because the build leaves files in the package's directory.
 rm -rf "$environment/source" && cp -R tools/python "$environment/source"
 "$environment/bin/pip" install --quiet --disable-pip-version-check --no-deps --force-reinstall \

@@ -24,7 +24,8 @@ package enum CommandLineTool {
 
   /// The end of that line: what tells builds apart, and which data they write.
   package static var buildDetails: String {
-    "(commit \(BuildInfo.commit()), segment format \(SegmentFormat.version), feature level"
+    (BuildMode.current.label.map { $0 + " " } ?? "")
+      + "(commit \(BuildInfo.commit()), segment format \(SegmentFormat.version), feature level"
       + " \(FeatureLevel.current))"
   }
 

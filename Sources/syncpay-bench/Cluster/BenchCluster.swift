@@ -44,6 +44,7 @@ struct BenchCluster: Sendable {
     let directory = try ScratchDirectory()
     defer { directory.remove() }
     let cluster = try await refusing { try prepare(plan, in: Files.absolute(directory.path)) }
+    try await MeasuredProgram.check(at: cluster.daemon)
     let interruption = Interruption.onEnd(cluster.killAll)
     defer { Interruption.forget(interruption) }
     let nodes = BenchCluster(cluster: cluster, patience: plan.patience)

@@ -120,9 +120,12 @@ struct AuditCommand: AsyncParsableCommand {
     settings.directory = directory
     settings.seed = shared.seed
     (settings.load, settings.hasRandomIDs) = (payments.load, randomIds)
-    let benchmark = AuditBenchmark(
-      settings, program: program ?? Files.ownDirectory + "/syncpay-audit", reports: reports)
-    try await shared.report { [try await benchmark.run()] }
+    let program = program ?? Files.sibling("syncpay-audit")
+    let benchmark = AuditBenchmark(settings, program: program, reports: reports)
+    try await shared.report {
+      try await MeasuredProgram.check(at: program)
+      return [try await benchmark.run()]
+    }
   }
 }
 

@@ -1,17 +1,7 @@
+import BuildInfo
 import CommandKit
 import FoundationEssentials
 import Glibc
-
-/// How this program was built.
-enum BuildMode: String {
-  case debug, release
-
-  #if DEBUG
-    static let current = BuildMode.debug
-  #else
-    static let current = BuildMode.release
-  #endif
-}
 
 /// The machine, time and build of a run.
 struct RunContext: Sendable {

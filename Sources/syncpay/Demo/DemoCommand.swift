@@ -1,4 +1,5 @@
 import ArgumentParser
+import BuildInfo
 import ClusterKit
 import CommandKit
 import PlainText
@@ -25,6 +26,12 @@ final class Narrator {
   private var checks = 0
   private var failed = 0
   private let start = ContinuousClock.now
+
+  init() {
+    guard BuildMode.current != .release else { return }
+    Terminal.line("This is a \(BuildMode.current) build, which is slower than the optimized one.")
+    Terminal.line("For production and for measurements, build with tools/install.sh.")
+  }
 
   func begin(_ sentence: String) {
     step += 1
