@@ -10,7 +10,6 @@ import re
 import shlex
 import shutil
 import signal
-import socket
 import ssl
 import subprocess
 import tempfile
@@ -20,7 +19,7 @@ from pathlib import Path
 
 import httpx
 import pytest
-from node_process import NodeProcess
+from node_process import NodeProcess, reserve_port
 
 BIN = os.environ["SYNCPAY_BIN"]
 ROOT = Path(__file__).resolve().parents[2]
@@ -80,8 +79,7 @@ def slowed(process, pause=0.02):
 
 
 def free_address():
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        return f"127.0.0.1:{free.getsockname()[1]}"
+    return f"127.0.0.1:{reserve_port()}"
 
 
 def swift_program(source, directory):
@@ -119,10 +117,7 @@ def certificate(directory):
 class Cluster:
     def __init__(self, directory, count, settings, ca):
         self.directory, self.count, self.settings, self.ca = directory, count, settings, ca
-        held = [socket.create_server(("127.0.0.1", 0)) for _ in range(2 * count)]
-        self.ports = [one.getsockname()[1] for one in held]
-        for one in held:
-            one.close()
+        self.ports = [reserve_port() for _ in range(2 * count)]
         scheme = "https" if ca else "http"
         self.urls = [f"{scheme}://127.0.0.1:{port}" for port in self.ports[:count]]
         self.processes = {}

@@ -4,7 +4,6 @@ import base64
 import hashlib
 import re
 import shutil
-import socket
 import subprocess
 import sys
 import threading
@@ -15,18 +14,13 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import httpx
 import pytest
 import syncpay as s
-from conftest import BIN, ROOT, eventually, run
+from conftest import BIN, ROOT, eventually, free_address, run
 
 OTHER = ROOT / ".build/witness/bin/aics-witness"
 
 
 def get(url):
     return httpx.get(url, trust_env=False, timeout=30)
-
-
-def free_address():
-    with socket.create_server(("127.0.0.1", 0)) as held:
-        return f"127.0.0.1:{held.getsockname()[1]}"
 
 
 def count(node, witness, result):

@@ -14,7 +14,6 @@ import os
 import random
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import threading
@@ -22,6 +21,8 @@ import time
 from collections.abc import Callable
 from decimal import Context, Decimal
 from typing import Any
+
+from node_process import reserve_port
 
 # By account and currency: the balance and the number of entries.
 Balances = dict[tuple[str, str], tuple[Decimal, int]]
@@ -41,8 +42,7 @@ class Postgres:
         self.user = "nobody" if os.geteuid() == 0 else None
         if self.user:
             shutil.chown(self.home, self.user)
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            self.port = free.getsockname()[1]
+        self.port = reserve_port()
         self.url = f"postgres://relay@127.0.0.1:{self.port}/postgres"
         self.tool("initdb", "--no-sync", "-U", "relay", "-E", "UTF8", "--no-locale")
         self.start()

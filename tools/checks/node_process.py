@@ -1,9 +1,38 @@
 """A node as a process, for all tests and checks in Python."""
 
+import random
 import signal
+import socket
 import subprocess
+from collections import deque
 from collections.abc import Iterable, Mapping
 from pathlib import Path
+
+# Below Linux's range for outgoing connections, so that none takes a port before its server does.
+PORTS = range(11_000, 32_000)
+RESERVED_COUNT_MAX = 256
+_reservations: deque[socket.socket] = deque()
+
+
+def reserve_port() -> int:
+    """A TCP port of the loopback interface that no other test gets, also while its server is down.
+
+    A socket stays bound to it without listening. That socket gets SO_REUSEADDR only after it is
+    bound, so it admits a server with this option, but no other reservation (socket(7)).
+    """
+    for port in random.SystemRandom().sample(PORTS, 100):
+        held = socket.socket()
+        try:
+            held.bind(("127.0.0.1", port))
+        except OSError:
+            held.close()
+            continue
+        held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        _reservations.append(held)
+        if len(_reservations) > RESERVED_COUNT_MAX:
+            _reservations.popleft().close()
+        return port
+    raise OSError("no port is free")
 
 
 def flattened(sections: Mapping[str, Mapping[str, object]]) -> list[str]:
