@@ -5,11 +5,12 @@
 # --debug uses a debug build, which compiles a change sooner; --optimized that of tools/build.sh.
 # --only builds and runs one test target, such as LedgerTests, and builds only what that needs.
 # Tests that print nothing for SYNCPAY_TEST_SILENCE seconds (600) are killed and named.
+# SYNCPAY_TEST_TIMES=FILE runs the tests of each process in turn, and adds their times to that file.
 # With CI=true a skipped test fails the run, unless .ci/allowed-skips has its reason.
 set -euo pipefail
 
 case ${1:-} in
-  -h | --help) sed -n '2,8s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" && exit 0 ;;
+  -h | --help) sed -n '2,9s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" && exit 0 ;;
 esac
 
 # shellcheck source=tools/setup.sh
@@ -47,6 +48,7 @@ say "Building ${only[*]:-everything with its tests}. Log: .build/build.log"
 building=tests
 build_kind "$kind" "${wanted[@]}"
 tests=(tools/checks/watch_tests.sh "$BIN/syncpayPackageTests.xctest" --testing-library swift-testing)
+[ -z "${SYNCPAY_TEST_TIMES:-}" ] || tests+=(--no-parallel)
 export NO_COLOR=1
 scratch=$(mktemp -d)
 output=$scratch/output

@@ -10,9 +10,14 @@ jobs:
     # The chaos test makes network namespaces.
     container: {image: "swift:6.3-bookworm", options: --privileged}
     steps:
-      - run: apt-get update && apt-get install -y bzip2 curl python3-venv
+      - run: apt-get update && apt-get install -y bzip2 curl python3-venv zstd
       - uses: actions/checkout@v4
         with: {fetch-depth: 0, persist-credentials: false}
       - uses: mamba-org/setup-micromamba@v2
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
+      # The compiled dependencies and the downloaded tools. The key has what decides about them.
+      - uses: actions/cache@v4
+        with:
+          path: .build
+          key: build-swift-6.3-${{ hashFiles('Package.swift', 'tools/*.sh', 'tools/boringssl.h') }}
       - run: git config --global --add safe.directory "$PWD" && .ci/run

@@ -7,15 +7,18 @@ jobs:
     strategy:
       matrix: {runner: [ubuntu-24.04, ubuntu-24.04-arm]}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 90
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v4
         with: {persist-credentials: false}
-      # In Debian 12, whose C library decides where the programs run.
+      # In Debian 12, whose C library decides where the programs run. The tests and the packages
+      # share the optimized build.
       - run: >-
           docker run --rm --volume "$PWD:/source" --workdir /source
           --env SYNCPAY_PACKAGE_VERSION="${GITHUB_REF_NAME#v}" swift:6.3-bookworm
-          sh -c 'git config --global --add safe.directory /source && tools/package.sh packages'
+          sh -c 'apt-get update && apt-get install -y python3 python3-venv
+          && git config --global --add safe.directory /source
+          && tools/test.sh --optimized && tools/package.sh packages'
       # The image gets the programs of the archive.
       - run: |
           mkdir -p "$RUNNER_TEMP/programs/out"

@@ -3,6 +3,8 @@
 #   tools/checks/watch_tests.sh COMMAND...
 # If it prints nothing for SYNCPAY_TEST_SILENCE seconds (600), it is killed with the processes that it
 # started, the tests that have not ended are named, and the exit status is 124.
+# If SYNCPAY_TEST_TIMES names a file, each test adds a line to it: the seconds of processor time since
+# the test before, also of the children that have ended, the seconds that it took, and its name.
 set -euo pipefail
 
 limit=${SYNCPAY_TEST_SILENCE:-600}
@@ -19,8 +21,17 @@ trap 'exit 143' TERM
 
 declare -A running=()
 started='^◇ Test (.*) started\.$'
-ended='^(✔|✘|➜) Test (.*) (passed|failed|was cancelled) after '
+ended='^(✔|✘|➜) Test (.*) (passed|failed|was cancelled) after ([0-9.]*)'
 ended_cases='^(.*) with [0-9]+ test cases?$'
+ticks_before=0
+note_times() {
+  local fields ticks
+  read -ra fields 2>/dev/null <"/proc/$group/stat" || return 0
+  ticks=$((fields[13] + fields[14] + fields[15] + fields[16] - ticks_before))
+  ticks_before=$((ticks_before + ticks))
+  printf '%d.%02d\t%s\t%s\n' $((ticks / 100)) $((ticks % 100)) "$1" "$2" >>"$SYNCPAY_TEST_TIMES"
+}
+
 while true; do
   status=0
   IFS= read -r -t "$limit" line || status=$?
@@ -32,6 +43,7 @@ while true; do
     [[ $name == run || $name == 'case passing '* ]] || running[$name]+=x
   elif [[ $line =~ $ended ]]; then
     name=${BASH_REMATCH[2]}
+    [ -z "${SYNCPAY_TEST_TIMES:-}" ] || note_times "${BASH_REMATCH[4]}" "$name"
     if [[ $name =~ $ended_cases ]]; then name=${BASH_REMATCH[1]}; fi
     marks=${running[$name]:-}
     running[$name]=${marks%x}
