@@ -46,9 +46,10 @@ func command(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
   .executableTarget(name: name, dependencies: dependencies, swiftSettings: house)
 }
 
-/// The tests of one target.
+/// The tests of one target. The largest run at their full size only in the optimized build, which
+/// `BuildInfo` names.
 func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-  .testTarget(name: name, dependencies: dependencies, swiftSettings: house)
+  .testTarget(name: name, dependencies: dependencies + ["BuildInfo"], swiftSettings: house)
 }
 
 /// The files of the console that are no Swift.
@@ -315,11 +316,8 @@ let package = Package(
       ]),
     tests(
       "BenchTests",
-      [
-        "syncpay-bench", "BuildInfo", "CommandKit", "JSONText", "Bytes", arguments, nioCore,
-        nioPosix,
-      ]),
-    tests("EndToEndTests", ["BuildInfo", "Bytes", "CommandKit", "SyncpayClient", "SyncpayKit"]),
+      ["syncpay-bench", "CommandKit", "JSONText", "Bytes", arguments, nioCore, nioPosix]),
+    tests("EndToEndTests", ["Bytes", "CommandKit", "SyncpayClient", "SyncpayKit"]),
     tests("SourceTests", []),
   ]
 )

@@ -1,3 +1,4 @@
+import BuildInfo
 @testable import Audit
 import Bytes
 import HostFiles
@@ -91,7 +92,7 @@ private struct Future {
   }
 }
 
-@Test(arguments: 0..<800 as Range<UInt64>)
+@Test(arguments: 0..<(BuildMode.current == .release ? 800 : 200) as Range<UInt64>)
 func `every later winner holds what the rule found`(seed: UInt64) {
   var random = SeededGenerator(seed: seed)
   let nodeCount = [3, 5, 5, 7][Int(seed % 4)]

@@ -1,3 +1,4 @@
+import BuildInfo
 import Audit
 import Bytes
 import Evidence
@@ -9,7 +10,7 @@ import Testing
 
 @Suite struct EvidenceTests {
   @Test func `every event of a log has a proof under every checkpoint after it`() throws {
-    let signed = try SignedCluster()
+    let signed = try SignedCluster(events: BuildMode.current == .release ? 30 : 5)
     for index in [1, 8, 9, 25, 40] {
       let checkpoint = try signed.checkpoint(at: index)
       let size = checkpoint.lastSequence.rawValue

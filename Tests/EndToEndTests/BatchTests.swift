@@ -1,3 +1,4 @@
+import BuildInfo
 import Foundation
 import Testing
 
@@ -165,35 +166,38 @@ extension EndToEnd {
         _ = try cluster.waitForLeader()
         let nodes = cluster.nodes.flatMap { ["--node", "http://127.0.0.1:\($0.httpPort)"] }
         let file = cluster.nodes[0].data + "/payments.csv"
-        let rows = (1...20_000).map { "p\($0),alice,\"bob, the \"\"best\"\"\",0.01" }
+        let count = BuildMode.current == .release ? 20_000 : 9000
+        let rows = (1...count).map { "p\($0),alice,\"bob, the \"\"best\"\"\",0.01" }
         let bad = ["bad1,alice,alice,1", "bad2,alice,bob,1.234"]
         let text = (["transaction_id,sender,receiver,amount"] + rows + bad).joined(
           separator: "\r\n")
         try Data(text.utf8).write(to: URL(filePath: file))
         let first = try run("syncpay", ["pay", "--file", file] + nodes)
-        #expect(first.status == 1 && first.output.contains("20002 payments: 20000 made, 2 refused"))
-        #expect(first.output.contains("line 20002, bad1: refused: "), "\(first)")
+        #expect(first.status == 1)
+        #expect(first.output.contains("\(count + 2) payments: \(count) made, 2 refused"))
+        #expect(first.output.contains("line \(count + 2), bad1: refused: "), "\(first)")
         let broken = file + ".broken"
         try Data("transaction_id,sender,receiver,amount\nq,a,b,1\nq2,a".utf8)
           .write(to: URL(filePath: broken))
         let partly = try run("syncpay", ["pay", "--file", broken] + nodes)
         #expect(partly.status == 64 && partly.errors.contains("Nothing was paid"), "\(partly)")
         let again = try run("syncpay", ["pay", "--file", file] + nodes)
-        #expect(again.output.contains("20000 made before, 2 refused"), "\(again)")
+        #expect(again.output.contains("\(count) made before, 2 refused"), "\(again)")
         let exported = try run("syncpay", ["export"] + nodes)
-        #expect(exported.status == 0 && exported.lines.count == 20_001, "\(exported.errors)")
+        #expect(exported.status == 0 && exported.lines.count == count + 1, "\(exported.errors)")
         try Data(exported.output.utf8).write(to: URL(filePath: file))
         let copied = try run("syncpay", ["pay", "--file", file] + nodes)
-        #expect(copied.output.contains("20000 payments: 0 made, 20000 made before"), "\(copied)")
+        #expect(
+          copied.output.contains("\(count) payments: 0 made, \(count) made before"), "\(copied)")
         // The second implementation of the packed form means the same payments.
         if let python = SecondReader.python {
           let tool = SecondReader.repository + "/tools/pay_batches.py"
           let packed = try run(
             python, [tool, "http://127.0.0.1:\(cluster.nodes[1].httpPort)", file])
           #expect(packed.status == 0, "\(packed.errors)")
-          #expect(packed.lines.count { $0.contains("applied before") } == 20_000)
+          #expect(packed.lines.count { $0.contains("applied before") } == count)
         }
-        #expect(try cluster.nodes[2].balances()["bob, the \"best\""] == "200.00")
+        #expect(try cluster.nodes[2].balances()["bob, the \"best\""] == "\(count / 100).00")
       }
     }
 
@@ -202,7 +206,8 @@ extension EndToEnd {
         _ = try cluster.waitForLeader()
         let nodes = cluster.nodes.flatMap { ["--node", "http://127.0.0.1:\($0.httpPort)"] }
         let file = cluster.nodes[0].data + "/payments.csv"
-        let rows = (1...30_000).map { "h\($0),alice,bob,0.01" }
+        let count = BuildMode.current == .release ? 30_000 : 9000
+        let rows = (1...count).map { "h\($0),alice,bob,0.01" }
         try Data((["transaction_id,sender,receiver,amount"] + rows).joined(separator: "\n").utf8)
           .write(to: URL(filePath: file))
         for hanging in cluster.nodes {
@@ -214,7 +219,7 @@ extension EndToEnd {
           let all = try run("syncpay", ["pay", "--file", file] + nodes)
           #expect(all.status == 0, "\(hanging.name): \(all)")
         }
-        #expect(try cluster.nodes[0].balances()["bob"] == "300.00")
+        #expect(try cluster.nodes[0].balances()["bob"] == "\(count / 100).00")
       }
     }
 

@@ -16,7 +16,7 @@ extension EndToEnd {
           cluster.nodes.first { ($0.number == leader.number) == (cutOff == .leader) })
         let others = cluster.nodes.filter { $0.number != alone.number }
         let record = try await load(
-          cluster, label: "cut", clients: 12, attemptMilliseconds: 3000
+          cluster, label: "cut", clients: 12, attemptMilliseconds: 3000, pauseMilliseconds: 50
         ) { record in
           try wait(for: 200, in: record)
           try lab.separate([alone], from: others)
@@ -39,7 +39,7 @@ extension EndToEnd {
         let leader = try cluster.waitForLeader()
         let followers = cluster.nodes.filter { $0.number != leader.number }
         let record = try await load(
-          cluster, label: "oneway", clients: 12, attemptMilliseconds: 3000
+          cluster, label: "oneway", clients: 12, attemptMilliseconds: 3000, pauseMilliseconds: 50
         ) { record in
           try wait(for: 200, in: record)
           switch cut {

@@ -1,3 +1,4 @@
+import BuildInfo
 import Bytes
 import Fuzzing
 import Testing
@@ -11,7 +12,8 @@ import Testing
     let signs = Array("\"',;\t\r\n {}[]:.-+=e019\\\0".utf8) + [1, 2, 0xc3, 0xef, 0xff]
     var random = SeededGenerator(seed: 52)
     #expect(seeds.count > 2)
-    for round in 0..<([.results: 300, .statement: 1000][target] ?? 3000) {
+    let roundCount = [.results: 300, .statement: 1000][target] ?? 3000
+    for round in 0..<(BuildMode.current == .release ? roundCount : max(64, roundCount / 10)) {
       var bytes = seeds[round % seeds.count]
       for _ in 0...round % 3 where !bytes.isEmpty {
         let start = Int.random(in: 0..<bytes.count, using: &random)

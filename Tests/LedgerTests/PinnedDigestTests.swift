@@ -1,3 +1,4 @@
+import BuildInfo
 import Bytes
 import Evidence
 import HybridTime
@@ -38,7 +39,7 @@ import Testing
       root: "765852b68cba3283a8a6438abc95ad3b50153dcb7dd39d259b7527280aa3e34b"),
   ]
 
-  @Test(arguments: pins)
+  @Test(arguments: BuildMode.current == .release ? pins : [pins[1]])
   func `a quarter of a million random operations have the digests of the release`(pin: Pin) throws {
     var log = PinnedLog(seed: pin.seed, accountCount: pin.accountCount)
     var ledger = LedgerState(seed: pin.seed)

@@ -116,10 +116,11 @@ enum Rules {
   static func banned(_ file: SourceFile, _ bans: [Ban]) -> [String] {
     var found: [String] = []
     // A file that declares a function of that name calls its own.
+    let code = file.code.joined(separator: "\n")
     let bans = bans.filter { ban in
-      level(file) < ban.allowedFrom
+      level(file) < ban.allowedFrom && code.hasBytes(ban.token)
         && !(ban.token == "Date(" && foundationTargets.contains(file.target))
-        && !file.code.contains { $0.contains("func " + ban.token) }
+        && !code.hasBytes("func " + ban.token)
     }
     for (number, line) in file.code.enumerated() {
       for ban in bans where isUsed(ban.token, in: line) {
@@ -150,7 +151,7 @@ enum Rules {
     var found = ["appliesUncommitted": "Replica"]
     for file in files where file.target != "Simulation" {
       for (start, line) in file.code.enumerated()
-      where line.contains("Canary") && line.contains(/\b(enum|struct|extension) \w*Canary\b/) {
+      where line.hasBytes("Canary") && line.contains(/\b(enum|struct|extension) \w*Canary\b/) {
         for member in file.code[start...(end(ofBodyFrom: start, in: file) ?? start)] {
           if let name = declaredCanary(member) { found[name] = file.target }
         }
@@ -222,8 +223,7 @@ enum Rules {
   static func longFunctions(_ file: SourceFile) -> [String] {
     let starts = ["func ", "init(", "init?(", "init<", "deinit", "subscript(", "subscript<"]
     return file.code.enumerated().compactMap { number, line in
-      let text = line.trimmed
-      guard starts.contains(where: { text.hasPrefix($0) || text.contains(" " + $0) }),
+      guard starts.contains(where: { line.hasPrefix($0) || line.hasBytes(" " + $0) }),
         let end = end(ofBodyFrom: number, in: file)
       else { return nil }
       let count = end - number + 1

@@ -43,8 +43,12 @@ struct SourceFile: Sendable {
 }
 
 extension String {
+  /// Like `contains`, but it compares bytes, which is much faster over all lines of the source.
+  func hasBytes(_ text: String) -> Bool { withCString { strstr($0, text) != nil } }
+
   /// Whether `token` stands in it as whole words: not inside a longer name.
   func hasToken(_ token: String) -> Bool {
+    guard hasBytes(token) else { return false }
     var rest = self[...]
     while let range = rest.firstRange(of: token) {
       let before = range.lowerBound == startIndex ? nil : self[index(before: range.lowerBound)]
@@ -82,7 +86,7 @@ private struct Blanker {
 
   private func sees(_ text: StaticString) -> Bool {
     text.withUTF8Buffer { text in
-      place + text.count <= bytes.count
+      place + text.count <= bytes.count && bytes[place] == text[0]
         && bytes[place..<place + text.count].elementsEqual(text)
     }
   }

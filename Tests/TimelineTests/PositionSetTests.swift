@@ -1,8 +1,9 @@
+import BuildInfo
 import Bytes
 import Testing
 import Timeline
 
-@Test(arguments: 0..<40 as Range<UInt64>)
+@Test(arguments: Array(stride(from: UInt64(0), to: 40, by: BuildMode.current == .release ? 1 : 3)))
 func `a set of positions counts its members as a list does`(seed: UInt64) {
   var random = SeededGenerator(seed: seed)
   let capacity = Int.random(in: 1...(seed < 32 ? 3000 : 7000), using: &random)

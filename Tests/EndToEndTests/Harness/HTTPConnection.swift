@@ -109,7 +109,7 @@ final class HTTPConnection {
   /// Reads one answer.
   func reply(hasBody: Bool = true) throws(ConnectionProblem) -> HTTPReply {
     let head = try readHead()
-    var lines = head.split(separator: "\r\n", omittingEmptySubsequences: false)[...]
+    var lines = head.split(separator: "\r\n" as Character, omittingEmptySubsequences: false)[...]
     guard let line = lines.popFirst(), line.hasPrefix("HTTP/1.1 "),
       let status = Int(line.dropFirst(9).prefix(3))
     else { throw .malformed(head) }
@@ -147,27 +147,34 @@ final class HTTPConnection {
   }
 
   private func readHead() throws(ConnectionProblem) -> String {
-    let end = Array("\r\n\r\n".utf8)
-    var searched = 0
     while true {
-      if unread.count >= 4 {
-        for position in searched...(unread.count - 4)
-        where unread[position..<position + 4].elementsEqual(end) {
-          let head = String(decoding: unread[..<position], as: UTF8.self)
-          unread.removeFirst(position + 4)
-          return head
+      let headCount = unread.withUnsafeBytes { bytes -> Int? in
+        guard let start = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self) else { return nil }
+        let last = bytes.count - 4
+        var position = 0
+        while position <= last {
+          if start[position] == 0x0d, memcmp(start + position, "\r\n\r\n", 4) == 0 {
+            return position
+          }
+          position += 1
         }
-        searched = unread.count - 3
+        return nil
+      }
+      if let headCount {
+        let head = String(decoding: unread[..<headCount], as: UTF8.self)
+        unread.removeFirst(headCount + 4)
+        return head
       }
       try fill(isInside: !unread.isEmpty)
     }
   }
 
   private func fill(isInside: Bool) throws(ConnectionProblem) {
-    var buffer = [UInt8](repeating: 0, count: 1 << 16)
-    let count = recv(descriptor, &buffer, buffer.count, 0)
+    let buffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 1 << 16)
+    defer { buffer.deallocate() }
+    let count = recv(descriptor, buffer.baseAddress, buffer.count, 0)
     if count > 0 {
-      unread += buffer.prefix(count)
+      unread += UnsafeBufferPointer(rebasing: buffer[..<count])
     } else if count == 0 {
       throw isInside
         ? .closedInsideAnswer(String(decoding: unread, as: UTF8.self)) : .closedBeforeAnswer

@@ -19,8 +19,14 @@ indirect enum JSON: Equatable, Sendable {
   }
 
   init(_ text: String) throws {
-    var parser = JSONParser(bytes: Array(text.utf8))
-    guard let value = parser.value(), parser.isAtEnd else { throw Malformed(text: text) }
+    let count = text.utf8.count
+    let value = text.withCString { start -> JSON? in
+      var parser = JSONParser(bytes: UnsafeRawPointer(start).assumingMemoryBound(to: UInt8.self))
+      let value = parser.value()
+      parser.skipSpace()
+      return parser.position == count ? value : nil
+    }
+    guard let value else { throw Malformed(text: text) }
     self = value
   }
 
@@ -44,68 +50,73 @@ indirect enum JSON: Equatable, Sendable {
   var keys: [String] { members.map(\.key) }
 }
 
+/// Tests are not optimized, and they parse many megabytes. So the loops over bytes use a pointer and
+/// numbers: arrays, `contains` and character literals are generic calls without optimization.
 private struct JSONParser {
-  let bytes: [UInt8]
+  /// Ends with a zero byte, which no rule consumes.
+  let bytes: UnsafePointer<UInt8>
   var position = 0
 
-  var isAtEnd: Bool {
-    mutating get {
-      skipSpace()
-      return position == bytes.count
-    }
-  }
+  private static let quote = UInt8(ascii: "\""), backslash = UInt8(ascii: "\\")
+  private static let comma = UInt8(ascii: ","), colon = UInt8(ascii: ":")
+  private static let objectStart = UInt8(ascii: "{"), objectEnd = UInt8(ascii: "}")
+  private static let arrayStart = UInt8(ascii: "["), arrayEnd = UInt8(ascii: "]")
 
   mutating func value() -> JSON? {
-    skipSpace()
-    guard position < bytes.count else { return nil }
-    switch bytes[position] {
-    case UInt8(ascii: "{"): return object()
-    case UInt8(ascii: "["): return array()
-    case UInt8(ascii: "\""): return text().map { .string($0) }
-    default: return word()
-    }
+    if take(Self.objectStart) { return object() }
+    if take(Self.arrayStart) { return array() }
+    guard bytes[position] == Self.quote else { return word() }
+    guard let text = text() else { return nil }
+    return .string(text)
   }
 
-  private mutating func skipSpace() {
-    while position < bytes.count, [0x20, 0x0a, 0x0d, 0x09].contains(bytes[position]) {
-      position += 1
-    }
+  mutating func skipSpace() {
+    while isAtSpace { position += 1 }
   }
 
-  private mutating func take(_ character: Character) -> Bool {
+  private var isAtSpace: Bool {
+    let byte = bytes[position]
+    return byte <= 0x20 && (byte == 0x20 || byte == 0x0a || byte == 0x0d || byte == 0x09)
+  }
+
+  private mutating func take(_ byte: UInt8) -> Bool {
     skipSpace()
-    guard position < bytes.count, bytes[position] == character.asciiValue else { return false }
+    guard bytes[position] == byte else { return false }
     position += 1
     return true
   }
 
+  private func string(from start: Int) -> String {
+    String(
+      decoding: UnsafeBufferPointer(start: bytes + start, count: position - start), as: UTF8.self)
+  }
+
   private mutating func object() -> JSON? {
     var members: [JSON.Member] = []
-    position += 1
-    if take("}") { return .object(members) }
+    if take(Self.objectEnd) { return .object(members) }
     repeat {
-      skipSpace()
-      guard let key = text(), take(":"), let value = value() else { return nil }
+      guard let key = text(), take(Self.colon), let value = value() else { return nil }
       members.append(JSON.Member(key: key, value: value))
-    } while take(",")
-    return take("}") ? .object(members) : nil
+    } while take(Self.comma)
+    return take(Self.objectEnd) ? .object(members) : nil
   }
 
   private mutating func array() -> JSON? {
     var values: [JSON] = []
-    position += 1
-    if take("]") { return .array(values) }
+    if take(Self.arrayEnd) { return .array(values) }
     repeat {
       guard let value = value() else { return nil }
       values.append(value)
-    } while take(",")
-    return take("]") ? .array(values) : nil
+    } while take(Self.comma)
+    return take(Self.arrayEnd) ? .array(values) : nil
   }
 
   private mutating func word() -> JSON? {
     let start = position
-    while position < bytes.count, !" ,]}\n\r\t".utf8.contains(bytes[position]) { position += 1 }
-    let word = String(decoding: bytes[start..<position], as: UTF8.self)
+    while bytes[position] != 0, !isAtSpace, bytes[position] != Self.comma,
+      bytes[position] != Self.arrayEnd, bytes[position] != Self.objectEnd
+    { position += 1 }
+    let word = string(from: start)
     switch word {
     case "null": return .null
     case "true": return .bool(true)
@@ -115,40 +126,37 @@ private struct JSONParser {
   }
 
   private mutating func text() -> String? {
-    guard take("\"") else { return nil }
-    var result: [UInt8] = []
-    while position < bytes.count {
-      let byte = bytes[position]
-      position += 1
-      if byte == UInt8(ascii: "\"") { return String(decoding: result, as: UTF8.self) }
-      guard byte == UInt8(ascii: "\\") else {
-        result.append(byte)
-        continue
+    guard take(Self.quote) else { return nil }
+    let (quote, backslash) = (Self.quote, Self.backslash)
+    var result = ""
+    while true {
+      let start = position
+      while bytes[position] != quote, bytes[position] != backslash, bytes[position] != 0 {
+        position += 1
       }
-      guard position < bytes.count, let escaped = escape() else { return nil }
-      result += escaped
+      result += string(from: start)
+      if take(quote) { return result }
+      guard take(backslash), let escaped = escape() else { return nil }
+      result.unicodeScalars.append(escaped)
     }
-    return nil
   }
 
-  private mutating func escape() -> [UInt8]? {
-    let byte = bytes[position]
+  private mutating func escape() -> Unicode.Scalar? {
+    let letter = Unicode.Scalar(bytes[position])
+    guard letter != "\0" else { return nil }
     position += 1
-    switch byte {
-    case UInt8(ascii: "n"): return [0x0a]
-    case UInt8(ascii: "t"): return [0x09]
-    case UInt8(ascii: "r"): return [0x0d]
-    case UInt8(ascii: "b"): return [0x08]
-    case UInt8(ascii: "f"): return [0x0c]
-    case UInt8(ascii: "u"):
-      guard position + 4 <= bytes.count,
-        let code = UInt32(
-          String(decoding: bytes[position..<position + 4], as: UTF8.self), radix: 16),
-        let scalar = Unicode.Scalar(code)
-      else { return nil }
-      position += 4
-      return Array(String(Character(scalar)).utf8)
-    default: return [byte]
+    switch letter {
+    case "n": return "\n"
+    case "t": return "\t"
+    case "r": return "\r"
+    case "b": return "\u{08}"
+    case "f": return "\u{0c}"
+    case "u":
+      let start = position
+      while position < start + 4, bytes[position] != 0 { position += 1 }
+      guard position == start + 4 else { return nil }
+      return UInt32(string(from: start), radix: 16).flatMap { Unicode.Scalar($0) }
+    default: return letter
     }
   }
 }

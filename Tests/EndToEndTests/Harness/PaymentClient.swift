@@ -135,7 +135,8 @@ func load(
 /// client pauses after a payment, so the load stays moderate.
 func load(
   _ cluster: Cluster, label: String, clients: Int, record: LoadRecord = LoadRecord(),
-  attemptMilliseconds: Int = 6000, during: @Sendable (LoadRecord) throws -> Void
+  attemptMilliseconds: Int = 6000, pauseMilliseconds: UInt32 = 5,
+  during: @Sendable (LoadRecord) throws -> Void
 ) async throws -> LoadRecord {
   try await withThrowingTaskGroup(of: Void.self) { group in
     for client in 0..<clients {
@@ -146,7 +147,7 @@ func load(
           let order = Order.random(label, number)
           record.note(order.id, payer.pay(order, first: number))
           number += clients
-          usleep(5000)
+          usleep(pauseMilliseconds * 1000)
         }
       }
     }
