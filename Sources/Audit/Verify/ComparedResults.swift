@@ -1,4 +1,5 @@
 import Bytes
+import Glibc
 import Ledger
 import OldPayments
 import SegmentLog
@@ -24,11 +25,11 @@ final class ComparedResults: DerivedFileStorage {
     }
 
     func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) {
-      guard let stored else { return }
+      guard let stored, let ours = bytes.baseAddress else { return }
       let theirs = UnsafeMutableRawBufferPointer.allocate(byteCount: bytes.count, alignment: 8)
       defer { theirs.deallocate() }
-      let isEqual =
-        (try? stored.read(at: offset, into: theirs)) != nil && theirs.elementsEqual(bytes)
+      let isRead = (try? stored.read(at: offset, into: theirs)) != nil
+      let isEqual = isRead && theirs.baseAddress.map { memcmp($0, ours, bytes.count) } == 0
       state.withLock { $0 = (offset + UInt64(bytes.count), $0.differs || !isEqual) }
     }
 
