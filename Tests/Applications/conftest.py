@@ -49,6 +49,11 @@ def run(*command, status=0, **options):
     return done.stdout + done.stderr
 
 
+def size(full, quick):
+    """The size of a slow test: the full one with optimized programs, as tools/test_slow.sh has."""
+    return quick if " build]" in run(f"{BIN}/syncpayd", "--version") else full
+
+
 def flip(path):
     """Changes the byte in the middle of a file."""
     with open(path, "r+b") as file:

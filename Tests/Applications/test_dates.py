@@ -15,7 +15,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 import syncpay as s
-from conftest import BIN, ENVIRONMENT, ROOT, eventually, group, operate, payment, run
+from conftest import BIN, ENVIRONMENT, ROOT, eventually, group, operate, payment, run, size
 from servers import postgres
 
 DAY = datetime.timedelta(days=1)
@@ -226,7 +226,7 @@ def test_node_audit_hledger_and_sql_agree_on_every_month(start, relay, database,
             (r["account"].replace(":", "/"), r["commodity"]): Decimal(r["balance"]) for r in rows
         }
 
-    for end in month_ends():
+    for end in month_ends()[:: size(1, quick=5)]:
         expected = Counter()
         for entry in (entry for one in answers for entry in one["entries"]):
             if entry.get("value_date", "9") <= str(end):

@@ -7,7 +7,18 @@ import signal
 
 import pytest
 import syncpay as s
-from conftest import BIN, eventually, every_type, flip, group, operate, payment, run, swift_program
+from conftest import (
+    BIN,
+    eventually,
+    every_type,
+    flip,
+    group,
+    operate,
+    payment,
+    run,
+    size,
+    swift_program,
+)
 from servers import postgres
 
 TEXTS = ["17", "017", "é", "é", "É", "a b", "a+b", "a&b=c", "%41", "A", '"x" OR *', "'; --"]
@@ -191,7 +202,7 @@ def test_a_thousand_searches_equal_those_in_postgresql(guarded, relay, database)
         return [line["transaction_id"] for line in lines if "outcome" in line]
 
     keys.admin("backup", cluster.directory / "backup")
-    compare(170)
+    compare(size(170, quick=60))
     path = cluster.directory / "node0/index/books.sqlite"
 
     def scatter():
@@ -211,8 +222,9 @@ def test_a_thousand_searches_equal_those_in_postgresql(guarded, relay, database)
         cluster.processes[0].wait(60)
         damage()
         cluster.restart()
-        compare(33)
-    assert hit_count > 500 and cluster.said().count("it is made again") >= 2
+        compare(size(33, quick=12))
+    assert hit_count > size(500, quick=180)
+    assert cluster.said().count("it is made again") >= 2
 
 
 def test_one_search_finds_an_order_as_look_ups_show_it(start):
