@@ -1,3 +1,4 @@
+import BuildInfo
 import Foundation
 import Testing
 
@@ -18,6 +19,8 @@ extension EndToEnd {
     func `the demo passes`(flags: String, count: Int) throws {
       let demo = try bash("syncpay demo quick --payments 600 --clients 10 \(flags); ls run/demo")
       #expect(demo.status == 0 && demo.output.contains("checks held"), "\(demo)")
+      let isNamed = demo.output.contains("This is a \(BuildMode.current) build")
+      #expect(isNamed == (BuildMode.current != .release), "\(demo)")
       #expect(demo.lines.count { $0.wholeMatch(of: #/node\d/#) != nil } == count, "\(demo)")
     }
 

@@ -27,7 +27,10 @@ final class Narrator {
   private var failed = 0
   private let start = ContinuousClock.now
 
-  init() {
+  init() { Self.nameBuild() }
+
+  /// Says so if this program is not optimized.
+  static func nameBuild() {
     guard BuildMode.current != .release else { return }
     Terminal.line("This is a \(BuildMode.current) build, which is slower than the optimized one.")
     Terminal.line("For production and for measurements, build with tools/install.sh.")

@@ -49,6 +49,7 @@ struct DemoLive: OperatorCommand {
           : "No clock drifts: build syncpayd-wrong-clock for that (tools/build.sh).")
       let nodes = launched.map { "\($0.file.name) \($0.pid)" }.joined(separator: ", ")
       Terminal.line("Kill a node, and watch: \(nodes). Ctrl-C ends the demo.")
+      Narrator.nameBuild()
       while true { try await shop.serve() }
     }
   }
