@@ -10,7 +10,15 @@ esac
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
-kind=release
-if [ "${1:-}" = --quick ]; then kind=quick && shift; fi
-build_programs "$kind" "$@"
+kind=release programs=()
+for word in "$@"; do
+  if [ "$word" = --quick ]; then
+    kind=quick
+  elif [[ $word == syncpay* && -d Sources/$word ]]; then
+    programs+=("$word")
+  else
+    say "build: $word is neither --quick nor one of: $(cd Sources && echo syncpay*)" && exit 64
+  fi
+done
+build_programs "$kind" "${programs[@]}"
 say "The programs are in $PWD/.build/$kind."

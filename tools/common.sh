@@ -54,7 +54,11 @@ unpack() {
       { as_root apt-get update -q >log 2>&1 && apt-get download -q "${packages[@]}" >log 2>&1; } ||
       { tail -n 3 log >&2 && false; }
   ) || return 1
-  for archive in "$directory"/archives/*.deb; do dpkg -x "$archive" "$directory/root"; done
+  rm -rf "$directory/partial"
+  for archive in "$directory"/archives/*.deb; do
+    dpkg -x "$archive" "$directory/partial" || return 1
+  done
+  mv "$directory/partial" "$directory/root"
 }
 
 # python_environment DIRECTORY PACKAGE...: makes a virtual environment, unless it has these packages.

@@ -21,8 +21,6 @@ command -v dpkg-shlibdeps >/dev/null || install_packages dpkg-dev || fail "missi
 programs=(syncpayd syncpay syncpay-audit)
 require wheels
 use_programs release "${programs[@]}"
-[[ $("$BIN/syncpayd" --version) != *' build]'* ]] ||
-  say "warning: the programs in $BIN are not optimized. Do not publish these packages."
 # The notices are those of the dependencies' sources.
 [ -d .build/checkouts ] || swift package resolve
 

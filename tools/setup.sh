@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Checks the requirements of a build: Swift 6.3 or newer, and LZ4 (library, headers and command).
 # Run it, or source it for the functions that build. It installs LZ4 only if that is missing.
+# The first quick build also installs the missing system packages of the Swift tests.
 set -euo pipefail
 
 # shellcheck source=tools/requirements.sh
@@ -125,10 +126,10 @@ build_kind() {
 
 # build_programs KIND [PROGRAM...]: builds these programs, by default the three that users run.
 build_programs() {
-  local kind=$1 programs=("${@:2}") number building minutes=25
+  local kind=$1 programs=("${@:2}") number building minutes=30
   [ $# -gt 1 ] || programs=(syncpayd syncpay syncpay-audit)
   if [ ! -e ".build/$kind/syncpayd" ]; then
-    if [ "$kind" = quick ]; then minutes=12; fi
+    if [ "$kind" = quick ]; then minutes=18; fi
     say "Building; the first time takes up to $minutes minutes on 2 slow cores. Log: .build/build.log"
     SYNCPAY_ONLY_PROGRAMS=${programs[*]} building=programs build_kind "$kind"
   else
@@ -143,5 +144,12 @@ build_programs() {
 # use_programs KIND [PROGRAM...]: sets BIN to SYNCPAY_BIN if that names built programs, and
 # otherwise builds them.
 use_programs() {
-  if [ -n "${SYNCPAY_BIN:-}" ]; then BIN=$(realpath "$SYNCPAY_BIN"); else build_programs "$@"; fi
+  local program
+  [ -n "${SYNCPAY_BIN:-}" ] || { build_programs "$@"; return; }
+  BIN=$(realpath "$SYNCPAY_BIN")
+  [ "$1" = release ] || return 0
+  for program in "$BIN"/{syncpayd,syncpay,syncpay-audit,syncpay-bench,syncpay-sim}; do
+    [[ ! -x $program || $("$program" --version) != *' build]'* ]] ||
+      say "warning: $program is not optimized, but this script is meant for optimized programs."
+  done
 }

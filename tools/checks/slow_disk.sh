@@ -5,5 +5,5 @@ set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
-build_programs release syncpayd syncpay-bench
+use_programs release syncpayd syncpay-bench
 exec python3 "$(dirname "${BASH_SOURCE[0]}")/slow_disk.py" --bin "$BIN" "$@"
