@@ -301,7 +301,9 @@ def test_a_hidden_text_shows_neither_in_hits_nor_in_a_cursor(guarded):
     assert shop.get("/v1/operations?account=b").status_code == 403
     assert office.get("/v1/operations").status_code == 403
     operate(office, [foreign] * 5000)
-    assert [len(page["operations"]) for page in pages(shop)] == [0, 3]
+    # A page also ends after a second, so a busy node gives more empty pages.
+    counts = [len(page["operations"]) for page in pages(shop)]
+    assert (counts[0], sum(counts)) == (0, 3)
 
 
 def test_accounts_are_found_by_their_present_metadata(guarded):
