@@ -74,7 +74,7 @@ private struct HTTPServer: Service {
     let bootstrap = ServerBootstrap(group: eventLoopGroup)
       .serverChannelOption(.backlog, value: Int32(clamping: configuration.backlog))
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-      .serverChannelInitializer { $0.pipeline.addHandler(AcceptErrorHandler(logger: logger)) }
+      .pausingAfterAcceptErrors(logger: logger)
       // A client may end its side of the connection after the request, and still read the response.
       .childChannelOption(.allowRemoteHalfClosure, value: true)
       .childChannelInitializer { channel in

@@ -1,4 +1,3 @@
-import Logging
 import NIOCore
 import NIOHTTP1
 
@@ -67,23 +66,5 @@ final class RequestDeadlineHandler: ChannelInboundHandler {
   private func stop() {
     timer?.cancel()
     timer = nil
-  }
-}
-
-/// Logs that a connection cannot be accepted, for example because no file descriptor is free. The
-/// listening socket stays open.
-final class AcceptErrorHandler: ChannelInboundHandler, Sendable {
-  typealias InboundIn = Any
-
-  private let logger: Logger
-
-  init(logger: Logger) { self.logger = logger }
-
-  func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    guard error is IOError else {
-      context.fireErrorCaught(error)
-      return
-    }
-    logger.warning("a connection was not accepted", metadata: ["error": "\(error)"])
   }
 }

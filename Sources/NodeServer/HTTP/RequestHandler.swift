@@ -88,6 +88,7 @@ final class RequestHandler: ChannelDuplexHandler {
   /// Whether the parser has stopped after a request for another protocol. It would keep all further
   /// bytes in memory.
   private var hasLeftHTTP = false
+  private var hasResponded = false
   /// Works on the present request; nil if none does.
   private(set) var task: Task<Void, Never>?
 
@@ -197,15 +198,23 @@ final class RequestHandler: ChannelDuplexHandler {
   }
 
   /// Closes the connection after everything that was written is sent.
-  private func closeWhenSent() {
+  private func closeWhenSent(mayLinger: Bool = true) {
     guard let context else { return }
+    // TLS would hold the write below back until the handshake is complete.
+    guard hasResponded else { return context.close(promise: nil) }
     let channel = context.channel
     // An empty write that skips the HTTP encoder is sent after all earlier ones.
     let pipeline = context.pipeline.syncOperations
     let encoder = try? pipeline.context(handlerType: HTTPResponseEncoder.self)
     let sent =
       encoder?.writeAndFlush(NIOAny(ByteBuffer())) ?? context.eventLoop.makeSucceededVoidFuture()
-    sent.whenComplete { _ in channel.close(promise: nil) }
+    sent.assumeIsolated().whenComplete { _ in
+      if self.isWaitingOver || !mayLinger {
+        channel.close(promise: nil)
+      } else {
+        LingeringClose.begin(on: channel)
+      }
+    }
   }
 }
 
@@ -265,7 +274,7 @@ extension RequestHandler {
         exchange?.skippedByteCount ?? 0 > Self.lingerByteCountMax
       {
         exchange = nil
-        closeWhenSent()
+        closeWhenSent(mayLinger: false)
       }
     }
   }
@@ -367,6 +376,7 @@ extension RequestHandler {
   private func write(_ answer: HTTPAnswer) {
     guard let context else { return }
     leaveLimit()
+    hasResponded = true
     var isHead = false
     // HTTP/1.0 has no chunks: there the end of the connection ends a stream (RFC 9112 §6.3).
     let isOldVersion = exchange?.facts.isOldVersion == true
