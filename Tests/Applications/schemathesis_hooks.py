@@ -1,7 +1,6 @@
 """What JSON Schema cannot say of this API. Every other failure of schemathesis counts."""
 
 import os
-import re
 
 import schemathesis
 
@@ -62,9 +61,6 @@ def filter_failure(context, failure, case, response):
         return True
     if name == "RejectedPositiveData":
         code, sentence = body["code"], body["error"]
-        if code == "amount_not_a_number" and re.search(r"'amount': '0\d", repr(case.body)):
-            # The pattern of an amount in a string allows leading zeros, which the node refuses.
-            return False
         return not any(code.endswith(end) and part in sentence for end, part in BEYOND_SCHEMA)
     if name == "AcceptedNegativeData" and response.status_code == 413:
         return False

@@ -168,7 +168,8 @@ private let membersText =
   @Test func `an error has the earlier system's string, a code and a field`() {
     #expect(
       text(HTTPAnswer(HTTPProblem(.amountNotPositive)))
-        == #"{"error":"Amount must be positive","code":"amount_not_positive","field":"amount"}"#)
+        == #"{"error":"Amount must be positive","code":"amount_not_positive","field":"amount","#
+        + #""source":"syncpay"}"#)
   }
 
   @Test func `lists have a cursor and a total count`() async {

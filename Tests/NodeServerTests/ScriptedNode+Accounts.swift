@@ -15,6 +15,7 @@ extension ScriptedNode {
     return body(&ledger)
   }
 
+  func publishedPolicy() -> ClusterPolicy { status().policy }
   func arrangeAccounts() async {}
   func noteBackup() async {}
 

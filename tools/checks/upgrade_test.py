@@ -92,6 +92,23 @@ def a_floor_holds(cluster: Cluster) -> None:
         require(done.returncode == 1 and is_refused, f"pay at {node.name}: {done}")
 
 
+def set_duplicate_window(cluster: Cluster, node: Node) -> subprocess.CompletedProcess[str]:
+    return cluster.ask_at(node, "policy", "set", "payment.duplicate_window_seconds", "5")
+
+
+def a_duplicate_window_is_refused(cluster: Cluster) -> None:
+    """No node logs a rule that an old member does not know."""
+    for node in cluster.running() if cluster.old_level < 7 else []:
+        done = set_duplicate_window(cluster, node)
+        require(done.returncode != 0, f"policy set at {node.name}: {done}")
+
+
+def a_duplicate_window_is_logged(cluster: Cluster) -> None:
+    """The rule can be set once all members have its level."""
+    done = set_duplicate_window(cluster, cluster.nodes[1])
+    require(done.returncode == 0, f"policy set: {done}")
+
+
 def every_type_is_applied(cluster: Cluster) -> None:
     """Accounts, currencies, holds, captures, voids, groups and refunds work under this leader."""
     if not cluster.customers:
@@ -149,6 +166,7 @@ WHILE_MIXED: list[Check] = [
     finalize_names_an_old_member,
     a_long_address_is_refused,
     an_account_is_refused,
+    a_duplicate_window_is_refused,
     every_type_is_applied,
     checkpoints_cover_no_outcomes,
     the_level_stays,
@@ -159,6 +177,7 @@ AFTER_FINALIZE: list[Check] = [
     an_old_node_cannot_join,
     a_long_address_is_logged,
     a_floor_holds,
+    a_duplicate_window_is_logged,
     checkpoints_cover_outcomes,
 ]
 

@@ -135,7 +135,7 @@ package struct RejectionHistory: Sendable {
     guard let entry = try history.lastEntry(by: .sequence(sequence)), entry.sequence == sequence,
       entry.step == nil
     else { return nil }
-    return Rejection(word: Int64(clamping: entry.minorUnits)).flatMap {
+    return Rejection(storedWord: Int64(clamping: entry.minorUnits)).flatMap {
       $0.code == .applied ? nil : $0
     }
   }

@@ -56,9 +56,9 @@ struct LedgerResults: ~Copyable {
     RowChain(buffer: UnsafeRawBufferPointer(rows.bytes.elements), last: rows.lastRow(key))
   }
 
-  /// Notes a rejection as an entry without a step, whose amount is ``Rejection/word``.
+  /// Notes a rejection as an entry without a step, whose amount is ``Rejection/storedWord``.
   mutating func add(_ rejection: Rejection, at sequence: EventSequence) {
-    add(nil, moved: Int128(rejection.word), at: sequence)
+    add(nil, moved: Int128(rejection.storedWord), at: sequence)
   }
 
   /// Notes an applied operation with an envelope whose entries have no step: a payment as a step,

@@ -187,7 +187,7 @@ struct ResultsFile {
         for entry in entries() where events.contains(entry.sequence) {
           let isCode = key == LedgerResults.rejectionsKey && entry.step == nil
           codes[Int(entry.sequence.rawValue - first)] =
-            isCode ? Rejection(word: Int64(clamping: entry.minorUnits))?.code : .applied
+            isCode ? Rejection(storedWord: Int64(clamping: entry.minorUnits))?.code : .applied
         }
         return true
       }

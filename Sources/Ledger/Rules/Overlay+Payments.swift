@@ -72,7 +72,12 @@ extension Overlay {
       if ledger.canary.contains(.refundsAgain) { facts.usedUnits = 0 }
       let units = try asked(step, of: facts, slots[sender].currency, else: .aboveRefundable)
       guard units > 0 else { continue }
-      try check(units, between: (sender, receiver), over: ledger)
+      do { try check(units, between: (sender, receiver), over: ledger) } catch {
+        guard step.originalMember == nil,
+          ledger.cluster.policy[.featureLevel] >= FeatureLevel.originalMembers
+        else { throw error }
+        throw Rejection(error.code, of: error.faulty, originalMember: facts.id.member)
+      }
 
       post(.refund, units, between: (sender, receiver))
       facts.usedUnits += units

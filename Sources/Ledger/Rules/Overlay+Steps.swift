@@ -26,7 +26,8 @@ extension Overlay {
       member = step.stated.member.map { Int($0) }
       do throws(Rejection) { try apply(step, of: event.key, in: records, over: ledger) } catch {
         if member ?? 0 > 0, ledger.canary.contains(.appliesPartOfGroup) { continue }
-        throw Rejection(error.code, of: error.faulty, member: member)
+        throw Rejection(
+          error.code, of: error.faulty, member: member, originalMember: error.originalMember)
       }
     }
   }

@@ -10,6 +10,8 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
   package private(set) var faulty: FaultyField?
   /// The member that a group was rejected for.
   private var member: UInt8?
+  /// See `Rejection.originalMember`.
+  private var originalMember: UInt8?
   /// Whether ``word`` is ``movedMinorUnits``, and not ``original``.
   private var hasAmount = false
   private var word: UInt64 = 0
@@ -30,6 +32,7 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
   init(_ rejection: Rejection) {
     self.init(rejection.code)
     (faulty, member) = (rejection.faulty, rejection.member.map { UInt8($0) })
+    originalMember = rejection.originalMember.map { UInt8($0) }
   }
 
   /// An applied event whose amount the ledger chose.
@@ -50,7 +53,9 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
   /// Why a rule rejected the event; nil if none did.
   package var rejection: Rejection? {
     guard code.isRejection, code != .idReused else { return nil }
-    return Rejection(code, of: faulty, member: member.map { Int($0) })
+    return Rejection(
+      code, of: faulty, member: member.map { Int($0) },
+      originalMember: originalMember.map { Int($0) })
   }
 
   /// Whether the payment has been applied, by this event or by the original that it repeats.

@@ -25,6 +25,9 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
   case featureLevel = 11
   /// Most holds that may be open at once. Each takes memory.
   case openHoldsMax = 12
+  /// For so many seconds after a single payment without an id, an equal one counts as its retry; 0
+  /// turns that off.
+  case duplicateWindowSeconds = 13
 
   /// The rules that a strict cluster sets to no.
   package static let strict: [PolicyKey] = [.accountsOpen, .overdraft]
@@ -47,6 +50,7 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
     case .clockEra: "clock.era"
     case .featureLevel: "cluster.feature_level"
     case .openHoldsMax: "holds.open_max"
+    case .duplicateWindowSeconds: "payment.duplicate_window_seconds"
     }
   }
 
@@ -62,6 +66,7 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
     case .clockEra: 0...1_000_000
     case .featureLevel: 1...FeatureLevel.current
     case .openHoldsMax: 0...1_000_000_000
+    case .duplicateWindowSeconds: 0...86_400
     }
   }
 
@@ -71,7 +76,7 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
     case .clockPolicy: ["mark", "refuse"]
     case .accountsOpen, .overdraft: ["no", "yes"]
     case .segmentBytes, .compressionLevel, .indexBytes, .archiveAfterDays, .retainDays,
-      .clockToleranceMicroseconds, .clockEra, .featureLevel, .openHoldsMax:
+      .clockToleranceMicroseconds, .clockEra, .featureLevel, .openHoldsMax, .duplicateWindowSeconds:
       nil
     }
   }
@@ -124,7 +129,7 @@ public struct ClusterPolicy: Hashable, Sendable {
     case .segmentBytes: 64 << 20
     case .compressionLevel: 0
     case .indexBytes: 32 << 10
-    case .archiveAfterDays, .retainDays: 0
+    case .archiveAfterDays, .retainDays, .duplicateWindowSeconds: 0
     case .clockPolicy, .clockToleranceMicroseconds, .clockEra: 0
     case .accountsOpen, .overdraft, .featureLevel: 1
     case .openHoldsMax: 10_000_000

@@ -12,9 +12,10 @@
 /// | 4 | addresses and principals of over 64 bytes; all operations but plain payments |
 /// | 5 | checkpoints cover outcomes; nodes sign their plain form for witnesses |
 /// | 6 | the `webhook-id` of an event names its history; wide amounts; conditions; dates |
+/// | 7 | deduplication by content; results name the member at fault in the refund of a group |
 public enum FeatureLevel {
   /// The level of this version.
-  public static let current: Int64 = 6
+  public static let current: Int64 = 7
 
   /// The level of a log in which no event has set one.
   package static let first: Int64 = 1
@@ -36,6 +37,10 @@ public enum FeatureLevel {
   package static let conditions: Int64 = 6
   /// Value dates, the zone of the books, and closings.
   package static let dates: Int64 = 6
+  /// The rule ``PolicyKey/duplicateWindowSeconds``.
+  package static let duplicateWindow: Int64 = 7
+  /// ``Rejection/originalMember`` in results and snapshots.
+  package static let originalMembers: Int64 = 7
 
   /// The limits of addresses, names and principals, ascending, each with the level that allows it.
   private static let textLimits: [(byteCountMax: Int, level: Int64)] = [
@@ -77,6 +82,7 @@ extension PolicyKey: FeatureGated {
       .featureLevel:
       FeatureLevel.first
     case .openHoldsMax: FeatureLevel.accounts
+    case .duplicateWindowSeconds: FeatureLevel.duplicateWindow
     }
   }
 }

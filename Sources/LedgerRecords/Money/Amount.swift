@@ -62,6 +62,17 @@ public enum Amount {
     return value
   }
 
+  /// An amount in a string may have leading zeros, which a JSON number may not.
+  package static func withoutLeadingZeros(_ text: [UInt8]) -> [UInt8] {
+    guard text.first == UInt8(ascii: "-") || text.first == UInt8(ascii: "0") else { return text }
+    let sign = text.prefix(text.first == UInt8(ascii: "-") ? 1 : 0)
+    var rest = text.dropFirst(sign.count)
+    while rest.first == 48, let next = rest.dropFirst().first, next &- 48 < 10 {
+      rest.removeFirst()
+    }
+    return Array(sign + rest)
+  }
+
   /// Whether the text is a JSON number with the value 0.
   static func isZero(_ bytes: borrowing RawSpan) -> Bool {
     (try? JSONNumber(bytes))?.significantCount == 0

@@ -373,14 +373,7 @@ extension OperationFields.Value {
   var digits: [UInt8]? {
     switch self {
     case .number(let digits): return digits
-    case .text(let text):
-      guard text.first == UInt8(ascii: "-") || text.first == UInt8(ascii: "0") else { return text }
-      let sign = text.prefix(text.first == UInt8(ascii: "-") ? 1 : 0)
-      var rest = text.dropFirst(sign.count)
-      while rest.first == 48, let next = rest.dropFirst().first, next &- 48 < 10 {
-        rest.removeFirst()
-      }
-      return Array(sign + rest)
+    case .text(let text): return Amount.withoutLeadingZeros(text)
     case .null, .pairs, .boolean, .objects, .other: return nil
     }
   }

@@ -72,12 +72,16 @@ package struct Originals: Sendable {
   }
 
   /// The sender and the receiver of each step that a member may make; empty if they are not known.
-  package func parties(of content: any OperationContent, depth: Int = 0) -> [[AccountKey]] {
+  /// With `originalMember`, only that member of a refunded group counts.
+  package func parties(
+    of content: any OperationContent, originalMember: Int? = nil, depth: Int = 0
+  ) -> [[AccountKey]] {
     guard let reference = content.references.first else {
       return content.accounts.count == 2 ? [content.accounts] : []
     }
     guard depth < Self.depthMax, byID[reference.id] != nil else { return [[]] }
-    let pairs = members(reference.name).flatMap { parties(of: $0, depth: depth + 1) }
+    let name = StepName(reference.id, member: reference.name.member ?? originalMember)
+    let pairs = members(name).flatMap { parties(of: $0, depth: depth + 1) }
     return reference.mayBePayment ? pairs.map { $0.reversed() } : pairs
   }
 }

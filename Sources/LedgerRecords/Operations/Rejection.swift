@@ -30,11 +30,31 @@ package struct Rejection: Error, Hashable, Sendable {
   package let faulty: FaultyField?
   /// The position of the member that a group is rejected for.
   package let member: Int?
+  /// If a whole group is refunded: the position of its member that cannot be returned. It only
+  /// explains the rejection, so it is not signed and does not count in comparisons.
+  package private(set) var originalMember: Int?
 
   /// A rejection from its parts.
-  package init(_ code: OutcomeCode, of faulty: FaultyField? = nil, member: Int? = nil) {
+  package init(
+    _ code: OutcomeCode, of faulty: FaultyField? = nil, member: Int? = nil,
+    originalMember: Int? = nil
+  ) {
     (self.code, self.faulty, self.member) = (code, faulty, member)
+    self.originalMember = originalMember
   }
+
+  package static func == (left: Rejection, right: Rejection) -> Bool { left.word == right.word }
+
+  package func hash(into hasher: inout Hasher) { hasher.combine(word) }
+
+  /// Reads ``storedWord``; nil if it has no code.
+  package init?(storedWord: Int64) {
+    self.init(word: storedWord & 0xffff_ffff)
+    originalMember = storedWord >> 32 > 0 ? Int(storedWord >> 32) - 1 : nil
+  }
+
+  /// What results store: ``word``, and from bit 32 on 1 + ``originalMember`` or 0.
+  package var storedWord: Int64 { word | Int64(originalMember.map { $0 + 1 } ?? 0) << 32 }
 
   /// Reads ``word``; nil if it has no code.
   package init?(word: Int64) {

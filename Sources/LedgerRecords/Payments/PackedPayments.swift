@@ -40,6 +40,8 @@ package struct PackedPayments: Sendable {
   package private(set) var submissions: [SubmittedRecords] = []
   /// For each payment of the request, its problem; nil if it is among ``submissions``.
   package private(set) var problems: [Problem?] = []
+  /// The ids of the payments whose problem is ``Problem/amountTooLarge``.
+  package private(set) var idsOverLimit: [TransactionID] = []
 
   /// The submission that is being filled.
   private var open = SubmittedRecords()
@@ -175,7 +177,11 @@ package struct PackedPayments: Sendable {
       view.reference.isEmpty || NameText.isReference(view.reference, in: bytes)
     else { return .malformed }
     let limit = Int64(clamping: rules.amountLimit(currency))
-    guard view.amountMinorUnits <= limit else { return .amountTooLarge }
+    if view.amountMinorUnits > limit, !rules.loggedIDs.contains(view.id(in: bytes)) {
+      guard mayPay(bytes.extracting(view.sender)) else { return .accountNotAllowed }
+      idsOverLimit.append(view.id(in: bytes))
+      return .amountTooLarge
+    }
     guard !bytes.hasEqual(view.sender, view.receiver) else { return .sameAccount }
     guard mayPay(bytes.extracting(view.sender)) else { return .accountNotAllowed }
     append(flags: flags, bytes.extracting(payload), principal)

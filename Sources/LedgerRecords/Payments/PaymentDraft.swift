@@ -40,6 +40,15 @@ public struct PaymentRules: Hashable, Sendable {
   /// The limits that replace ``amountUnitsMax``, by the ``Currency/codeBits`` of their currencies.
   private var limits: [UInt128: DecimalAmount] = [:]
   private var isUnlimited = false
+  /// Ids that the log is known to have. Requests with these are retries, so no limit refuses them.
+  package var loggedIDs: Set<TransactionID> = []
+
+  /// The same currencies, without the limits that depend on a node's settings or on its clock.
+  package var withoutLimits: PaymentRules {
+    var rules = Self.widest
+    rules.definedCurrencies = definedCurrencies
+    return rules
+  }
 
   /// Rules that allow every amount that any node can take.
   package static var widest: PaymentRules {

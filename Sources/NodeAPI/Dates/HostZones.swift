@@ -22,6 +22,9 @@ extension NodeResources {
     try await confirm(.linearizable)
     let name = try await withLedger { $0.cluster.zoneName }
     guard let zone = try await readFiles(isLong: false, { _ in BookZone.ofHost(name) }) else {
+      // A retry needs no zone, because that is no part of its fingerprint.
+      let ids = operations.filter { $0.content.closing != nil }.map(\.id)
+      if try await logged(among: ids).isSuperset(of: ids) { return operations }
       throw HTTPProblem(
         503, "zone_unknown",
         "This request recorded nothing: this host has no table of the zone \(name)."

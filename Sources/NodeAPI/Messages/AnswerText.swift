@@ -17,13 +17,15 @@ struct AnswerText {
   /// `isTimeCertain`: whether the latest time of its stamp has passed; nil if the client did not
   /// ask.
   func settled(
-    _ record: PaymentRecord, duplicate: Bool, isTimeCertain: Bool? = nil, ignored: [String] = []
+    _ record: PaymentRecord, duplicate: Bool, isIDDerived: Bool = false, isTimeCertain: Bool? = nil,
+    ignored: [String] = []
   ) -> [UInt8] {
     var json = JSONWriter(capacity: 768)
     json.beginObject()
     json.key("status")
     json.string("success")
     members(of: record, duplicate: duplicate, into: &json)
+    if isIDDerived { json.member("duplicate", duplicate) }
     if let isTimeCertain {
       json.key("time_certain")
       json.boolean(isTimeCertain)

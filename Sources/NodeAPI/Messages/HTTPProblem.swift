@@ -2,7 +2,7 @@ import Bytes
 import JSONText
 import Ledger
 
-/// An error answer: `{"error":"sentence","code":"…","field":"…"}`.
+/// An error answer: `{"error":"sentence","code":"…","field":"…","source":"syncpay"}`.
 package struct HTTPProblem: Error, Hashable {
   /// The status code (RFC 9110 §15).
   package var status: Int
@@ -31,6 +31,14 @@ package struct HTTPProblem: Error, Hashable {
   var member: Int?
   /// Of an index: the events that it has, and those that the answer needs.
   var progress: [UInt64]?
+  /// Whether it repeats the rejection of an earlier request with the same id.
+  var isDuplicate = false
+  /// The client's id of an operation that only a limit of this node refuses. It is not sent.
+  var idOverLimit: TransactionID?
+
+  /// The value of the field `source`, by which clients tell a node's error from a gateway's. A
+  /// header would not do: proxies drop headers, or keep them when they replace a body.
+  package static let source = "syncpay"
 
   init(
     _ status: Int, _ code: String, _ sentence: String, field: String? = nil,
@@ -50,6 +58,7 @@ extension HTTPProblem {
     var json = JSONWriter(capacity: 256)
     json.beginObject()
     write(to: &json)
+    json.member("source", Self.source)
     json.endObject()
     return json.bytes
   }
@@ -76,6 +85,7 @@ extension HTTPProblem {
       json.key("nearest")
       json.string(utf8: nearest)
     }
+    if isDuplicate { json.member("duplicate", true) }
     json.member("indexed_sequence", progress?.first)
     json.member("last_sequence", progress?.last)
     if let consistency { json.consistency(consistency) }
@@ -146,7 +156,9 @@ extension HTTPProblem {
 
   package static func bodyTooLarge(limit: Int) -> HTTPProblem {
     var problem = HTTPProblem(
-      413, "body_too_large", "The body is over \(limit) bytes; divide it into several requests")
+      413, "body_too_large",
+      "The body is over \(limit) bytes; divide it into several requests. Keep the ids: an earlier "
+        + "request may have used them")
     problem.closes = true
     return problem
   }

@@ -92,7 +92,7 @@ extension AnswerText {
     switch key {
     case .segmentBytes, .compressionLevel: policy.isSet(key) ? policy[key] : nil
     case .indexBytes, .archiveAfterDays, .retainDays, .clockPolicy, .clockToleranceMicroseconds,
-      .accountsOpen, .overdraft, .clockEra, .featureLevel, .openHoldsMax:
+      .accountsOpen, .overdraft, .clockEra, .featureLevel, .openHoldsMax, .duplicateWindowSeconds:
       policy[key]
     }
   }

@@ -60,6 +60,23 @@ package enum PaymentBody {
   }
 }
 
+extension RequestParty {
+  /// Validates a payment of this party, and checks its rights.
+  func draft(
+    _ request: PaymentRequest, rules: PaymentRules, makeID: () -> TransactionID
+  ) throws(HTTPProblem) -> PaymentDraft {
+    var draft: PaymentDraft = try rules.admittingRetries {
+      request.transactionID == nil ? nil : $0.id
+    } _: { rules throws(HTTPProblem) in
+      let draft = try PaymentBody.draft(request, rules: rules, makeID: makeID)
+      try require(draft.sender, field: "sender")
+      return draft
+    }
+    draft.principal = principal
+    return draft
+  }
+}
+
 extension JSONWriter {
   /// Adds the keys of a payment that were not read to its answer, if there are any.
   mutating func ignoredFields(_ keys: [String]) {
@@ -118,8 +135,9 @@ struct PaymentBodyReader {
       return string.utf8(in: bytes)
     }
     return PaymentRequest(
-      amount: text(amount), sender: text(sender), receiver: text(receiver),
-      currency: text(currency), transactionID: text(transactionID), reference: text(reference))
+      amount: text(amount).map(Amount.withoutLeadingZeros), sender: text(sender),
+      receiver: text(receiver), currency: text(currency), transactionID: text(transactionID),
+      reference: text(reference))
   }
 
   /// Their places; nil if the id or another needed field is absent, if one has escapes, or if there

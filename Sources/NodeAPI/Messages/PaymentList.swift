@@ -66,9 +66,7 @@ struct PaymentList {
         request.transactionID = try key.id(position: ids.count + 1)
       }
       id = request.transactionID
-      var draft = try PaymentBody.draft(request, rules: rules, makeID: makeID)
-      try party.require(draft.sender, field: "sender")
-      draft.principal = party.principal
+      let draft = try party.draft(request, rules: rules, makeID: makeID)
       valid.submissions.append(draft)
       ids.append(draft.id)
     } catch {

@@ -132,26 +132,6 @@ extension NodeResources {
     rules.valueDateMax = Day(at: wallNanoseconds(), offset: 366 * 86_400)
     return rules
   }
-
-  /// Parses a request. If that meets an unknown currency, which `mayLackCurrency` tells of a
-  /// result, it asks the cluster for the currencies and parses again: another node may just have
-  /// defined it.
-  func parsing<Value>(
-    mayLackCurrency: (Value) -> Bool = { _ in false },
-    _ parse: (PaymentRules) throws(HTTPProblem) -> Value
-  ) async throws(HTTPProblem) -> Value {
-    do {
-      let value = try parse(rules)
-      guard mayLackCurrency(value) else { return value }
-    } catch {
-      guard error.isUnknownCurrency else { throw error }
-    }
-    try await confirm(.linearizable)
-    let known = try await withLedger { $0.currencyList }
-    // The ledger never loses a currency.
-    currencies.withLock { if known.all.count > $0.all.count { $0 = known } }
-    return try parse(rules)
-  }
 }
 
 extension HTTPProblem {

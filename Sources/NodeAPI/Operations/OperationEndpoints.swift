@@ -53,8 +53,8 @@ extension Endpoint {
     if let id = try request.idempotencyKey.id() {
       given.append(("transaction_id", id, "the header Idempotency-Key"))
     }
-    let operation = try await node.parsing { rules throws(HTTPProblem) in
-      func parse(_ body: borrowing RawSpan) throws(HTTPProblem) -> ClientOperation {
+    func read(_ rules: PaymentRules) throws(HTTPProblem) -> ParsedOperation {
+      func parse(_ body: borrowing RawSpan) throws(HTTPProblem) -> ParsedOperation {
         try request.party.operation(body, rules: rules, makeID: node.makeTransactionID) {
           fields throws(OperationProblem) in
           for (name, text, place) in given { try fields.add(name, text, from: place) }
@@ -67,6 +67,14 @@ extension Endpoint {
         return isEmpty ? try parse(none.span.bytes) : try parse(body)
       }
     }
+    if type.kind == PaymentOperation.kind {
+      let derived = try await node.idByContent { rules throws(HTTPProblem) in
+        let parsed = try read(rules)
+        return parsed.hasOwnID ? nil : parsed.operation
+      }
+      if let derived { given.append(("transaction_id", derived.bytes, "the contents")) }
+    }
+    let operation = try await node.parsing(read).operation
     let run = try await node.operate([operation], isDry: isDry, for: request.party)
     let settled = try await run.results(0..<1)[0].get()
     var json = JSONWriter(capacity: 1536)
@@ -84,7 +92,7 @@ extension Endpoint {
     let (isDry, isLines) = (try request.query.isDryRun, request.content == .jsonLines)
     let wantsEntries = try request.query.choice("entries", ["true", "false"]) != "false"
     let list: OperationList = try await node.parsing {
-      $0.refused.contains(where: \.problem.isUnknownCurrency)
+      OpenChecks($0.refused.map(\.problem))
     } _: { rules throws(HTTPProblem) in
       try self.list(of: request, rules: rules, node)
     }
@@ -121,7 +129,7 @@ extension Endpoint {
           ) { fields throws(OperationProblem) in
             guard let id, try fields.text("transaction_id") == nil else { return }
             try fields.add("transaction_id", id, from: "the header Idempotency-Key")
-          }
+          }.operation
           // Later elements may use it. If the ledger has other decimals, it rejects them.
           if let new = operation.content.definedCurrency { rules.definedCurrencies.insert(new) }
           list.operations.append(operation)
@@ -168,21 +176,37 @@ extension QueryText {
   }
 }
 
+/// An operation, and whether its request has given the id.
+private typealias ParsedOperation = (operation: ClientOperation, hasOwnID: Bool)
+
 extension RequestParty {
   /// Parses an operation of this party, and checks its rights. `complete` adds the fields that are
   /// outside the body.
   fileprivate func operation(
     _ body: borrowing RawSpan, rules: PaymentRules, makeID: () -> TransactionID,
     complete: (inout OperationFields) throws(OperationProblem) -> Void
-  ) throws(HTTPProblem) -> ClientOperation {
-    var operation: ClientOperation
-    do throws(OperationProblem) {
-      var fields = try OperationFields(json: body)
-      try complete(&fields)
-      operation = try ClientOperation(fields, rules: rules, makeID: makeID)
-    } catch {
-      throw HTTPProblem(error)
+  ) throws(HTTPProblem) -> ParsedOperation {
+    try rules.admittingRetries { (parsed: ParsedOperation) in
+      parsed.hasOwnID ? parsed.operation.id : nil
+    } _: { rules throws(HTTPProblem) in
+      let operation: ClientOperation
+      var hasOwnID = true
+      do throws(OperationProblem) {
+        var fields = try OperationFields(json: body)
+        try complete(&fields)
+        operation = try ClientOperation(fields, rules: rules) {
+          hasOwnID = false
+          return makeID()
+        }
+      } catch {
+        throw HTTPProblem(error)
+      }
+      return (try authorized(operation), hasOwnID)
     }
+  }
+
+  private func authorized(_ given: ClientOperation) throws(HTTPProblem) -> ClientOperation {
+    var operation = given
     guard mayAdminister || operation.content.closing == nil else { throw .administrationElsewhere }
     // Without a principal there are no rules.
     guard principal != nil else { return operation }

@@ -55,8 +55,10 @@ extension AccountResource {
     var all = given
     for (place, content) in steps {
       let isSender = all[place].rejection?.party == .sender
-      // The refund of a whole group may have several.
-      let suspects = Set(originals.parties(of: content).map { isSender ? $0.first : $0.last })
+      // The refund of a whole group has several if it was rejected below feature level 7.
+      let pairs = originals.parties(
+        of: content, originalMember: all[place].rejection?.originalMember)
+      let suspects = Set(pairs.map { isSender ? $0.first : $0.last })
       if suspects.count == 1 { all[place].faultyAccount = suspects.first ?? nil }
     }
     return all

@@ -136,13 +136,6 @@ extension PaymentResource {
     }
     return all
   }
-
-  /// Submits one payment.
-  func submit(_ draft: PaymentDraft) async -> SubmissionResult {
-    let results = await submit(draft.unstamped, wantsEntries: false).results
-    guard let result = results.first else { preconditionFailure("every payment has a result") }
-    return result
-  }
 }
 
 /// Reads payments and balances.
@@ -183,6 +176,9 @@ package protocol StatusResource: Sendable {
 
   /// What principals may do, as of the last published state. Cheap, and never waits.
   func access() -> AccessState
+
+  /// The rules for all nodes, as of the last published state. Cheap, and never waits.
+  func publishedPolicy() -> ClusterPolicy
 
   /// Converts an obstacle into the reason that clients receive.
   func explain(_ obstacle: PaymentObstacle) -> Unavailability

@@ -35,7 +35,8 @@ extension Endpoint {
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let party = request.party
     let packed: PackedPayments = try await node.parsing {
-      $0.problems.contains(.malformed)
+      OpenChecks(
+        hasUnknownCurrency: $0.problems.contains(.malformed), idsOverLimit: $0.idsOverLimit)
     } _: { rules throws(HTTPProblem) in
       try request.read { body throws(HTTPProblem) in
         do throws(DecodeError) {
@@ -67,7 +68,7 @@ extension Endpoint {
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let isLines = request.content == .jsonLines
     let list: PaymentList = try await node.parsing {
-      $0.refusals.values.contains(where: \.problem.isUnknownCurrency)
+      OpenChecks($0.refusals.values.map(\.problem))
     } _: { rules throws(HTTPProblem) in
       try request.read { body throws(HTTPProblem) in
         var list = PaymentList(
@@ -101,14 +102,20 @@ extension Endpoint {
       try PaymentBody.request(body)
     }
     if fields.transactionID == nil { fields.transactionID = try request.idempotencyKey.id() }
-    var draft = try await node.parsing { rules throws(HTTPProblem) in
-      try PaymentBody.draft(fields, rules: rules, makeID: node.makeTransactionID)
+    func parse(_ rules: PaymentRules) throws(HTTPProblem) -> PaymentDraft {
+      try request.party.draft(fields, rules: rules, makeID: node.makeTransactionID)
     }
-    try request.party.require(draft.sender, field: "sender")
-    draft.principal = request.party.principal
+    var derived: TransactionID?
+    if fields.transactionID == nil {
+      derived = try await node.idByContent { rules throws(HTTPProblem) in
+        ClientOperation(try parse(rules))
+      }
+      fields.transactionID = derived?.bytes
+    }
+    let draft = try await node.parsing(parse)
     let record: PaymentRecord
     var isDuplicate = false
-    let result = await node.payments.submit(draft)
+    let result = try await node.submit([draft.unstamped]).results[0]
     switch result {
     case .applied(let sequence, let index, let stamp):
       record = PaymentRecord(draft, stamp: stamp, sequence: sequence, index: index)
@@ -122,8 +129,9 @@ extension Endpoint {
     where ![.idReused, .unknownAccount, .accountFrozen, .accountClosed].contains(code):
       // The code says which account is at fault, so the log is not read.
       let rejection = Rejection(code)
-      throw .rejected(
+      let problem = HTTPProblem.rejected(
         rejection, of: rejection.account(in: ClientOperation(draft)), sequence: sequence)
+      throw node.problem(result, draft.id, [sequence: problem]) ?? problem
     case .rejected, .refused:
       throw node.problem(result, draft.id, await node.rejections(among: [result]))
         ?? .outcomeUnknown(draft.id)
@@ -131,7 +139,9 @@ extension Endpoint {
     let isCertain = waits == nil ? nil : await node.payments.awaitPassed(record.stamp)
     var answer = HTTPAnswer(
       200,
-      node.text.settled(record, duplicate: isDuplicate, isTimeCertain: isCertain, ignored: ignored))
+      node.text.settled(
+        record, duplicate: isDuplicate, isIDDerived: derived != nil, isTimeCertain: isCertain,
+        ignored: ignored))
     answer.isIdempotencyHit = isDuplicate
     return answer
   }
@@ -142,7 +152,8 @@ extension NodeResources {
   func submit(
     _ submissions: [SubmittedRecords], wantingCount: Int = 0
   ) async throws(HTTPProblem) -> SubmissionAnswer {
-    let answer = await payments.submit(submissions, wantingCount: wantingCount)
+    var answer = await payments.submit(submissions, wantingCount: wantingCount)
+    answer.results = await withFirstOutcomes(answer.results, of: submissions)
     if case .refused(.unavailable(let obstacle))? = answer.results.first,
       answer.results.allSatisfy({ $0.isUnavailable })
     {
@@ -156,12 +167,15 @@ extension NodeResources {
     _ result: SubmissionResult, _ id: TransactionID, _ rejections: [EventSequence: HTTPProblem]
   ) -> HTTPProblem? {
     switch result {
-    case .applied, .duplicate: nil
-    case .rejected(let code, let sequence, _):
-      (code == .idReused ? nil : rejections[sequence]) ?? .rejected(code, sequence: sequence)
-    case .refused(.inDoubt): .outcomeUnknown(id)
-    case .refused(.idReused): .idReused
-    case .refused(.unavailable(let obstacle)): HTTPProblem(notRecorded: status.explain(obstacle))
+    case .applied, .duplicate: return nil
+    case .rejected(.idReused, _, _), .refused(.idReused): return .idReused
+    case .rejected(let code, let sequence, let isRepeated):
+      var problem = rejections[sequence] ?? .rejected(code, sequence: sequence)
+      problem.isDuplicate = isRepeated
+      return problem
+    case .refused(.inDoubt): return .outcomeUnknown(id)
+    case .refused(.unavailable(let obstacle)):
+      return HTTPProblem(notRecorded: status.explain(obstacle))
     }
   }
 }

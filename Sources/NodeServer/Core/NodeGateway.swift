@@ -255,6 +255,8 @@ extension NodeGateway: AdministrationResource {
 extension NodeGateway: StatusResource {
   func status() -> NodeStatus { status(of: environment.currentSnapshot()) }
 
+  func publishedPolicy() -> ClusterPolicy { environment.currentSnapshot().policy }
+
   func access() -> AccessState {
     let snapshot = environment.currentSnapshot()
     return AccessState(

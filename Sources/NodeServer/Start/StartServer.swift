@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import NodeAPI
 
 /// Reports a long start: in the log, and at the node's HTTP address until the node serves there.
 /// `/livez` answers 200, and everything else 503 with the progress.
@@ -45,6 +46,7 @@ final class StartServer: @unchecked Sendable {
     guard !isClosed else { return }
     listener = ServerBootstrap(group: loop)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+      .pausingAfterAcceptErrors()
       .childChannelInitializer { [self] channel in
         channel.eventLoop.makeCompletedFuture {
           connections.removeAll { !$0.isActive }
@@ -80,7 +82,7 @@ final class StartServer: @unchecked Sendable {
     let report = progress.report
     let body: JSONMembers = [
       "error": "This node is starting: \(report.text)", "code": "starting",
-      "percent": report.percent, "seconds_left": report.secondsLeft,
+      "percent": report.percent, "seconds_left": report.secondsLeft, "source": HTTPProblem.source,
     ]
     return (.serviceUnavailable, body.bytes)
   }

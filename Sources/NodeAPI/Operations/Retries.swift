@@ -1,0 +1,137 @@
+import Bytes
+import Ledger
+import Replica
+import Synchronization
+
+// A retry gets its first outcome, whatever setting or rule has changed since. So before a node
+// refuses an operation because of one, it looks the id up in the cluster's newest state.
+
+extension PaymentRules {
+  /// Parses an operation. If only a limit refuses it, it passes if its id is among
+  /// `loggedIDs`, and otherwise the problem has that id. `id` returns nil if the client gave none.
+  func admittingRetries<Value>(
+    id: (Value) -> TransactionID?, _ parse: (PaymentRules) throws(HTTPProblem) -> Value
+  ) throws(HTTPProblem) -> Value {
+    var problem: HTTPProblem
+    do { return try parse(self) } catch { problem = error }
+    let value: Value
+    do { value = try parse(withoutLimits) } catch {
+      // A missing right comes first, because the advice to split the payment could be wrong.
+      throw error.status == 403 ? error : problem
+    }
+    if let id = id(value), loggedIDs.contains(id) { return value }
+    problem.idOverLimit = id(value)
+    throw problem
+  }
+}
+
+/// What a node must ask the cluster before it may refuse the invalid parts of a request.
+struct OpenChecks {
+  /// Another node may just have defined the currency.
+  var hasUnknownCurrency = false
+  /// The operations with these ids may have been logged under other limits.
+  var idsOverLimit: [TransactionID] = []
+}
+
+extension OpenChecks {
+  init(_ problems: [HTTPProblem]) {
+    hasUnknownCurrency = problems.contains(where: \.isUnknownCurrency)
+    idsOverLimit = problems.compactMap(\.idOverLimit)
+  }
+}
+
+extension NodeResources {
+  /// Parses a request, and parses it again if the cluster knows more than this node did. `checks`
+  /// finds what is open in a batch request, whose invalid elements are not thrown.
+  func parsing<Value>(
+    checks: (Value) -> OpenChecks = { _ in OpenChecks() },
+    _ parse: (PaymentRules) throws(HTTPProblem) -> Value
+  ) async throws(HTTPProblem) -> Value {
+    func attempt(_ rules: PaymentRules) -> (result: Result<Value, HTTPProblem>, open: OpenChecks) {
+      do throws(HTTPProblem) {
+        let value = try parse(rules)
+        return (.success(value), checks(value))
+      } catch { return (.failure(error), OpenChecks([error])) }
+    }
+    var rules = rules
+    var parsed = attempt(rules)
+    if parsed.open.hasUnknownCurrency {
+      try await confirm(.linearizable)
+      let known = try await withLedger { $0.currencyList }
+      // The ledger never loses a currency.
+      currencies.withLock { if known.all.count > $0.all.count { $0 = known } }
+      rules.definedCurrencies = known
+      parsed = attempt(rules)
+    }
+    guard !parsed.open.idsOverLimit.isEmpty else { return try parsed.result.get() }
+    rules.loggedIDs = try await logged(among: parsed.open.idsOverLimit)
+    return try (rules.loggedIDs.isEmpty ? parsed : attempt(rules)).result.get()
+  }
+
+  /// Those of the ids that the log has, with whatever contents.
+  func logged(among ids: [TransactionID]) async throws(HTTPProblem) -> Set<TransactionID> {
+    let known = try await prechecks(ids.map { ($0, 0) })
+    return Set(zip(ids, known).filter { $1 != .new }.map(\.0))
+  }
+
+  /// Replaces the refusals that a setting or a rule has caused by the first outcomes, where there
+  /// are such.
+  func withFirstOutcomes(
+    _ given: [SubmissionResult], of submissions: [SubmittedRecords]
+  ) async -> [SubmissionResult] {
+    guard given.contains(where: \.isRefusedBySetting) else { return given }
+    let identities = submissions.flatMap(\.identities)
+    let places = given.indices.filter { given[$0].isRefusedBySetting }
+    let known = try? await prechecks(places.map { (identities[$0].id, identities[$0].fingerprint) })
+    var results = given
+    for (number, place) in places.enumerated() {
+      results[place] =
+        known.map { SubmissionResult($0[number]) ?? given[place] } ?? .refused(.inDoubt)
+    }
+    return results
+  }
+
+  /// A linearizable look-up of operations. Throws `outcome_unknown` if the node cannot make it.
+  func prechecks(
+    _ operations: [(id: TransactionID, fingerprint: UInt64)]
+  ) async throws(HTTPProblem) -> [Precheck] {
+    let isLong = operations.count > Self.shortLookupCountMax
+    do throws(HTTPProblem) {
+      try await confirm(.linearizable)
+      let recalled = try await withLedger(isLong: isLong) { ledger in
+        operations.map { ledger.recallPrecheck($0.id, fingerprint: $0.fingerprint) }
+      }
+      return try await readFiles(isLong: isLong) { _ in
+        try zip(recalled, operations).map { recall, operation in
+          switch recall {
+          case .known(let known): known
+          case .search(let search): try search.precheck(fingerprint: operation.fingerprint)
+          }
+        }
+      }
+    } catch { throw .retryUnchecked(because: error) }
+  }
+}
+
+extension HTTPProblem {
+  static func retryUnchecked(because cause: HTTPProblem) -> HTTPProblem {
+    HTTPProblem(
+      503, "outcome_unknown",
+      "This node cannot check now whether an earlier request has made the operation "
+        + "(\(cause.code)); send the same request again", retryAfterSeconds: 1)
+  }
+}
+
+extension SubmissionResult {
+  /// Whether the reserve of the disk or a limit for clocks has refused it. Such a refusal can last
+  /// while the cluster still serves reads.
+  fileprivate var isRefusedBySetting: Bool {
+    guard case .refused(.unavailable(let obstacle)) = self else { return false }
+    return switch obstacle {
+    case .diskShort, .clockUnfit, .clockAhead, .logAhead, .leaderRefuses: true
+    case .stopping, .notMember, .contradicted, .clockSettling, .overloaded, .noLeader, .catchingUp,
+      .stalled, .behind, .notUpgraded:
+      false
+    }
+  }
+}
