@@ -22,14 +22,18 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
     }
   }
 
-  /// What an answer, or an element of a list, says that is no success.
+  /// The refusal of a whole request.
+  init(_ answer: Answer) {
+    self =
+      answer.status == 413 && !answer.isOfNode
+      ? .refused(status: 413, code: "body_too_large", message: "A proxy refuses the size")
+      : ClientError(answer.body, status: answer.status)
+  }
+
+  /// The refusal in a response, or in an element of a batch response.
   init(_ body: JSONDocument?, status: Int) {
-    if let event = body.flatMap(LedgerEvent.init) {
-      self = .rejected(event)
-    } else {
-      self = .refused(
-        status: status, code: body?["code"]?.text ?? "",
-        message: body?["error"]?.text ?? "the node answered \(status)")
-    }
+    self = .refused(
+      status: status, code: body?["code"]?.text ?? "",
+      message: body?["error"]?.text ?? "the node answered \(status)")
   }
 }

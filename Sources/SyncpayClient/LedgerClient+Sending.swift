@@ -1,3 +1,5 @@
+import LedgerRecords
+
 extension LedgerClient {
   private typealias Outcome = Result<LedgerEvent, ClientError>
   /// An operation's id, its type, and its JSON.
@@ -33,7 +35,8 @@ extension LedgerClient {
         guard list.isEmpty || byteCount <= Self.listLimits.byteCount else { break }
         list.append((operation.id, operation.body["type"]?.text ?? "", json))
       }
-      let (outcomes, failure) = await send(list, entries: entries, inDoubt: [])
+      let (outcomes, failure) = await send(
+        list, entries: entries, after: list.map { _ in OutcomeClassifier() })
       results += outcomes
       // Later ones would fail in the same way, each after its own time.
       if let failure { results += operations[results.count...].map { _ in .failure(failure) } }
@@ -68,13 +71,13 @@ extension LedgerClient {
     return trials
   }
 
-  /// The outcomes, and the failure that later operations would meet too. `inDoubt`: the ids that a
-  /// try may have recorded.
+  /// The outcomes, and the failure that later operations would meet too. `earlier` has the tries so
+  /// far of each operation.
   private func send(
-    _ list: [Line], entries: Bool, inDoubt earlier: Set<String>
+    _ list: [Line], entries: Bool, after earlier: [OutcomeClassifier]
   ) async -> (outcomes: [Outcome], failure: ClientError?) {
     var results = [Outcome?](repeating: nil, count: list.count)
-    var (open, inDoubt) = (Array(list.indices), earlier)
+    var (open, tries) = (Array(list.indices), earlier)
     do throws(ClientError) {
       try await retry {
         Self.request(open.map { list[$0] }, query: entries ? "" : "?entries=false")
@@ -83,12 +86,15 @@ extension LedgerClient {
           entries ? LedgerEvent(item) : LedgerEvent(brief: item, type: line.type)
         }
         guard let items else {
-          if Self.mayHaveRecorded(outcome) { inDoubt.formUnion(open.map { list[$0].id }) }
-          return try Self.cause(outcome)
+          let verdicts = open.map { tries[$0].note(outcome) }
+          if case .success(let answer) = outcome, verdicts[0] != .retry {
+            throw ClientError(answer)
+          }
+          return outcome.failureReason
         }
         var cause: String?
         for (place, item) in zip(open, items) {
-          results[place] = Self.outcome(item, of: list[place].id, &inDoubt)
+          results[place] = Self.outcome(item, of: list[place].id, &tries[place])
           if results[place] == nil, case .failure(let error) = item { cause = error.description }
         }
         open.removeAll { results[$0] != nil }
@@ -101,35 +107,32 @@ extension LedgerClient {
       if case .refused(let status, _, _) = error, [400, 413].contains(status) { failure = nil }
       let half = open.count / 2
       for part in [open[..<half], open[half...]] where half > 0 && failure == nil {
-        let sent = await send(part.map { list[$0] }, entries: entries, inDoubt: inDoubt)
+        let sent = await send(
+          part.map { list[$0] }, entries: entries, after: part.map { tries[$0] })
         for (place, outcome) in zip(part, sent.outcomes) { results[place] = outcome }
         failure = sent.failure
       }
       let last = failure ?? error
       let cause = if case .unavailable(let cause) = last { cause } else { last.description }
-      let all = zip(list, results).map { line, result in
-        result
+      let all = list.indices.map { place in
+        results[place]
           ?? .failure(
-            inDoubt.contains(line.id) ? .inDoubt(transactionID: line.id, cause: cause) : last)
+            tries[place].isInDoubt ? .inDoubt(transactionID: list[place].id, cause: cause) : last)
       }
       return (all, failure)
     }
   }
 
   /// What a node's answer about an operation means; nil if it must be sent again.
-  private static func outcome(_ item: Outcome, of id: String, _ inDoubt: inout Set<String>)
+  private static func outcome(_ item: Outcome, of id: String, _ tries: inout OutcomeClassifier)
     -> Outcome?
   {
-    switch item {
-    case .success(let event): return event.isApplied ? item : .failure(.rejected(event))
-    case .failure(.refused(let status, let code, _)) where status >= 500:
-      if status == 500 || code == "outcome_unknown" { inDoubt.insert(id) }
-      return nil
-    case .failure(.refused(422, _, _)): return item
-    case .failure(let error):
-      // This says nothing of an earlier try.
-      return inDoubt.contains(id)
-        ? .failure(.inDoubt(transactionID: id, cause: error.description)) : item
+    if case .success(let event) = item, !event.isApplied { return .failure(.rejected(event)) }
+    guard case .failure(.refused(let status, let code, let message)) = item else { return item }
+    return switch tries.note(status: status, code: code) {
+    case .retry: nil
+    case .rejected, .refused: item
+    case .inDoubt: .failure(.inDoubt(transactionID: id, cause: "\(message) (\(code))"))
     }
   }
 
@@ -151,18 +154,10 @@ extension LedgerClient {
         return named == line.id ? read(item, line).map { .success($0) } : nil
       }
       // A refusal need not repeat an id that is not valid.
-      let isValid =
-        line.id.utf8.count <= 100 && line.id.utf8.allSatisfy { (0x21...0x7e).contains($0) }
-      return !isValid || named ?? line.id == line.id
+      let isValid = (try? TransactionID(validating: line.id)) != nil
+      return !isValid || named == line.id || named == nil && status == 400
         ? .failure(ClientError(item, status: status)) : nil
     }
     return items.count == list.count ? items : nil
-  }
-
-  private static func mayHaveRecorded(_ outcome: Result<Answer, NoAnswer>) -> Bool {
-    switch outcome {
-    case .success(let answer): answer.isSuccess || answer.mayHaveRecorded && answer.status != 413
-    case .failure(let silence): !silence.isUnsent
-    }
   }
 }

@@ -108,21 +108,14 @@ public final class LedgerClient: Sendable {
     return value
   }
 
-  /// Why a try must be repeated. Throws if a node has refused the request for good.
+  /// Why the try of a read must be repeated. Throws if a node has refused the request for good.
   static func cause(_ outcome: Result<Answer, NoAnswer>) throws(ClientError) -> String {
-    switch outcome {
-    case .failure(let silence): return silence.reason
-    case .success(let answer) where answer.isWorthRetrying: return answer.sentence
-    case .success(let answer) where answer.body?["error"] == "after must be a whole number":
-      return
-        "it is older than 1.3.0, and cannot check a position; upgrade it, or give a plain sequence"
-    case .success(let answer) where answer.isSuccess:
-      return "no syncpay node answers there, or its answer does not fit the request"
-    case .success(let answer) where !answer.isOfNode:
-      guard answer.status == 413 else { return "no syncpay node answers there" }
-      throw .refused(status: 413, code: "body_too_large", message: "A proxy refuses the size")
-    case .success(let answer): throw ClientError(answer.body, status: answer.status)
-    }
+    guard case .success(let answer) = outcome, !answer.isSuccess, !answer.isWorthRetrying,
+      answer.isOfNode || answer.status == 413
+    else { return outcome.failureReason }
+    guard answer.body?["error"] == "after must be a whole number" else { throw ClientError(answer) }
+    return
+      "it is older than 1.3.0, and cannot check a position; upgrade it, or give a plain sequence"
   }
 
   /// Sends requests to the nodes in turn, until `judge` names no cause for a further try.
@@ -152,10 +145,7 @@ public final class LedgerClient: Sendable {
       guard let attempt = await rounds.next() else { break }
       // An address that has not shown its cluster gets nothing.
       guard !found.nodes.isEmpty else { continue }
-      let outcome: Result<Answer, NoAnswer>
-      do { outcome = .success(try await rounds.send(request(), attempt, with: http)) } catch {
-        outcome = .failure(error)
-      }
+      let outcome = await rounds.reply(to: request(), attempt, with: http)
       guard let cause = try judge(outcome) else { return }
       // A try that the deadline cut short would hide the cause.
       if rounds.timeLeft > .zero || causes[attempt.node.name] == nil {

@@ -39,8 +39,7 @@ struct TimelineCommand: ParsableCommand {
   @Option(help: "Only events at this time or later.", transform: time)
   var from: Int64?
 
-  @Option(help: "Only events before this time.", transform: time)
-  var to: Int64?
+  @OptionGroup var end: PeriodEnd
 
   @Option(help: "Only payments from or to this account.")
   var account: String?
@@ -79,6 +78,7 @@ struct TimelineCommand: ParsableCommand {
   var provenance = false
 
   func validate() throws {
+    _ = try end.text.map(time)
     guard window >= 0, window <= 1e9 else {
       throw ValidationError("--window must be between 0 and 1000000000 seconds.")
     }
@@ -98,7 +98,7 @@ struct TimelineCommand: ParsableCommand {
     options.groupsUncertain = certain
     options.format = format.report
     options.from = from ?? .min
-    options.to = to ?? .max
+    options.to = try end.text.map(time) ?? .max
     options.account = account.map { Array(NameText.trimmed($0).utf8) }
     options.node = node.map { NodeID($0) }
     options.limit = limit ?? .max

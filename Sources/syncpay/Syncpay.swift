@@ -52,7 +52,9 @@ struct Syncpay: AsyncParsableCommand {
 }
 
 extension Syncpay {
-  static func main() async { await CommandLineTool.main(Self.self) }
+  static func main() async {
+    await CommandLineTool.main(Self.self, sharedOptions: NodeOptions.names)
+  }
 }
 
 extension CommandFailure {

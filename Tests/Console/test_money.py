@@ -88,6 +88,14 @@ def test_a_changed_field_needs_a_new_check_and_a_lost_answer_pays_once(start, pa
     click(page, "Confirm")
     expect(page.locator("dialog")).to_contain_text("It may have been made")
     expect(page.locator("dialog [name=amount]")).to_be_disabled()
+    refusal = {"error": "The key is revoked", "code": "api_key_invalid", "source": "syncpay"}
+    for response, text in [
+        ({"status": 401, "json": refusal}, "The key is revoked"),
+        ({"body": '{"status":"app'}, "The response cannot be read"),
+    ]:
+        page.route("**/v1/payments", lambda route, _, r=response: route.fulfill(**r), times=1)
+        click(page, "Send again")
+        expect(page.locator("dialog")).to_contain_text(f"{text}. It may have been made")
     click(page, "Send again")
     expect(page.locator("h1")).to_contain_text("Payment console-")
     assert get(url, "/v1/accounts/ann").json()["balance"] == "7.00"

@@ -30,29 +30,37 @@ package enum CommandLineTool {
   }
 
   /// Runs a program with its command line. Ends the process if the command line is invalid.
-  package static func main(_ root: (some AsyncParsableCommand).Type) async {
+  /// `sharedOptions` take a value, and may also precede a subcommand.
+  package static func main(
+    _ root: (some AsyncParsableCommand).Type, sharedOptions: Set<String> = []
+  ) async {
     LastWords.prepare { "\(root.configuration.commandName ?? "syncpay"): \($0)" }
     refuseInvalidText()
-    let arguments = Array(CommandLine.arguments.dropFirst())
-    if let sentence = misspelling(arguments[...], of: root) {
+    let typed = TypedCommand(
+      Array(CommandLine.arguments.dropFirst()), of: root, shared: sharedOptions)
+    if let sentence = misspelling(typed.arguments[...], of: root) {
       Terminal.complain(sentence)
       exit(ExitReason.usage.rawValue)
     }
-    refuseWithoutEcho(arguments, of: root)
-    await root.main(arguments)
+    var command = parse(typed, as: root)
+    do {
+      guard var waiting = command as? any AsyncParsableCommand else { return try command.run() }
+      try await waiting.run()
+    } catch { root.exit(withError: error) }
   }
 
-  /// Ends the process if an invalid command line has control characters or a password.
-  /// ArgumentParser would repeat them in its message, and the terminal would obey the former.
-  private static func refuseWithoutEcho(_ arguments: [String], of root: any ParsableCommand.Type) {
-    guard
-      arguments.contains(where: {
-        $0.printable.utf8.count != $0.utf8.count || "'\($0)".withoutPasswords != "'\($0)"
-      })
-    else { return }
-    do { _ = try root.parseAsRoot(arguments) } catch {
+  /// Ends the process if the command line is invalid.
+  private static func parse(_ typed: TypedCommand, as root: any ParsableCommand.Type)
+    -> any ParsableCommand
+  {
+    do { return try root.parseAsRoot(typed.arguments) } catch {
       let status = root.exitCode(for: error)
-      guard !status.isSuccess else { return }
+      guard !status.isSuccess else { root.exit(withError: error) }
+      if let unknown = typed.unknownOption, !root.message(for: error).contains("'\(unknown.name)'")
+      {
+        Terminal.complain(unknown.message)
+      }
+      // ArgumentParser would print control characters and passwords as they were typed.
       Terminal.note(root.fullMessage(for: error))
       exit(status.rawValue)
     }

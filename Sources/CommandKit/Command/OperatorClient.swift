@@ -4,6 +4,11 @@ package import SyncpayClient
 /// Sends an operator's requests to the cluster. Any node accepts a request and forwards it.
 package struct OperatorClient: Sendable {
   private static let attemptMin = Duration.milliseconds(300)
+  /// The codes with which a node before 1.4.0 says in a 5xx that it has done nothing.
+  private static let unmarkedCodes: Set<String?> = [
+    "no_leader", "not_ready", "cluster_not_upgraded", "transfer_failed", "starting",
+    "access_unknown", "keys_unknown", "ledger_unknown",
+  ]
 
   private let client: NodeClient
   private let nodes: [NodeAddress]
@@ -36,8 +41,13 @@ package struct OperatorClient: Sendable {
         continue
       }
       if answer.isSuccess, let body = answer.body { return body }
-      if answer.body?["code"]?.text == "in_doubt" { throw Self.inDoubt(answer.sentence) }
-      if answer.body?["code"]?.text == "path_unknown" {
+      let code = answer.body?["code"]?.text
+      if code == "in_doubt" { throw Self.inDoubt(answer.sentence) }
+      let isRefusal = answer.isOfNode && answer.status / 100 == 4 && answer.status != 408
+      guard answer.isMarked || isRefusal || Self.unmarkedCodes.contains(code) else {
+        throw Self.inDoubt("\(node.name): \(Result.success(answer).failureReason)")
+      }
+      if code == "path_unknown" {
         throw CommandFailure(
           .refused, "\(node.name) runs an earlier version, which has no such request: upgrade it.")
       }

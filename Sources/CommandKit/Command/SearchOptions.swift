@@ -35,8 +35,7 @@ package struct SearchOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Only those at this time or later.", valueName: "time"))
   private var from: String?
 
-  @Option(help: ArgumentHelp("Only those before this time.", valueName: "time"))
-  private var to: String?
+  @OptionGroup private var end: PeriodEnd
 
   package init() {}
 
@@ -47,7 +46,7 @@ package struct SearchOptions: ParsableArguments {
     let named = [
       ("reference", reference), ("original", original), ("account", account),
       ("currency", currency),
-      ("type", type), ("status", status), ("from", from), ("to", to),
+      ("type", type), ("status", status), ("from", from), ("to", end.text),
     ]
     return try named.filter { $0.1 != nil } + Self.query(metadata: metadata)
   }
@@ -85,7 +84,7 @@ package struct SearchOptions: ParsableArguments {
     filter.require(.account, account.map { NameText.trimmed($0).utf8 })
     filter.require(.currency, currency?.utf8)
     filter.require(.status, status?.utf8)
-    (filter.from, filter.to) = (try from.map(time), try to.map(time))
+    (filter.from, filter.to) = (try from.map(time), try end.text.map(time))
     guard [nil, "applied", "rejected"].contains(status) else {
       throw ValidationError("--status must be applied or rejected.")
     }

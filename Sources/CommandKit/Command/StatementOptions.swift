@@ -24,8 +24,14 @@ package struct StatementOptions: ParsableArguments {
   @Option(help: ArgumentHelp("The beginning of the period.", valueName: "time"))
   private var from: String
 
-  @Option(help: ArgumentHelp("Its end, which is no part of it.", valueName: "time"))
-  private var to: String
+  @OptionGroup private var end: PeriodEnd
+
+  private var to: String {
+    get throws {
+      guard let text = end.text else { throw ValidationError("give --to or --through.") }
+      return text
+    }
+  }
 
   private enum Dates: String, CaseIterable, ExpressibleByArgument {
     case time, value
@@ -79,7 +85,9 @@ package struct StatementOptions: ParsableArguments {
       return times.first { $0 + Int64(ZoneOption.offset($0)) * 1_000_000_000 == written }
         ?? times[0]
     }
-    guard ends[0] < ends[1] else { throw ValidationError("--from must be before --to.") }
+    guard ends[0] < ends[1] else {
+      throw ValidationError("--from must be before --to, and not after --through.")
+    }
     return ends[0]..<ends[1]
   }
 

@@ -68,6 +68,8 @@ function ask(action) {
   const dialog = h("dialog", { "aria-label": action.title, close: () => dialog.remove() },
     h("h2", {}, given(action.title)), form(preview, fields, result, tools));
   let round = 0;
+  // Whether a try may have made the operation. A later refusal speaks only for its own try.
+  let isOpen = false;
   // What is confirmed is always what was checked.
   function forget() {
     round++;
@@ -78,7 +80,9 @@ function ask(action) {
 
   /** @param {Record<string, string | number>} body @param {boolean} isDry @returns {Promise<import("./types.js").Operation | Problem>} */
   const send = (body, isDry) => request(action.path, { dry_run: isDry ? "true" : null }, { method: action.method ?? "POST", body: meant(body) })
-    .then(JSON.parse, (error) => error.body?.status === "rejected" ? error.body : error);
+    .then(JSON.parse).catch((error) => error.body?.status === "rejected" ? error.body : error)
+    .then((answer) => answer instanceof Problem || answer?.transaction_id === id && answer.code ? answer
+      : new Problem(0, { error: "The response cannot be read" }));
 
   /** @param {Record<string, string>} typed */
   async function preview(typed) {
@@ -120,7 +124,7 @@ function ask(action) {
       else document.querySelector(".heading")?.after(answer.status === "applied" ? banner("good", `Applied as ${id}.`) : cause(answer));
       return;
     }
-    const isOpen = answer.status === 0 || answer.status >= 500;
+    isOpen = isOpen || answer.body?.source !== "syncpay" || answer.status >= 500;
     result.firstChild?.replaceWith(banner(isOpen ? "warning" : "bad", given(`${answer.message}. `),
       isOpen && `It may have been made. Send it again: with the id ${id} it takes effect once.`));
     [confirm.textContent, confirm.disabled] = ["Send again", !isOpen];

@@ -7,7 +7,7 @@ const patienceMilliseconds = 12000;
 
 /** An answer with an error, or with the status 0 none at all. */
 export class Problem extends Error {
-  /** @param {number} status @param {{code?: string, error?: string}} body */
+  /** @param {number} status @param {{code?: string, error?: string, source?: string}} body */
   constructor(status, body) {
     super(body.error ?? `The node answered ${status}`);
     this.status = status;

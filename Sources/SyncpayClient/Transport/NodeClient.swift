@@ -34,14 +34,12 @@ package struct Answer: Sendable {
   /// Whether the status is 2xx.
   package var isSuccess: Bool { (200..<300).contains(status) }
 
-  /// Whether a syncpay node answered, not some other server at its address.
+  /// Whether it looks like a node's. That suffices for reads; operations need ``nodeErrorCode``.
   package var isOfNode: Bool { body?["code"]?.text != nil || body?["node_id"]?.text != nil }
 
   /// Whether the same request may succeed later or at another node. Payments carry their id, so it
   /// is always safe to send one again.
-  package var isWorthRetrying: Bool {
-    [408, 425, 429].contains(status) || status >= 500 || body?["code"] == "other_ledger"
-  }
+  package var isWorthRetrying: Bool { Self.isTransient(status: status, code: body?["code"]?.text) }
 
   /// Whether a node refuses the client's credentials, or their use for this request.
   package var isDenial: Bool {

@@ -115,6 +115,15 @@ package struct NodeRounds {
     }
   }
 
+  /// The same with the failure as a value.
+  package mutating func reply(
+    to request: NodeRequest, _ attempt: Attempt, with client: NodeClient
+  ) async -> Result<Answer, NoAnswer> {
+    do { return .success(try await send(request, attempt, with: client)) } catch {
+      return .failure(error)
+    }
+  }
+
   /// Gives the node of this try the next one too.
   package mutating func stay(at attempt: Attempt) { left = [attempt.node] + left }
 

@@ -37,53 +37,38 @@ package struct Payer: Sendable {
   ) async -> (PaymentResult, tries: Int) {
     var reason = "no try was made"
     var tries = 0
-    var mayBeMade = false
+    var classifier = OutcomeClassifier()
     var notUpgraded: Answer?
     var rounds = NodeRounds(nodes, startingAt: first, policy)
     while let attempt = await rounds.next() {
-      let name = attempt.node.name
       tries += 1
-      do throws(NoAnswer) {
-        let answer = try await rounds.send(request, attempt, with: client)
-        if answer.isSuccess, answer.body?["transaction_id"]?.text == id {
+      var reply = await rounds.reply(to: request, attempt, with: client)
+      if case .success(let answer) = reply, let named = answer.body?["transaction_id"]?.text {
+        if named != id {
+          reply = .failure(NoAnswer(reason: "its answer is about another operation"))
+        } else if answer.isSuccess, ["success", "applied"].contains(answer.body?["status"]?.text) {
           return (.acknowledged(answer), tries)
         }
+      }
+      reason = "\(attempt.node.name): \(reply.failureReason)"
+      let verdict = classifier.note(reply)
+      if case .success(let answer) = reply {
         let code = answer.body?["code"]?.text
-        if code == "cluster_not_upgraded" { notUpgraded = answer }
-        // A node of the earlier version does not have the route or a field. The other answer says
-        // what to do.
-        if let notUpgraded, code == "path_unknown" || answer.status == 400, !mayBeMade {
-          return (.refused(notUpgraded), tries)
+        switch verdict {
+        case .retry: if code == "cluster_not_upgraded" { notUpgraded = answer }
+        case .inDoubt: return (.undecided(reason: reason, mayBeMade: true), tries)
+        case .rejected, .refused:
+          // A node of the earlier version lacks the route or a field. The other answer says what to
+          // do.
+          let isOfOldNode = code == "path_unknown" || answer.status == 400
+          return (.refused(isOfOldNode ? notUpgraded ?? answer : answer), tries)
         }
-        if answer.isWorthRetrying {
-          mayBeMade = mayBeMade || answer.mayHaveRecorded
-          reason = "\(name): \(answer.sentence)"
-        } else if answer.isOfNode {
-          // A conflict (409) concerns this id itself. Any other refusal says nothing about an
-          // earlier try.
-          guard mayBeMade, answer.status != 409 else { return (.refused(answer), tries) }
-          return (.undecided(reason: "\(name): \(answer.sentence)", mayBeMade: true), tries)
-        } else {
-          reason = "\(name): no syncpay node answers there"
-        }
-      } catch {
-        reason = "\(name): \(error.reason)"
-        mayBeMade = mayBeMade || !error.isUnsent
       }
       if rounds.isRoundOver, let found = await refresh?(rounds.timeLeft), !found.isEmpty {
         rounds.nodes = found
       }
     }
-    return (.undecided(reason: reason, mayBeMade: mayBeMade), tries)
-  }
-}
-
-extension Answer {
-  /// Whether a payment may be recorded despite this error. A node says with 4xx, 503 or 507 that it
-  /// has recorded nothing. Other failures may be a gateway's.
-  package var mayHaveRecorded: Bool {
-    guard case .string(let code) = body?["code"], body?["error"]?.text != nil else { return true }
-    return code == "outcome_unknown" || !(status / 100 == 4 || status == 503 || status == 507)
+    return (.undecided(reason: reason, mayBeMade: classifier.isInDoubt), tries)
   }
 }
 

@@ -11,6 +11,10 @@ extension NodeOptions {
       return "refused: \(answer.sentence)"
     }
     let text = String(answer.sentence[word.lowerBound...])
+    guard answer.body?["duplicate"]?.bool != true else {
+      return text + ". That is the outcome of an earlier try, and the id is used up: to try again,"
+        + " use a new id."
+    }
     guard answer.body?["code"]?.text == OutcomeCode.unknownAccount.name,
       let name = answer.body?["account"]?.text,
       let sent = try? JSONDocument(parsing: request.body ?? [])

@@ -13,6 +13,17 @@ struct ReadOptions: ParsableArguments {
     try await nodes.read { try await $0.get(path, query + [("consistency", consistency.rawValue)]) }
   }
 
+  /// The currency that was named, or else the account's only one. Nil leaves it to the node, which
+  /// takes USD or lists the account's currencies.
+  func currency(of name: AccountName) async throws -> String? {
+    if let currency = name.currency { return currency }
+    let answer = try await nodes.read {
+      try await $0.answer(name.path, [("consistency", consistency.rawValue)], or: [404])
+    }
+    let currencies = answer.body?["currencies"]?.elements ?? []
+    return currencies.count == 1 ? currencies[0].text : nil
+  }
+
   /// Shows up to `limit` elements of the list `name`, from as many pages as that takes.
   /// `shape` makes the rows of an element in a table.
   func list(
@@ -52,6 +63,8 @@ struct AccountsShow: OperatorCommand {
     discussion: """
       Gives its sums, limits and state. For a time in the past it gives a range, because a \
       payment whose interval contains that time may have been made before or after it.
+
+      Without --currency it shows the account in USD, or else in its only currency.
       """)
 
   @OptionGroup var name: AccountName
@@ -71,7 +84,7 @@ struct AccountsShow: OperatorCommand {
     let body = try await reading.get(
       name.path,
       [
-        ("currency", name.currency), ("at", at), ("on", on),
+        ("currency", reading.currency(of: name)), ("at", at), ("on", on),
         ("at_sequence", atSequence.map { String($0) }),
       ])
     guard reading.nodes.format == .table else { return Terminal.data(body.description) }
@@ -141,8 +154,7 @@ struct AccountsEntries: OperatorCommand {
   @Option(help: "Only entries at this time or later.")
   var from: String?
 
-  @Option(help: "Only entries before this time.")
-  var to: String?
+  @OptionGroup var end: PeriodEnd
 
   @Option(help: "Only entries of payments with this reference.")
   var reference: String?
@@ -157,8 +169,8 @@ struct AccountsEntries: OperatorCommand {
     try await reading.list(
       "entries", name.path + "/entries",
       [
-        ("currency", name.currency), ("from", from), ("to", to), ("reference", reference),
-        ("order", order.rawValue),
+        ("currency", reading.currency(of: name)), ("from", from), ("to", end.text),
+        ("reference", reference), ("order", order.rawValue),
       ], limit: limit, columns: Self.columns)
   }
 }

@@ -16,7 +16,8 @@ struct DateOption: ParsableArguments {
 }
 
 /// `syncpay trial-balance`.
-struct TrialBalanceCommand: OperatorCommand {
+struct TrialBalanceCommand: OperatorCommand, FormattedCommand {
+  static let formatOption = "--as"
   static let configuration = CommandConfiguration(
     commandName: "trial-balance", abstract: "Write the trial balance of a period.",
     discussion: TrialBalanceOptions.discussion + """
@@ -27,7 +28,7 @@ struct TrialBalanceCommand: OperatorCommand {
   @OptionGroup var reading: ReadOptions
   @OptionGroup var options: TrialBalanceOptions
 
-  @Option(name: .customLong("as"), help: "Its form, instead of --format.")
+  @Option(name: .customLong("as"), help: "The output format; --format takes these values too.")
   var form: TrialBalance.Format?
 
   func perform() async throws {

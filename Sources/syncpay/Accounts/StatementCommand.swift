@@ -7,7 +7,8 @@ import LedgerRecords
 import PlainText
 
 /// `syncpay statement`.
-struct StatementCommand: OperatorCommand {
+struct StatementCommand: OperatorCommand, FormattedCommand {
+  static let formatOption = "--as"
   static let configuration = CommandConfiguration(
     commandName: "statement", abstract: "Write the statement of an account for a period.",
     discussion: StatementOptions.discussion + """
@@ -19,7 +20,7 @@ struct StatementCommand: OperatorCommand {
   @OptionGroup var reading: ReadOptions
   @OptionGroup var options: StatementOptions
 
-  @Option(name: .customLong("as"), help: "The statement's form, instead of --format.")
+  @Option(name: .customLong("as"), help: "The output format; --format takes these values too.")
   var form: Statement.Format?
 
   func perform() async throws {

@@ -1,4 +1,5 @@
 import CommandKit
+import LedgerRecords
 import PlainText
 
 /// A payment of a file.
@@ -24,6 +25,9 @@ enum FileOutcome: Sendable {
   case rejected(reason: String)
   /// There was no definite answer in time. `mayBeMade`: whether a node may have recorded it.
   case undecided(reason: String, mayBeMade: Bool)
+
+  /// Precedes the reason of a rejection that only repeats an earlier one.
+  static let usedUp = "an earlier rejection has used up this id, so it needs a new id: "
 }
 
 /// Sends many payments in one request, until each has a definite outcome or the time is up.
@@ -49,19 +53,20 @@ struct BatchPayer: Sendable {
     /// Nil until there is a definite answer.
     var outcome: FileOutcome?
     var isDone: Bool { outcome != nil }
-    /// Whether a request may have made it whose answer is not known. Then only an answer that
-    /// concerns its id is definite: other refusals say nothing about that request.
-    var mayBeMade = false
+    var tries = OutcomeClassifier()
 
-    /// It was refused. `isDefinite`: the answer holds for earlier requests too.
-    mutating func refuse(because reason: String, isDefinite: Bool = false) {
-      outcome =
-        isDefinite || !mayBeMade
-        ? .refused(reason: reason) : .undecided(reason: reason, mayBeMade: true)
+    mutating func follow(_ verdict: OutcomeClassifier.Verdict, because reason: String) {
+      self.reason = reason
+      switch verdict {
+      case .retry: break
+      case .rejected: outcome = .rejected(reason: reason)
+      case .refused: outcome = .refused(reason: reason)
+      case .inDoubt: outcome = .undecided(reason: reason, mayBeMade: true)
+      }
     }
 
     /// The outcome as far as it is known.
-    var known: FileOutcome { outcome ?? .undecided(reason: reason, mayBeMade: mayBeMade) }
+    var known: FileOutcome { outcome ?? .undecided(reason: reason, mayBeMade: tries.isInDoubt) }
   }
 
   /// - Parameter first: position in `nodes` of the node that is tried first.
@@ -85,36 +90,25 @@ struct BatchPayer: Sendable {
         method: "POST", path: sendsOperations ? "/v1/operations" : "/v1/payments", body: body,
         contentType: "application/x-ndjson")
       request.reading = .bytes
-      /// Marks the payments of the request as undecided.
-      func fail(_ reason: String, mayBeMade: Bool) {
-        for place in places {
-          all[place].reason = "\(attempt.node.name): \(reason)"
-          all[place].mayBeMade = all[place].mayBeMade || mayBeMade
-        }
-      }
-      let answer: Answer
-      do throws(NoAnswer) { answer = try await rounds.send(request, attempt, with: client) } catch {
-        fail(error.reason, mayBeMade: !error.isUnsent)
-        continue
-      }
-      let lines = answer.bytes.split(separator: UInt8(ascii: "\n"))
-      if answer.isSuccess, lines.count == places.count {
+      let reply = await rounds.reply(to: request, attempt, with: client)
+      let answer = try? reply.get()
+      let lines = answer?.bytes.split(separator: UInt8(ascii: "\n")) ?? []
+      if answer?.isSuccess == true, lines.count == places.count {
         for (place, line) in zip(places, lines) { Self.take(line, &all[place]) }
         // The next part goes to the same node, unless this one must be sent again.
         if places.allSatisfy({ all[$0].isDone }) { rounds.stay(at: attempt) }
-      } else if answer.status == 413, let place = places.first {
-        if places.count == 1 { all[place].refuse(because: answer.sentence) }
+        continue
+      }
+      let reason = "\(attempt.node.name): \(reply.failureReason)"
+      let verdicts = places.map { all[$0].tries.note(reply) }
+      for place in places { all[place].reason = reason }
+      if answer?.status == 413 {
+        if places.count == 1 { all[places[0]].follow(verdicts[0], because: reply.failureReason) }
         // If a single payment was too long, the others may fit together.
         countMax = places.count == 1 ? payments.count : (places.count + 1) / 2
         rounds.stay(at: attempt)
-      } else if answer.isWorthRetrying || !answer.isOfNode {
-        fail(
-          answer.isOfNode ? answer.sentence : "no syncpay node answers there",
-          mayBeMade: answer.mayHaveRecorded)
-      } else {
-        return (
-          all.map(\.known), CommandFailure(.refused, "\(attempt.node.name): \(answer.sentence)")
-        )
+      } else if verdicts[0] != .retry {
+        return (all.map(\.known), CommandFailure(.refused, reason))
       }
     }
     return (all.map(\.known), nil)
@@ -133,32 +127,40 @@ struct BatchPayer: Sendable {
     {
       return open.outcome = .made(isRepeated: false)
     }
-    let answer = try? JSONDocument(parsing: Array(line))
-    let isMade = ["success", "applied"].contains(answer?["status"]?.text)
-    guard let answer,
-      !isMade || id.isEmpty || answer["transaction_id"]?.text?.utf8.elementsEqual(id) == true
-    else {
-      open.reason = "the node's answer is not JSON, or is about another payment"
-      open.mayBeMade = true
-      return
+    let answer = (try? JSONDocument(parsing: Array(line))) ?? .null
+    guard let status = status(of: answer, about: id) else {
+      let reason = "the node's answer is not JSON, or is about another payment"
+      return open.follow(open.tries.note(.failure(NoAnswer(reason: reason))), because: reason)
     }
-    if isMade {
-      let isRepeated = (answer["duplicate"] ?? answer["event"]?["duplicate"])?.bool == true
-      open.outcome = .made(isRepeated: isRepeated && open.mayBeMade ? nil : isRepeated)
-      return
+    let isRepeated = (answer["duplicate"] ?? answer["event"]?["duplicate"])?.bool == true
+    guard status != 200 else {
+      return open.outcome = .made(isRepeated: isRepeated && open.tries.isInDoubt ? nil : isRepeated)
     }
     let code = answer["code"]?.text ?? ""
-    let reason = (answer["error"]?.text ?? "the node gives no reason") + " (\(code))"
-    let status = answer["http_status"]?.integer ?? (answer["status"] == "rejected" ? 409 : 500)
-    if status == 429 || status >= 500 {
-      open.reason = reason
-      open.mayBeMade = open.mayBeMade || code == "outcome_unknown" || status == 500
-    } else if status == 409 {
+    var reason = (answer["error"]?.text ?? "the node gives no reason") + " (\(code))"
+    let verdict = open.tries.note(status: status, code: code)
+    if verdict == .rejected {
       // Without the node's own first words, which say the same.
-      let cause = reason.firstRange(of: ": ").map { String(reason[$0.upperBound...]) }
-      open.outcome = .rejected(reason: reason.contains(" rejected") ? cause ?? reason : reason)
-    } else {
-      open.refuse(because: reason, isDefinite: code == "transaction_id_reused")
+      if reason.contains(" rejected"), let colon = reason.firstRange(of: ": ") {
+        reason = String(reason[colon.upperBound...])
+      }
+      if isRepeated { reason = FileOutcome.usedUp + reason }
     }
+    open.follow(verdict, because: reason)
+  }
+
+  /// The status that the payment with this id would have got alone; nil if the line is not about it.
+  private static func status(of line: JSONDocument, about id: [UInt8]) -> Int? {
+    let status: Int? =
+      switch line["status"]?.text {
+      case "success", "applied": 200
+      case "rejected": 409
+      case "error": line["http_status"]?.integer
+      default: nil
+      }
+    // A node cannot repeat the id of a line that it cannot read.
+    guard let named = line["transaction_id"]?.text else { return status == 400 ? status : nil }
+    let isValid = (try? TransactionID(validating: id.span.bytes)) != nil
+    return !isValid || named.utf8.elementsEqual(id) ? status : nil
   }
 }

@@ -26,7 +26,12 @@ extension NodeOptions {
       return (answer, tries)
     case .refused(let answer):
       if format == .json { Terminal.line(answer.text.printable) }
-      throw CommandFailure(.refused, "\(id) was " + (await verdict(answer, of: request)))
+      // These refusals come before the node looks the id up.
+      let isUnchecked = !isNew && [401, 403, 413].contains(answer.status)
+      throw CommandFailure(
+        .refused,
+        "\(id) was " + (await verdict(answer, of: request))
+          + (isUnchecked ? ". This says nothing of an earlier \(noun) with this id." : ""))
     case .undecided(let reason, mayBeMade: false):
       let why =
         tries == 0 ? "no node answers (\(reason))" : "no node took it in \(tries) tries (\(reason))"

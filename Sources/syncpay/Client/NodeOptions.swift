@@ -10,6 +10,10 @@ enum Consistency: String, ExpressibleByArgument, CaseIterable, Sendable {
 
 /// The options of every command that talks to nodes.
 struct NodeOptions: ParsableArguments {
+  /// These options may also precede the subcommand.
+  static let names: Set = [
+    "--node", "--cluster", "--ca", "--cert", "--key", "--format", "--timeout",
+  ]
   static let defaultURLs = [
     "http://127.0.0.1:5001", "http://127.0.0.1:5002", "http://127.0.0.1:5003",
   ]

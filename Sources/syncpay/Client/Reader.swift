@@ -73,16 +73,20 @@ struct LedgerRow: Equatable, Sendable {
   let currency: String
   /// The balance as exact text.
   let balance: String
+  /// The balance without what holds have reserved; nil if the response does not give it.
+  var available: String?
+}
+
+extension LedgerRow {
+  init(_ account: JSONDocument) {
+    self.init(
+      account: account["account"]?.text ?? "", currency: account["currency"]?.text ?? "",
+      balance: account["balance"]?.text ?? "", available: account["available"]?.text)
+  }
 
   /// The balances in an answer of a node or of the earlier system, or in the audit's report.
   static func all(in document: JSONDocument) -> [LedgerRow] {
-    if let rows = document["accounts"]?.elements {
-      return rows.map {
-        LedgerRow(
-          account: $0["account"]?.text ?? "", currency: $0["currency"]?.text ?? "",
-          balance: $0["balance"]?.text ?? "")
-      }
-    }
+    if let rows = document["accounts"]?.elements { return rows.map(LedgerRow.init) }
     let currencies = document["balances_by_currency"] ?? ["USD": document["balances"] ?? .null]
     return (currencies.members ?? []).flatMap { currency in
       (currency.value.members ?? []).map {

@@ -9,7 +9,8 @@ struct BalanceCommand: OperatorCommand {
     commandName: "balance",
     abstract: "Show the balances of accounts.",
     discussion: """
-      Without an argument: all accounts. Amounts are printed with the digits that the node sent.
+      Without an argument: all accounts. Amounts are printed with the digits that the node sent. \
+      The available amount is the balance without the money that holds have reserved.
 
       A balance includes everything that was acknowledged before the request, whichever node \
       answers. Without a majority no node can guarantee that; --consistency local then shows the \
@@ -25,19 +26,23 @@ struct BalanceCommand: OperatorCommand {
   @Option(help: "How recent the answer must be: linearizable or local.")
   var consistency: Consistency = .linearizable
 
+  @Option(help: "Only balances in this currency.", transform: { $0.uppercased() })
+  var currency: String?
+
   @Argument(help: "The accounts; default: all.")
   var accounts: [String] = []
 
   func perform() async throws {
     let rows = try await nodes.read { reader in
-      guard !accounts.isEmpty else { return try await reader.ledger(account: nil, consistency) }
+      guard !accounts.isEmpty else { return try await all(reader) }
       var rows: [LedgerRow] = []
       for typed in accounts {
         let account = NameText.trimmed(typed)
-        let found = try await reader.ledger(account: account, consistency).filter {
-          $0.account == account
+        let found = try await balances(of: account, reader)
+        if found.isEmpty {
+          let place = currency.map { " in \($0)" } ?? ""
+          Terminal.note("There is no account \(account)\(place).".printable)
         }
-        if found.isEmpty { Terminal.note("\(account.printable) has no entries.") }
         rows += found
       }
       return rows
@@ -48,9 +53,44 @@ struct BalanceCommand: OperatorCommand {
     }
   }
 
+  private func isWanted(_ row: LedgerRow) -> Bool { currency ?? row.currency == row.currency }
+
+  private func all(_ reader: Reader) async throws -> [LedgerRow] {
+    var (rows, cursor) = ([LedgerRow](), String?.none)
+    repeat {
+      let answer = try await reader.answer(
+        "/v1/accounts",
+        [
+          ("currency", currency), ("cursor", cursor), ("limit", "\(TransactionPage.limitMax)"),
+          ("consistency", consistency.rawValue),
+        ], or: [404])
+      // Nodes before 1.2.0 have neither this route nor holds.
+      guard answer.isSuccess, let page = answer.body else {
+        return try await reader.ledger(account: nil, consistency).filter(isWanted)
+      }
+      rows += LedgerRow.all(in: page)
+      cursor = try TransactionPage(page).cursor(after: cursor)
+    } while cursor != nil
+    return rows.sorted { $0.currency < $1.currency }
+  }
+
+  private func balances(of account: String, _ reader: Reader) async throws -> [LedgerRow] {
+    var rows: [LedgerRow] = []
+    for row in try await reader.ledger(account: account, consistency)
+    where row.account == account && isWanted(row) {
+      let answer = try await reader.answer(
+        "/v1/accounts/" + account.queryEncoded,
+        [("currency", row.currency), ("consistency", consistency.rawValue)], or: [404])
+      rows.append(answer.isSuccess ? answer.body.map(LedgerRow.init) ?? row : row)
+    }
+    return rows
+  }
+
   static func table(_ rows: [LedgerRow]) -> TextTable {
-    var table = TextTable([.init("account"), .init("cur"), .init("balance", .right)])
-    for row in rows { table.add([row.account, row.currency, row.balance]) }
+    var table = TextTable([
+      .init("account"), .init("cur"), .init("balance", .right), .init("available", .right),
+    ])
+    for row in rows { table.add([row.account, row.currency, row.balance, row.available ?? "-"]) }
     return table
   }
 }
@@ -81,6 +121,7 @@ extension LedgerRow {
       "account": .string(account),
       "currency": .string(currency),
       "balance": .string(balance),
+      "available": available.map { .string($0) } ?? .null,
     ]
   }
 }

@@ -11,7 +11,8 @@ enum FileForm: String, ExpressibleByArgument, CaseIterable, Sendable {
 }
 
 /// `syncpay export`: writes applied payments to a file that `syncpay pay --file` can read.
-struct ExportCommand: OperatorCommand {
+struct ExportCommand: OperatorCommand, FormattedCommand {
+  static let formatOption = "--output"
   static let configuration = CommandConfiguration(
     commandName: "export",
     abstract: "Write all payments as CSV or NDJSON.",

@@ -23,6 +23,8 @@ struct PayFile: Sendable {
     var (made, repeated, madeOnce, refused, undecided) = (0, 0, 0, 0, 0)
     /// Those among the refused ones that are in the log.
     var rejected = 0
+    /// Whether one of the undecided ones may have been made.
+    var hasDoubt = false
     var total: Int { made + repeated + madeOnce + refused + undecided }
     /// The error number of the first line that could not be written; 0 if all could. The payments
     /// are made all the same.
@@ -118,7 +120,9 @@ struct PayFile: Sendable {
   private func conclude(_ tally: Tally, _ fault: CommandFailure?) throws {
     if let fault {
       let advice = " When that is corrected, run the same command again: no payment is made twice."
-      throw CommandFailure(fault.reason, fault.message + (tally.total > 0 ? advice : ""))
+      throw CommandFailure(
+        tally.hasDoubt ? .unreachable : fault.reason,
+        fault.message + (tally.total > 0 ? advice : ""))
     }
     guard tally.undecided == 0 else {
       throw CommandFailure(
@@ -221,9 +225,12 @@ struct PayFile: Sendable {
         show([payment], nodes.format == .json ? "refused" : "rejected", reason, &tally)
       case .undecided(let reason, let mayBeMade):
         tally.undecided += 1
+        tally.hasDoubt = tally.hasDoubt || mayBeMade
         // The refusal of a whole request is reported once.
-        guard batch.refusal == nil else { continue }
-        let name = mayBeMade ? "undecided" : "not made"
+        guard batch.refusal == nil || mayBeMade else { continue }
+        // An earlier run may have paid the same ids.
+        let name =
+          mayBeMade ? "undecided" : nodes.format == .json ? "not made" : "not taken in this run"
         if alike.outcome != name || alike.reason != reason { showAlike() }
         (alike.outcome, alike.reason) = (name, reason)
         alike.payments.append(payment)

@@ -11,14 +11,13 @@ struct TransactionFilter: ParsableArguments {
   @Option(help: "Only payments at this time or later.")
   var from: String?
 
-  @Option(help: "Only payments before this time.")
-  var to: String?
+  @OptionGroup var end: PeriodEnd
 
   @Option(help: "Only payments that this node received (its name).")
   var by: String?
 
   func validate() throws {
-    for time in [from, to] {
+    for time in [from, end.text] {
       guard let time else { continue }
       do { _ = try TimeText.nanoseconds(time) } catch {
         throw ValidationError(error.sentence(time) + ".")
@@ -28,7 +27,7 @@ struct TransactionFilter: ParsableArguments {
 
   /// The parameters of `GET /transactions`.
   var query: [(String, String?)] {
-    [("account", account), ("node", by), ("from", from), ("to", to)]
+    [("account", account), ("node", by), ("from", from), ("to", end.text)]
   }
 }
 

@@ -54,6 +54,7 @@ struct IDRehearsal: Sendable {
     guard item["duplicate"]?.bool == true else {
       return code == "transaction_id_reused" ? .other : .unknown
     }
-    return .same(code == "applied" ? .made(isRepeated: true) : .refused(reason: reason))
+    return .same(
+      code == "applied" ? .made(isRepeated: true) : .refused(reason: FileOutcome.usedUp + reason))
   }
 }

@@ -6,7 +6,8 @@ import PlainText
 import Reconciliation
 
 /// `syncpay reconcile`.
-struct ReconcileCommand: OperatorCommand {
+struct ReconcileCommand: OperatorCommand, FormattedCommand {
+  static let formatOption = "--as"
   static let configuration = CommandConfiguration(
     commandName: "reconcile",
     abstract: "Compare a bank's statements with the account that mirrors it.",
@@ -65,7 +66,7 @@ struct ReconcileCommand: OperatorCommand {
   @Option(help: ArgumentHelp("The other account of the proposed payments.", valueName: "name"))
   var against = "suspense"
 
-  @Option(name: .customLong("as"), help: "The report's form, instead of --format.")
+  @Option(name: .customLong("as"), help: "The output format; --format takes these values too.")
   var form: ReportForm?
 
   @OptionGroup var fileOptions: StatementFileOptions

@@ -31,7 +31,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         lines = ANSWERS.get((self.command, self.path.split("?")[0]))
         status = int(lines[0].split(" ")[1]) if lines else 404
-        text = "\n".join(lines[lines.index("") + 1 :]).strip() if lines else "{}"
+        text = "\n".join(lines[lines.index("") + 1 :]).strip() if lines else '{"code":"path_unknown"}'
         # Use this server's address in the answers, and end each list after the second page.
         text = text.replace("10.0.0.1:5001", "127.0.0.1:%d" % self.server.server_port)
         if "cursor=" in self.path:

@@ -1,0 +1,67 @@
+package import ArgumentParser
+import PlainText
+
+/// A command that has more output formats than `table` and `json`.
+package protocol FormattedCommand: ParsableCommand {
+  /// The option that takes all of its formats, such as `--as`.
+  static var formatOption: String { get }
+}
+
+/// A command line, arranged as ArgumentParser needs it.
+package struct TypedCommand {
+  /// The innermost subcommand that is named, or its default one.
+  private var command: any ParsableCommand.Type
+  /// The names of the subcommands, and then all other arguments.
+  package let arguments: [String]
+
+  /// `shared`: the options with a value that may also precede a subcommand.
+  package init(_ typed: [String], of root: any ParsableCommand.Type, shared: Set<String> = []) {
+    var (command, names, options, rest) = (root, [String](), [String](), typed[...])
+    while let word = rest.first, !command.configuration.subcommands.isEmpty {
+      if shared.contains(Self.name(of: word)) {
+        let option = rest.prefix(word.contains("=") ? 1 : 2)
+        (options, rest) = (options + option, rest.dropFirst(option.count))
+        continue
+      }
+      guard !word.hasPrefix("-") else { break }
+      names.append(rest.removeFirst())
+      let subcommands = command.configuration.subcommands
+      guard let next = subcommands.first(where: { $0.configuration.commandName == word }) else {
+        break
+      }
+      command = next
+    }
+    self.command = command.configuration.defaultSubcommand ?? command
+    options += rest
+    if let formatted = command as? any FormattedCommand.Type {
+      Self.passFormats(in: &options, to: formatted.formatOption)
+    }
+    arguments = names + options
+  }
+
+  /// `--format` is declared once for all commands, so it has only the formats that all have.
+  private static func passFormats(in words: inout [String], to option: String) {
+    for place in words.prefix(while: { $0 != "--" }).indices
+    where name(of: words[place]) == "--format" {
+      let joined = words[place].dropFirst("--format".count)
+      let value = joined.isEmpty ? words.dropFirst(place + 1).first : String(joined.dropFirst())
+      if let value, OutputFormat(rawValue: value) == nil { words[place] = option + joined }
+    }
+  }
+
+  private static func name(of word: String) -> String { String(word.prefix { $0 != "=" }) }
+
+  /// The first option that the command does not have, with a message. The parser names it only if
+  /// nothing else is wrong, but a mistyped option usually leaves a required one missing.
+  package var unknownOption: (name: String, message: String)? {
+    let help = command.helpMessage(includeHidden: true, columns: 1000).split(separator: "\n")
+    let known = help.filter { $0.hasPrefix("  -") }.flatMap { line in
+      line.split { " ,/".contains($0) }.prefix { $0.hasPrefix("-") }.map(String.init)
+    }
+    let given = arguments.prefix { $0 != "--" }.filter { $0.hasPrefix("--") }.map(Self.name)
+    guard let name = given.first(where: { !known.contains($0) }) else { return nil }
+    let near = known.map { ($0, Spelling.distance(name, $0)) }.filter { $0.1 <= 2 }
+    let hint = near.min { $0.1 < $1.1 }.map { " Did you mean '\($0.0)'?" } ?? ""
+    return (name, "there is no option '\(name)'.\(hint)")
+  }
+}

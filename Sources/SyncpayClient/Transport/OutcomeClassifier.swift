@@ -1,0 +1,107 @@
+import LedgerRecords
+
+/// Decides what the failed tries of one operation prove. Everything in Swift that sends an
+/// operation uses it.
+///
+/// An operation is "not made" only if no try can have reached a node, or if a node itself says so
+/// for every try. Everything else is in doubt.
+package struct OutcomeClassifier: Sendable {
+  /// What follows from a try that has not returned the applied operation.
+  package enum Verdict: Sendable {
+    /// Another try may give the outcome.
+    case retry
+    /// The ledger has rejected the operation.
+    case rejected
+    /// No try has made the operation, and another one would be refused too.
+    case refused
+    /// Another try would be refused too, but one may have made the operation.
+    case inDoubt
+  }
+
+  /// Whether one of the tries so far may have made the operation.
+  package private(set) var isInDoubt = false
+
+  /// No try was made yet.
+  package init() {}
+
+  /// Notes a request that failed as a whole, or whose response cannot be used.
+  package mutating func note(_ reply: Result<Answer, NoAnswer>) -> Verdict {
+    switch reply {
+    case .failure(let silence):
+      isInDoubt = isInDoubt || !silence.isUnsent
+      return .retry
+    case .success(let answer):
+      if let code = answer.nodeErrorCode { return note(status: answer.status, code: code) }
+      isInDoubt = true
+      // A proxy would refuse the size again. It may also have refused that of the response.
+      return answer.status == 413 ? .inDoubt : .retry
+    }
+  }
+
+  /// Notes a node's own error about the operation, such as an element of a batch response.
+  package mutating func note(status: Int, code: String) -> Verdict {
+    // These two concern the id, so they hold for all tries. Other errors speak only for their own.
+    if status == 409, OutcomeCode.rejectionNames.contains(code) { return .rejected }
+    if code == OutcomeCode.idReused.name { return .refused }
+    guard code != "outcome_unknown", status / 100 == 4 || status == 503 || status == 507 else {
+      isInDoubt = true
+      return .retry
+    }
+    if Answer.isTransient(status: status, code: code) { return .retry }
+    return isInDoubt ? .inDoubt : .refused
+  }
+}
+
+extension OutcomeCode {
+  fileprivate static let rejectionNames = Set(allCases.filter(\.isRejection).map(\.name))
+}
+
+extension Answer {
+  /// The codes with which nodes before 1.4.0 refuse a request for operations. The list is complete
+  /// because those versions never change.
+  private static let unmarkedCodes: Set<String> = [
+    "account_not_allowed", "administration_elsewhere", "api_key_invalid", "authorization_repeated",
+    "certificate_refused", "certificate_required", "credentials_disagree", "credentials_missing",
+    "field_unknown", "field_unsupported", "other_ledger", "path_unknown", "payments_elsewhere",
+    "role_missing", "tls_required", "token_refused", "too_many_failures", "too_many_payments",
+    "body_too_large",
+  ]
+
+  /// Whether the body has the mark that nodes put on their errors from 1.4.0 on.
+  package var isMarked: Bool { body?["source"] == "syncpay" }
+
+  /// The code of an error that a node has written; nil if a gateway may have written it.
+  ///
+  /// An unmarked 5xx never counts: gateways use the same words, such as `overloaded`.
+  package var nodeErrorCode: String? {
+    guard !isSuccess, case .string(let code) = body?["code"], body?["error"]?.text != nil else {
+      return nil
+    }
+    if isMarked { return code }
+    let isOfField = body?["field"]?.text.map { code.hasPrefix($0 + "_") } == true
+    let isKnown =
+      Self.unmarkedCodes.contains(code) || status == 400 && (isOfField || code.hasPrefix("json_"))
+      || [400, 409, 422].contains(status) && OutcomeCode.rejectionNames.contains(code)
+    return status / 100 == 4 && isKnown ? code : nil
+  }
+
+  /// Whether the same request may succeed later or at another node.
+  static func isTransient(status: Int, code: String?) -> Bool {
+    [408, 425, 429].contains(status) || status >= 500 || code == "other_ledger"
+  }
+}
+
+extension Result<Answer, NoAnswer> {
+  /// Why a try gave no outcome, for people.
+  package var failureReason: String {
+    switch self {
+    case .failure(let silence): silence.reason
+    case .success(let answer) where answer.isSuccess:
+      "no syncpay node answers there, or its answer does not fit the request"
+    case .success(let answer) where answer.isOfNode: answer.sentence
+    case .success(let answer) where answer.status == 413:
+      "A proxy refuses the size (body_too_large)"
+    case .success(let answer): "no syncpay node answers there (\(answer.status))"
+    }
+  }
+}

@@ -1,0 +1,97 @@
+"""What people type at the command line, and what the commands tell them."""
+
+import json
+from datetime import date, timedelta
+
+import gateway
+import pytest
+from conftest import BIN, operate, payment, run
+from servers import serving
+
+
+@pytest.fixture
+def cluster(start):
+    cluster = start(1)
+    cluster.syncpay = lambda line, status=0: run(
+        f"{BIN}/syncpay", "--node", cluster.urls[0], *line.split(), status=status
+    )
+    return cluster
+
+
+def test_a_repeated_rejection_says_that_the_id_is_used_up(cluster, tmp_path):
+    cluster.syncpay("accounts open ann --floor 0")
+    (tmp_path / "a.csv").write_text("transaction_id,sender,receiver,amount\nf,ann,b,5\n")
+    transfer = "--from ann --to b --amount 5"
+    for line in f"pay {transfer} --id p", f"hold {transfer} --id h", f"pay --file {tmp_path}/a.csv":
+        assert "new id" not in cluster.syncpay(line, 1)
+        again = cluster.syncpay(line, 1)
+        assert "used up" in again and "new id" in again and "insufficient_funds" in again
+
+
+@pytest.mark.parametrize(
+    ("line", "typed", "meant"),
+    [
+        ("syncpay pay --form a --to b --amount 5", "--form", "--from"),
+        ("syncpay hold --from a --to b --ammount=5", "--ammount", "--amount"),
+        ("syncpay period close --thruogh 2020-01-01", "--thruogh", "--through"),
+        ("syncpay-audit statement dir --acount a", "--acount", "--account"),
+    ],
+)
+def test_a_mistyped_option_is_named(line, typed, meant):
+    program, *words = line.split()
+    said = run(f"{BIN}/{program}", *words, status=64)
+    assert f"'{typed}'. Did you mean '{meant}'?" in said
+
+
+def test_balances_and_accounts_by_currency(cluster):
+    operate(cluster.http(), [
+        payment("bank", "ann", "9", currency="EUR"), payment("bank", "bob"),
+        payment("ann", "bank", "2", currency="EUR", type="hold"),
+        {"type": "open_account", "account": "new"},
+    ])  # fmt: skip
+    row = {"account": "ann", "currency": "EUR", "balance": "9.00", "available": "7.00"}
+    assert json.loads(cluster.syncpay("--format=json balance ann")) == row
+    rows = [line.split() for line in cluster.syncpay("balance --currency eur").splitlines()]
+    assert rows[1:] == [list(row.values()), ["bank", "EUR", "-9.00", "-9.00"]]
+    assert "no account anne." in cluster.syncpay("balance anne")
+    assert "no account ann in USD." in cluster.syncpay("balance ann --currency USD")
+    assert "no account" not in cluster.syncpay("balance new")
+    assert json.loads(cluster.syncpay("accounts --format json show ann")).items() >= row.items()
+    assert "7.00" in cluster.syncpay("accounts entries ann")
+    operate(cluster.http(), [payment("bank", "ann", currency="CHF")])
+    assert "CHF, EUR" in cluster.syncpay("accounts show ann", 1)
+
+
+def test_formats_and_periods_are_written_alike_everywhere(cluster):
+    day = date.fromisoformat(cluster.pay("the-payment")[0]["entries"][0]["time"][:10])
+    cluster.back_up()
+    statement = "statement --account shop --from 2020-01-01"
+    for line in "trial-balance", f"{statement} --through {day}":
+        assert cluster.syncpay(f"{line} --format csv") == cluster.syncpay(f"{line} --as csv")
+    assert cluster.syncpay("export --format=csv") == cluster.syncpay("export")
+
+    def audit(line, status=0):
+        words = *line.split(), cluster.directory / "backup"
+        return run(f"{BIN}/syncpay-audit", *words, status=status)
+
+    both = [statement, f"{statement} --dates value", "find --account shop"]
+    for command, lines in [
+        (cluster.syncpay, [*both, "transactions", "export", "accounts entries shop"]),
+        (audit, [*both, "timeline"]),
+    ]:
+        for line in lines:
+            assert "the-payment" in command(f"{line} --through {day}"), line
+            assert "not both" in command(f"{line} --through {day} --to {day}", 64)
+    assert "the-payment" not in cluster.syncpay(f"export --through {day - timedelta(1)}")
+
+
+def test_a_gateways_error_leaves_an_operators_request_in_doubt(start):
+    def forward(request):
+        options = {"content": request.body, "headers": dict(request.headers)}
+        fault = gateway.afterwards(*gateway.ERRORS[0]) if request.body else gateway.passed
+        fault(request, lambda: node.request(request.command, request.path, **options))
+
+    with serving(forward) as url:
+        node = start(1, f"http.advertise={url}").http()
+        words = "policy", "set", "holds.open_max", "5", "--node", url
+        assert "it is not known whether" in run(f"{BIN}/syncpay", *words, status=2)
