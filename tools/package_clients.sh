@@ -35,7 +35,15 @@ pack() {
   tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" \
     -czf "$output/$2-$version.tgz" "$1"
 }
-tsc -p tools/typescript --outDir "$work/package/lib"
+tsc -p tools/typescript --skipLibCheck --outDir "$work/package/lib"
+# Node gets the CommonJS build for both require and import. With two copies of the classes,
+# instanceof would not recognize the errors of the other one.
+cp -RL tools/typescript "$work"
+echo '{ "type": "commonjs" }' >"$work/typescript/package.json"
+tsc -p "$work/typescript" --skipLibCheck --outDir "$work/package/cjs"
+cp "$work/typescript/package.json" "$work/package/cjs"
+echo 'export * from "./index.js";' | tee "$work/package/cjs/index.d.mts" >"$work/package/cjs/index.mjs"
+cp tools/typescript/README.md "$work/package"
 sed "s/\"version\": \".*\"/\"version\": \"$version\"/" tools/typescript/package.json >"$work/package/package.json"
 pack package syncpay-node
 cp -R tools/go "$work/syncpay-go"

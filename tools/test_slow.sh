@@ -8,6 +8,8 @@
 #     fuzz      one minute for each decoder
 #     upgrade   a rolling upgrade from each release since 1.0.0
 #     applications   all tests of tools/checks/test_applications.sh, also those marked as slow
+#     released   each release's own client tests, against the present clients
+#     gateway   all clients behind a gateway that fails at random, with 20 new seeds
 #     clients   payments by real HTTP clients, directly and through nginx
 #     install   a fresh clone: installation, the demo, a package that uses SyncpayKit
 #     deployment   the package, the image, and clusters from them; needs root
@@ -15,8 +17,8 @@
 #     figures   every section of tools/evaluate.sh at a tiny size
 set -euo pipefail
 
-usage() { sed -n '2,15s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
-all=(optimized debug worlds chaos fuzz upgrade applications clients install deployment spark figures)
+usage() { sed -n '2,17s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
+all=(optimized debug worlds chaos fuzz upgrade applications released gateway clients install deployment spark figures)
 for check in "$@"; do
   case $check in -h | --help) usage && exit 0 ;; esac
   [[ " ${all[*]} " == *" $check "* ]] || { usage >&2 && exit 64; }
@@ -48,6 +50,11 @@ for check in "$@"; do
       for commit in f1c1077d d0bd516b 484cbf6a d4bd6a75; do tools/upgrade_test.sh "$commit"; done
       ;;
     applications) optimized tools/checks/test_applications.sh -m '' ;;
+    released) optimized tools/checks/test_released_clients.sh ;;
+    gateway)
+      GATEWAY_SEEDS=$(od -An -N80 -tu4 /dev/urandom) \
+        optimized tools/checks/test_applications.sh --numprocesses 3 -k faulty_gateway
+      ;;
     clients) optimized tools/checks/test_clients.sh ;;
     install) tools/checks/test_install.sh ;;
     deployment) tools/checks/test_deployment.sh --slow ;;

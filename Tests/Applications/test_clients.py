@@ -1,9 +1,11 @@
-"""One table of scenarios for the clients of all languages.
+"""One table of scenarios for the clients of all languages, and for `syncpay pay`.
 
 A client takes part through a driver: a program that gets a time limit in seconds and the nodes'
 URLs as arguments, and answers each line of its standard input with one line of words.
 
     send ID,SENDER,AMOUNT,N ...   pays shop, with references of N characters: a word for each
+    hurry                         pays shop, and cancels the call from outside after a second
+    movements NAME FROM THROUGH   OPENING COUNT LAST_DATE CLOSING
     account NAME                  CURRENCY BALANCE, or none
     operation ID                  its code, or none
     read POSITION                 begins to read the events that exist: no word
@@ -14,9 +16,11 @@ The words for outcomes and errors: applied, again, rejected:CODE, refused:CODE, 
 unavailable.
 """
 
+import functools
 import itertools
 import json
 import os
+import random
 import re
 import signal
 import subprocess
@@ -24,29 +28,53 @@ import sys
 import time
 from contextlib import ExitStack
 
+import gateway as g
 import pytest
-from conftest import ROOT, certificate, operate, payment, run, swift_program
+from conftest import ROOT, certificate, eventually, operate, payment, run, swift_program
 from servers import serving
 
 HERE = ROOT / "Tests/Applications"
 
+COMMANDS = ["pay", "file"]
+CLIENTS = ["python", "asyncio", "swift", "typescript", "go", *COMMANDS]
 
-@pytest.fixture(
-    scope="module",
-    params=["python", pytest.param("asyncio", marks=pytest.mark.slow), "swift", "typescript", "go"],
-)
+
+@pytest.fixture(scope="module")
 def driver(request, tmp_path_factory):
-    if request.param == "typescript":
-        return ["node", request.getfixturevalue("node_project") / "driver.mjs"]
-    if request.param == "go":
-        program = tmp_path_factory.mktemp("driver") / "driver"
-        run("go", "build", "-o", program, cwd=HERE / "drivers/go")
-        return [program]
-    if request.param == "swift":
-        source = (HERE / "drivers/driver.swift").read_text()
-        return [swift_program(source, tmp_path_factory.mktemp("driver"))]
-    kind = "blocking" if request.param == "python" else "asyncio"
-    return [sys.executable, HERE / "drivers/driver.py", kind]
+    """Gives the command of a client's driver."""
+
+    @functools.cache
+    def driver(client):
+        if client == "typescript":
+            return ["node", request.getfixturevalue("node_project") / "driver.mjs"]
+        if client == "go":
+            program = tmp_path_factory.mktemp("driver") / "driver"
+            run("go", "build", "-o", program, cwd=HERE / "drivers/go")
+            return [program]
+        if client == "swift":
+            source = (HERE / "drivers/driver.swift").read_text()
+            return [swift_program(source, tmp_path_factory.mktemp("driver"))]
+        if client in COMMANDS:
+            return [sys.executable, HERE / "drivers/command.py", client]
+        kind = "blocking" if client == "python" else "asyncio"
+        return [sys.executable, HERE / "drivers/driver.py", kind]
+
+    return driver
+
+
+def started(command, seconds, world, stack):
+    """Starts a driver. Returns the function that sends it a line, and returns its answer."""
+    environment = os.environ | {"PYTHONPATH": f"{HERE}:{ROOT}/tools/checks:{ROOT}/tools/python"}
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    words = *command, str(seconds), *world.urls
+    process = stack.enter_context(subprocess.Popen(words, text=True, env=environment, **pipes))
+    stack.callback(process.kill)
+
+    def ask(line):
+        print(line, file=process.stdin, flush=True)
+        return process.stdout.readline()
+
+    return ask
 
 
 class World:
@@ -54,8 +82,8 @@ class World:
 
     def __init__(self, start, stack, count, settings):
         self.change, self.byte_count_max = lambda answer: [answer], 1 << 20
-        # Replaces that of the answers to operations.
-        self.status = None
+        # What the proxy does to the next requests with operations; see gateway.py.
+        self.faults, self.unfinished = iter(()), []
         if count == 1:
             self.urls = [stack.enter_context(serving(self.forward))]
             settings = [*settings, f"http.advertise={self.urls[0]}"]
@@ -67,14 +95,25 @@ class World:
     def forward(self, request):
         if len(request.body) > self.byte_count_max:
             return 413
-        answer = self.http.request(
-            request.command, request.path, content=request.body, headers=dict(request.headers)
-        )
+
+        def forward():
+            headers = dict(request.headers)
+            return self.http.request(
+                request.command, request.path, content=request.body, headers=headers
+            )
+
+        if request.body and (fault := next(self.faults, None)):
+            self.unfinished.append(request)
+            try:
+                return fault(request, forward)
+            finally:
+                self.unfinished.remove(request)
+        answer = forward()
         pieces = [answer.content] if "members" in request.path else self.change(answer.content)
         if pieces is None:
             request.close_connection = True
             return None
-        request.send_response(self.status if self.status and request.body else answer.status_code)
+        request.send_response(answer.status_code)
         request.send_header("Content-Type", answer.headers["Content-Type"])
         request.send_header("Transfer-Encoding", "chunked")
         request.end_headers()
@@ -91,12 +130,28 @@ def replaced(old, new):
     return answers(lambda answer: [answer.replace(old.encode(), new.encode())])
 
 
-def gateway(status, code):
+def tries(*faults):
+    """What happens to each try of the next operations. The last fault stays."""
+    return lambda world: setattr(
+        world, "faults", itertools.chain(faults, itertools.repeat(faults[-1]))
+    )
+
+
+def restarted(setting):
     def change(world):
-        world.status = status
-        world.change = lambda _: [json.dumps({"code": code, "error": "upstream failed"}).encode()]
+        world.cluster.settings = [*world.cluster.settings, setting]
+        world.cluster.restart()
 
     return change
+
+
+def hidden_by(*faults):
+    """Steps in which each fault hides an applied payment, and a node then refuses the retry."""
+    return [
+        step
+        for n, fault in enumerate(faults)
+        for step in (tries(fault, g.instead(*g.REVOKED)), (f"send p{n},ann,1,1", "in_doubt"))
+    ]
 
 
 def after_the_head(answer):
@@ -140,9 +195,11 @@ LONG = [f"p{n},ann,1,{60_000 if n == 1100 else 100}" for n in range(1200)]
 LONG[7] = "p7,shop,1,1"
 
 # A step changes the world, or is a line with a pattern for its answer. $1 is the last group that a
-# pattern has matched. A dictionary at the start has the cluster's size and settings.
+# pattern has matched. A dictionary at the start has the cluster's size and settings, the time limit
+# of a call, and whether the commands take part, which leave out the lines that read.
 SCENARIOS = {
     "outcomes": [
+        {"commands": True},
         made({"type": "open_account", "account": "poor", "floor": "0"}),
         (
             f"send {A} c,poor,1,1 d,shop,1,1",
@@ -159,16 +216,49 @@ SCENARIOS = {
         ("account shop", "USD 3.00"),
     ],
     "all answers lost": [
+        {"commands": True},
         answers(lambda _: None),
         (f"send {A}", "in_doubt"),
         ("account shop", "unavailable"),
     ],
     "a gateway's error after the payment": [
-        gateway(504, "gateway_timeout"),
-        (f"send {A}", "in_doubt"),
-        gateway(503, 503),
-        (f"send {B}", "in_doubt"),
+        {"commands": True, "seconds": 30},
+        *hidden_by(*(g.afterwards(*error) for error in g.ERRORS), g.cut, g.echoed, g.lost),
+        tries(g.afterwards(*g.ERRORS[5]), g.cut, g.passed),
+        (f"send {A}", "again"),
     ],
+    "a node's own word for every try": [
+        {"commands": True, "seconds": 30},
+        tries(g.instead(*g.BUSY), g.instead(*g.REVOKED)),
+        (f"send {A}", "refused:api_key_invalid"),
+    ],
+    "a node that does not mark its errors": [
+        {"commands": True, "seconds": 30},
+        made({"type": "open_account", "account": "poor", "floor": "0"}),
+        tries(g.unmarked),
+        (
+            f"send {A} c,poor,1,1 d,shop,1,1 e,ann,2000000,1",
+            "applied rejected:insufficient_funds refused:same_account refused:amount_too_large",
+        ),
+        tries(g.lost, g.unmarked),
+        ("send a,ann,5,1", "refused:transaction_id_reused"),
+        tries(g.instead(403, {"error": "no such rule", "code": "role_missing"})),
+        (f"send {B}", "refused:role_missing"),
+    ],
+    "a limit that was lowered": [
+        {"commands": True},
+        ("send a,ann,50,1", "applied"),
+        restarted("payment.amount_max=10"),
+        ("send a,ann,50,1", "again"),
+        ("send b,ann,50,1", "refused:amount_too_large"),
+    ],
+    "movements on several pages": [
+        made(*(
+            payment("bank", "eve", currency="EUR", value_date=f"2020-01-0{day}")
+            for day in [1, *[2] * 1000, 3, 4]
+        )),
+        ("movements eve 2020-01-02 2020-01-03", "1.00 1001 2020-01-03 1002.00"),
+    ],  # fmt: skip
     "slow answers": [
         answers(lambda answer: time.sleep(4.3) or [answer]),
         (f"send {A}", "again"),
@@ -242,12 +332,14 @@ SCENARIOS = {
         ("next", "refused:rights_changed"),
     ],
     "a long list": [
-        {"settings": ["http.batch_events_max=100"]},
+        {"settings": ["http.batch_events_max=100"], "seconds": 30},
         lambda world: setattr(world, "byte_count_max", 50_000),
         (
             "send " + " ".join(LONG),
-            "(applied ){7}refused:same_account (applied ){1092}[a-z]+:body_too_large( applied){99}",
+            # A proxy's 413 is not a node's word, so it leaves doubt about what is not applied later.
+            "(applied ){7}in_doubt (applied ){1092}in_doubt( applied){99}",
         ),
+        (f"send {LONG[7]}", "refused:same_account"),
         ("account shop", "USD 1198.00"),
     ],
     "a body without an end": [
@@ -260,6 +352,7 @@ SCENARIOS = {
         (f"send {A} {B}", "in_doubt in_doubt"),
     ],
     "an answer about another id": [
+        {"commands": True},
         replaced('"a"', '"z"'),
         (f"send {A}", "in_doubt"),
         ("operation a", "unavailable"),
@@ -295,41 +388,81 @@ SCENARIOS = {
 }
 
 
-@pytest.mark.parametrize(
-    "name", [pytest.param(n, marks=[pytest.mark.slow] * ("slow" in n)) for n in SCENARIOS]
-)
-def test_every_client(name, driver, start):
+def scenario(name):
     steps = SCENARIOS[name]
-    options, steps = (steps[0], steps[1:]) if isinstance(steps[0], dict) else ({}, steps)
+    return (steps[0], steps[1:]) if isinstance(steps[0], dict) else ({}, steps)
+
+
+@pytest.mark.parametrize(
+    ("client", "name"),
+    [
+        pytest.param(one, name, marks=[pytest.mark.slow] * ("slow" in name or one == "asyncio"))
+        for one, name in itertools.product(CLIENTS, SCENARIOS)
+        if one not in COMMANDS or scenario(name)[0].get("commands")
+    ],
+)
+def test_every_client(client, name, driver, start):
+    options, steps = scenario(name)
+    if client in COMMANDS:
+        steps = [step for step in steps if callable(step) or step[0].startswith("send")]
     waits = any(
         isinstance(step, tuple) and re.search("in_doubt|unavailable", step[1]) for step in steps
     )
     with ExitStack() as stack:
         world = World(start, stack, options.get("count", 1), options.get("settings", []))
-        command = [*driver, "1.5" if waits else "30", *world.urls]
-        environment = os.environ | {"PYTHONPATH": f"{HERE}:{ROOT}/tools/checks:{ROOT}/tools/python"}
-        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
-        process = subprocess.Popen(command, text=True, env=environment, **pipes)
-        stack.enter_context(process)
-        stack.callback(process.kill)
+        ask = started(driver(client), options.get("seconds", 1.5 if waits else 30), world, stack)
         kept = ""
         for step in steps:
             if callable(step):
                 step(world)
                 continue
-            print(step[0].replace("$1", kept), file=process.stdin, flush=True)
-            answer = process.stdout.readline()
+            answer = ask(step[0].replace("$1", kept))
             match = re.fullmatch(f"(?:{step[1]})\n", answer)
             assert match, f"{step[0][:50]}: {answer}"
             kept = match[1] if match.groups() else kept
 
 
+@pytest.mark.parametrize("seed", os.environ.get("GATEWAY_SEEDS", "1").split())
+@pytest.mark.parametrize("client", CLIENTS)
+def test_every_outcome_agrees_with_the_ledger_behind_a_faulty_gateway(client, seed, driver, start):
+    rng, said = random.Random(f"{seed} {client}"), {}
+    with ExitStack() as stack:
+        world = World(start, stack, 1, [])
+        made({"type": "open_account", "account": "poor", "floor": "0"})(world)
+        ask = started(driver(client), 0.6, world, stack)
+        eventually(lambda: ask(f"send {A}") in ("applied\n", "again\n"))
+        for call in range(16):
+            faults = [g.random_fault(rng, 0.8) for _ in range(rng.randrange(3))]
+            endings = g.passed, g.passed, g.instead(*g.REVOKED), g.instead(*g.BUSY)
+            tries(*faults, rng.choice(endings))(world)
+            ids = [f"{call}-{n}" for n in range(1 if client == "pay" else rng.randint(1, 4))]
+            senders = rng.choices(["ann", "poor", "shop"], [4, 1, 1], k=len(ids))
+            payments = (f"{id},{sender},1,1" for id, sender in zip(ids, senders, strict=True))
+            said.update(zip(ids, ask("send " + " ".join(payments)).split(), strict=True))
+        eventually(lambda: not world.unfinished)
+        for id, word in said.items():
+            code = world.http.get(f"/v1/operations/{id}").json()["code"]
+            kind, _, reason = word.partition(":")
+            meant = {"applied": "applied", "again": "applied", "rejected": reason, "in_doubt": code}
+            assert code == meant.get(kind, "transaction_unknown"), f"{id}: {word}"
+    assert {"applied", "again"} & set(said.values())
+
+
+@pytest.mark.parametrize("client", ["asyncio", "swift", "typescript", "go"])
+def test_calls_with_short_deadlines_leave_a_frozen_node(client, driver, start):
+    with ExitStack() as stack:
+        world = World(start, stack, 3, [])
+        ask = started(driver(client), 30, world, stack)
+        assert ask(f"send {A}") in ("applied\n", "again\n")
+        paused(world)
+        eventually(lambda: ask("hurry") == "applied\n")
+
+
 @pytest.mark.parametrize(
-    ("driver", "variable"),
-    [("typescript", "NODE_EXTRA_CA_CERTS"), ("go", "AUTHORITY")],
-    indirect=["driver"],
+    ("client", "variable"), [("typescript", "NODE_EXTRA_CA_CERTS"), ("go", "AUTHORITY")]
 )
-def test_tls_needs_the_authority(driver, variable, start, tmp_path):
+def test_tls_needs_the_authority(client, driver, variable, start, tmp_path):
+    driver = driver(client)
     ca, key = certificate(tmp_path)
     [url] = start(1, f"http.certificate={ca}", f"http.key={key}", ca=ca).urls
     assert run(*driver, "1.5", url, input=f"send {A}\n") == "unavailable\n"

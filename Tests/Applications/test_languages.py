@@ -4,27 +4,61 @@ import re
 import sys
 from pathlib import Path
 
+import pytest
+import syncpay as s
 from conftest import BIN, ENVIRONMENT, ROOT, eventually, run
+from syncpay.classifier import UNMARKED_CODES
 from syncpay.outcomes import CODES
+from syncpay.testing import fresh_ledger
 
 
 def test_every_call_of_the_typescript_client(start, node_project):
     variables = ENVIRONMENT | {"NODE_URL": start(1).urls[0]}
     output = run("node", "--test-reporter=tap", "calls.mjs", cwd=node_project, env=variables)
-    assert "# pass 7" in output
+    assert "# pass 10" in output
 
 
-def test_every_call_of_the_go_client(start):
-    variables = ENVIRONMENT | {"NODE_URL": start(1).urls[0]}
+def test_the_example_in_the_readme_of_the_typescript_package(start, node_project):
+    readme = (node_project / "node_modules/syncpay/README.md").read_text()
+    example = re.search("```js\n(.*?)```", readme, re.DOTALL)[1]
+    example = example.replace("http://127.0.0.1:5001", start(1).urls[0])
+    assert run("node", "--input-type=module", input=example, cwd=node_project) == "100.00\n"
+
+
+@pytest.mark.parametrize("experiment", ["", pytest.param("jsonv2", marks=pytest.mark.slow)])
+def test_every_call_of_the_go_client(experiment, start):
+    variables = ENVIRONMENT | {"NODE_URL": start(1).urls[0], "GOEXPERIMENT": experiment}
     module = ROOT / "Tests/Applications/drivers/go"
     output = run("go", "test", "-v", "-count=1", "-vet=off", cwd=module, env=variables)
-    assert output.count("--- PASS") == 7
+    assert output.count("--- PASS") == 9
+
+
+def test_the_examples_of_the_go_client(start):
+    variables = ENVIRONMENT | {"EXAMPLE_NODE": start(1).urls[0]}
+    output = run("go", "test", "-v", "-count=1", "-vet=off", cwd=ROOT / "tools/go", env=variables)
+    assert output.count("--- PASS") == 4
 
 
 def test_the_go_client_knows_the_ledgers_codes():
     source = (ROOT / "tools/go/records.go").read_text()
     listed = re.search("`(.*?)`", source, re.DOTALL)[1].split()
     assert listed == [name for number, name in CODES.items() if number >= 16]
+    assert set(listed) < set(re.findall(r'= "(\w+)"', (ROOT / "tools/go/codes.go").read_text()))
+
+
+def test_all_clients_know_the_same_errors_of_earlier_nodes():
+    for path in "go/classifier.go", "typescript/src/classifier.ts":
+        listed = re.search("`(.*?)`", (ROOT / "tools" / path).read_text(), re.DOTALL)[1]
+        assert set(listed.split()) == UNMARKED_CODES
+    swift = (ROOT / "Sources/SyncpayClient/Transport/OutcomeClassifier.swift").read_text()
+    assert set(re.findall(r'"(\w+)",', swift)) >= UNMARKED_CODES
+
+
+def test_the_test_ledger_can_demand_keys(monkeypatch):
+    monkeypatch.setenv("PATH", BIN)
+    settings = {"http.authentication": "required", "admin.socket": "admin.sock"}
+    with fresh_ledger(strict=True, settings=settings) as url, s.Client(url) as client:
+        assert client.send_all([s.payment("a", "b", 1)])[0].code == "credentials_missing"
 
 
 def test_a_node_logs_the_trace_id_of_a_valid_traceparent(start):

@@ -5,7 +5,10 @@ import itertools
 import multiprocessing
 import pickle
 import threading
+from datetime import UTC, date
+from decimal import Decimal
 
+import gateway
 import pytest
 import syncpay as s
 from conftest import eventually
@@ -89,3 +92,44 @@ def test_following_from_the_end_loses_nothing_when_a_request_is_sent_again(start
     with serving(forward) as url, connect(url) as client:
         lost, cluster = [], start(1, f"http.advertise={url}")
         assert next(client.events("end")).transaction_id == "meanwhile"
+
+
+def test_a_failing_token_function_hides_no_outcome(start, connect):
+    faults, outage = [gateway.lost, gateway.passed], OSError("the issuer does not respond")
+
+    def token():
+        if not faults:
+            raise outage
+        return ""
+
+    def forward(request):
+        options = {"content": request.body, "headers": dict(request.headers)}
+        fault = faults.pop() if request.body else gateway.passed
+        fault(request, lambda: node.request(request.command, request.path, **options))
+
+    with serving(forward) as url, connect(url, key=token, timeout=60) as client:
+        node = start(1, f"http.advertise={url}").http()
+        outcomes = client.send_all([s.payment("a", "b", 1) for _ in range(2001)], entries=False)
+        assert list(map(type, outcomes)) == [s.Event] * 1000 + [s.InDoubt] * 1000 + [s.Unavailable]
+        assert outcomes[1000].__cause__ is outcomes[2000].__cause__ is outage
+        with pytest.raises(OSError, match="issuer"):
+            client.send(s.payment("a", "b", 1))
+
+
+def test_entries_and_accounts_have_an_attribute_for_every_field(start):
+    cluster = start(1)
+    schemas = cluster.ask("/openapi.json").json()["components"]["schemas"]
+    with s.Client(cluster.urls) as client:
+        client.send_all([
+            s.open_account("ann", floor=-9), s.open_account("bob", floor="unlimited", ceiling=7),
+            s.hold("ann", "bob", 5, reference="order").with_id("h"),
+            s.group([s.capture("h")]).with_value_date("2020-01-02"),
+        ])  # fmt: skip
+        (held, captured), (ann, bob) = client.entries("ann"), client.accounts()
+    for value in held, ann:
+        assert set(schemas[type(value).__name__]["properties"]) - set(dir(value)) <= {"account"}
+    assert (ann.floor, ann.ceiling, ann.balance) == (Decimal(-9), None, -5)
+    assert (bob.floor, bob.ceiling) == ("unlimited", 7)
+    assert (held.transaction_id, held.reference, held.held_amount) == ("h", "order", 5)
+    assert (captured.value_date, captured.member) == (date(2020, 1, 2), 0)
+    assert (captured.original_reference, captured.time.tzinfo) == ("order", UTC)

@@ -42,6 +42,15 @@ type Entry struct {
 	Amount        Amount    `json:"amount"`
 	Reference     string    `json:"reference"`
 	Time          time.Time `json:"time"`
+	// Sequence is the place of its operation in the log; 0 in a dry run.
+	Sequence uint64 `json:"sequence,omitzero"`
+	// Member is its position in a group, and empty outside one.
+	Member    json.Number `json:"member,omitzero"`
+	ValueDate string      `json:"value_date,omitzero"`
+	// OriginalReference is, in a list, that of the hold or the payment that it refers to.
+	OriginalReference string `json:"original_reference,omitzero"`
+	// HeldAmount is, in a list, what a hold reserved, or what a void or an expiry released.
+	HeldAmount Amount `json:"held_amount,omitzero"`
 }
 
 // Event is an operation with its outcome, or an expiry.
@@ -66,24 +75,57 @@ type Event struct {
 	Unchecked []string `json:"unchecked"`
 	// Position says, in the feed, where to go on after it.
 	Position string `json:"position,omitzero"`
-	// JSON has everything that the node said.
+
+	// The following fields are zero in events that do not have them. The HTTP API describes each.
+
+	Status    string `json:"status,omitzero"`
+	Principal string `json:"principal,omitzero"`
+	ValueDate string `json:"value_date,omitzero"`
+	// Hold and Payment are the ids of what it captures, voids, expires or refunds.
+	Hold    string `json:"hold,omitzero"`
+	Payment string `json:"payment,omitzero"`
+	// In a rejection, Account, Member and Field say what is at fault.
+	Account         string  `json:"account,omitzero"`
+	Member          *int    `json:"member,omitzero"`
+	Field           string  `json:"field,omitzero"`
+	Balancing       string  `json:"balancing,omitzero"`
+	TimeoutSeconds  int     `json:"timeout_seconds,omitzero"`
+	Final           *bool   `json:"final,omitzero"`
+	State           string  `json:"state,omitzero"`
+	ExpectedVersion *uint64 `json:"expected_version,omitzero"`
+	Decimals        *uint8  `json:"decimals,omitzero"`
+	Through         string  `json:"through,omitzero"`
+	Zone            string  `json:"zone,omitzero"`
+	Refunded        Amount  `json:"refunded,omitzero"`
+	// Floor and Ceiling are a JSON string, or null if the operation removes the limit.
+	Floor   json.RawMessage `json:"floor,omitzero"`
+	Ceiling json.RawMessage `json:"ceiling,omitzero"`
+	// Operations are the members of a group.
+	Operations      []json.RawMessage `json:"operations,omitzero"`
+	RefundedMembers []json.RawMessage `json:"refunded_members,omitzero"`
+	// Log has its place in the log, and its timestamp with the error bound.
+	Log json.RawMessage `json:"event,omitzero"`
+
+	// JSON is the text that it was read from, also with the fields of later versions.
 	JSON json.RawMessage `json:"-"`
 }
 
 // Applied is false if the ledger has rejected it.
-func (e Event) Applied() bool { return e.Code == "applied" }
+func (e Event) Applied() bool { return e.Code == CodeApplied }
 
-// UnmarshalJSON reads a node's answer.
+// UnmarshalJSON reads a node's answer, or an Event that was written as JSON.
 func (e *Event) UnmarshalJSON(data []byte) error {
 	type fields Event
-	whole := struct {
-		*fields
-		Event struct{ Sequence uint64 }
-	}{fields: (*fields)(e)}
-	if err := json.Unmarshal(data, &whole); err != nil {
+	if err := json.Unmarshal(data, (*fields)(e)); err != nil {
 		return err
 	}
-	e.Sequence, e.JSON = max(e.Sequence, whole.Event.Sequence), slices.Clone(data)
+	var place struct{ Sequence uint64 }
+	if e.Log != nil {
+		if err := json.Unmarshal(e.Log, &place); err != nil {
+			return err
+		}
+	}
+	e.Sequence, e.JSON = max(e.Sequence, place.Sequence), slices.Clone(data)
 	if e.Code == "" {
 		return errors.New("syncpay: an event lacks its outcome")
 	}
@@ -102,7 +144,8 @@ type HoldState struct {
 	Captured      Amount `json:"captured"`
 	Remaining     Amount `json:"remaining"`
 	// Expires is zero if it never does.
-	Expires time.Time `json:"expires"`
+	Expires   time.Time `json:"expires"`
+	Reference string    `json:"reference,omitzero"`
 }
 
 // Total has the sums of some accounts in one currency.
@@ -139,6 +182,27 @@ type Statement struct {
 	Opening  Sums    `json:"opening"`
 	Entries  []Entry `json:"entries"`
 	Closing  Sums    `json:"closing"`
+}
+
+// Movement is an entry that moved money, with its day in the books.
+type Movement struct {
+	Number               uint64 `json:"number"`
+	TransactionID        string `json:"transaction_id"`
+	Date                 string `json:"date"`
+	Amount               Amount `json:"amount"`
+	OtherAccount         string `json:"other_account"`
+	Reference            string `json:"reference,omitzero"`
+	EndToEndID           string `json:"end_to_end_id,omitzero"`
+	PaymentInformationID string `json:"payment_information_id,omitzero"`
+}
+
+// Movements has those of an account in a period, in the order of the log, with its balances.
+type Movements struct {
+	Account   string     `json:"account"`
+	Currency  string     `json:"currency"`
+	Opening   Amount     `json:"opening"`
+	Movements []Movement `json:"movements"`
+	Closing   Amount     `json:"closing"`
 }
 
 // TrialBalanceRow has the sums of an account in a period, or of those below a name. A total has no

@@ -12,7 +12,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -26,6 +25,9 @@ import (
 
 // tryLimit is a little more than a node takes to say that an outcome is unknown.
 const tryLimit = 4 * time.Second
+
+// connectLimit ends a dial or a handshake, which net/http continues after its request has ended.
+const connectLimit = 10 * time.Second
 
 var visible = regexp.MustCompile(`^[!-~]+$`)
 
@@ -89,6 +91,7 @@ func NewClient(config Config) (*Client, error) {
 	if config.Transport == nil {
 		config.Transport = &http.Transport{
 			TLSClientConfig: config.TLS, MaxIdleConnsPerHost: 100, IdleConnTimeout: 30 * time.Second,
+			DialContext: (&net.Dialer{Timeout: connectLimit}).DialContext, TLSHandshakeTimeout: connectLimit,
 		}
 	}
 	c.http = &http.Client{
@@ -135,7 +138,7 @@ func (c *Client) try(ctx context.Context, node string, q question) reply {
 	header := http.Header{"Content-Type": {"application/json"}}
 	key, err := c.key(ctx)
 	if err != nil {
-		return reply{cause: "there is no key: " + err.Error()}
+		return reply{cause: "there is no key: " + err.Error(), err: err}
 	}
 	if key = strings.TrimSpace(key); key != "" && (isSecure(node) || !c.isSecret) {
 		header.Set("Authorization", "Bearer "+key)
@@ -222,7 +225,7 @@ func (c *Client) ask(outer context.Context, q question) error {
 	q.began = time.Now()
 	ctx, cancel := context.WithDeadline(outer, q.began.Add(c.timeout).Add(q.wait))
 	defer cancel()
-	causes := map[string]string{}
+	failures := map[string]*reply{}
 	for pause := 50 * time.Millisecond; ctx.Err() == nil; pause = min(2*pause, time.Second) {
 		asked, rest, isOtherLedger := map[string]bool{}, pause, q.refusesOthers
 		for node, isConfirmed := c.next(asked); node != "" && ctx.Err() == nil; node, isConfirmed = c.next(asked) {
@@ -235,33 +238,29 @@ func (c *Client) ask(outer context.Context, q question) error {
 				own := c.try(ctx, node, q)
 				answer = &own
 			}
-			if answer.problem != nil && answer.problem.isLasting() {
-				return answer.problem
-			}
 			if q.isFinal(answer) {
 				return nil
 			}
-			causes[node], rest = answer.cause, max(rest, min(answer.retryAfter, time.Second))
-			isOtherLedger = isOtherLedger && answer.problem != nil && answer.problem.Code == "other_ledger"
-			if outer.Err() == nil {
-				c.demote(node)
+			if answer.isLasting() {
+				return answer.problem
 			}
+			// A try that the deadline cut short would hide the cause.
+			if ctx.Err() == nil || failures[node] == nil {
+				failures[node] = answer
+			}
+			rest = max(rest, min(answer.retryAfter, time.Second))
+			isOtherLedger = isOtherLedger && answer.problem != nil && answer.problem.Code == CodeOtherLedger
+			// Also if the caller's own deadline has passed, because the node may be frozen.
+			c.demote(node)
 		}
 		if isOtherLedger && ctx.Err() == nil {
 			const message = "Another cluster is at the nodes' addresses"
-			return &RefusedError{Status: http.StatusMisdirectedRequest, Code: "other_ledger", Message: message}
+			return &RefusedError{Status: http.StatusMisdirectedRequest, Code: CodeOtherLedger, Message: message}
 		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(rest/2 + rand.N(rest/2)):
 		}
 	}
-	var lines []string
-	for _, node := range slices.Sorted(maps.Keys(causes)) {
-		lines = append(lines, node+": "+causes[node])
-	}
-	if outer.Err() != nil {
-		lines = append(lines, outer.Err().Error())
-	}
-	return &UnavailableError{causes: strings.Join(lines, "; "), ended: outer.Err()}
+	return unavailable(failures, outer.Err())
 }

@@ -3,6 +3,9 @@ package syncpay
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 )
 
 // ErrNotFound matches the [RefusedError] for an account, a hold or an operation that is unknown.
@@ -40,7 +43,7 @@ func (e *RefusedError) sentence() string { return fmt.Sprintf("%s (%s)", e.Messa
 
 // Is supports errors.Is(err, [ErrNotFound]).
 func (e *RefusedError) Is(target error) bool {
-	isAbsent := e.Code == "unknown_account" || e.Code == "hold_unknown" || e.Code == "transaction_unknown"
+	isAbsent := e.Code == CodeUnknownAccount || e.Code == CodeHoldUnknown || e.Code == CodeTransactionUnknown
 	return target == ErrNotFound && isAbsent
 }
 
@@ -49,25 +52,47 @@ func (e *RefusedError) Is(target error) bool {
 type InDoubtError struct {
 	TransactionID string
 	cause         string
-	ended         error
+	wrapped       error
 }
 
 func (e *InDoubtError) Error() string {
 	return fmt.Sprintf("syncpay: %s may or may not have been applied: %s", e.TransactionID, e.cause)
 }
 
-// Unwrap returns the error of the context, if that has ended the call. It never returns a
+// Unwrap returns the causes, as [UnavailableError.Unwrap] does. It never returns a
 // [RefusedError] or an [UnavailableError], which would claim that nothing was logged.
-func (e *InDoubtError) Unwrap() error { return e.ended }
+func (e *InDoubtError) Unwrap() error { return e.wrapped }
 
 // UnavailableError says that the time is up or the context has ended, and that this call has changed
 // nothing.
 type UnavailableError struct {
-	causes string
-	ended  error
+	causes  string
+	wrapped error
+}
+
+// unavailable takes the last failure at each node, and the error of the caller's context.
+func unavailable(failures map[string]*reply, ended error) error {
+	var lines []string
+	var causes []error
+	for _, node := range slices.Sorted(maps.Keys(failures)) {
+		lines = append(lines, node+": "+failures[node].cause)
+		// A function for keys may use a client too, whose errors say nothing of this call.
+		if err := failures[node].err; err != nil && refusal(err) == nil && !errors.As(err, new(*UnavailableError)) {
+			causes = append(causes, err)
+		}
+	}
+	if ended != nil {
+		lines, causes = append(lines, ended.Error()), append(causes, ended)
+	}
+	wrapped := errors.Join(causes...)
+	if len(causes) == 1 {
+		wrapped = causes[0]
+	}
+	return &UnavailableError{causes: strings.Join(lines, "; "), wrapped: wrapped}
 }
 
 func (e *UnavailableError) Error() string { return "syncpay: no node has answered: " + e.causes }
 
-// Unwrap returns the error of the context, if that has ended the call.
-func (e *UnavailableError) Unwrap() error { return e.ended }
+// Unwrap returns the causes for [errors.Is] and [errors.As]: the last error of the network or of
+// KeyFunc at each node, and the error of the context if that has ended the call.
+func (e *UnavailableError) Unwrap() error { return e.wrapped }

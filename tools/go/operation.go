@@ -1,7 +1,6 @@
 package syncpay
 
 import (
-	"bytes"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
@@ -13,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // Operation is a request with its id. It never changes, so sending it again is always safe.
@@ -61,6 +61,9 @@ func (o Operation) MarshalJSON() ([]byte, error) {
 	if strings.TrimSpace(o.id) == "" {
 		return nil, errors.New("an id must not be empty")
 	}
+	if !utf8.ValidString(o.id) {
+		return nil, errNotUTF8
+	}
 	fields := maps.Clone(o.fields)
 	fields["transaction_id"], _ = json.Marshal(o.id)
 	return json.Marshal(fields)
@@ -68,6 +71,9 @@ func (o Operation) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON reads what MarshalJSON has written, so an application can store an operation.
 func (o *Operation) UnmarshalJSON(data []byte) error {
+	if !utf8.Valid(data) {
+		return errNotUTF8
+	}
 	var fields map[string]json.RawMessage
 	var id string
 	if json.Unmarshal(data, &fields) != nil || json.Unmarshal(fields["transaction_id"], &id) != nil {
@@ -86,6 +92,27 @@ func compactID(bits []byte) string {
 	return string(id)
 }
 
+var errNotUTF8 = errors.New("a text is not UTF-8")
+
+// isUTF8 checks the texts of a request, without the members of a group. The JSON encoder would
+// replace invalid bytes, so two names could become equal.
+func isUTF8(value reflect.Value) bool {
+	isValid := true
+	switch value.Kind() {
+	case reflect.String:
+		isValid = utf8.ValidString(value.String())
+	case reflect.Struct:
+		for place := range value.NumField() {
+			isValid = isValid && isUTF8(value.Field(place))
+		}
+	case reflect.Map:
+		for key, item := range value.Seq2() {
+			isValid = isValid && isUTF8(key) && isUTF8(item)
+		}
+	}
+	return isValid
+}
+
 func fieldsOf(request Request) (map[string]json.RawMessage, error) {
 	if !reflect.Indirect(reflect.ValueOf(request)).IsValid() {
 		return nil, errors.New("a request is nil")
@@ -95,9 +122,8 @@ func fieldsOf(request Request) (map[string]json.RawMessage, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The encoder replaces invalid bytes, so two names could become equal.
-	if bytes.Contains(bytes.ReplaceAll(text, []byte(`\\`), nil), []byte(`\ufffd`)) {
-		return nil, errors.New("a text is not UTF-8")
+	if !isUTF8(reflect.ValueOf(request)) {
+		return nil, errNotUTF8
 	}
 	fields := map[string]json.RawMessage{"type": fmt.Appendf(nil, "%q", kind)}
 	if err := json.Unmarshal(text, &fields); err != nil {

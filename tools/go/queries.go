@@ -91,6 +91,29 @@ func (c *Client) statement(ctx context.Context, name string, pairs ...string) (S
 	return read(ctx, c, accountPath(name)+"/statement", queryOf(nil, pairs...), fits)
 }
 
+// Movements reads the entries of an account that moved money in a period, by date. Both days count,
+// and an empty one leaves that end open.
+func (c *Client) Movements(ctx context.Context, name, currency, from, through string) (Movements, error) {
+	type whole = Movements
+	type part struct {
+		whole
+		Cursor string `json:"next_cursor"`
+	}
+	query := queryOf(nil, "account", name, "currency", currency, "from", from, "through", through, "limit", pageCount)
+	var all []Movement
+	for {
+		found, err := read(ctx, c, "/v1/movements", query, func(found part) bool { return found.Movements != nil })
+		if err != nil {
+			return Movements{}, err
+		}
+		if all = append(all, found.Movements...); found.Cursor == "" {
+			found.Movements = all
+			return found.whole, nil
+		}
+		query.Set("cursor", found.Cursor)
+	}
+}
+
 // TrialBalanceQuery chooses a period, in which both days count. With Depth, accounts are added up
 // by so many parts of their names.
 type TrialBalanceQuery struct {

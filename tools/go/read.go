@@ -76,7 +76,7 @@ func read[T any](ctx context.Context, c *Client, path string, query url.Values, 
 		return value, err
 	}
 	if len(problem.Currencies) > 1 {
-		problem.Status, problem.Code = http.StatusNotFound, "currency_ambiguous"
+		problem.Status, problem.Code = http.StatusNotFound, CodeCurrencyAmbiguous
 		return value, problem
 	}
 	query.Set("currency", problem.Currencies[0])
@@ -102,9 +102,7 @@ func (p *page[T]) UnmarshalJSON(data []byte) error {
 	return errors.New("syncpay: a page lacks its list")
 }
 
-func ended(ctx context.Context) error {
-	return &UnavailableError{causes: ctx.Err().Error(), ended: ctx.Err()}
-}
+func ended(ctx context.Context) error { return unavailable(nil, ctx.Err()) }
 
 // pages yields the items of page after page, or an error as the last.
 func pages[T any](ctx context.Context, c *Client, path string, metadata Metadata, pairs ...string) iter.Seq2[T, error] {

@@ -94,7 +94,7 @@ func linesOf(operations []Operation) []*line {
 		text, err := operation.MarshalJSON()
 		lines[place] = &line{Operation: operation, text: text}
 		if err != nil {
-			lines[place].end(&RefusedError{Status: http.StatusBadRequest, Code: "operation_invalid", Message: err.Error()})
+			lines[place].end(&RefusedError{Status: http.StatusBadRequest, Code: CodeOperationInvalid, Message: err.Error()})
 		}
 	}
 	return lines
@@ -123,7 +123,7 @@ func (l *line) end(err error) {
 		return
 	}
 	if l.isInDoubt {
-		err = &InDoubtError{TransactionID: l.id, cause: err.Error(), ended: errors.Unwrap(err)}
+		err = &InDoubtError{TransactionID: l.id, cause: err.Error(), wrapped: errors.Unwrap(err)}
 	}
 	l.Err, l.isDecided = err, true
 }
@@ -186,10 +186,10 @@ func take(answer *reply, lines []*line) {
 		switch {
 		case problem == nil && !result.Event.Applied():
 			one.Err, one.isDecided = &RejectedError{Code: result.Event.Code, Event: result.Event}, true
-		case problem == nil || problem.Status == http.StatusUnprocessableEntity:
+		case problem == nil || problem.endsDoubt():
 			one.Result, one.isDecided = result, true
-		case problem.Status >= 500:
-			answer.cause, one.isInDoubt = problem.sentence(), one.isInDoubt || problem.mayHaveRecorded()
+		case problem.isTransient():
+			answer.cause, one.isInDoubt = problem.sentence(), one.isInDoubt || problem.leavesDoubt()
 		default:
 			one.end(problem)
 		}
@@ -225,7 +225,7 @@ func (l *line) read(item []byte) (result Result, fits bool) {
 	}
 	if head.Status != 0 {
 		// A node does not repeat an id that it cannot read.
-		isUnnamed := head.ID == "" || len(l.id) > 100 || !visible.MatchString(l.id)
+		isUnnamed := head.ID == "" && head.Status == http.StatusBadRequest || len(l.id) > 100 || !visible.MatchString(l.id)
 		return Result{Err: &head.RefusedError}, head.ID == l.id || isUnnamed
 	}
 	// An answer without entries has no type.

@@ -25,6 +25,8 @@ type reply struct {
 	cause           string
 	mayHaveRecorded bool
 	retryAfter      time.Duration
+	// err is the error of the network, or of the function for keys.
+	err error
 }
 
 // attempt sends a request once, as POST if it has a body. It ends after silence without a byte.
@@ -56,7 +58,9 @@ func attempt(
 	if err != nil {
 		return failure(ctx, err)
 	}
-	return replyOf(answer, content)
+	own := replyOf(answer, content)
+	own.mayHaveRecorded = own.mayHaveRecorded && body != nil && !request.URL.Query().Has("dry_run")
+	return own
 }
 
 type watched struct {
@@ -82,7 +86,7 @@ func failure(ctx context.Context, err error) reply {
 	if ctx.Err() != nil {
 		return reply{cause: "no answer in time", mayHaveRecorded: !isUnsent}
 	}
-	return reply{cause: err.Error(), mayHaveRecorded: !isUnsent}
+	return reply{cause: err.Error(), mayHaveRecorded: !isUnsent, err: err}
 }
 
 func replyOf(answer *http.Response, content []byte) reply {
@@ -91,33 +95,34 @@ func replyOf(answer *http.Response, content []byte) reply {
 	if status == http.StatusOK && !strings.Contains(answer.Header.Get("Content-Type"), "html") {
 		return reply{body: content}
 	}
-	problem := &RefusedError{}
-	if json.Unmarshal(content, problem) != nil || problem.Code == "" || problem.Message == "" {
-		if status != http.StatusRequestEntityTooLarge {
-			return reply{cause: fmt.Sprintf("no syncpay node answers there (%d)", status), mayHaveRecorded: true}
+	var body struct {
+		RefusedError
+		Source any `json:"source"`
+	}
+	err := json.Unmarshal(content, &body)
+	problem := &body.RefusedError
+	if err != nil || problem.Code == "" || problem.Message == "" {
+		problem = nil
+		if status == http.StatusRequestEntityTooLarge {
+			problem = &RefusedError{Status: status, Code: CodeBodyTooLarge, Message: "A proxy refuses the size"}
 		}
-		problem = &RefusedError{Code: "body_too_large", Message: "A proxy refuses the size"}
+		cause := fmt.Sprintf("no syncpay node answers there (%d)", status)
+		return reply{problem: problem, cause: cause, mayHaveRecorded: true}
 	}
 	problem.Status = status
 	seconds, _ := strconv.ParseUint(answer.Header.Get("Retry-After"), 10, 16)
 	return reply{
-		problem: problem, cause: problem.sentence(), mayHaveRecorded: problem.mayHaveRecorded(),
-		retryAfter: time.Duration(seconds) * time.Second,
+		problem: problem, cause: problem.sentence(), retryAfter: time.Duration(seconds) * time.Second,
+		mayHaveRecorded: !problem.isOfNode(body.Source) || problem.leavesDoubt(),
 	}
 }
 
-// A node says with 503 or 507 that it has logged nothing. Other failures may be a gateway's.
-func (e *RefusedError) mayHaveRecorded() bool {
-	isBusy := e.Status == http.StatusServiceUnavailable || e.Status == http.StatusInsufficientStorage
-	return e.Status/100 != 4 && !isBusy || e.Code == "outcome_unknown"
-}
-
-// isLasting reports whether no further try can succeed.
-func (e *RefusedError) isLasting() bool {
-	switch e.Status {
-	case http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests:
+// isLasting reports whether it is a refusal that no further try can change.
+func (r *reply) isLasting() bool {
+	// A gateway may have passed an operation on, and then only another try gives its outcome.
+	if r.problem == nil || r.mayHaveRecorded && r.problem.Status != http.StatusRequestEntityTooLarge {
 		return false
 	}
 	// A node before 1.3.0 cannot check a position; another one may.
-	return e.Status/100 == 4 && e.Code != "other_ledger" && e.Message != "after must be a whole number"
+	return !r.problem.isTransient() && r.problem.Message != "after must be a whole number"
 }

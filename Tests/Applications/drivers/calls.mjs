@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
+import { createRequire } from "node:module";
 import test from "node:test";
 import * as s from "syncpay";
 
@@ -128,7 +129,12 @@ test("an abort says whether the operation was sent", async () => {
       return fetch(url, options);
     },
   });
-  await assert.rejects(aborting.send(pay(), { signal: ending.signal }), s.InDoubt);
+  for (const kind of [s.InDoubt, s.Unavailable]) {
+    await assert.rejects(
+      aborting.send(pay(), { signal: ending.signal }),
+      (error) => error instanceof kind && error.cause === ending.signal.reason,
+    );
+  }
   const events = client.events({ after: "end", signal: AbortSignal.timeout(50) });
   await assert.rejects(events.next(), s.Unavailable);
 });
@@ -167,4 +173,38 @@ test("no wait outlasts its call, and no empty text is taken", async () => {
       seen.size < seen.add(url).size ? Promise.resolve(new Response("")) : fetch(url, options),
   });
   assert.equal((await emptyOnce.receipt("c", await emptyOnce.trustPolicy())).outcome, "applied");
+});
+
+test("getters, inherited fields and proxies are read", async () => {
+  const hidden = (fields) => {
+    const getters = Object.entries(fields).map(([name, value]) => [name, { get: () => value }]);
+    return Object.create(Object.defineProperties({}, Object.fromEntries(getters)));
+  };
+  const fields = { type: "refund", payment: "p", amount: "1.50", member: 0 };
+  const proxy = new Proxy({}, { get: (_, name) => fields[name] });
+  for (const given of [hidden(fields), Object.create(fields), proxy]) {
+    assert.deepEqual(s.refund(given).fields, fields);
+    assert.deepEqual(new s.Operation(given, "id").fields, fields);
+  }
+  const group = s.group([pay()], hidden({ metadata: hidden({ order: "17" }) }));
+  assert.deepEqual(group.fields.metadata, { order: "17" });
+  assert.throws(() => s.capture({ hold: "h", final: () => false }), TypeError);
+  assert.equal(await client.account(ann, hidden({ currency: "CHF" })), null);
+});
+
+test("an option that would be ignored is refused", async () => {
+  const payment = pay();
+  for (const options of [{ idempotencyKey: "k" }, { dry_run: true }, "k", AbortSignal.abort()]) {
+    await assert.rejects(client.send(payment, options), TypeError);
+    await assert.rejects(client.sendAll([payment], options), TypeError);
+    await assert.rejects(client.dryRun(payment, options), TypeError);
+    assert.throws(() => new s.Client(process.env.NODE_URL, options), TypeError);
+  }
+  assert.equal(await client.operation(payment.id), null);
+});
+
+test("require and import give the same classes", () => {
+  const require = createRequire(import.meta.url);
+  assert.match(require.resolve("syncpay"), /cjs/);
+  assert.equal(require("syncpay").InDoubt, s.InDoubt);
 });

@@ -27,6 +27,14 @@ async function answer([command, ...words]) {
     });
     return (await client.sendAll(payments)).map(word);
   }
+  if (command === "hurry") {
+    const payment = s.payment({ sender: "ann", receiver: "shop", amount: 1 });
+    return [word(await client.send(payment, { signal: AbortSignal.timeout(1000) }))];
+  }
+  if (command === "movements") {
+    const found = await client.movements(words[0], { from: words[1], through: words[2] });
+    return [found.opening, found.movements.length, found.movements.at(-1).date, found.closing];
+  }
   if (command === "account") {
     const account = await client.account(words[0]);
     return account ? [account.currency, account.balance] : ["none"];

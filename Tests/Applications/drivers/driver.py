@@ -1,5 +1,6 @@
 """Drives the Python clients for test_clients.py, which describes the lines."""
 
+import asyncio
 import sys
 
 import syncpay as s
@@ -26,6 +27,15 @@ for line in sys.stdin:
                 for id, sender, amount, length in fields
             ]
             answer = map(word, client.send_all(payments))
+        elif command == "hurry":
+            paying = client.client.send(s.payment("ann", "shop", 1))
+            try:
+                answer = [word(client.wait(asyncio.wait_for(paying, 1)))]
+            except TimeoutError:
+                answer = ["in_doubt"]
+        elif command == "movements":
+            found = client.movements(*words)
+            answer = [found.opening, len(found.movements), found.movements[-1].date, found.closing]
         elif command == "account":
             account = client.account(words[0])
             answer = [account.currency, account.sums.balance] if account else ["none"]

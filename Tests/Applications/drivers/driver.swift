@@ -32,6 +32,17 @@ func drive(_ client: LedgerClient) async {
           case .failure(let error): answer.append(word(error))
           }
         }
+      case "hurry":
+        let paying = Task { await client.send([.payment(1, from: "ann", to: "shop")]) }
+        Task {
+          try await Task.sleep(for: .seconds(1))
+          paying.cancel()
+        }
+        answer = [try await paying.value[0].get().code]
+      case "movements":
+        let found = try await client.movements(of: words[1], from: words[2], through: words[3])
+        let last = found.movements.last?.date ?? ""
+        answer = ["\(found.opening) \(found.movements.count) \(last) \(found.closing)"]
       case "account":
         answer =
           try await client.account(words[1]).map { [$0.currency, "\($0.sums.balance)"] } ?? ["none"]

@@ -24,6 +24,8 @@ from .reports import (
     Branch,
     Currency,
     Hold,
+    Movement,
+    Movements,
     Statement,
     StatementLine,
     Total,
@@ -33,8 +35,9 @@ from .reports import (
 
 __all__ = [
     "Account", "AsyncClient", "BalanceRange", "Branch", "Client", "Currency", "Entry", "Event",
-    "Hold", "InDoubt", "Operation", "Receipt", "Refused", "Rejected", "Statement", "StatementLine",
-    "Sums", "SyncpayError", "Total", "Trial", "TrialBalance", "TrialBalanceRow", "Unavailable",
-    "Unproven", "capture", "change_account", "check", "close_period", "define_currency", "group",
-    "hold", "open_account", "payment", "refund", "split", "verify_receipt", "void",
+    "Hold", "InDoubt", "Movement", "Movements", "Operation", "Receipt", "Refused", "Rejected",
+    "Statement", "StatementLine", "Sums", "SyncpayError", "Total", "Trial", "TrialBalance",
+    "TrialBalanceRow", "Unavailable", "Unproven", "capture", "change_account", "check",
+    "close_period", "define_currency", "group", "hold", "open_account", "payment", "refund",
+    "split", "verify_receipt", "void",
 ]  # fmt: skip

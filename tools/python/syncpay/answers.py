@@ -1,13 +1,16 @@
 """What the ledger answers. Amounts are exact; arithmetic on them follows the decimal context."""
 
 import re
+from collections.abc import Callable
 from dataclasses import dataclass, field, fields
+from datetime import date, datetime
 from decimal import Decimal
-from typing import Any
+from typing import Any, Literal, TypeVar
 
 Fields = dict[str, Any]
+Value = TypeVar("Value")
 # What the `read` methods raise for an answer that has another form.
-UNREADABLE = (AttributeError, LookupError, TypeError, ValueError)
+UNREADABLE = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError)
 _AMOUNT = re.compile(r"-?[0-9]+(\.[0-9]+)?")
 
 
@@ -16,6 +19,10 @@ def exact(text: str) -> Decimal:
     if not _AMOUNT.fullmatch(text):
         raise ValueError(f"{text!r} is not an amount")
     return Decimal(text)
+
+
+def _optional(given: Fields, name: str, read: Callable[[Any], Value]) -> Value | None:
+    return None if given.get(name) is None else read(given[name])
 
 
 def _amount(given: Fields) -> Decimal | None:
@@ -40,8 +47,38 @@ class Sums:
         return cls(*(exact(given[one.name]) for one in fields(cls)))
 
 
+class _WithSums:
+    """Offers each of the sums as an attribute."""
+
+    sums: Sums
+
+    @property
+    def balance(self) -> Decimal:
+        return self.sums.balance
+
+    @property
+    def available(self) -> Decimal:
+        return self.sums.available
+
+    @property
+    def received(self) -> Decimal:
+        return self.sums.received
+
+    @property
+    def sent(self) -> Decimal:
+        return self.sums.sent
+
+    @property
+    def held_in(self) -> Decimal:
+        return self.sums.held_in
+
+    @property
+    def held_out(self) -> Decimal:
+        return self.sums.held_out
+
+
 @dataclass(frozen=True)
-class Account:
+class Account(_WithSums):
     """An account. `fields` has everything that the node said."""
 
     name: str
@@ -56,6 +93,17 @@ class Account:
     def entry_count(self) -> int:
         return int(self.fields["entry_count"])
 
+    @property
+    def floor(self) -> Decimal | Literal["unlimited"] | None:
+        """None if the rule `accounts.overdraft` decides."""
+        if self.fields.get("floor") == "unlimited":
+            return "unlimited"
+        return _optional(self.fields, "floor", exact)
+
+    @property
+    def ceiling(self) -> Decimal | None:
+        return _optional(self.fields, "ceiling", exact)
+
     @classmethod
     def read(cls, given: Fields) -> "Account":
         return cls(
@@ -65,11 +113,10 @@ class Account:
 
 
 @dataclass(frozen=True)
-class Entry:
+class Entry(_WithSums):
     """The change of one account by one step, and its sums after that.
 
-    `fields` has everything that the node said, such as `transaction_id`, `reference` and `time`;
-    in a list of entries also `original_reference`.
+    `fields` has everything that the node said.
     """
 
     account: str
@@ -80,6 +127,43 @@ class Entry:
     amount: Decimal
     sums: Sums
     fields: Fields = field(default_factory=dict, repr=False, compare=False)
+
+    @property
+    def transaction_id(self) -> str:
+        return str(self.fields["transaction_id"])
+
+    @property
+    def sequence(self) -> int | None:
+        """The position of its operation in the log; None in a dry run."""
+        return _optional(self.fields, "sequence", int)
+
+    @property
+    def time(self) -> datetime | None:
+        """The corrected time of its operation, in UTC; None in a dry run."""
+        return _optional(self.fields, "time", datetime.fromisoformat)
+
+    @property
+    def member(self) -> int | None:
+        """Its position in a group."""
+        return _optional(self.fields, "member", int)
+
+    @property
+    def reference(self) -> str | None:
+        return _optional(self.fields, "reference", str)
+
+    @property
+    def value_date(self) -> date | None:
+        return _optional(self.fields, "value_date", date.fromisoformat)
+
+    @property
+    def original_reference(self) -> str | None:
+        """In a list of entries: the reference of the hold or the payment that it refers to."""
+        return _optional(self.fields, "original_reference", str)
+
+    @property
+    def held_amount(self) -> Decimal | None:
+        """In a list of entries: what a hold reserved, or what a void or an expiry released."""
+        return _optional(self.fields, "held_amount", exact)
 
     @classmethod
     def read(cls, given: Fields) -> "Entry":

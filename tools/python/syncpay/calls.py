@@ -20,6 +20,8 @@ from .reports import (
     Branch,
     Currency,
     Hold,
+    Movement,
+    Movements,
     Statement,
     Total,
     TrialBalance,
@@ -266,6 +268,25 @@ class Calls:
         days = {"from": day_text(start), "to": day_text(end)}
         query = {"currency": currency, "dates": "value", **days}
         return self._get(f"/v1/accounts/{_segment(name)}/statement", query, Statement.read)
+
+    def movements(
+        self,
+        name: str,
+        first: Day | None = None,
+        last: Day | None = None,
+        currency: str | None = None,
+    ) -> Call[Movements]:
+        """The entries of an account that moved money in a period, by date. Both days count."""
+        query: Fields = {"account": name, "currency": currency, "limit": PAGE_COUNT}
+        query |= {"from": first and day_text(first), "through": last and day_text(last)}
+        found: list[Movement] = []
+        while True:
+            page, query["cursor"] = yield from self._get(
+                "/v1/movements", query, lambda one: (Movements.read(one), one["next_cursor"])
+            )
+            found += page.movements
+            if not query["cursor"]:
+                return replace(page, movements=tuple(found))
 
     def trial_balance(
         self,

@@ -10,6 +10,7 @@ from typing import Any
 
 import httpx
 
+from .answers import UNREADABLE, Fields
 from .errors import Refused, Unavailable
 from .transport import Call, Reply, Request
 
@@ -80,25 +81,34 @@ class Nodes:
         reply.may_have_recorded = False
         if reply.status != 200:
             return reply
-        if not isinstance(reply.body, dict) or "members" not in reply.body:
+        try:
+            return self._learn(url, reply.body)
+        except UNREADABLE:
             return Reply(cause="no syncpay node answers there")
-        keys = {member["public_key"] for member in reply.body["members"]} - {None}
-        ledger = reply.body.get("ledger")
+
+    def _learn(self, url: str, body: Fields) -> Reply | None:
+        keys = {member["public_key"] for member in body["members"]} - {None}
+        ledger = body.get("ledger")
         is_known = ledger is not None and ledger == self.ledger
         if not is_known and self.member_keys and not keys & self.member_keys:
             return Reply(cause="it belongs to another cluster")
         self.member_keys |= keys
         self.ledger = self.ledger or ledger
         # A cluster has no ledger at its very start, and none at all before 1.3.0.
-        if self.ledger or "ledger" not in reply.body:
+        if self.ledger or "ledger" not in body:
             self.confirmed |= {url}
-        for member in reply.body["members"]:
+        for member in body["members"]:
             found = _url(member["client"]) if member["client"] else url
             is_safe = found.startswith("https:") or not self.is_secret
             is_reachable = _is_loopback(url) or not _is_loopback(found)
             if found not in self.urls and is_safe and is_reachable:
                 self.urls = [*self.urls, found]
         return None
+
+    def _demote(self, url: str) -> None:
+        """A node that has failed is asked last from now on, and may be another node by then."""
+        self.urls = [other for other in self.urls if other != url] + [url]
+        self.confirmed = frozenset()
 
     def ask(
         self,
@@ -124,18 +134,21 @@ class Nodes:
                     raise Unavailable("; ".join(map(": ".join, causes.items())))
                 # Later tries wait longer, so that a slow answer arrives.
                 silence = max(TRY_SECONDS, time.monotonic() - began)
-                reply = None
-                if url not in self.confirmed:
-                    reply = yield from self._confirm(url, silence, deadline)
-                if reply is None:
-                    reply = yield self._request(url, silence + wait, deadline, **request())
+                try:
+                    reply = None
+                    if url not in self.confirmed:
+                        reply = yield from self._confirm(url, silence, deadline)
+                    if reply is None:
+                        reply = yield self._request(url, silence + wait, deadline, **request())
+                        if is_final(reply):
+                            return reply
+                except GeneratorExit:
+                    # The caller's own deadline has passed, so the node may be frozen.
+                    self._demote(url)
+                    raise
                 reply.raise_refusal()
-                if is_final(reply):
-                    return reply
                 causes[_without_passwords(url)] = reply.cause
-                # It has failed: it is asked last from now on, and may be another node by then.
-                self.urls = [other for other in self.urls if other != url] + [url]
-                self.confirmed = frozenset()
+                self._demote(url)
                 retry_after = max(retry_after, reply.retry_after)
                 is_other_ledger = is_other_ledger and reply.is_other_ledger
             if is_other_ledger:

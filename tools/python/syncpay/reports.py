@@ -1,7 +1,7 @@
 """What reads return, other than accounts and events. `fields` has everything that the node said."""
 
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import date, datetime
 from decimal import Decimal
 
 from .answers import Fields, Sums, exact
@@ -163,3 +163,43 @@ class TrialBalance:
     def read(cls, given: Fields) -> "TrialBalance":
         rows, totals = (tuple(map(TrialBalanceRow.read, given[key])) for key in ("rows", "totals"))
         return cls(rows, totals, given["final"], given["sequence"])
+
+
+@dataclass(frozen=True)
+class Movement:
+    """An entry that moved money, with its day in the books."""
+
+    number: int
+    transaction_id: str
+    date: date
+    amount: Decimal
+    other_account: str
+    reference: str | None
+    end_to_end_id: str | None
+    payment_information_id: str | None
+
+    @classmethod
+    def read(cls, given: Fields) -> "Movement":
+        return cls(
+            given["number"], given["transaction_id"], date.fromisoformat(given["date"]),
+            exact(given["amount"]), given["other_account"], given.get("reference"),
+            given.get("end_to_end_id"), given.get("payment_information_id"),
+        )  # fmt: skip
+
+
+@dataclass(frozen=True)
+class Movements:
+    """The movements of an account in a period, in the order of the log, with its balances."""
+
+    account: str
+    currency: str
+    opening: Decimal
+    movements: tuple[Movement, ...]
+    closing: Decimal
+
+    @classmethod
+    def read(cls, given: Fields) -> "Movements":
+        return cls(
+            given["account"], given["currency"], exact(given["opening"]),
+            tuple(map(Movement.read, given["movements"])), exact(given["closing"]),
+        )  # fmt: skip

@@ -3,9 +3,10 @@
 import contextlib
 import json
 import re
-from collections.abc import Callable, Iterable
-from typing import NamedTuple
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
 
+from . import classifier
 from .answers import UNREADABLE, Event, Fields
 from .errors import InDoubt, Refused, Rejected, SyncpayError, Unavailable
 from .nodes import Nodes
@@ -18,12 +19,23 @@ LIST_COUNT, LIST_BYTES = 1000, 1_000_000
 Outcomes = list[Event | SyncpayError]
 
 
-class Line(NamedTuple):
-    """An operation as it is sent."""
+@dataclass
+class Line:
+    """An operation as it is sent, and what its tries have shown."""
 
     id: str
     type: str
     json: str
+    outcome: Event | SyncpayError | None = None
+    is_in_doubt: bool = False
+
+    def end(self, error: SyncpayError) -> Event | SyncpayError:
+        """Decides it, if it is still open, with an error that says nothing of earlier tries."""
+        if self.outcome is None and self.is_in_doubt:
+            self.outcome = InDoubt(self.id, str(error))
+            self.outcome.__cause__ = error.__cause__
+        self.outcome = self.outcome or error
+        return self.outcome
 
 
 def is_about(item: object, id: str) -> bool:
@@ -31,7 +43,9 @@ def is_about(item: object, id: str) -> bool:
     if not isinstance(item, dict):
         return False
     named = item.get("transaction_id")
-    if "http_status" in item and (named is None or not re.fullmatch(r"[!-~]{1,100}", id)):
+    # A node does not repeat an id that it cannot read.
+    is_unnamed = named is None and item.get("http_status") == 400
+    if "http_status" in item and (is_unnamed or not re.fullmatch(r"[!-~]{1,100}", id)):
         return True
     return named == id
 
@@ -69,80 +83,72 @@ def items_about(
 def send_all(
     nodes: Nodes, seconds: float, operations: Iterable[Operation], entries: bool = True
 ) -> Call[Outcomes]:
-    operations = list(operations)
     lines = list(map(as_line, operations))
-    outcomes: Outcomes = []
-    while len(outcomes) < len(lines):
-        part: list[Line] = []
-        size = 0
-        for line in lines[len(outcomes) : len(outcomes) + LIST_COUNT]:
-            size += len(line.json) + 1
-            if part and size > LIST_BYTES:
-                break
-            part.append(line)
-        decided, failure = yield from _send(nodes, seconds, part, entries, set())
-        outcomes += decided
-        if failure:
-            # Later ones would fail in the same way, each after its own time.
-            outcomes += [failure] * (len(lines) - len(outcomes))
-    return outcomes
+    failure: SyncpayError = Unavailable()
+    try:
+        for part in _parts(lines):
+            yield from _send(nodes, seconds, part, entries)
+    except Exception as error:
+        if isinstance(error, Refused | Unavailable):
+            failure = error
+        elif any(line.outcome or line.is_in_doubt for line in lines):
+            # For example, the function for tokens has raised it. It must not hide what is known.
+            failure = Unavailable(f"{type(error).__name__}: {error}")
+            failure.__cause__ = error
+        else:
+            raise
+    # Later ones would fail in the same way, each after its own time.
+    return [line.end(failure) for line in lines]
 
 
-def _send(
-    nodes: Nodes, seconds: float, lines: list[Line], entries: bool, in_doubt: set[str]
-) -> Call[tuple[Outcomes, SyncpayError | None]]:
-    """The outcomes, and the failure that later operations would meet too.
+def _parts(lines: list[Line]) -> Iterator[list[Line]]:
+    part: list[Line] = []
+    size = 0
+    for line in lines:
+        if len(part) == LIST_COUNT or part and size + len(line.json) + 1 > LIST_BYTES:
+            yield part
+            part, size = [], 0
+        part.append(line)
+        size += len(line.json) + 1
+    if part:
+        yield part
 
-    `in_doubt` has the ids that a try may have recorded.
-    """
-    outcomes: dict[int, Event | SyncpayError] = {}
-    open_lines = dict(enumerate(lines))
 
-    def read(item: Fields) -> Event:
-        if entries:
-            return Event.read(item)
-        brief = (item[name] for name in ("sequence", "transaction_id", "type", "code", "duplicate"))
-        sequence, id, type, code, is_duplicate = brief
-        return Event(sequence, id, type, code, is_duplicate, None, (), item)
+def _brief_event(item: Fields) -> Event:
+    brief = (item[name] for name in ("sequence", "transaction_id", "type", "code", "duplicate"))
+    sequence, id, type, code, is_duplicate = brief
+    return Event(sequence, id, type, code, is_duplicate, None, (), item)
 
-    def request() -> Fields:
-        return request_for(open_lines.values(), entries)
+
+def _send(nodes: Nodes, seconds: float, lines: list[Line], entries: bool) -> Call[None]:
+    """Gives each line its outcome, or raises the failure that later operations would meet too."""
+    read: Callable[[Fields], Event] = Event.read if entries else _brief_event
 
     def take(reply: Reply) -> bool:
-        ids = [line.id for line in open_lines.values()]
-        items = items_about(reply, list(open_lines.values()), read)
-        if reply.may_have_recorded:
-            in_doubt.update(ids)
-        for place, id, item in zip(list(open_lines), ids, items, strict=False):
+        items = items_about(reply, lines, read)
+        for line in lines:
+            line.is_in_doubt |= reply.may_have_recorded
+        for line, item in zip(lines, items, strict=False):
             if isinstance(item, Event):
-                outcomes[place] = item if item.is_applied else Rejected(item)
-            elif item.status >= 500:
+                line.outcome = item if item.is_applied else Rejected(item)
+            elif classifier.ends_doubt(item.code):
+                line.outcome = item
+            elif classifier.is_transient(item.status, item.code):
                 reply.cause = str(item)
-                if item.status == 500 or item.code == "outcome_unknown":
-                    in_doubt.add(id)
-                continue
-            elif id in in_doubt and item.status != 422:
-                # This says nothing of the earlier try.
-                outcomes[place] = InDoubt(id, str(item))
+                line.is_in_doubt |= classifier.leaves_doubt(item.status, item.code)
             else:
-                outcomes[place] = item
-            del open_lines[place]
-        return not open_lines
+                line.end(item)
+        lines[:] = [line for line in lines if line.outcome is None]
+        return not lines
 
-    failure: SyncpayError | None = None
     try:
-        yield from nodes.ask(seconds, request, take)
-    except (Refused, Unavailable) as error:
+        yield from nodes.ask(seconds, lambda: request_for(lines, entries), take)
+    except Refused as error:
         # One operation may spoil a list's JSON, and a node or a proxy may take shorter ones.
-        if not (isinstance(error, Refused) and error.status in (400, 413)):
-            failure = error
-        places, half = list(open_lines), len(open_lines) // 2
-        for part in places[:half], places[half:]:
-            if half and failure is None:
-                rest = [lines[place] for place in part]
-                decided, failure = yield from _send(nodes, seconds, rest, entries, in_doubt)
-                outcomes.update(zip(part, decided, strict=True))
-        cause = failure or error
-        for place, (id, _, _) in open_lines.items():
-            outcomes.setdefault(place, InDoubt(id, str(cause)) if id in in_doubt else cause)
-    return [outcomes[place] for place in range(len(lines))], failure
+        if error.status not in (400, 413):
+            raise
+        if half := len(lines) // 2:
+            yield from _send(nodes, seconds, lines[:half], entries)
+            yield from _send(nodes, seconds, lines[half:], entries)
+        else:
+            lines[0].end(error)

@@ -65,7 +65,7 @@ def _start(
         guard = subprocess.Popen(words, stdin=subprocess.PIPE, start_new_session=True)
         stack.enter_context(guard)
         stack.callback(guard.kill)
-        url = f"http://127.0.0.1:{own['http.port']}"
+        url = f"{'https' if own.get('http.certificate') else 'http'}://127.0.0.1:{own['http.port']}"
         if _becomes_ready(node, url, str(own["cluster.name"])):
             return url
         if "in use" not in log.read_text():
@@ -75,11 +75,12 @@ def _start(
 
 def _becomes_ready(node: "subprocess.Popen[bytes]", url: str, name: str) -> bool:
     deadline = time.monotonic() + START_SECONDS
-    # Without TLS, loading the system's authorities would only take time.
+    # This process has started the node, so its certificate needs no check.
     with httpx.Client(base_url=url, trust_env=False, verify=False) as http:
         while node.poll() is None and time.monotonic() < deadline:
             with contextlib.suppress(httpx.TransportError):
-                if http.get("/readyz").is_success and name in http.get("/v1/members").text:
+                # Neither route needs a key. The name shows that no other node has taken the port.
+                if http.get("/readyz").is_success and name in http.get("/metrics").text:
                     return True
             time.sleep(0.01)
     return False

@@ -1,6 +1,7 @@
 """Runs calls, blocking or with asyncio. A call is a generator of requests and pauses."""
 
 import asyncio
+import contextlib
 import json
 import os
 import ssl
@@ -12,6 +13,7 @@ from typing import Any, Generic, TypeVar
 
 import httpx
 
+from . import classifier
 from .errors import Refused
 
 T = TypeVar("T")
@@ -41,6 +43,8 @@ class Reply:
     cause: str = ""
     may_have_recorded: bool = False
     retry_after: float = 0
+    # An exception that is no failure of the network, such as that of a closed client.
+    error: Exception | None = None
 
     @property
     def is_other_ledger(self) -> bool:
@@ -48,10 +52,14 @@ class Reply:
 
     def raise_refusal(self) -> None:
         """Raises if no further try can succeed."""
+        if self.error:
+            raise self.error
+        # A gateway may have passed an operation on, and then only another try gives its outcome.
+        if self.status in (0, 200) or self.may_have_recorded and self.status != 413:
+            return
         # A node before 1.3.0 cannot check a position; another one may.
         is_old = self.cause.startswith("after must be a whole number (")
-        may_pass = self.status in (408, 425, 429) or self.is_other_ledger or is_old
-        if 400 <= self.status < 500 and not may_pass:
+        if not is_old and not classifier.is_transient(self.status, self.body["code"]):
             raise Refused(self.status, self.body["code"], self.body.get("error", ""), self.body)
 
 
@@ -59,7 +67,7 @@ class Reply:
 Call = Generator[Request | float, Reply, T]
 # A call that hands out lists of items as it goes.
 Listing = Generator[Request | float | list[T], Reply, None]
-FAILURES = (httpx.TransportError, httpx.DecodingError, TimeoutError)
+FAILURES = (httpx.TransportError, httpx.DecodingError, OSError)
 
 
 def _reply(answer: httpx.Response, content: bytes) -> Reply:
@@ -75,17 +83,22 @@ def _reply(answer: httpx.Response, content: bytes) -> Reply:
     try:
         body = json.loads(content, parse_float=Decimal)
         cause = "" if status == 200 else body["error"] + " (" + body["code"] + ")"
-    except (ValueError, KeyError, TypeError):
+    except (ValueError, KeyError, TypeError, ArithmeticError, RecursionError):
         if status == 413:
-            return Reply(status, {"code": "body_too_large", "error": "A proxy refuses the size"})
+            body = {"code": "body_too_large", "error": "A proxy refuses the size"}
+            return Reply(status, body, may_have_recorded=True)
         return Reply(cause=f"no syncpay node answers there ({status})", may_have_recorded=True)
-    # A node says with 503 or 507 that it has logged nothing. Other failures may be a gateway's.
-    is_clear = status // 100 == 4 or status in (503, 507)
-    in_doubt = status != 200 and (not is_clear or body["code"] == "outcome_unknown")
-    return Reply(status, body, cause, in_doubt, int(delay) if delay.isdecimal() else 0)
+    is_write = asked.method == "POST" and b"dry_run" not in asked.url.query
+    in_doubt = status != 200 and (
+        not classifier.is_of_node(status, body) or classifier.leaves_doubt(status, body["code"])
+    )
+    seconds = float(delay) if delay.isdecimal() else 0
+    return Reply(status, body, cause, is_write and in_doubt, seconds)
 
 
 def _failure(error: Exception) -> Reply:
+    if not isinstance(error, FAILURES):
+        return Reply(may_have_recorded=True, error=error)
     is_unsent = isinstance(error, httpx.ConnectError | httpx.ConnectTimeout)
     return Reply(cause=str(error) or type(error).__name__, may_have_recorded=not is_unsent)
 
@@ -123,7 +136,7 @@ class Blocking(Connections[httpx.Client]):
                     if pieces and time.monotonic() > step.deadline:
                         raise TimeoutError("the answer arrives too slowly")
                     pieces.append(piece)
-        except FAILURES as error:
+        except Exception as error:  # noqa: BLE001
             return _failure(error)
         return _reply(answer, b"".join(pieces))
 
@@ -150,22 +163,26 @@ class Awaiting(Connections[httpx.AsyncClient]):
             # A little later than httpx, whose errors say whether anything was sent.
             async with asyncio.timeout(step.deadline - time.monotonic() + 0.1):
                 answer = await self.http.request(timeout=step.timeout, **step.options)
-        except FAILURES as error:
+        except Exception as error:  # noqa: BLE001
             return _failure(error)
         return _reply(answer, answer.content)
 
     async def run(self, call: Call[T]) -> T:
-        step = _advance(call, None)
-        while not isinstance(step, _End):
-            step = _advance(call, await self._do(step))
+        # Closing tells a call at once that its task was cancelled.
+        with contextlib.closing(call):
+            step = _advance(call, None)
+            while not isinstance(step, _End):
+                step = _advance(call, await self._do(step))
         return step.value
 
     async def items(self, listing: Listing[T]) -> AsyncIterator[T]:
-        step = _advance(listing, None)
-        while not isinstance(step, _End):
-            for item in step if isinstance(step, list) else []:
-                yield item
-            step = _advance(listing, Reply() if isinstance(step, list) else await self._do(step))
+        with contextlib.closing(listing):
+            step = _advance(listing, None)
+            while not isinstance(step, _End):
+                for item in step if isinstance(step, list) else []:
+                    yield item
+                reply = Reply() if isinstance(step, list) else await self._do(step)
+                step = _advance(listing, reply)
 
 
 @dataclass

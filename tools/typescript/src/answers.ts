@@ -134,6 +134,27 @@ export interface Statement {
   closing: { balance: Decimal };
 }
 
+/** An entry that moved money, with its day in the books. */
+export interface Movement {
+  number: number;
+  transaction_id: string;
+  date: string;
+  amount: Decimal;
+  other_account: string;
+  reference?: string;
+  end_to_end_id?: string;
+  payment_information_id?: string;
+}
+
+/** The movements of an account in a period, in the order of the log, with its balances. */
+export interface Movements {
+  account: string;
+  currency: string;
+  opening: Decimal;
+  movements: Movement[];
+  closing: Decimal;
+}
+
 /** The sums of an account in a period, or of those below a name. A total has no name. */
 export interface TrialBalanceRow {
   name?: string;
@@ -216,6 +237,11 @@ export const total = having<Total>({ ...ofSums, currency: text });
 export const branch = having<Branch>({ name: text, totals: list(total) });
 export const currency = having<Currency>({ currency: text, decimals: count });
 export const trialBalance = having<TrialBalance>({ rows: list(row), totals: list(row) });
+export const movements = having<Movements>({
+  opening: decimal,
+  movements: list(having<Movement>({ transaction_id: text, date: text, amount: decimal })),
+  closing: decimal,
+});
 export const statement = having<Statement>({
   opening: balance,
   entries: list(having<StatementLine>({ amount: decimal, balance: decimal })),

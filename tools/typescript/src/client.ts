@@ -3,6 +3,7 @@ import * as answers from "./answers.js";
 import { type Refused, SyncpayError, Unproven } from "./errors.js";
 import { type CallOptions, type ClientOptions, Nodes } from "./nodes.js";
 import type { Operation } from "./operations.js";
+import { known, plain } from "./options.js";
 import {
   ask,
   cursorOf,
@@ -103,14 +104,14 @@ export class Client {
   /** Reads any route: JSON, or else text. Only routes under /v1 have their amounts as strings. */
   async get(path: string, query: Query = {}): Promise<unknown> {
     if (!path.startsWith("/")) throw new TypeError("a path begins with a slash");
-    return ask(this.#nodes, path, query, (body) => body);
+    return ask(this.#nodes, path, plain(query), (body) => body);
   }
 
   /** An account as it is now; null if it does not exist. */
   async account(name: string, options: AccountOptions = {}): Promise<answers.Account | null> {
     return orNull(
       "unknown_account",
-      get(this.#nodes, accountPath(name), { ...options }, answers.account),
+      get(this.#nodes, accountPath(name), plain(options), answers.account),
     );
   }
 
@@ -123,7 +124,7 @@ export class Client {
     return get(
       this.#nodes,
       accountPath(name),
-      { ...options, at_sequence: String(sequence) },
+      { ...plain(options), at_sequence: String(sequence) },
       answers.sums,
     );
   }
@@ -134,7 +135,7 @@ export class Client {
     at: Time,
     options: AccountOptions = {},
   ): Promise<answers.BalanceRange> {
-    return get(this.#nodes, accountPath(name), { ...options, at }, (value) => {
+    return get(this.#nodes, accountPath(name), { ...plain(options), at }, (value) => {
       const body = answers.object(value);
       const bound = (name: string) => answers.decimal(body[`${name}_with_undatable`] ?? body[name]);
       return { least: bound("balance_least"), greatest: bound("balance_greatest") };
@@ -143,7 +144,7 @@ export class Client {
 
   /** The balance from the operations that are dated up to and including a day. */
   async balanceOn(name: string, day: string, options: AccountOptions = {}): Promise<Decimal> {
-    return get(this.#nodes, accountPath(name), { ...options, on: day }, (body) => {
+    return get(this.#nodes, accountPath(name), { ...plain(options), on: day }, (body) => {
       // A node of an earlier version ignores `on`.
       answers.text(answers.object(body).on);
       return answers.decimal(answers.object(body).balance);
@@ -154,7 +155,7 @@ export class Client {
   accounts(
     options: CallOptions & { prefix?: string; currency?: string; metadata?: answers.Metadata } = {},
   ): AsyncGenerator<answers.Account, void, undefined> {
-    return pages(this.#nodes, "/v1/accounts", { ...options }, answers.account);
+    return pages(this.#nodes, "/v1/accounts", plain(options), answers.account);
   }
 
   /** The entries of an account, by default the oldest first. */
@@ -162,7 +163,7 @@ export class Client {
     name: string,
     options: AccountOptions & Period & { reference?: string } = {},
   ): AsyncGenerator<answers.Entry, void, undefined> {
-    const query = { ...options, order: options.order ?? "asc" };
+    const query = { ...plain(options), order: options.order ?? "asc" };
     return pages(this.#nodes, `${accountPath(name)}/entries`, query, answers.entry);
   }
 
@@ -171,7 +172,22 @@ export class Client {
     name: string,
     options: AccountOptions & { from: Time; to: Time; dates?: "value" },
   ): Promise<answers.Statement> {
-    return get(this.#nodes, `${accountPath(name)}/statement`, { ...options }, answers.statement);
+    return get(this.#nodes, `${accountPath(name)}/statement`, plain(options), answers.statement);
+  }
+
+  /** The entries of an account that moved money in a period, by date. Both days count. */
+  async movements(
+    name: string,
+    options: AccountOptions & { from?: string; through?: string } = {},
+  ): Promise<answers.Movements> {
+    const movements: answers.Movement[] = [];
+    const read = (body: unknown) => ({ page: answers.movements(body), cursor: cursorOf(body) });
+    for (const query: Query = { ...plain(options), account: name, limit: pageCount }; ; ) {
+      const { page, cursor } = await get(this.#nodes, "/v1/movements", query, read);
+      movements.push(...page.movements);
+      if (!cursor) return { ...page, movements };
+      query.cursor = cursor;
+    }
   }
 
   /** Both days count. With `depth`, accounts are added up by so many parts of their names. */
@@ -185,7 +201,7 @@ export class Client {
     } = {},
   ): Promise<answers.TrialBalance> {
     const rows: answers.TrialBalanceRow[] = [];
-    for (const query: Query = { ...options, limit: pageCount }; ; ) {
+    for (const query: Query = { ...plain(options), limit: pageCount }; ; ) {
       const read = (body: unknown) => ({
         page: answers.trialBalance(body),
         cursor: cursorOf(body),
@@ -199,7 +215,7 @@ export class Client {
 
   /** The last day that is closed; null if none is. */
   closedThrough(options: CallOptions = {}): Promise<string | null> {
-    return ask(this.#nodes, "/v1/periods", { ...options }, (body) => {
+    return ask(this.#nodes, "/v1/periods", plain(options), (body) => {
       const day = answers.object(body).closed_through;
       return day === null ? null : answers.text(day);
     });
@@ -208,20 +224,20 @@ export class Client {
   /** The sums of the accounts with a prefix, for each currency. */
   totals(options: CallOptions & { prefix?: string } = {}): Promise<answers.Total[]> {
     const read = (body: unknown) => answers.list(answers.total)(answers.object(body).totals);
-    return ask(this.#nodes, "/v1/totals", { ...options }, read);
+    return ask(this.#nodes, "/v1/totals", plain(options), read);
   }
 
   /** The names that continue a prefix up to the next `/`, with their totals. */
   branches(
     options: CallOptions & { prefix?: string } = {},
   ): AsyncGenerator<answers.Branch, void, undefined> {
-    return pages(this.#nodes, "/v1/branches", { ...options }, answers.branch);
+    return pages(this.#nodes, "/v1/branches", plain(options), answers.branch);
   }
 
   /** The currencies of ISO 4217, and the defined ones. */
   currencies(options: CallOptions = {}): Promise<answers.Currency[]> {
     const read = (body: unknown) => answers.list(answers.currency)(answers.object(body).currencies);
-    return ask(this.#nodes, "/v1/currencies", { ...options }, read);
+    return ask(this.#nodes, "/v1/currencies", plain(options), read);
   }
 
   /** A hold as it is now, also after its end; null if there is none. */
@@ -232,7 +248,7 @@ export class Client {
     const found = ask(
       this.#nodes,
       `/v1/holds/${segment(id)}`,
-      { ...options },
+      plain(options),
       about(id, answers.hold),
     );
     return orNull("hold_unknown", found);
@@ -242,7 +258,7 @@ export class Client {
   holds(
     options: AccountOptions & { account?: string } = {},
   ): AsyncGenerator<answers.Hold, void, undefined> {
-    return pages(this.#nodes, "/v1/holds", { ...options }, answers.hold);
+    return pages(this.#nodes, "/v1/holds", plain(options), answers.hold);
   }
 
   /** The outcome of an operation, also if it was rejected; null if the id is unknown. */
@@ -250,7 +266,7 @@ export class Client {
     const found = ask(
       this.#nodes,
       `/v1/operations/${segment(id)}`,
-      { ...options },
+      plain(options),
       about(id, answers.event),
     );
     return orNull("transaction_unknown", found);
@@ -258,7 +274,7 @@ export class Client {
 
   /** The logged operations that pass all given filters, by default the newest first. */
   operations(search: Search = {}): AsyncGenerator<answers.LedgerEvent, void, undefined> {
-    return pages(this.#nodes, "/v1/operations", { ...search }, answers.event);
+    return pages(this.#nodes, "/v1/operations", plain(search), answers.event);
   }
 
   /**
@@ -276,13 +292,13 @@ export class Client {
       follow?: boolean;
     } = {},
   ): AsyncGenerator<answers.FeedEvent, void, undefined> {
-    const { after = 0, follow = true, ...query } = options;
+    const { after = 0, follow = true, ...query } = plain(options);
     return feed(this.#nodes, String(after), follow, query);
   }
 
   /** The public keys whose signatures count. Save them when you trust the nodes. */
   trustPolicy(options: CallOptions = {}): Promise<string> {
-    return ask(this.#nodes, "/v1/trust-policy", { ...options }, answers.policy);
+    return ask(this.#nodes, "/v1/trust-policy", plain(options), answers.policy);
   }
 
   /** The proof that an operation was applied, verified under a trust policy. */
@@ -291,6 +307,7 @@ export class Client {
     policy: string,
     options: CallOptions & ReceiptOptions = {},
   ): Promise<Receipt> {
+    known(options, ["signal", "anyOutcome", "succession"]);
     const path = options.anyOutcome
       ? `/v1/receipts/${segment(id)}`
       : `/v1/payments/${segment(id)}/receipt`;

@@ -36,7 +36,11 @@ export class InDoubt extends SyncpayError {
     readonly transactionId: string,
     cause: Error,
   ) {
-    super(`${transactionId} may or may not have been applied: ${cause.message}`, { cause });
+    // After an abort, the cause is the signal's reason.
+    const isAborted = cause instanceof Unavailable && "cause" in cause;
+    super(`${transactionId} may or may not have been applied: ${cause.message}`, {
+      cause: isAborted ? cause.cause : cause,
+    });
   }
 }
 

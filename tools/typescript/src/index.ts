@@ -11,6 +11,8 @@ export type {
   Hold,
   LedgerEvent,
   Metadata,
+  Movement,
+  Movements,
   Statement,
   StatementLine,
   Sums,

@@ -2,7 +2,8 @@
 
 import { list, object } from "./answers.js";
 import { Refused, Unavailable } from "./errors.js";
-import { attempt, type Reply } from "./transport.js";
+import { known } from "./options.js";
+import { attempt, isLasting, type Reply } from "./transport.js";
 import { pause, requireLive } from "./waiting.js";
 
 export interface ClientOptions {
@@ -15,7 +16,7 @@ export interface ClientOptions {
 }
 
 export interface CallOptions {
-  /** Ends the call early, with `Unavailable` or `InDoubt`. */
+  /** Ends the call early, with `Unavailable` or `InDoubt`. Its reason is their `cause`. */
   signal?: AbortSignal;
 }
 
@@ -74,7 +75,7 @@ export class Nodes {
     if (!seeds.length) throw new TypeError("give the URL of at least one node");
     if (!((options.timeoutMs ?? 1) > 0)) throw new RangeError("timeoutMs must be more than 0");
     if (options.key && typeof options.key === "string") authorization(options.key);
-    this.#options = { ...options };
+    this.#options = known(options, ["timeoutMs", "key", "fetch"]);
     this.#isSecret = this.#urls.some(isSecure);
   }
 
@@ -158,19 +159,14 @@ export class Nodes {
           ? undefined
           : await this.#confirm(url, question, { began, deadline });
         const reply = failure ?? (await this.#try(url, question, { began, deadline }));
-        const isOther = reply.problem?.code === "other_ledger";
-        // A node before 1.3.0 cannot check a position; another one may.
-        const isOld = reply.cause.startsWith("after must be a whole number (");
-        const mayPass = reply.status >= 500 || [408, 425, 429].includes(reply.status);
-        if (reply.problem && reply.status >= 400 && !mayPass && !isOther && !isOld)
-          throw reply.problem;
         if (question.isFinal(reply)) return;
+        if (isLasting(reply)) throw reply.problem;
         causes.set(url, reply.cause);
         // It has failed: it is asked last from now on, and may be another node by then.
         this.#urls = [...this.#urls.filter((other) => other !== url), url];
         this.#confirmed.clear();
         restMs = Math.max(restMs, reply.retryAfterMs ?? 0);
-        isOtherLedger &&= isOther;
+        isOtherLedger &&= reply.problem?.code === "other_ledger";
       }
       if (isOtherLedger) {
         throw new Refused(421, "other_ledger", "Another cluster is at the nodes' addresses");

@@ -2,6 +2,44 @@
 
 import { type Amount, exact, fromMinorUnits, toMinorUnits } from "./amounts.js";
 import type { Fields, Metadata } from "./answers.js";
+import { plain } from "./options.js";
+
+const texts = "reference metadata value_date";
+const transfer = `sender receiver amount currency balancing timeout_seconds ${texts}`;
+const terms = "account currency floor ceiling metadata";
+const fieldNames: Record<string, string | undefined> = {
+  payment: transfer,
+  hold: transfer,
+  capture: `hold member amount final ${texts}`,
+  void: `hold member amount ${texts}`,
+  refund: `payment member amount ${texts}`,
+  check: "account currency entry_count balance_min balance_max available_min available_max",
+  group: `operations ${texts}`,
+  open_account: terms,
+  change_account: `${terms} state expected_version`,
+  define_currency: "currency decimals",
+  close_period: "through",
+};
+
+/**
+ * A plain copy of an operation's fields. They are also read by name, because a getter of a class or
+ * a proxy is not enumerable, and a refund without its amount would move everything.
+ */
+function fieldsOf(given: object, type = (given as Fields).type): Fields {
+  const fields: Fields = { ...given, type };
+  for (const name of `transaction_id ${fieldNames[String(type)] ?? "amount"}`.split(" ")) {
+    const value = name in fields ? fields[name] : (given as Fields)[name];
+    if (typeof value === "function" || typeof value === "symbol") {
+      throw new TypeError(`${name} is a value, and not a ${typeof value}`);
+    }
+    if (value !== undefined) fields[name] = value;
+  }
+  if ("toJSON" in fields) throw new TypeError("the fields of an operation have no toJSON");
+  if (Array.isArray(fields.operations)) {
+    fields.operations = fields.operations.map((member) => fieldsOf(member));
+  }
+  return fields;
+}
 
 /** A ULID. Ids that ascend with time cost a node least. */
 function newId(): string {
@@ -23,7 +61,7 @@ export class Operation {
     // A node makes a new id for each request without one, so a retry would pay again.
     if (typeof id !== "string" || !id.trim())
       throw new TypeError("an id is a string, and not empty");
-    this.fields = JSON.parse(JSON.stringify(fields, refusingLoss));
+    this.fields = JSON.parse(JSON.stringify(fieldsOf(fields), refusingLoss));
   }
 
   /** The same with an id that the application can derive again after its own crash. */
@@ -38,19 +76,11 @@ function refusingLoss(name: string, value: unknown): unknown {
     throw new TypeError(`${name} is an integer, and not ${value}`);
   }
   if (name === "amount" && value === null) throw new TypeError("an amount is not null");
-  if (name === "metadata" && value !== null && typeof value === "object") pairsOf(value);
-  return value;
-}
-
-export function pairsOf(metadata: unknown): [string, unknown][] {
-  if (Object.prototype.toString.call(metadata) === "[object Object]") {
-    return Object.entries(metadata as object);
-  }
-  throw new TypeError("metadata is a plain object");
+  return name === "metadata" && value && typeof value === "object" ? plain(value) : value;
 }
 
 function make(type: string, given: object): Operation {
-  const fields: Fields = { ...given, type };
+  const fields = fieldsOf(given, type);
   if ("transaction_id" in fields || "id" in fields) throw new TypeError("give an id with withId()");
   for (const [name, value] of Object.entries(fields)) {
     const isLimit = name === "floor" || name === "ceiling";
@@ -130,7 +160,8 @@ export function check(
 
 /** Applies all of its members or none. Their own ids are not used. */
 export function group(members: Iterable<Operation>, fields: Dated = {}): Operation {
-  return make("group", { ...fields, operations: [...members].map((member) => member.fields) });
+  const operations = [...members].map((member) => member.fields);
+  return make("group", { ...fieldsOf(fields, "group"), operations });
 }
 
 /** Opens an account. `floor` may be "unlimited". */
@@ -178,6 +209,9 @@ export function split(fields: {
   decimals: number;
 }): Operation[] {
   const { sender, currency, decimals } = fields;
+  for (const name of texts.split(" ")) {
+    if ((fields as Fields)[name] !== undefined) throw new TypeError(`give ${name} to the group`);
+  }
   const units = toMinorUnits(fields.amount, decimals);
   const shares = [...fields.shares];
   const weights = shares.map(([, share]) => toMinorUnits(share, 18));

@@ -3,7 +3,7 @@
 import * as answers from "./answers.js";
 import { Refused } from "./errors.js";
 import type { CallOptions, Nodes } from "./nodes.js";
-import { pairsOf } from "./operations.js";
+import { plain } from "./options.js";
 import type { Reply } from "./transport.js";
 import { requireLive } from "./waiting.js";
 
@@ -23,7 +23,7 @@ export function segment(text: string): string {
 }
 
 function target(path: string, { signal: _, metadata = {}, ...query }: Query): string {
-  const own = pairsOf(metadata).map(([key, value]) => [`metadata.${key}`, value]);
+  const own = Object.entries(plain(metadata)).map(([key, value]) => [`metadata.${key}`, value]);
   // Without the pair, a search would find more than was asked for.
   if (own.some(([, value]) => typeof value !== "string")) {
     throw new TypeError("the values of metadata are strings");

@@ -1,13 +1,17 @@
 // Sends lists of operations until each has a definite outcome.
 
 import * as answers from "./answers.js";
+import { endsDoubt, isTransient, leavesDoubt } from "./classifier.js";
 import { InDoubt, Refused, Rejected, SyncpayError } from "./errors.js";
 import type { CallOptions, Nodes } from "./nodes.js";
 import { Operation } from "./operations.js";
-import { leavesDoubt, problemOf, type Reply } from "./transport.js";
+import { known } from "./options.js";
+import { problemOf, type Reply } from "./transport.js";
 
 /** Most operations and bytes in one request. nginx takes 1 MiB by default. */
 const listMax = { count: 1000, bytes: 1_000_000 };
+
+const optionHint = "; withId() gives an operation its id, and dryRun() tries it out";
 
 export type Outcome = answers.LedgerEvent | SyncpayError;
 
@@ -43,7 +47,8 @@ function itemsAbout<T>(reply: Reply, lines: Line[], read: answers.Reader<T>): (T
       const isProblem = "http_status" in item;
       // A node does not repeat an id that it cannot read.
       const isUnnamed =
-        isProblem && (item.transaction_id === undefined || !/^[!-~]{1,100}$/.test(id));
+        (item.http_status === 400 && item.transaction_id === undefined) ||
+        (isProblem && !/^[!-~]{1,100}$/.test(id));
       if (item.transaction_id !== id && !isUnnamed) throw new RangeError();
       return isProblem ? problemOf(answers.count(item.http_status), item) : read({ type, ...item });
     });
@@ -74,10 +79,10 @@ async function send(
       const line = asked[place];
       if (!(item instanceof Refused)) {
         line.outcome = item.code === "applied" ? item : new Rejected(item);
-      } else if (item.status >= 500) {
+      } else if (isTransient(item)) {
         reply.cause = item.message;
         line.isInDoubt ||= leavesDoubt(item);
-      } else if (item.status === 422) {
+      } else if (endsDoubt(item)) {
         line.outcome = item;
       } else {
         // This says nothing of an earlier try.
@@ -108,8 +113,9 @@ async function send(
 export async function sendAll(
   nodes: Nodes,
   operations: Iterable<Operation>,
-  options: CallOptions & { entries?: boolean },
+  given: CallOptions & { entries?: boolean },
 ): Promise<Outcome[]> {
+  const options = known(given, ["signal", "entries"], optionHint);
   const lines = [...operations].map(asLine);
   const encoder = new TextEncoder();
   let failure: SyncpayError | undefined;
@@ -129,8 +135,9 @@ export async function sendAll(
 export async function dryRunAll(
   nodes: Nodes,
   operations: Iterable<Operation>,
-  { signal }: CallOptions,
+  options: CallOptions,
 ): Promise<(answers.Trial | Refused)[]> {
+  const { signal } = known(options, ["signal"], optionHint);
   const lines = [...operations].map(asLine);
   let trials: (answers.Trial | Refused)[] = [];
   function isFinal(reply: Reply): boolean {

@@ -1,6 +1,7 @@
 // One try of a request.
 
 import { type Fields, object, text } from "./answers.js";
+import { isOfNode, isTransient, leavesDoubt } from "./classifier.js";
 import { Refused } from "./errors.js";
 import { onAbort } from "./waiting.js";
 
@@ -37,11 +38,12 @@ export function problemOf(status: number, body: Fields): Refused {
   return new Refused(status, text(body.code), text(body.error), body);
 }
 
-/** A node says with 503 or 507 that it has logged nothing. Other failures may be a gateway's. */
-export function leavesDoubt({ status, code }: Refused): boolean {
-  return (
-    code === "outcome_unknown" || !((status >= 400 && status < 500) || [503, 507].includes(status))
-  );
+/** Whether a reply is a refusal that no further try can change. */
+export function isLasting({ problem, cause, mayHaveRecorded }: Reply): boolean {
+  // A gateway may have passed an operation on, and then only another try gives its outcome.
+  if (!problem || (mayHaveRecorded && problem.status !== 413)) return false;
+  // A node before 1.3.0 cannot check a position; another one may.
+  return !isTransient(problem) && !cause.startsWith("after must be a whole number (");
 }
 
 function reply(answer: Response, content: string, isRead: boolean): Reply {
@@ -56,7 +58,7 @@ function reply(answer: Response, content: string, isRead: boolean): Reply {
     if (status === 200) return { status, body, cause: "", mayHaveRecorded: false };
     const problem = problemOf(status, object(body));
     const retryAfterMs = 1000 * (Number(answer.headers.get("Retry-After")) || 0);
-    const mayHaveRecorded = leavesDoubt(problem);
+    const mayHaveRecorded = !isRead && (!isOfNode(problem) || leavesDoubt(problem));
     return { status, problem, cause: problem.message, mayHaveRecorded, retryAfterMs };
   } catch {
     if (status !== 413) {
@@ -67,7 +69,7 @@ function reply(answer: Response, content: string, isRead: boolean): Reply {
       };
     }
     const problem = new Refused(status, "body_too_large", "A proxy refuses the size");
-    return { status, problem, cause: problem.message, mayHaveRecorded: false };
+    return { status, problem, cause: problem.message, mayHaveRecorded: true };
   }
 }
 
@@ -98,15 +100,15 @@ export async function attempt(send: typeof fetch, request: Attempt): Promise<Rep
       content += piece.value;
       if (performance.now() < request.deadline) wait();
     }
-    return reply(answer, content, body === undefined);
+    return reply(answer, content, body === undefined || url.endsWith("?dry_run=true"));
   } catch (error) {
-    const { cause, message } = error as {
+    const { cause, message } = Object(error) as {
       cause?: { code?: string; message?: string };
-      message: string;
+      message?: string;
     };
     const said = ending.signal.aborted
       ? "no answer in time"
-      : cause?.message || cause?.code || message;
+      : cause?.message || cause?.code || message || "fetch has failed";
     const isUnsent = cause?.code === bodyUnsent || unconnected.test(cause?.code ?? "");
     return { status: 0, cause: said, mayHaveRecorded: !isUnsent };
   } finally {

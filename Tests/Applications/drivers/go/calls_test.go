@@ -6,12 +6,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"math"
+	"net"
 	"net/http"
 	"os"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -62,6 +65,8 @@ func TestAmountsStayExact(t *testing.T) {
 	for _, result := range connect(nil).SendAll(
 		t.Context(), s.Operation{}, s.WithID(" ", pay("a", "b", "1")), s.New(nil), s.New(pay("a\xff", "b", "1")),
 		s.New(s.Refund{Payment: "p", Amount: s.NoLimit}), s.New(s.Group{Members: []s.Request{(*s.Hold)(nil)}}),
+		s.New(s.Group{Members: []s.Request{s.Void{Hold: "h", Metadata: s.Metadata{"\xfc": "a"}}}}),
+		s.WithID("\xfc", pay("a", "b", "1")),
 	) {
 		same(t, "refused:operation_invalid", word(result.Event, result.Err))
 	}
@@ -206,4 +211,54 @@ func TestAFeedEndsWithItsContextAndNoEmptyTextIsTaken(t *testing.T) {
 		cancel()
 	}
 	same(t, "[false true]", ends)
+}
+
+// includes fails unless written has all that the node said.
+func includes(t *testing.T, path string, said, written any) {
+	switch said := said.(type) {
+	case map[string]any:
+		for name, value := range said {
+			if other, isThere := written.(map[string]any)[name]; !isThere {
+				t.Error(path, "lacks", name)
+			} else if name != "time" {
+				includes(t, path+"."+name, value, other)
+			}
+		}
+	case []any:
+		for place, value := range said {
+			includes(t, path, value, written.([]any)[place])
+		}
+	default:
+		same(t, fmt.Sprint(path, " ", said), path, written)
+	}
+}
+
+func TestAnEventSurvivesJSON(t *testing.T) {
+	types := map[string]bool{}
+	for _, event := range all(connect(nil).Operations(t.Context(), s.Search{})) {
+		var said, written any
+		var stored s.Event
+		must(0, json.Unmarshal(must(json.Marshal(event)), &stored))
+		must(0, errors.Join(json.Unmarshal(event.JSON, &said), json.Unmarshal(must(json.Marshal(stored)), &written)))
+		includes(t, event.Type, said, written)
+		types[event.Type] = true
+	}
+	same(t, "10", len(types))
+}
+
+func TestAHandshakeEndsAndErrorsWrapTheirCauses(t *testing.T) {
+	frozen := must(net.Listen("tcp", "127.0.0.1:0"))
+	config := s.Config{Nodes: []string{"https://" + frozen.Addr().String()}, Timeout: time.Second}
+	fails := func(cause error) {
+		event, err := must(s.NewClient(config)).Send(t.Context(), s.New(pay("a", "b", "1")))
+		same(t, "unavailable true", word(event, err), cause == nil || errors.Is(err, cause))
+	}
+	fails(nil)
+	connection := must(frozen.Accept())
+	must(0, connection.SetDeadline(time.Now().Add(time.Minute)))
+	must(io.ReadAll(connection))
+	must(0, frozen.Close())
+	fails(syscall.ECONNREFUSED)
+	config.KeyFunc = func(context.Context) (string, error) { return "", os.ErrPermission }
+	fails(os.ErrPermission)
 }

@@ -72,6 +72,14 @@ func main() {
 				answer = append(answer, word(result.Event, result.Err))
 			}
 			say(nil, answer...)
+		case "hurry":
+			short, cancel := context.WithTimeout(ctx, time.Second)
+			say(nil, word(client.Send(short, s.New(s.Payment{Sender: "ann", Receiver: "shop", Amount: "1"}))))
+			cancel()
+		case "movements":
+			found, err := client.Movements(ctx, words[1], "", words[2], words[3])
+			count := len(found.Movements)
+			say(err, found.Opening, count, found.Movements[count-1].Date, found.Closing)
 		case "account":
 			account, err := client.Account(ctx, words[1], "")
 			say(err, account.Currency, account.Balance)

@@ -1,0 +1,39 @@
+package syncpay
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// This file decides what a failed try proves about an operation. It is "not made" only if no try
+// can have reached a node, or if a node itself says so for every try. Everything else is in doubt.
+
+// unmarkedCodes are those with which nodes before 1.4.0, which do not mark their errors, refuse a
+// batch request.
+var unmarkedCodes = strings.Fields(`api_key_invalid authorization_repeated body_too_large
+	certificate_refused certificate_required credentials_disagree credentials_missing other_ledger
+	path_unknown payments_elsewhere role_missing tls_required token_refused too_many_failures
+	too_many_payments`)
+
+// isOfNode reports whether a node has written an error response, and not a gateway.
+func (e *RefusedError) isOfNode(source any) bool {
+	isOfJSON := e.Status == http.StatusBadRequest && strings.HasPrefix(e.Code, "json_")
+	return source == "syncpay" || isOfJSON || e.Status/100 == 4 && slices.Contains(unmarkedCodes, e.Code)
+}
+
+// leavesDoubt reports whether a try may have made an operation in spite of a node's own error.
+func (e *RefusedError) leavesDoubt() bool {
+	isBusy := e.Status == http.StatusServiceUnavailable || e.Status == http.StatusInsufficientStorage
+	return e.Status/100 != 4 && !isBusy || e.Code == "outcome_unknown"
+}
+
+// isTransient reports whether the same request may succeed later or at another node.
+func (e *RefusedError) isTransient() bool {
+	later := []int{http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests}
+	return e.Status/100 != 4 || slices.Contains(later, e.Status) || e.Code == CodeOtherLedger
+}
+
+// endsDoubt reports whether a node's refusal holds for earlier tries too. Others speak only for
+// their own.
+func (e *RefusedError) endsDoubt() bool { return e.Code == CodeTransactionIDReused }

@@ -1,0 +1,37 @@
+"""What a failed try proves about an operation.
+
+An operation is "not made" only if no try can have reached a node, or if a node itself says so for
+every try. Everything else is in doubt.
+"""
+
+from .answers import Fields
+
+# The codes with which nodes before 1.4.0, which do not mark their errors, refuse a batch request.
+UNMARKED_CODES = frozenset({
+    "api_key_invalid", "authorization_repeated", "body_too_large", "certificate_refused",
+    "certificate_required", "credentials_disagree", "credentials_missing", "other_ledger",
+    "path_unknown", "payments_elsewhere", "role_missing", "tls_required", "token_refused",
+    "too_many_failures", "too_many_payments",
+})  # fmt: skip
+
+
+def is_of_node(status: int, error: Fields) -> bool:
+    """Whether a node has written an error response, and not a gateway."""
+    code = error["code"]
+    is_known = code in UNMARKED_CODES or status == 400 and code.startswith("json_")
+    return error.get("source") == "syncpay" or status // 100 == 4 and is_known
+
+
+def leaves_doubt(status: int, code: str) -> bool:
+    """Whether a try may have made an operation in spite of a node's own error."""
+    return code == "outcome_unknown" or not (status // 100 == 4 or status in (503, 507))
+
+
+def is_transient(status: int, code: str) -> bool:
+    """Whether the same request may succeed later or at another node."""
+    return status // 100 != 4 or status in (408, 425, 429) or code == "other_ledger"
+
+
+def ends_doubt(code: str) -> bool:
+    """Whether a node's refusal holds for earlier tries too. Others speak only for their own."""
+    return code == "transaction_id_reused"

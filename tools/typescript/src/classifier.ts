@@ -1,0 +1,31 @@
+// What a failed try proves about an operation. It is "not made" only if no try can have reached a
+// node, or if a node itself says so for every try. Everything else is in doubt.
+
+import type { Refused } from "./errors.js";
+
+/** The codes with which nodes before 1.4.0, which do not mark their errors, refuse a batch request. */
+const unmarkedCodes = `api_key_invalid authorization_repeated body_too_large certificate_refused
+  certificate_required credentials_disagree credentials_missing other_ledger path_unknown
+  payments_elsewhere role_missing tls_required token_refused too_many_failures
+  too_many_payments`.split(/\s+/);
+
+const isClientError = (status: number): boolean => status >= 400 && status < 500;
+
+/** Whether a node has written an error response, and not a gateway. */
+export function isOfNode({ status, code, fields }: Refused): boolean {
+  const isKnown = unmarkedCodes.includes(code) || (status === 400 && code.startsWith("json_"));
+  return fields.source === "syncpay" || (isClientError(status) && isKnown);
+}
+
+/** Whether a try may have made an operation in spite of a node's own error. */
+export function leavesDoubt({ status, code }: Refused): boolean {
+  return code === "outcome_unknown" || !(isClientError(status) || [503, 507].includes(status));
+}
+
+/** Whether the same request may succeed later or at another node. */
+export function isTransient({ status, code }: Refused): boolean {
+  return !isClientError(status) || [408, 425, 429].includes(status) || code === "other_ledger";
+}
+
+/** Whether a node's refusal holds for earlier tries too. Others speak only for their own. */
+export const endsDoubt = ({ code }: Refused): boolean => code === "transaction_id_reused";
