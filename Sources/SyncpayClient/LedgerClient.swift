@@ -128,6 +128,7 @@ public final class LedgerClient: Sendable {
     if let makeKey { http.apiKey = await makeKey().filter { !$0.isWhitespace } }
     var policy = RetryPolicy(total: timeout + wait)
     policy.attempt += wait
+    policy.isLongPoll = wait > .zero
     var rounds = NodeRounds(seeds, policy, silent: silent)
     var (causes, isFirst, found) = ([String: String](), true, Found())
     repeat {

@@ -1,11 +1,13 @@
 """What people type at the command line, and what the commands tell them."""
 
 import json
+import signal
+import subprocess
 from datetime import date, timedelta
 
 import gateway
 import pytest
-from conftest import BIN, operate, payment, run
+from conftest import BIN, eventually, operate, payment, run
 from servers import serving
 
 
@@ -85,13 +87,30 @@ def test_formats_and_periods_are_written_alike_everywhere(cluster):
     assert "the-payment" not in cluster.syncpay(f"export --through {day - timedelta(1)}")
 
 
+def test_a_short_timeout_leaves_time_to_pay_beside_a_frozen_node(start):
+    cluster = start(3)
+    cluster.processes[2].send_signal(signal.SIGSTOP)
+    words = "pay", "--from=a", "--to=b", "--amount=1", "--timeout=1", "--node", cluster.urls[0]
+    eventually(lambda: subprocess.call([f"{BIN}/syncpay", *words]) == 0)
+
+
+def test_a_missing_permission_says_nothing_of_an_earlier_run(guarded, tmp_path):
+    keys = guarded()
+    keys.client("app", "pay=other/")
+    (tmp_path / "a.csv").write_text("transaction_id,sender,receiver,amount\nf,a,b,5\n")
+    variables = {"SYNCPAY_API_KEY": keys.keys["app"], "SYNCPAY_NODES": keys.cluster.urls[0]}
+    for line in "--from a --to b --amount 5 --id f", f"--file {tmp_path}/a.csv":
+        assert "an earlier" in run(f"{BIN}/syncpay", "pay", *line.split(), env=variables, status=1)
+
+
 def test_a_gateways_error_leaves_an_operators_request_in_doubt(start):
     def forward(request):
         options = {"content": request.body, "headers": dict(request.headers)}
-        fault = gateway.afterwards(*gateway.ERRORS[0]) if request.body else gateway.passed
+        fault = gateway.afterwards(*error) if request.body else gateway.passed
         fault(request, lambda: node.request(request.command, request.path, **options))
 
     with serving(forward) as url:
         node = start(1, f"http.advertise={url}").http()
         words = "policy", "set", "holds.open_max", "5", "--node", url
-        assert "it is not known whether" in run(f"{BIN}/syncpay", *words, status=2)
+        for error in (one for one in gateway.ERRORS if one[0] in (200, 408, 429, 503)):
+            assert "it is not known whether" in run(f"{BIN}/syncpay", *words, status=2), error

@@ -1,5 +1,6 @@
 """What only the Python client must get right. test_clients.py has what all clients share."""
 
+import asyncio
 import copy
 import itertools
 import multiprocessing
@@ -133,3 +134,18 @@ def test_entries_and_accounts_have_an_attribute_for_every_field(start):
     assert (held.transaction_id, held.reference, held.held_amount) == ("h", "order", 5)
     assert (captured.value_date, captured.member) == (date(2020, 1, 2), 0)
     assert (captured.original_reference, captured.time.tzinfo) == ("order", UTC)
+
+
+def test_a_cancelled_wait_for_events_does_not_change_the_node(start):
+    cluster = start(3)
+
+    async def nodes():
+        async with s.AsyncClient(cluster.urls) as client:
+            before = await client.get("/ping")
+            waiting = asyncio.ensure_future(anext(client.events()))
+            await asyncio.to_thread(eventually, lambda: cluster.metric("feed_readers"))
+            waiting.cancel()
+            await asyncio.wait([waiting])
+            return before["node_id"], (await client.get("/ping"))["node_id"]
+
+    assert asyncio.run(nodes()) == ("node1", "node1")

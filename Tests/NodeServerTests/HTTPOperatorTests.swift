@@ -54,10 +54,10 @@ private func request(
   @Test func `an unknown id is unknown to this node or to the cluster`() async throws {
     let here = text(await get("/transactions/x"))
     #expect(here.contains("is known here; sending it is safe"))
-    #expect(here.hasSuffix(#","consistency":"local"}"#))
+    #expect(here.hasSuffix(#","consistency":"local","source":"syncpay"}"#))
     let anywhere = text(await get("/transactions/x?consistency=linearizable"))
     #expect(anywhere.contains("is known to the cluster; sending it is safe"))
-    #expect(anywhere.hasSuffix(#","consistency":"linearizable"}"#))
+    #expect(anywhere.hasSuffix(#","consistency":"linearizable","source":"syncpay"}"#))
   }
 
   @Test(arguments: [

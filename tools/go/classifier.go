@@ -11,15 +11,14 @@ import (
 
 // unmarkedCodes are those with which nodes before 1.4.0, which do not mark their errors, refuse a
 // batch request.
-var unmarkedCodes = strings.Fields(`api_key_invalid authorization_repeated body_too_large
+var unmarkedCodes = strings.Fields(`api_key_invalid authorization_repeated json_lone_surrogate
 	certificate_refused certificate_required credentials_disagree credentials_missing other_ledger
 	path_unknown payments_elsewhere role_missing tls_required token_refused too_many_failures
-	too_many_payments`)
+	too_many_payments json_not_utf8 json_string_too_long json_too_many_members`)
 
 // isOfNode reports whether a node has written an error response, and not a gateway.
 func (e *RefusedError) isOfNode(source any) bool {
-	isOfJSON := e.Status == http.StatusBadRequest && strings.HasPrefix(e.Code, "json_")
-	return source == "syncpay" || isOfJSON || e.Status/100 == 4 && slices.Contains(unmarkedCodes, e.Code)
+	return source == "syncpay" || e.Status/100 == 4 && slices.Contains(unmarkedCodes, e.Code)
 }
 
 // leavesDoubt reports whether a try may have made an operation in spite of a node's own error.

@@ -212,10 +212,13 @@ func (c *Client) next(asked map[string]bool) (node string, isConfirmed bool) {
 }
 
 // demote makes a node that has failed the last to be asked. It may be another node by then.
-func (c *Client) demote(node string) {
+// If the caller has only ended a long poll, the node keeps its place, and the next call checks it.
+func (c *Client) demote(node string, keepsPlace bool) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	c.urls = append(slices.DeleteFunc(c.urls, func(other string) bool { return other == node }), node)
+	if !keepsPlace {
+		c.urls = append(slices.DeleteFunc(c.urls, func(other string) bool { return other == node }), node)
+	}
 	clear(c.confirmed)
 }
 
@@ -234,6 +237,7 @@ func (c *Client) ask(outer context.Context, q question) error {
 			if !isConfirmed {
 				answer = c.confirm(ctx, node, q.began)
 			}
+			isLongPoll := answer == nil && q.wait > 0
 			if answer == nil {
 				own := c.try(ctx, node, q)
 				answer = &own
@@ -251,7 +255,7 @@ func (c *Client) ask(outer context.Context, q question) error {
 			rest = max(rest, min(answer.retryAfter, time.Second))
 			isOtherLedger = isOtherLedger && answer.problem != nil && answer.problem.Code == CodeOtherLedger
 			// Also if the caller's own deadline has passed, because the node may be frozen.
-			c.demote(node)
+			c.demote(node, isLongPoll && outer.Err() != nil)
 		}
 		if isOtherLedger && ctx.Err() == nil {
 			const message = "Another cluster is at the nodes' addresses"

@@ -40,11 +40,11 @@ package struct OperatorClient: Sendable {
         reasons[node.url] = "\(node.name): \(error.reason)"
         continue
       }
-      if answer.isSuccess, let body = answer.body { return body }
+      if answer.isSuccess, let body = answer.body, body["node_id"] != nil { return body }
       let code = answer.body?["code"]?.text
       if code == "in_doubt" { throw Self.inDoubt(answer.sentence) }
-      let isRefusal = answer.isOfNode && answer.status / 100 == 4 && answer.status != 408
-      guard answer.isMarked || isRefusal || Self.unmarkedCodes.contains(code) else {
+      let isRefusal = answer.isOfNode && answer.status / 100 == 4 && !answer.isWorthRetrying
+      guard answer.nodeErrorCode != nil || isRefusal || Self.unmarkedCodes.contains(code) else {
         throw Self.inDoubt("\(node.name): \(Result.success(answer).failureReason)")
       }
       if code == "path_unknown" {

@@ -79,10 +79,11 @@ extension NodeResources {
   func withFirstOutcomes(
     _ given: [SubmissionResult], of submissions: [SubmittedRecords]
   ) async -> [SubmissionResult] {
-    guard given.contains(where: \.isRefusedBySetting) else { return given }
+    guard let consistency = given.lazy.compactMap(\.lookupBeforeRefusal).first else { return given }
     let identities = submissions.flatMap(\.identities)
-    let places = given.indices.filter { given[$0].isRefusedBySetting }
-    let known = try? await prechecks(places.map { (identities[$0].id, identities[$0].fingerprint) })
+    let places = given.indices.filter { given[$0].lookupBeforeRefusal != nil }
+    let known = try? await prechecks(
+      places.map { (identities[$0].id, identities[$0].fingerprint) }, consistency)
     var results = given
     for (number, place) in places.enumerated() {
       results[place] =
@@ -91,13 +92,14 @@ extension NodeResources {
     return results
   }
 
-  /// A linearizable look-up of operations. Throws `outcome_unknown` if the node cannot make it.
+  /// Looks operations up. Throws `outcome_unknown` if the node cannot.
   func prechecks(
-    _ operations: [(id: TransactionID, fingerprint: UInt64)]
+    _ operations: [(id: TransactionID, fingerprint: UInt64)],
+    _ consistency: ReadConsistency = .linearizable
   ) async throws(HTTPProblem) -> [Precheck] {
     let isLong = operations.count > Self.shortLookupCountMax
     do throws(HTTPProblem) {
-      try await confirm(.linearizable)
+      try await confirm(consistency)
       let recalled = try await withLedger(isLong: isLong) { ledger in
         operations.map { ledger.recallPrecheck($0.id, fingerprint: $0.fingerprint) }
       }
@@ -123,15 +125,16 @@ extension HTTPProblem {
 }
 
 extension SubmissionResult {
-  /// Whether the reserve of the disk or a limit for clocks has refused it. Such a refusal can last
-  /// while the cluster still serves reads.
-  fileprivate var isRefusedBySetting: Bool {
-    guard case .refused(.unavailable(let obstacle)) = self else { return false }
+  /// How its id is looked up if a limit for clocks or the reserve of the disk has refused it.
+  fileprivate var lookupBeforeRefusal: ReadConsistency? {
+    guard case .refused(.unavailable(let obstacle)) = self else { return nil }
     return switch obstacle {
-    case .diskShort, .clockUnfit, .clockAhead, .logAhead, .leaderRefuses: true
+    // A node with a full disk stops following the log, so it could not confirm a read.
+    case .diskShort: .local
+    case .clockUnfit, .clockAhead, .logAhead, .leaderRefuses: .linearizable
     case .stopping, .notMember, .contradicted, .clockSettling, .overloaded, .noLeader, .catchingUp,
       .stalled, .behind, .notUpgraded:
-      false
+      nil
     }
   }
 }

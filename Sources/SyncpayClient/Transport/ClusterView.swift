@@ -54,11 +54,11 @@ package struct ClusterView: Sendable {
 extension NodeClient {
   /// Finds the cluster of the given nodes. Asks them for the members, and then asks each member to
   /// confirm its identity: an address can lead this client to another host than it leads the nodes
-  /// to, even to another cluster. `patience`: time that the other nodes have after the first
-  /// answer.
-  package func cluster(
-    from seeds: [NodeAddress], within limit: Duration, patience: Duration = .seconds(1)
-  ) async -> ClusterView {
+  /// to, even to another cluster.
+  package func cluster(from seeds: [NodeAddress], within limit: Duration) async -> ClusterView {
+    // The time that the other nodes have after the first answer. A frozen node must leave time for
+    // the request itself.
+    let patience = min(.seconds(1), limit / 4)
     var view = ClusterView()
     var lists: [MemberList] = []
     // Only clients that use a loopback address can reach a node that listens on one.
@@ -94,7 +94,7 @@ extension NodeClient {
     }
     // A node has answered, so the others have no more than the patience.
     let found = await self.lists(
-      of: candidates.map(\.address), within: min(limit, patience), patience)
+      of: candidates.map(\.address), within: patience, patience)
     for (candidate, answer) in zip(candidates, found) {
       guard case .success(let list) = answer else {
         if case .failure(let error) = answer { view.refusals[candidate.address.url] = error.reason }

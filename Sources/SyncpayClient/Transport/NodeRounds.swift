@@ -8,6 +8,8 @@ package struct RetryPolicy: Sendable {
   package var total: Duration
   /// Time limit for one try. Later ones get the time that has passed, so a slow answer arrives.
   package var attempt: Duration
+  /// Whether a node may wait before it answers, so that a cancelled try does not show it is frozen.
+  package var isLongPoll = false
   /// The first pause.
   package var backoffMin: Duration = .milliseconds(50)
   /// The longest pause.
@@ -29,11 +31,18 @@ package struct RetryPolicy: Sendable {
 /// does not delay each request.
 package final class SilentNodes: Sendable {
   private let urls = Mutex<Set<String>>([])
+  /// The nodes at which a long poll was cancelled, the latest last. They precede the silent ones.
+  private let suspects = Mutex<[String]>([])
 
   /// Begins with no silent node.
   package init() {}
 
-  fileprivate func note(_ node: NodeAddress, isSilent: Bool) {
+  fileprivate func note(_ node: NodeAddress, isSilent: Bool, isSuspect: Bool = false) {
+    suspects.withLock { urls in
+      urls.removeAll { $0 == node.url }
+      if isSuspect { urls.append(node.url) }
+    }
+    guard !isSuspect else { return }
     urls.withLock { urls in
       if isSilent { urls.insert(node.url) } else { urls.remove(node.url) }
     }
@@ -43,7 +52,11 @@ package final class SilentNodes: Sendable {
   fileprivate func order(of nodes: [NodeAddress], startingAt first: Int) -> [NodeAddress] {
     let urls = urls.withLock { $0 }
     let all = nodes.indices.map { nodes[(first + $0) % nodes.count] }
-    return all.filter { !urls.contains($0.url) } + all.filter { urls.contains($0.url) }
+    let suspects = suspects.withLock { $0 }
+    func rank(_ node: NodeAddress) -> Int {
+      urls.contains(node.url) ? .max : suspects.firstIndex(of: node.url) ?? -1
+    }
+    return all.sorted { rank($0) < rank($1) }
   }
 }
 
@@ -110,7 +123,7 @@ package struct NodeRounds {
       retryAfter = answer.retryAfter ?? retryAfter
       return answer
     } catch {
-      silent.note(attempt.node, isSilent: true)
+      silent.note(attempt.node, isSilent: true, isSuspect: policy.isLongPoll && Task.isCancelled)
       throw error
     }
   }

@@ -57,14 +57,14 @@ extension OutcomeCode {
 }
 
 extension Answer {
-  /// The codes with which nodes before 1.4.0 refuse a request for operations. The list is complete
-  /// because those versions never change.
+  /// The codes with which nodes before 1.4.0 refuse a request for operations. It leaves out those
+  /// that gateways use too, such as `body_too_large`. Any other code leaves doubt.
   private static let unmarkedCodes: Set<String> = [
     "account_not_allowed", "administration_elsewhere", "api_key_invalid", "authorization_repeated",
     "certificate_refused", "certificate_required", "credentials_disagree", "credentials_missing",
     "field_unknown", "field_unsupported", "other_ledger", "path_unknown", "payments_elsewhere",
     "role_missing", "tls_required", "token_refused", "too_many_failures", "too_many_payments",
-    "body_too_large",
+    "json_lone_surrogate", "json_not_utf8", "json_string_too_long", "json_too_many_members",
   ]
 
   /// Whether the body has the mark that nodes put on their errors from 1.4.0 on.
@@ -80,7 +80,7 @@ extension Answer {
     if isMarked { return code }
     let isOfField = body?["field"]?.text.map { code.hasPrefix($0 + "_") } == true
     let isKnown =
-      Self.unmarkedCodes.contains(code) || status == 400 && (isOfField || code.hasPrefix("json_"))
+      Self.unmarkedCodes.contains(code) || status == 400 && isOfField
       || [400, 409, 422].contains(status) && OutcomeCode.rejectionNames.contains(code)
     return status / 100 == 4 && isKnown ? code : nil
   }

@@ -26,6 +26,8 @@ enum FileOutcome: Sendable {
   /// There was no definite answer in time. `mayBeMade`: whether a node may have recorded it.
   case undecided(reason: String, mayBeMade: Bool)
 
+  /// Precedes the reason of a refusal that says nothing of an earlier run.
+  static let unchecked = "an earlier run may have paid it, but this one did not: "
   /// Precedes the reason of a rejection that only repeats an earlier one.
   static let usedUp = "an earlier rejection has used up this id, so it needs a new id: "
 }
@@ -146,10 +148,11 @@ struct BatchPayer: Sendable {
       }
       if isRepeated { reason = FileOutcome.usedUp + reason }
     }
-    open.follow(verdict, because: reason)
+    // Permissions are checked before the id is looked up.
+    open.follow(verdict, because: status == 403 ? FileOutcome.unchecked + reason : reason)
   }
 
-  /// The status that the payment with this id would have got alone; nil if the line is not about it.
+  /// The status that the payment with this id would have got alone; nil if it is about another.
   private static func status(of line: JSONDocument, about id: [UInt8]) -> Int? {
     let status: Int? =
       switch line["status"]?.text {

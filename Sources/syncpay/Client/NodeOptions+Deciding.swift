@@ -26,8 +26,9 @@ extension NodeOptions {
       return (answer, tries)
     case .refused(let answer):
       if format == .json { Terminal.line(answer.text.printable) }
-      // These refusals come before the node looks the id up.
-      let isUnchecked = !isNew && [401, 403, 413].contains(answer.status)
+      // These refusals come before the node looks the id up, and so does a limit before 1.4.0.
+      let isOldLimit = !answer.isMarked && answer.body?["code"] == "amount_too_large"
+      let isUnchecked = !isNew && ([401, 403, 413].contains(answer.status) || isOldLimit)
       throw CommandFailure(
         .refused,
         "\(id) was " + (await verdict(answer, of: request))

@@ -223,14 +223,14 @@ struct PayFile: Sendable {
         showAlike()
         // Programs know only the first word.
         show([payment], nodes.format == .json ? "refused" : "rejected", reason, &tally)
-      case .undecided(let reason, let mayBeMade):
+      case .undecided(let cause, let mayBeMade):
         tally.undecided += 1
         tally.hasDoubt = tally.hasDoubt || mayBeMade
         // The refusal of a whole request is reported once.
         guard batch.refusal == nil || mayBeMade else { continue }
-        // An earlier run may have paid the same ids.
+        let reason = mayBeMade ? cause : FileOutcome.unchecked + cause
         let name =
-          mayBeMade ? "undecided" : nodes.format == .json ? "not made" : "not taken in this run"
+          mayBeMade ? "undecided" : nodes.format == .json ? "not made" : "not taken"
         if alike.outcome != name || alike.reason != reason { showAlike() }
         (alike.outcome, alike.reason) = (name, reason)
         alike.payments.append(payment)

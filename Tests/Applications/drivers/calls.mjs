@@ -160,6 +160,8 @@ test("no wait outlasts its call, and no empty text is taken", async () => {
   const key = () => new Promise(() => {});
   const keyless = new s.Client(process.env.NODE_URL, { key, timeoutMs: 50 });
   await assert.rejects(keyless.send(pay()), s.Unavailable);
+  const stuck = new s.Client(process.env.NODE_URL, { fetch: key, timeoutMs: 50 });
+  await assert.rejects(stuck.send(pay()), s.Unavailable);
   const ending = new AbortController();
   const { signal } = ending;
   const lists = [client.events({ signal }), client.accounts({ signal })];
@@ -188,6 +190,8 @@ test("getters, inherited fields and proxies are read", async () => {
   }
   const group = s.group([pay()], hidden({ metadata: hidden({ order: "17" }) }));
   assert.deepEqual(group.fields.metadata, { order: "17" });
+  assert.deepEqual(s.refund(hidden({ ...fields, label: "own" })).fields, fields);
+  assert.throws(() => s.refund(hidden({ payment: "p", ammount: 1 })), TypeError);
   assert.throws(() => s.capture({ hold: "h", final: () => false }), TypeError);
   assert.equal(await client.account(ann, hidden({ currency: "CHF" })), null);
 });
@@ -200,7 +204,12 @@ test("an option that would be ignored is refused", async () => {
     await assert.rejects(client.dryRun(payment, options), TypeError);
     assert.throws(() => new s.Client(process.env.NODE_URL, options), TypeError);
   }
+  await assert.rejects(client.send({ ...payment, dry_run: true }), TypeError);
   assert.equal(await client.operation(payment.id), null);
+  assert.throws(() => s.refund({ payment: "p" }, { idempotencyKey: "k" }), TypeError);
+  assert.equal([{ payment: "p" }].map(s.refund).length, 1);
+  const mistyped = { sender: "a", shares: [["b", 1]], amount: 1, decimals: 2, curency: "EUR" };
+  assert.throws(() => s.split(mistyped), TypeError);
 });
 
 test("require and import give the same classes", () => {

@@ -47,7 +47,7 @@ def file(payments):
     words = [word] * len(payments)
     pattern = r"^lines? (\d+)(?: to (\d+))?[^:]*: ([a-z ]+): (.*)"
     for first, last, outcome, reason in re.findall(pattern, done.stdout, re.MULTILINE):
-        known = {"undecided": "in_doubt", "not taken in this run": "unavailable"}.get(outcome)
+        known = {"undecided": "in_doubt", "not taken": "unavailable"}.get(outcome)
         for line in range(int(first), int(last or first) + 1):
             words[line - 2] = known or f"{outcome}:{code(reason)}"
     return words

@@ -8,18 +8,18 @@ from .answers import Fields
 
 # The codes with which nodes before 1.4.0, which do not mark their errors, refuse a batch request.
 UNMARKED_CODES = frozenset({
-    "api_key_invalid", "authorization_repeated", "body_too_large", "certificate_refused",
+    "api_key_invalid", "authorization_repeated", "certificate_refused", "json_lone_surrogate",
     "certificate_required", "credentials_disagree", "credentials_missing", "other_ledger",
     "path_unknown", "payments_elsewhere", "role_missing", "tls_required", "token_refused",
-    "too_many_failures", "too_many_payments",
+    "too_many_failures", "too_many_payments", "json_not_utf8", "json_string_too_long",
+    "json_too_many_members",
 })  # fmt: skip
 
 
 def is_of_node(status: int, error: Fields) -> bool:
     """Whether a node has written an error response, and not a gateway."""
-    code = error["code"]
-    is_known = code in UNMARKED_CODES or status == 400 and code.startswith("json_")
-    return error.get("source") == "syncpay" or status // 100 == 4 and is_known
+    is_known = status // 100 == 4 and error["code"] in UNMARKED_CODES
+    return error.get("source") == "syncpay" or is_known
 
 
 def leaves_doubt(status: int, code: str) -> bool:

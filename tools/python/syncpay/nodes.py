@@ -134,17 +134,21 @@ class Nodes:
                     raise Unavailable("; ".join(map(": ".join, causes.items())))
                 # Later tries wait longer, so that a slow answer arrives.
                 silence = max(TRY_SECONDS, time.monotonic() - began)
+                reply, is_waiting = None, False
                 try:
-                    reply = None
                     if url not in self.confirmed:
                         reply = yield from self._confirm(url, silence, deadline)
                     if reply is None:
+                        is_waiting = wait > 0
                         reply = yield self._request(url, silence + wait, deadline, **request())
                         if is_final(reply):
                             return reply
                 except GeneratorExit:
-                    # The caller's own deadline has passed, so the node may be frozen.
-                    self._demote(url)
+                    # The caller's own deadline has passed, so the node may be frozen. After a long
+                    # poll, the next call checks that first.
+                    self.confirmed -= {url}
+                    if not is_waiting:
+                        self._demote(url)
                     raise
                 reply.raise_refusal()
                 causes[_without_passwords(url)] = reply.cause

@@ -4,17 +4,17 @@
 import type { Refused } from "./errors.js";
 
 /** The codes with which nodes before 1.4.0, which do not mark their errors, refuse a batch request. */
-const unmarkedCodes = `api_key_invalid authorization_repeated body_too_large certificate_refused
+const unmarkedCodes =
+  `api_key_invalid authorization_repeated json_lone_surrogate certificate_refused
   certificate_required credentials_disagree credentials_missing other_ledger path_unknown
   payments_elsewhere role_missing tls_required token_refused too_many_failures
-  too_many_payments`.split(/\s+/);
+  too_many_payments json_not_utf8 json_string_too_long json_too_many_members`.split(/\s+/);
 
 const isClientError = (status: number): boolean => status >= 400 && status < 500;
 
 /** Whether a node has written an error response, and not a gateway. */
 export function isOfNode({ status, code, fields }: Refused): boolean {
-  const isKnown = unmarkedCodes.includes(code) || (status === 400 && code.startsWith("json_"));
-  return fields.source === "syncpay" || (isClientError(status) && isKnown);
+  return fields.source === "syncpay" || (isClientError(status) && unmarkedCodes.includes(code));
 }
 
 /** Whether a try may have made an operation in spite of a node's own error. */

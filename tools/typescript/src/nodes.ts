@@ -3,7 +3,7 @@
 import { list, object } from "./answers.js";
 import { Refused, Unavailable } from "./errors.js";
 import { known } from "./options.js";
-import { attempt, isLasting, type Reply } from "./transport.js";
+import { attempt, fetchOnce, isLasting, type Reply } from "./transport.js";
 import { pause, requireLive } from "./waiting.js";
 
 export interface ClientOptions {
@@ -80,7 +80,7 @@ export class Nodes {
   }
 
   async #try(url: string, question: Question, { began, deadline }: Span): Promise<Reply> {
-    const { key: given, fetch: send = fetch } = this.#options;
+    const { key: given, fetch: send = fetchOnce } = this.#options;
     const headers: Record<string, string> = { "Content-Type": "application/json" };
     // Later tries wait longer, so that a slow answer arrives.
     const limitMs = Math.max(tryMs, performance.now() - began);
@@ -163,7 +163,10 @@ export class Nodes {
         if (isLasting(reply)) throw reply.problem;
         causes.set(url, reply.cause);
         // It has failed: it is asked last from now on, and may be another node by then.
-        this.#urls = [...this.#urls.filter((other) => other !== url), url];
+        // If the caller has only ended a long poll, it keeps its place, and the next call checks it.
+        if (failure || !question.waitMs || !signal?.aborted) {
+          this.#urls = [...this.#urls.filter((other) => other !== url), url];
+        }
         this.#confirmed.clear();
         restMs = Math.max(restMs, reply.retryAfterMs ?? 0);
         isOtherLedger &&= reply.problem?.code === "other_ledger";

@@ -1,8 +1,9 @@
 // What can be asked of the ledger. Without a currency, it is USD. A day is like "2026-11-30".
+// biome-ignore-all lint/complexity/noArguments: The types must not allow the argument that is refused.
 
 import { type Amount, exact, fromMinorUnits, toMinorUnits } from "./amounts.js";
 import type { Fields, Metadata } from "./answers.js";
-import { plain } from "./options.js";
+import { known, namesOf, optionHint, plain, refuseMisplaced } from "./options.js";
 
 const texts = "reference metadata value_date";
 const transfer = `sender receiver amount currency balancing timeout_seconds ${texts}`;
@@ -27,12 +28,21 @@ const fieldNames: Record<string, string | undefined> = {
  */
 function fieldsOf(given: object, type = (given as Fields).type): Fields {
   const fields: Fields = { ...given, type };
-  for (const name of `transaction_id ${fieldNames[String(type)] ?? "amount"}`.split(" ")) {
+  const names = `transaction_id ${fieldNames[String(type)] ?? "amount"}`.split(" ");
+  for (const name of names) {
     const value = name in fields ? fields[name] : (given as Fields)[name];
     if (typeof value === "function" || typeof value === "symbol") {
       throw new TypeError(`${name} is a value, and not a ${typeof value}`);
     }
     if (value !== undefined) fields[name] = value;
+  }
+  // A class may have other getters for its own use, unless one could be a mistyped amount.
+  const others = namesOf(given).filter((name) => !(name in fields) && !names.includes(name));
+  refuseMisplaced(others);
+  if (others.length && fields.amount === undefined && (type === "refund" || type === "capture")) {
+    throw new TypeError(
+      `a ${type} without an amount moves all, and ${others[0]} is no field of it`,
+    );
   }
   if ("toJSON" in fields) throw new TypeError("the fields of an operation have no toJSON");
   if (Array.isArray(fields.operations)) {
@@ -79,7 +89,11 @@ function refusingLoss(name: string, value: unknown): unknown {
   return name === "metadata" && value && typeof value === "object" ? plain(value) : value;
 }
 
-function make(type: string, given: object): Operation {
+/** `extra` is an argument too many. It may be the index that `map` passes, but not options. */
+function make(type: string, given: object, extra: unknown): Operation {
+  if (extra !== undefined && typeof extra !== "number" && extra !== given) {
+    throw new TypeError(`an operation takes no options${optionHint}`);
+  }
   const fields = fieldsOf(given, type);
   if ("transaction_id" in fields || "id" in fields) throw new TypeError("give an id with withId()");
   for (const [name, value] of Object.entries(fields)) {
@@ -118,31 +132,31 @@ interface OfAccount {
 
 /** Moves money. */
 export function payment(fields: Transfer & Dated): Operation {
-  return make("payment", fields);
+  return make("payment", fields, arguments[1]);
 }
 
 /** Reserves money. */
 export function hold(fields: Transfer & Texts & { timeout_seconds?: number }): Operation {
-  return make("hold", fields);
+  return make("hold", fields, arguments[1]);
 }
 
 /** Moves what the hold with this id has reserved: `amount`, or all that remains. */
 export function capture(
   fields: Dated & { hold: string; member?: number; amount?: Amount; final?: boolean },
 ): Operation {
-  return make("capture", fields);
+  return make("capture", fields, arguments[1]);
 }
 
 /** Releases the hold with this id. */
 export function voidHold(fields: Texts & { hold: string; member?: number }): Operation {
-  return make("void", fields);
+  return make("void", fields, arguments[1]);
 }
 
 /** Moves money back along the payment, capture or group with this id. */
 export function refund(
   fields: Dated & { payment: string; member?: number; amount?: Amount },
 ): Operation {
-  return make("refund", fields);
+  return make("refund", fields, arguments[1]);
 }
 
 /** A member of a group that rejects the group unless the account meets all that is given. */
@@ -155,20 +169,20 @@ export function check(
     available_max?: Amount;
   },
 ): Operation {
-  return make("check", fields);
+  return make("check", fields, arguments[1]);
 }
 
 /** Applies all of its members or none. Their own ids are not used. */
 export function group(members: Iterable<Operation>, fields: Dated = {}): Operation {
   const operations = [...members].map((member) => member.fields);
-  return make("group", { ...fieldsOf(fields, "group"), operations });
+  return make("group", { ...fieldsOf(fields, "group"), operations }, arguments[2]);
 }
 
 /** Opens an account. `floor` may be "unlimited". */
 export function openAccount(
   fields: OfAccount & { floor?: Amount; ceiling?: Amount; metadata?: Metadata },
 ): Operation {
-  return make("open_account", fields);
+  return make("open_account", fields, arguments[1]);
 }
 
 /** Changes what is given. Null removes a floor or a ceiling. */
@@ -181,17 +195,17 @@ export function changeAccount(
     expected_version?: number;
   },
 ): Operation {
-  return make("change_account", fields);
+  return make("change_account", fields, arguments[1]);
 }
 
 /** Defines a currency outside ISO 4217. */
 export function defineCurrency(fields: { currency: string; decimals: number }): Operation {
-  return make("define_currency", fields);
+  return make("define_currency", fields, arguments[1]);
 }
 
 /** Closes all days up to and including one, for good. */
 export function closePeriod(fields: { through: string }): Operation {
-  return make("close_period", fields);
+  return make("close_period", fields, arguments[1]);
 }
 
 /**
@@ -209,9 +223,7 @@ export function split(fields: {
   decimals: number;
 }): Operation[] {
   const { sender, currency, decimals } = fields;
-  for (const name of texts.split(" ")) {
-    if ((fields as Fields)[name] !== undefined) throw new TypeError(`give ${name} to the group`);
-  }
+  known(fields, ["sender", "shares", "amount", "currency", "decimals"]);
   const units = toMinorUnits(fields.amount, decimals);
   const shares = [...fields.shares];
   const weights = shares.map(([, share]) => toMinorUnits(share, 18));

@@ -2,18 +2,31 @@
 
 import type { Fields } from "./answers.js";
 
-/** A plain copy, with the values of getters and of inherited properties. Each is read once. */
-export function plain<T extends object>(given: T): { [Name in keyof T]: T[Name] } {
-  if (Object.prototype.toString.call(given) !== "[object Object]") {
-    throw new TypeError("options and metadata are objects with named properties");
-  }
+export const optionHint = "; withId() gives an operation its id, and dryRun() tries it out";
+
+/** The names of an object's properties, with its getters and what it inherits. */
+export function namesOf(given: object): string[] {
   const names = new Set<string>();
   for (let level: object | null = given; level; level = Object.getPrototypeOf(level)) {
     for (const [name, property] of Object.entries(Object.getOwnPropertyDescriptors(level))) {
       if (property.enumerable || (property.get && name !== "__proto__")) names.add(name);
     }
   }
-  return Object.fromEntries([...names].map((name) => [name, (given as Fields)[name]])) as T;
+  return [...names];
+}
+
+/** Throws for a property that asks for an id or a dry run in a place where it would be ignored. */
+export function refuseMisplaced(names: string[]): void {
+  const name = names.find((one) => /^(idempotency|dry_?run$|transaction_?id$)/i.test(one));
+  if (name) throw new TypeError(`${name} has no effect here${optionHint}`);
+}
+
+/** A plain copy, with the values of getters and of inherited properties. Each is read once. */
+export function plain<T extends object>(given: T): { [Name in keyof T]: T[Name] } {
+  if (Object.prototype.toString.call(given) !== "[object Object]") {
+    throw new TypeError("options and metadata are objects with named properties");
+  }
+  return Object.fromEntries(namesOf(given).map((name) => [name, (given as Fields)[name]])) as T;
 }
 
 /** A plain copy of options. Throws for any other name, since ignoring it could move money. */

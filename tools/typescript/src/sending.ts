@@ -5,13 +5,11 @@ import { endsDoubt, isTransient, leavesDoubt } from "./classifier.js";
 import { InDoubt, Refused, Rejected, SyncpayError } from "./errors.js";
 import type { CallOptions, Nodes } from "./nodes.js";
 import { Operation } from "./operations.js";
-import { known } from "./options.js";
+import { known, namesOf, optionHint, refuseMisplaced } from "./options.js";
 import { problemOf, type Reply } from "./transport.js";
 
 /** Most operations and bytes in one request. nginx takes 1 MiB by default. */
 const listMax = { count: 1000, bytes: 1_000_000 };
-
-const optionHint = "; withId() gives an operation its id, and dryRun() tries it out";
 
 export type Outcome = answers.LedgerEvent | SyncpayError;
 
@@ -28,6 +26,7 @@ interface Line {
 function asLine(operation: Operation): Line {
   if (!operation.fields) throw new TypeError("make an operation with payment() or the like");
   // It may have been stored as JSON, or changed.
+  refuseMisplaced(namesOf(operation));
   const { id, fields } = new Operation(operation.fields, operation.id);
   return { id, type: fields.type, json: JSON.stringify({ ...fields, transaction_id: id }) };
 }

@@ -31,8 +31,21 @@ export interface Attempt {
 const unconnected =
   /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
 
-/** After the answer 421, Node 20 repeats a request by itself, and may fail to send its body. */
-const bodyUnsent = "UND_ERR_REQ_CONTENT_LENGTH_MISMATCH";
+/** After a 421, Node's fetch repeats a request and hides that response, unless the body is a stream. */
+export const fetchOnce: typeof fetch = (url, options) => {
+  const { process } = globalThis as { process?: { versions?: { undici?: string } } };
+  if (!process?.versions?.undici || typeof options?.body !== "string") return fetch(url, options);
+  const bytes = new TextEncoder().encode(options.body);
+  const body = new ReadableStream({
+    start(stream) {
+      stream.enqueue(bytes);
+      stream.close();
+    },
+  });
+  const headers = { ...options.headers, "Content-Length": String(bytes.length) };
+  const streamed = { ...options, headers, body, duplex: "half", credentials: "omit" };
+  return fetch(url, streamed as RequestInit);
+};
 
 export function problemOf(status: number, body: Fields): Refused {
   return new Refused(status, text(body.code), text(body.error), body);
@@ -84,8 +97,7 @@ export async function attempt(send: typeof fetch, request: Attempt): Promise<Rep
     timer = setTimeout(end, Math.min(request.silenceMs, request.deadline - performance.now()));
   };
   const forget = onAbort(signal, end);
-  try {
-    wait();
+  async function exchange(): Promise<Reply> {
     const method = body === undefined ? "GET" : "POST";
     const answer = await send(url, {
       method,
@@ -98,9 +110,18 @@ export async function attempt(send: typeof fetch, request: Attempt): Promise<Rep
     let content = "";
     for (let piece = await reader?.read(); piece && !piece.done; piece = await reader?.read()) {
       content += piece.value;
+      if (ending.signal.aborted) break;
       if (performance.now() < request.deadline) wait();
     }
     return reply(answer, content, body === undefined || url.endsWith("?dry_run=true"));
+  }
+  try {
+    wait();
+    // An abort does not end every fetch, for example that of a body with a wrong encoding.
+    return await new Promise<Reply>((resolve, reject) => {
+      ending.signal.addEventListener("abort", reject);
+      exchange().then(resolve, reject);
+    });
   } catch (error) {
     const { cause, message } = Object(error) as {
       cause?: { code?: string; message?: string };
@@ -109,7 +130,7 @@ export async function attempt(send: typeof fetch, request: Attempt): Promise<Rep
     const said = ending.signal.aborted
       ? "no answer in time"
       : cause?.message || cause?.code || message || "fetch has failed";
-    const isUnsent = cause?.code === bodyUnsent || unconnected.test(cause?.code ?? "");
+    const isUnsent = unconnected.test(cause?.code ?? "");
     return { status: 0, cause: said, mayHaveRecorded: !isUnsent };
   } finally {
     clearTimeout(timer);
