@@ -62,7 +62,7 @@ function clocks({ node_id: name, clock, peer_health: peers }, tolerance) {
   const all = [
     { name, offset: -clock.correction, bound: clock.bound },
     ...Object.entries(peers).flatMap(([name, peer]) => peer.clock_offset === null || !peer.healthy ? []
-      : [{ name, offset: peer.clock_offset - clock.correction, bound: peer.clock_offset_bound ?? 0 }]),
+      : [{ name, offset: peer.clock_offset, bound: peer.clock_offset_bound ?? 0 }]),
   ].sort((a, b) => a.name.localeCompare(b.name));
   const range = Math.max(tolerance ?? 0, ...all.map(({ offset, bound }) => Math.abs(offset) + bound));
   const reference = { external: "time servers", cluster: "the nodes' median" }[clock.reference] ?? "its own host";

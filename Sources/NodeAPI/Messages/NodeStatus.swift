@@ -169,7 +169,7 @@ package struct PeerStatus: Sendable {
   package var matchIndex: LogIndex?
   /// Number of batches it is behind this leader; nil if this node does not lead.
   package var lagBatches: UInt64?
-  /// Its clock minus this node's clock, nanoseconds; nil if not measured.
+  /// Its raw clock minus this node's corrected time, nanoseconds; nil if not measured.
   package var clockOffsetNanoseconds: Int64?
   /// The last eight clock exchanges, one bit each: 1 for answered, the newest in the lowest bit.
   /// Nil before the first.
