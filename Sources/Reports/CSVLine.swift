@@ -1,6 +1,5 @@
-package import Bytes
+import Bytes
 package import HybridTime
-package import LedgerRecords
 import PlainText
 
 /// Builds one line of CSV (RFC 4180).
@@ -52,43 +51,11 @@ package struct CSVLine {
   package mutating func end() { bytes.append(contentsOf: [0x0d, 0x0a]) }
 }
 
-// MARK: - Events
+// MARK: - Stamps
 
 extension CSVLine {
-  /// The columns of ``event(_:in:moved:)``.
-  package static let eventColumns = [
-    "kind", "transaction_id", "sender", "receiver", "amount", "currency", "reference", "text",
-  ]
   /// The columns of ``stamp(_:)``.
   package static let stampColumns = ["node", "bound_ns", "clock_status", "clock_reference"]
-
-  /// Appends the content of a record. The fields of a payment are empty for other events, which
-  /// have a text instead.
-  package mutating func event(
-    _ record: Record, in records: borrowing RawSpan, moved: Int128? = nil
-  ) throws(DecodeError) {
-    let client = try ClientRecord(record, in: records)
-    guard let draft = client?.payment(moved: moved, in: records) else {
-      let content = try record.content(in: records)
-      field(content.jsonKind)
-      field(text: client?.id(in: records).text ?? "")
-      for _ in 1...5 { field("") }
-      return field(text: content.text)
-    }
-    event(draft)
-  }
-
-  /// Appends a payment in the same way.
-  package mutating func event(_ draft: PaymentDraft) {
-    field("payment")
-    field(text: draft.id.text)
-    field(name: draft.sender)
-    field(name: draft.receiver)
-    field(Amount.text(minorUnits: draft.amountMinorUnits, currency: draft.currency))
-    field(draft.currency.code)
-    field(name: draft.reference ?? [])
-    field("")
-  }
 
   /// Appends the node and the state of its clock.
   package mutating func stamp(_ stamp: Stamp) {

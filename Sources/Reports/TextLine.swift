@@ -76,9 +76,8 @@ package struct TextLine {
 extension TextLine {
   /// Appends the content of a record. For a payment: the id, the amount, the currency and both
   /// accounts, padded to `partiesWidth`. With `partiesWidth` 0, no further cell may follow.
-  /// `moved`: see ``Ledger/Outcome/movedMinorUnits``.
   package mutating func event(
-    _ record: Record, in records: borrowing RawSpan, partiesWidth: Int, moved: Int128? = nil
+    _ row: EventRow, _ record: Record, in records: borrowing RawSpan, partiesWidth: Int
   ) throws(DecodeError) {
     if record.kind == .payment {
       let view = try TransferView(record, in: records)
@@ -88,18 +87,18 @@ extension TextLine {
         cell.append(contentsOf: " → ".utf8)
         ReportText.appendSafe(view.receiver, of: records, to: &cell)
       }
-    } else if let moved,
-      let draft = try ClientRecord(record, in: records)?.payment(moved: moved, in: records)
+    } else if row.moved != nil || row.movement != nil,
+      let draft = try record.detailedOperation(in: records).flatMap(row.payment)
     {
       event(draft, partiesWidth: partiesWidth)
     } else {
-      let text = try record.content(in: records).text
+      let text = try row.text(record, in: records)
       if partiesWidth == 0 { append(text) } else { cell(width: 30) { $0 += text.utf8 } }
     }
   }
 
   /// Appends a payment in the same way.
-  package mutating func event(_ draft: PaymentDraft, partiesWidth: Int) {
+  private mutating func event(_ draft: PaymentDraft, partiesWidth: Int) {
     cell(width: 30) { $0 += draft.id.bytes }
     payment(draft.amountMinorUnits, draft.currency, partiesWidth) {
       $0 += "\(ReportText.safe(draft.sender)) → \(ReportText.safe(draft.receiver))".utf8

@@ -20,7 +20,8 @@ struct FindCommand: ParsableCommand {
       the payments from or to this account.
 
       The indexes do not say whether the ledger applied or rejected a payment: timeline shows the \
-      outcome. A time without zone is UTC, and a date means its beginning in UTC.
+      outcome. If a balancing operation or an expiry is found, the log is replayed for its \
+      amount. A time without zone is UTC, and a date means its beginning in UTC.
 
       With any other filter it replays the certainly committed log, and finds the operations that \
       `syncpay find` finds, with their outcomes. \(SearchOptions.discussion)

@@ -258,7 +258,7 @@ SCENARIOS = {
             for day in [1, *[2] * 1000, 3, 4]
         )),
         ("movements eve 2020-01-02 2020-01-03", "1.00 1001 2020-01-03 1002.00"),
-    ],  # fmt: skip
+    ],
     "slow answers": [
         answers(lambda answer: time.sleep(4.3) or [answer]),
         (f"send {A}", "again"),
@@ -336,7 +336,7 @@ SCENARIOS = {
         lambda world: setattr(world, "byte_count_max", 50_000),
         (
             "send " + " ".join(LONG),
-            # A proxy's 413 is not a node's word, so it leaves doubt about what is not applied later.
+            # A proxy's 413 is not a node's word, so what is not applied later stays in doubt.
             "(applied ){7}in_doubt (applied ){1092}in_doubt( applied){99}",
         ),
         (f"send {LONG[7]}", "refused:same_account"),

@@ -129,7 +129,8 @@ def test_only_single_payments_of_one_principal_without_ids_are_merged(guarded):
     assert count("/pay", plain(amount=50.0, currency="USD")) == 0
     assert count("/payment", plain(), other) == 1
     assert count("/payment", plain("own")) == 1
-    for more in {"reference": "r"}, {"metadata": {"a": "1", "b": "2"}}, {"value_date": "2020-01-02"}:
+    pairs = {"a": "1", "b": "2"}
+    for more in {"reference": "r"}, {"metadata": pairs}, {"value_date": "2020-01-02"}:
         assert count("/v1/payments", plain(**more)) == 1
     assert count("/v1/payments", plain(metadata={"b": "2", "a": "1"})) == 0
     assert count("/v1/payments", [plain()]) == 2

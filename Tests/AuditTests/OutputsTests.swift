@@ -215,8 +215,11 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     let timeline = try check(page, ["timeline"]) {
       _ = try log.writeTimeline(timelineOptions, to: $0)
     }
-    // The test of holds with real nodes has rows with the first two.
-    #expect(timeline == ["member", "operation_type", "provenance.made_at"])
+    // Tests/Applications/test_reports.py has rows with these.
+    let ofOperations: Set = [
+      "hold", "member", "operation_type", "original_member", "payment", "value_date",
+    ]
+    #expect(timeline == ofOperations.union(["provenance.made_at"]))
     let id = try #require(SearchSubject(id: "with-reference"))
     let find = try check(page, ["find"]) {
       for subject in [id, .sequence(EventSequence(1))] {

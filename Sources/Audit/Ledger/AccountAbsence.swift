@@ -10,7 +10,7 @@ package enum AccountAbsence: Hashable, Sendable {
   case unread
   /// Only pending payments name it, and the report leaves them out.
   case pending(UInt64)
-  /// Payments name it, but the ledger applied none of them.
+  /// Operations name it, but none of them moved money.
   case notApplied(UInt64)
   /// Its first posting is after the requested moment.
   case later(than: String, first: EventSequence, time: Int64)
@@ -27,13 +27,13 @@ package enum AccountAbsence: Hashable, Sendable {
       "No posting of account \(name) is proven committed; of the pending payments "
         + "\(ReportText.grouped(count)) \(count == 1 ? "concerns" : "concern") it."
     case .notApplied(let count):
-      "Account \(name) has no postings: \(ReportText.count(count, "payment")) "
-        + "\(count == 1 ? "names" : "name") it, and none was applied."
+      "Account \(name) has no postings: \(ReportText.count(count, "operation")) "
+        + "\(count == 1 ? "names" : "name") it, and none moved money."
     case .later(let moment, let first, let time):
       "Account \(name) has no postings up to \(moment); the first is event \(first.rawValue) at "
         + "\(TimeText.exact(time))."
     case .notRequested(let count):
-      "Account \(name) is in \(ReportText.count(count, "payment")) of this log, none of which was "
+      "Account \(name) is in \(ReportText.count(count, "event")) of this log, none of which was "
         + "requested."
     }
   }

@@ -24,7 +24,7 @@ struct PossibleChange: Hashable, Sendable {
 struct AccountRange: Hashable, Sendable {
   /// From the payments that certainly count, in minor units.
   var certain: Int128 = 0
-  /// From the payments astride the time. Each one counts or not, independently of the others.
+  /// From the operations astride the time. Each one counts or not, independently of the others.
   var astride = PossibleChange()
   /// From the payments whose time no stamp proves.
   var undatable = PossibleChange()
@@ -120,13 +120,23 @@ struct BalancesAtTime: Sendable {
     case .certain:
       accounts[key, default: AccountRange()].certain += entry.change
       if entry.side == .debit { certainCount += 1 }
-    case .astride:
-      accounts[key, default: AccountRange()].astride.take(entry.change)
-      if isListed { astride.take(timed) }
-    case .undatable:
-      accounts[key, default: AccountRange()].undatable.take(entry.change)
-      if isListed { undatable.take(timed) }
+    case .astride: if isListed { astride.take(timed) }
+    case .undatable: if isListed { undatable.take(timed) }
     case .after: break
+    }
+  }
+
+  /// Widens the ranges by the entries of one operation. It is atomic, so only its net effect on
+  /// each account can count.
+  mutating func takeUncertain(_ entries: [NamedEntry], _ certainty: MomentCertainty) {
+    guard certainty == .astride || certainty == .undatable else { return }
+    let changes = entries.lazy.filter(\.entry.type.movesMoney).map { ($0.account, $0.entry.change) }
+    for (key, change) in Dictionary(changes, uniquingKeysWith: +) {
+      if certainty == .astride {
+        accounts[key, default: AccountRange()].astride.take(change)
+      } else {
+        accounts[key, default: AccountRange()].undatable.take(change)
+      }
     }
   }
 
@@ -183,8 +193,8 @@ extension BalancesAtTime {
     let sections = [
       astride.section(
         "\(ReportText.count(astride.count, "payment")) astride \(text): each was made either "
-          + "before or after it, independently of the others. The balances exclude them; least and "
-          + "greatest take all of them into account."
+          + "before or after it, and those of one operation together. The balances exclude them; "
+          + "least and greatest take all of them into account."
       ),
       undatable.section(
         "\(ReportText.count(undatable.count, "payment")) whose time no stamp proves, neither the "

@@ -86,6 +86,7 @@ extension AgreedLog {
     guard certainty != .after else { return }
     let entries = ledger.entries(of: event, concerning: past.moment == .end ? account : nil)
     guard !entries.isEmpty else { return }
+    past.takeUncertain(entries, certainty)
     let id = event.client(in: records)?.id(in: records)
     for named in entries {
       if named.entry.step != nil { past.takeHeld(after: named.entry, of: named.account) }
@@ -131,21 +132,19 @@ extension AgreedLog {
   }
 
   /// Why no posting of `account` counts at `moment`, from another pass over the log up to `limit`.
-  /// Nil if no payment there names the account.
+  /// Nil if no operation there names the account.
   private func reasonForAbsence(
     of account: [UInt8], through limit: LogIndex, _ moment: LedgerMoment
   ) -> AccountAbsence? {
     var namedCount: UInt64 = 0
     var first: (sequence: EventSequence, time: Int64)?
     do throws(AuditError) {
-      _ = try replay(through: limit, listing: .none) { _, records, outcomes, ledger in
+      _ = try replay(through: limit, listing: .all) { _, records, outcomes, ledger in
         var events = AppliedEvents(records, outcomes)
         while let event = events.next(in: records, of: ledger) {
-          guard event.record.isPayment,
-            event.client(in: records)?.concerns(account, in: records) == true
-          else { continue }
-          namedCount += 1
-          guard event.outcome.code == .applied else { continue }
+          if event.client(in: records)?.concerns(account, in: records) == true { namedCount += 1 }
+          let entries = ledger.entries(of: event, concerning: account)
+          guard entries.contains(where: \.entry.type.movesMoney) else { continue }
           first = (event.sequence, event.stamp(in: records).correctedNanoseconds)
           return .stop
         }

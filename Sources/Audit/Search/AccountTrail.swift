@@ -1,35 +1,41 @@
 import Bytes
-import Ledger
+package import Ledger
 
 /// Finds the operations that concern an account, in the order of the log. A capture, a void or a
 /// refund names no account: it concerns those of its original.
-struct AccountTrail {
-  /// The operations and members so far that concern the account, and their groups.
-  private var known: Set<StepName> = []
+package struct AccountTrail {
+  /// The operations and members so far that concern the account, and their groups. A busy account
+  /// has millions, so only randomly keyed 64-bit hashes of their names are kept.
+  private var known: Set<Int> = []
   /// Whether any record so far has named another operation.
   private(set) var hasReferences = false
 
-  /// Whether the next record concerns the account with this name.
-  mutating func follows(
-    _ client: ClientRecord, _ record: Record, of name: [UInt8], in records: borrowing RawSpan
+  package init() {}
+
+  /// Whether the next record concerns the account with this name. `isFirst`: false if an earlier
+  /// record has its id, so that later ones cannot refer to it.
+  package mutating func follows(
+    _ client: ClientRecord, _ record: Record, of name: [UInt8], in records: borrowing RawSpan,
+    isFirst: Bool = true
   ) -> Bool {
     if record.isPayment {
       guard client.concerns(name, in: records) else { return false }
-      known.insert(StepName(client.id(in: records)))
+      if isFirst { known.insert(StepName(client.id(in: records)).hashValue) }
       return true
     }
     let operation = client.operation(in: records)
     var isFound = false
     for (place, member) in operation.members.enumerated() {
-      let original = member.references.first?.name
+      let original = member.references.first?.name.hashValue
       if original != nil { hasReferences = true }
       guard original.map(known.contains) ?? member.accounts.contains(where: { $0.name == name })
       else {
         continue
       }
       isFound = true
-      known.insert(StepName(operation.id))
-      if operation.isGroup { known.insert(StepName(operation.id, member: place)) }
+      guard isFirst else { break }
+      known.insert(StepName(operation.id).hashValue)
+      if operation.isGroup { known.insert(StepName(operation.id, member: place).hashValue) }
     }
     return isFound
   }

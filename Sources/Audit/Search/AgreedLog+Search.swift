@@ -2,6 +2,7 @@ import Books
 import Bytes
 import HybridTime
 import Ledger
+import Reports
 import SegmentLog
 
 extension AgreedLog {
@@ -35,12 +36,40 @@ extension AgreedLog {
         found.append(
           FoundEvent(
             sequence: event.sequence, index: header.index, segment: base.segments[place.segment].id,
-            stamp: stamp, record: record.bytes, outcome: event.outcome.code))
+            stamp: stamp, record: record.bytes, outcome: event.outcome.code,
+            row: EventRow(event, ledger)))
       }
       if newestFirst, found.count / 2 > limit { found.removeFirst(found.count - limit) }
       return !newestFirst && found.count >= limit ? .stop : .proceed
     }
     if newestFirst || found.count < limit { try requireEnd() }
     return Array((newestFirst ? found.reversed() : found).prefix(limit))
+  }
+
+  /// Replays the log up to the last of some events, and gives them their outcomes and steps.
+  func replayed(_ given: [FoundEvent]) throws(AuditError) -> [FoundEvent] {
+    let places = Dictionary(zip(given.map(\.sequence), given.indices)) { $1 }
+    var (found, reader) = (given, EventRowReader())
+    _ = try replay(through: given.map(\.index).max() ?? .zero, listing: .stepped) {
+      _, records, outcomes, ledger in
+      var events = AppliedEvents(records, outcomes)
+      while let event = events.next(in: records, of: ledger) {
+        let row = reader.row(of: event, in: records, ledger)
+        guard let place = places[event.sequence] else { continue }
+        (found[place].row, found[place].outcome) = (row, event.outcome.code)
+      }
+      return .proceed
+    }
+    return found
+  }
+}
+
+extension FoundEvent {
+  /// Whether its record alone would mislead: it has a limit instead of its amount, or is an expiry.
+  var needsReplay: Bool {
+    let bytes = record
+    guard let first = try? Record(firstOf: bytes.span.bytes) else { return false }
+    let operation = try? first.detailedOperation(in: bytes.span.bytes)
+    return first.kind == .expiry || operation?.content.isBalancing == true
   }
 }

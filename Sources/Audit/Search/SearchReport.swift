@@ -38,7 +38,14 @@ package struct SearchReport: Sendable {
     // One more than requested, to know whether there are more.
     let found = try search.find(
       subject, limit: limit == .max ? limit : limit + 1, newestFirst: newestFirst)
-    let events = Array(found.prefix(limit))
+    var events = Array(found.prefix(limit))
+    let counted = ByteCountingFiles(files)
+    // A look-up also works in a part of a log, which cannot be replayed and has no outcomes.
+    if events.contains(where: \.needsReplay),
+      let replayed = try? AgreedLog([path], in: counted, isInUse: isInUse).replayed(events)
+    {
+      events = replayed
+    }
     self.events = events
     self.limit = limit
     hasMore = found.count > limit
@@ -49,7 +56,6 @@ package struct SearchReport: Sendable {
     provenance.lastIndex = search.lastBatch?.index
     provenance.chainHash = search.lastBatch?.hash
     self.provenance = provenance
-    let counted = ByteCountingFiles(files)
     // If batches are missing at the log's end, the requested event may be among them.
     if !subject.isOne || events.isEmpty,
       let end = try? AgreedLog(
@@ -78,7 +84,7 @@ package struct SearchReport: Sendable {
     let last = hasMore && !newestFirst ? found[limit].index : log.committed
     (byteCount, unsealedCount) = (log.base.byteCount(through: last), 0)
     segmentCount = log.base.place(last).map { $0.segment + 1 } ?? 0
-    (provenance, statement) = (log.provenance(through: last), nil)
+    (provenance, statement) = (log.provenance(through: last), log.statement())
   }
 
   /// Whether a missing result may be in a batch that cannot be read.
@@ -145,7 +151,8 @@ package struct SearchReport: Sendable {
       $0.append(contentsOf: "\(event.index.rawValue)".utf8)
     }
     line.cell(width: 24) { $0.append(contentsOf: event.segment.fileName.utf8) }
-    try line.event(record, in: records, partiesWidth: 0)
+    try line.event(event.row, record, in: records, partiesWidth: 0)
+    try line.remarks(on: event.row, record, in: records)
     if statement.map({ event.index > $0.finding.index }) ?? false { line.append(", pending") }
     if let outcome = event.outcome {
       line.append(", outcome: " + outcome.name)
@@ -159,7 +166,7 @@ package struct SearchReport: Sendable {
   /// The columns of CSV, named like the JSON fields.
   private static let columns =
     ["time", "sequence", "index", "segment"] + CSVLine.eventColumns + ["outcome"]
-    + CSVLine.stampColumns + ["committed"]
+    + CSVLine.stampColumns + ["committed"] + CSVLine.detailColumns
 
   private func appendCSV(_ event: FoundEvent, to writer: BufferedOutput) throws(DecodeError) {
     let records = event.record.span.bytes
@@ -169,10 +176,11 @@ package struct SearchReport: Sendable {
     csv.field(event.sequence.rawValue)
     csv.field(event.index.rawValue)
     csv.field(event.segment.fileName)
-    try csv.event(record, in: records)
+    try csv.event(event.row, record, in: records)
     csv.field(event.outcome?.name ?? "")
     csv.stamp(event.stamp)
     if let statement { csv.field(event.index <= statement.finding.index) } else { csv.field("") }
+    try csv.details(event.row, record, in: records)
     csv.end()
     writer.text.append(contentsOf: csv.bytes)
   }
@@ -192,7 +200,7 @@ package struct SearchReport: Sendable {
     }
     json.key("segment")
     json.string(event.segment.fileName)
-    try record.write(to: &json, in: records)
+    try event.row.write(record, in: records, to: &json)
     // Only a replay of the whole log knows the outcome.
     json.key("outcome")
     if let outcome = event.outcome { json.string(outcome.name) } else { json.null() }

@@ -1,6 +1,7 @@
 package import Bytes
 package import HybridTime
 package import Ledger
+import Reports
 package import SegmentLog
 
 /// What to search for.
@@ -30,6 +31,8 @@ package struct FoundEvent: Sendable {
   package let record: [UInt8]
   /// Nil unless the log was replayed.
   package var outcome: OutcomeCode?
+  /// What the ledger did, if the log was replayed.
+  var row = EventRow()
 }
 
 /// Finds events in one log through the indexes of its sealed segments. It reads only what it needs

@@ -7,72 +7,6 @@ package import Reports
 import SegmentLog
 import Timeline
 
-/// The position of a waiting event's record, and the event's outcome.
-struct HeldEvent: BitwiseCopyable, Sendable {
-  /// Position of the batch among the retained ones.
-  var slot: Int32
-  var bodyStart: Int32
-  var bodyEnd: Int32
-  var kindNumber: UInt8
-  var outcome: UInt8
-  /// See ``Ledger/Outcome/movedMinorUnits``.
-  var moved: Int128?
-  /// Where its batch has its movements.
-  var firstMovement: Int32 = 0
-  var movementCount: Int32 = 0
-}
-
-/// Records of batches that are kept while some of their events wait to be shown.
-struct RetainedBatches {
-  struct Batch {
-    var records: [UInt8] = []
-    var index = LogIndex.zero
-    var isCommitted = false
-    var isJournal = false
-    /// The credits of its captures, refunds and members of groups.
-    var movements: [NamedEntry] = []
-    /// Number of events still waiting, plus one while the batch is being read.
-    var useCount = 0
-  }
-
-  private(set) var batches: [Batch] = []
-  private var free: [Int32] = []
-
-  mutating func retain(
-    _ records: borrowing RawSpan, index: LogIndex, isCommitted: Bool, isJournal: Bool = false
-  ) -> Int32 {
-    let slot: Int32
-    if let freed = free.popLast() {
-      slot = freed
-    } else {
-      slot = Int32(batches.count)
-      batches.append(Batch())
-    }
-    let number = Int(slot)
-    batches[number].records.removeAll(keepingCapacity: true)
-    records.withUnsafeBytes { batches[number].records.append(contentsOf: $0) }
-    batches[number].index = index
-    batches[number].isCommitted = isCommitted
-    batches[number].isJournal = isJournal
-    batches[number].movements = []
-    batches[number].useCount = 1
-    return slot
-  }
-
-  /// Adds movements to a batch, and returns their place.
-  mutating func add(_ movements: [NamedEntry], to slot: Int32) -> Int32 {
-    batches[Int(slot)].movements += movements
-    return Int32(batches[Int(slot)].movements.count - movements.count)
-  }
-
-  mutating func use(_ slot: Int32) { batches[Int(slot)].useCount += 1 }
-
-  mutating func release(_ slot: Int32) {
-    batches[Int(slot)].useCount -= 1
-    if batches[Int(slot)].useCount == 0 { free.append(slot) }
-  }
-}
-
 /// The events received by one node, or one journal. Not nested in the generic ``TimelinePass``,
 /// where each access would look up its type.
 private struct Source {
@@ -108,8 +42,7 @@ struct TimelinePass<Files: LogFileSystem> {
   /// All nodes that a membership change of the log names, and the requested one if a journal has
   /// events of it.
   private var membersEver: Set<NodeID> = []
-  /// Number of payments of the requested account that were read.
-  private var concerningCount: UInt64 = 0
+  private var selection: TimelineRows
   /// The positions of the events that can be shown. One more than the limit, to know whether there
   /// are more.
   private var first: SmallestValues<Int64>?
@@ -119,6 +52,7 @@ struct TimelinePass<Files: LogFileSystem> {
     pendingReason: String? = nil
   ) {
     self.options = options
+    selection = TimelineRows(options)
     if options.order != .log, options.limit <= Self.sortedLimitMax {
       first = SmallestValues(countMax: options.limit + 1)
     }
@@ -134,7 +68,7 @@ struct TimelinePass<Files: LogFileSystem> {
     var summary = printer.summary
     summary.heldCountMax = max(merge.heldCountMax, sources.map(\.reorderer.heldCountMax).max() ?? 0)
     summary.knownNodeCount = knownNodes.count
-    summary.concerningCount = concerningCount
+    summary.concerningCount = selection.concerningCount
     return summary
   }
 
@@ -159,8 +93,8 @@ struct TimelinePass<Files: LogFileSystem> {
     printer.widen(for: ledger.currencyList)
     var events = AppliedEvents(records, outcomes)
     while let event = events.next(in: records, of: ledger) {
-      try take(
-        event, records, slot, header.index, event.movesMoney ? ledger.movements(of: event) : [])
+      let rows = selection.rows(of: event, in: records, ledger)
+      try take(event, records, slot, header.index, rows)
     }
     retained.release(slot)
     if options.order != .log { try advance(header) }
@@ -169,23 +103,16 @@ struct TimelinePass<Files: LogFileSystem> {
 
   private mutating func take(
     _ event: AppliedEvent, _ records: borrowing RawSpan, _ slot: Int32, _ index: LogIndex,
-    _ movements: [NamedEntry]
+    _ rows: [EventRow]?
   ) throws(AuditError) {
     let (record, sequence, outcome) = (event.record, event.sequence, event.outcome)
     if record.kind == .beacon { try heed(record, records, index) }
-    guard record.isPayment || !movements.isEmpty || outcome.code.isRejection || options.showsAll
-    else { return }
-    guard record.isFromClient || options.account == nil else { return }
+    guard rows != nil || selection.isListed(event) && record.isFromClient else { return }
     let stamp = event.stamp(in: records)
     let time = stamp.time(options.order)
     let number = source(of: stamp.node)
     sources[number].correction = stamp.reading.correctionNanoseconds
-    if let account = options.account {
-      let isParty = event.client(in: records)?.concerns(account, in: records) == true
-      guard isParty || movements.contains(where: { $0.concerns(account) }) else { return }
-      concerningCount += 1
-    }
-    guard options.includes(time),
+    guard let rows, options.includes(time),
       options.node.map({ $0 == stamp.node }) ?? true
     else { return }
     let position = position(of: stamp)
@@ -193,9 +120,8 @@ struct TimelinePass<Files: LogFileSystem> {
     let held = HeldEvent(
       slot: slot, bodyStart: Int32(record.body.lowerBound),
       bodyEnd: Int32(record.body.upperBound), kindNumber: record.kindNumber,
-      outcome: outcome.code.rawValue, moved: outcome.movedMinorUnits,
-      firstMovement: movements.isEmpty ? 0 : retained.add(movements, to: slot),
-      movementCount: Int32(movements.count))
+      outcome: outcome.code.rawValue, firstRow: rows.isEmpty ? 0 : retained.add(rows, to: slot),
+      rowCount: Int32(rows.count))
     try hold(
       held, source: number,
       TimelineKey(

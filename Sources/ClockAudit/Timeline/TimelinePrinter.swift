@@ -65,20 +65,19 @@ struct TimelinePrinter {
     writer.row(line)
   }
 
-  /// Shows an event: a capture, a refund or a group as one row for each movement of money.
+  /// Shows the rows of an event.
   mutating func show(
     _ entry: TimelineEntry<HeldEvent>, _ lateness: Lateness?, _ batch: RetainedBatches.Batch
   ) throws(AuditError) {
-    guard entry.payload.movementCount > 0 else { return try show(entry, nil, lateness, batch) }
-    let movements = batch.movements.dropFirst(Int(entry.payload.firstMovement))
-    for movement in movements.prefix(Int(entry.payload.movementCount))
-    where options.account.map(movement.concerns) ?? true {
-      try show(entry, movement, lateness, batch)
+    let held = entry.payload
+    guard held.rowCount > 0 else { return try show(entry, EventRow(), lateness, batch) }
+    for row in batch.rows.dropFirst(Int(held.firstRow)).prefix(Int(held.rowCount)) {
+      try show(entry, row, lateness, batch)
     }
   }
 
   private mutating func show(
-    _ entry: TimelineEntry<HeldEvent>, _ movement: NamedEntry?, _ lateness: Lateness?,
+    _ entry: TimelineEntry<HeldEvent>, _ row: EventRow, _ lateness: Lateness?,
     _ batch: RetainedBatches.Batch
   ) throws(AuditError) {
     guard summary.shownCount < UInt64(options.limit) else {
@@ -99,20 +98,14 @@ struct TimelinePrinter {
     let record = Record(
       kindNumber: held.kindNumber, body: Int(held.bodyStart)..<Int(held.bodyEnd))
     let receiver = Int(entry.key.node.rawValue)
-    if !batch.isJournal, record.isPayment || movement != nil, !isReceiver[receiver] {
+    if !batch.isJournal, record.isPayment || row.movement != nil, !isReceiver[receiver] {
       isReceiver[receiver] = true
       summary.nodeCount += 1
     }
-    var line = EventLine(
+    let line = EventLine(
       entry: entry, lateness: lateness, isBehind: isBehind, isCommitted: batch.isCommitted,
-      isJournal: batch.isJournal, index: batch.index)
+      isJournal: batch.isJournal, index: batch.index, row: row)
     do throws(DecodeError) {
-      if let movement, let step = movement.entry.step {
-        let records = batch.records.span.bytes
-        line.row = try ClientRecord(record, in: records).map {
-          ($0.operation(in: records).payment(of: movement), step)
-        }
-      }
       switch options.format {
       case .json: try appendJSON(line, record, batch.records.span.bytes)
       case .csv: try appendCSV(line, record, batch.records.span.bytes)
@@ -132,8 +125,7 @@ struct TimelinePrinter {
     let isCommitted: Bool
     let isJournal: Bool
     let index: LogIndex
-    /// The movement that the line shows, if its record does not state that.
-    var row: (payment: PaymentDraft, step: EntryStep)?
+    let row: EventRow
 
     var outcome: String { OutcomeCode(rawValue: entry.payload.outcome)?.name ?? "unknown" }
   }
@@ -164,21 +156,14 @@ struct TimelinePrinter {
       guard !remarks.isJournal else { return cell.append(contentsOf: "–".utf8) }
       appendDecimal(Int128(remarks.entry.key.sequence.rawValue), decimals: 0, to: &cell)
     }
-    if let row = remarks.row {
-      line.event(row.payment, partiesWidth: 23)
-    } else {
-      try line.event(record, in: records, partiesWidth: 23, moved: remarks.entry.payload.moved)
-    }
+    try line.event(remarks.row, record, in: records, partiesWidth: 23)
+    line.append(remarks.isJournal ? "journal" : remarks.outcome)
+    try line.remarks(on: remarks.row, record, in: records)
     appendRemarks(remarks, stamp)
     writer.row(line)
   }
 
   private mutating func appendRemarks(_ remarks: EventLine, _ stamp: Stamp) {
-    line.append(remarks.isJournal ? "journal" : remarks.outcome)
-    if let step = remarks.row?.step {
-      if step.type != .payment { line.append(", \(step.type.name)") }
-      if let member = step.member { line.append(", member \(member)") }
-    }
     if stamp.reading.status != .synchronized {
       line.append(", clock ")
       line.append(stamp.reading.status.name)
@@ -208,7 +193,7 @@ struct TimelinePrinter {
     ["time", "sequence", "index", "journal"] + CSVLine.eventColumns + ["outcome"]
     + CSVLine.stampColumns + [
       "committed", "out_of_log_order", "late_by_ns", "operation_type", "member",
-    ]
+    ] + CSVLine.detailColumns
 
   private mutating func appendCSV(
     _ line: EventLine, _ record: Record, _ records: borrowing RawSpan
@@ -223,18 +208,15 @@ struct TimelinePrinter {
     csv.field(line.entry.key.sequence.rawValue)
     csv.field(line.index.rawValue)
     csv.field(line.isJournal)
-    if let row = line.row {
-      csv.event(row.payment)
-    } else {
-      try csv.event(record, in: records, moved: line.entry.payload.moved)
-    }
+    try csv.event(line.row, record, in: records)
     csv.field(line.isJournal ? "" : line.outcome)
     csv.stamp(stamp)
     csv.field(line.isJournal ? "" : String(line.isCommitted))
     csv.field(line.isJournal ? "" : String(line.isBehind))
     csv.field(line.lateness.map { String($0.nanoseconds) } ?? "")
-    csv.field(line.row?.step.type.name ?? "")
-    csv.field(line.row?.step.member.map { String($0) } ?? "")
+    csv.field(line.row.movement?.entry.type.name ?? "")
+    csv.field(line.row.member.map { String($0) } ?? "")
+    try csv.details(line.row, record, in: records)
     csv.end()
     writer.text.append(contentsOf: csv.bytes)
   }
@@ -264,14 +246,7 @@ struct TimelinePrinter {
     identifier.removeAll(keepingCapacity: true)
     TimeText.append(nanoseconds: stamp.time(options.order), decimals: 9, to: &identifier)
     json.string(utf8: identifier)
-    if let (payment, step) = line.row {
-      json.key("kind")
-      json.string(Payment.name)
-      ClientOperation(payment).write(to: &json, ShownFields(.number))
-      step.write(to: &json)
-    } else {
-      try record.write(to: &json, in: records, moved: line.entry.payload.moved)
-    }
+    try line.row.write(record, in: records, to: &json)
     if !line.isJournal {
       json.key("outcome")
       json.string(line.outcome)

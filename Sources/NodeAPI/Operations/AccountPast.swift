@@ -109,6 +109,9 @@ private struct BalanceAtTime: Sendable {
   static let listedCountMax = 1000
   /// Most entries whose times one request compares, and most ranges of events that it adds up.
   static let comparedCountMax = 100_000
+  /// Most further entries that are read to net the operations of ranges that are wholly uncertain.
+  /// Beyond that each entry counts by itself, which gives a wider range.
+  static let nettedCountMax = 4096
 
   /// The sum of the entries that were certainly made.
   var certain: Int128 = 0
@@ -117,6 +120,8 @@ private struct BalanceAtTime: Sendable {
   /// Those whose time no stamp proves.
   var undatable = Turnover()
   var listed: [LoggedEntry] = []
+  /// The operation of the last entry, and its net change so far.
+  private var last = (sequence: EventSequence.zero, change: Int128(0))
 
   struct Turnover {
     var sent: Int128 = 0
@@ -126,6 +131,15 @@ private struct BalanceAtTime: Sendable {
     mutating func add(_ other: Turnover) {
       (sent, received, count) = (sent + other.sent, received + other.received, count + other.count)
     }
+  }
+
+  /// Adds the next entry. An operation is atomic, so only the net change of its entries can count.
+  mutating func add(_ entry: Entry, _ certainty: MomentCertainty) {
+    let before = last.sequence == entry.sequence ? last.change : 0
+    let after = before + entry.change
+    last = (entry.sequence, after)
+    let (sent, received) = (max(-after, 0) - max(-before, 0), max(after, 0) - max(before, 0))
+    add(Turnover(sent: sent, received: received, count: 1), certainty)
   }
 
   mutating func add(_ change: Turnover, _ certainty: MomentCertainty) {
@@ -259,24 +273,27 @@ extension NodeResources {
     var comparedCount = ranges.count
     guard comparedCount <= BalanceAtTime.comparedCountMax else { throw .tooUncertain }
     let ends = [AccountSums()] + (try await sums(of: key, after: ranges.map(\.events.upperBound)))
-    var balance = BalanceAtTime()
+    var (balance, nettedCount) = (BalanceAtTime(), 0)
     for (range, (before, after)) in zip(ranges, zip(ends, ends.dropFirst())) {
       var numbers = before.entryCount + 1..<after.entryCount + 1
-      if let certainty = range.is {
+      let isUncertain = range.is == .astride || range.is == .undatable
+      if isUncertain, nettedCount + numbers.count <= BalanceAtTime.nettedCountMax {
+        nettedCount += numbers.count
+      } else if let certainty = range.is {
         let change = BalanceAtTime.Turnover(
           sent: after.sent - before.sent, received: after.received - before.received,
           count: UInt64(numbers.count))
         balance.add(change, certainty)
         continue
       }
-      comparedCount += numbers.count
+      if range.is == nil { comparedCount += numbers.count }
       guard comparedCount <= BalanceAtTime.comparedCountMax else { throw .tooUncertain }
       while !numbers.isEmpty {
         let found = try await entries(numbers.prefix(4096), of: key)
         numbers = numbers.dropFirst(found.count)
         for item in found {
-          let (certainty, change) = (item.moment.certainty(at: time), item.named.entry.change)
-          balance.add(.init(sent: max(-change, 0), received: max(change, 0), count: 1), certainty)
+          let certainty = item.moment.certainty(at: time)
+          balance.add(item.named.entry, certainty)
           if certainty == .astride, balance.listed.count < BalanceAtTime.listedCountMax {
             balance.listed.append(item)
           }

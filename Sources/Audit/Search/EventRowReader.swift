@@ -1,0 +1,48 @@
+package import Ledger
+package import Reports
+
+/// Makes the rows of replayed events. To name the hold of an expiry, it must have seen every event.
+package struct EventRowReader {
+  /// The open holds that can expire. The record of an expiry has only its hold's place in the log.
+  private var ids: [StepID: TransactionID] = [:]
+  private var places: [StepName: StepID] = [:]
+
+  package init() {}
+
+  /// The row of the next event, which the ledger has just applied.
+  package mutating func row(
+    of event: AppliedEvent, in records: borrowing RawSpan, _ ledger: borrowing LedgerState
+  ) -> EventRow {
+    var row = EventRow(event, ledger)
+    guard event.hasEntries else { return row }
+    if let hold = event.expiredHold(in: records), let id = ids.removeValue(forKey: hold) {
+      places[StepName(id, member: hold.member)] = nil
+      row.part = .expiry(of: id)
+    } else if let operation = event.operation(in: records) {
+      for step in row.steps { note(step.entry, of: operation) }
+    }
+    return row
+  }
+
+  private mutating func note(_ entry: Entry, of operation: ClientOperation) {
+    let member = entry.step?.member
+    let content = operation.members[member ?? 0]
+    if entry.type == .hold, (content as? HoldOperation)?.timeoutSeconds != nil {
+      let place = StepID(entry.sequence, member: member)
+      (ids[place], places[StepName(operation.id, member: member)]) = (operation.id, place)
+    } else if !ids.isEmpty, entry.type == .void || (content as? CaptureOperation)?.isFinal == true,
+      let name = operation.original(of: entry), let place = places.removeValue(forKey: name)
+    {
+      ids[place] = nil
+    }
+  }
+}
+
+extension EventRow {
+  /// The row of an operation that the ledger has just applied or rejected.
+  package init(_ event: AppliedEvent, _ ledger: borrowing LedgerState) {
+    self.init(
+      steps: event.hasEntries ? ledger.entries(of: event).filter { $0.entry.side == .credit } : [],
+      moved: event.outcome.movedMinorUnits)
+  }
+}
