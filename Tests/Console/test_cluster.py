@@ -34,7 +34,7 @@ def test_the_overview_follows_payments_a_killed_leader_and_a_shifted_clock(start
     page.goto(cluster.urls[leader])
     expect(card(page, "Clocks")).to_contain_text(re.compile(name + r"(29|30)\d\sms"))
     expect(card(page, "Clocks").locator(".money")).to_have_count(3)
-    expect(card(page, "Clocks").get_by_text("off", exact=True)).to_have_count(1)
+    expect(card(page, "Clocks").locator(".money", has_text="off")).to_have_count(1)
     page.goto(url)
     cluster.kill(leader)
     cluster.kill((leader + 1) % 3)
