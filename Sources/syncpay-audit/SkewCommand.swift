@@ -16,7 +16,8 @@ struct SkewCommand: ParsableCommand {
       violation the exit status is 8 if a stamp's bound is contradicted (by messages that arrived \
       before they were sent, by commits before a majority had a batch, or by time servers' answers \
       in a journal), or if a tolerance was given and a payment is not certainly within it. A wrong \
-      system clock alone is not a violation, because the stamps correct it.
+      system clock alone is not a violation, because the stamps correct it. Holds, captures, \
+      groups and all other operations of clients count like payments, except with --effects.
 
       The report shows for each node, overall and over time, the offset (raw clock − corrected \
       time), drift, bound and status. It counts exactly how many pairs of payments are out of \
@@ -128,6 +129,7 @@ struct SkewCommand: ParsableCommand {
     options.limits.drift = driftAllowancePpm * 1000
     options.seed = seed
     options.heldByteCountMax = memory * 1_000_000
+    options.measuresPlainPayments = shared.format == .json
     let log = try shared.open()
     defer { printNotes(log) }
     let report = try syncpay_audit.run { () throws(AuditError) in try log.skew(options) }

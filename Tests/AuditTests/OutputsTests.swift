@@ -37,6 +37,13 @@ private struct OutputsPage {
     for (field, cells) in sections[section] ?? [] {
       paths.insert(field)
       let type = String(cells[0].split(separator: " ")[0])
+      if type == "copy" {
+        let original = String(cells[1].split(separator: "`")[1])
+        for path in paths where path.hasPrefix(original + ".") || path.hasPrefix(original + "[") {
+          let member = String(path.dropFirst(original.count))
+          paths.insert(field + member.replacingOccurrences(of: ".payments", with: ".operations"))
+        }
+      }
       let shared = ["stamp", "provenance", "committed", "pending", "spread", "disorder"]
       guard shared.contains(type) else { continue }
       for (inner, _) in sections[type] ?? [] { paths.insert("\(field).\(inner)") }

@@ -12,33 +12,46 @@ extension SkewReport: Report {
   package var title: (heading: String, kind: String) { ("Clocks and order", "skew report") }
 
   package var json: JSONMembers {
+    let plain: SkewReport = plainPayments
     let found: JSONMembers =
       [
-        "verdict": verdict, "payment_count": paymentCount,
+        "verdict": verdict.json(plain: plain.verdict), "payment_count": plain.paymentCount,
         "other_operation_count": otherOperationCount,
         "payment_outcomes": [
           "applied": outcomes.applied, "duplicates": outcomes.duplicates,
           "rejected": outcomes.rejected,
         ] as JSONMembers,
       ] + statement.json + ["nodes": nodes]
-    let order =
-      JSONMembers(orders.map { ($0.name, $0.disorder) })
-      + ["neighbours": pairs, "all_pairs": allPairs]
     let narrowed: JSONMembers =
-      bounds.map {
-        [
-          "payment_bounds_ns": ["stamped": $0.stamped, "tightened": $0.tightened] as JSONMembers,
-          "time_server_answers": answerCount,
-        ]
-      } ?? [:]
-    let clocks: JSONMembers = [
-      "causality": causality, "sync_log": syncLog.events, "sync_gaps": syncLog.gaps,
+      plain.boundsJSON.map { ["payment_bounds_ns": $0, "time_server_answers": answerCount] } ?? [:]
+    let clocks: JSONMembers = ["causality": causality, "sync_log": syncLog.events]
+    let asked: JSONMembers = effects.map { ["effects_of_order": $0] } ?? [:]
+    let last: JSONMembers = [
+      "affected": plain.affected, "operations": operationsJSON, "provenance": provenance,
     ]
-    let asked: JSONMembers =
-      (tolerance.map { ["tolerance": $0] } ?? [:]) + (whatIf.map { ["what_if": $0] } ?? [:])
-      + (effects.map { ["effects_of_order": $0] } ?? [:])
-    return found + order + narrowed + clocks + asked
-      + ["affected": affected, "provenance": provenance]
+    return found + plain.orderJSON + narrowed + clocks + plain.countsJSON(.payment) + asked + last
+  }
+
+  private var operationsJSON: JSONMembers {
+    let count: JSONMembers = ["count": paymentCount]
+    let bounds: JSONMembers = boundsJSON.map { ["bounds_ns": $0] } ?? [:]
+    return count + orderJSON + bounds + countsJSON(.operation) + ["affected": affected]
+  }
+
+  private var orderJSON: JSONMembers {
+    JSONMembers(orders.map { ($0.name, $0.disorder) })
+      + ["neighbours": pairs, "all_pairs": allPairs]
+  }
+
+  private var boundsJSON: JSONMembers? {
+    bounds.map { ["stamped": $0.stamped, "tightened": $0.tightened] }
+  }
+
+  /// The gaps, the tolerance and the supposed clocks. `subject` names the counts.
+  private func countsJSON(_ subject: SkewSubject) -> JSONMembers {
+    let gaps: JSONMembers = ["sync_gaps": syncLog.gaps.map { $0.json(subject) }]
+    let within: JSONMembers = tolerance.map { ["tolerance": $0.json(subject)] } ?? [:]
+    return gaps + within + (whatIf.map { ["what_if": $0] } ?? [:])
   }
 }
 
@@ -106,14 +119,17 @@ extension AffectedPayment: JSONObject {
 
 // MARK: - Verdict
 
-extension SkewVerdict: JSONObject {
-  package var json: JSONMembers {
+extension SkewVerdict {
+  /// `plain`: the verdict on plain payments alone.
+  fileprivate func json(plain: SkewVerdict) -> JSONMembers {
     [
       "sentences": lines, "clocks": clocks, "contradicted": isContradicted,
-      "violation": isViolation, "payments_affected": affectedCount,
-      "payments_contradicted": contradictedPaymentCount,
-      "payments_out_of_tolerance": outOfToleranceCount, "early_commits": earlyCommitCount,
-      "contradicted_pairs": contradictedPairCount, "unchecked_nodes": uncheckedNodes,
+      "violation": isViolation, "payments_affected": plain.affectedCount,
+      "payments_contradicted": plain.contradictedPaymentCount,
+      "payments_out_of_tolerance": plain.outOfToleranceCount,
+      "operations_affected": affectedCount, "operations_contradicted": contradictedPaymentCount,
+      "operations_out_of_tolerance": outOfToleranceCount, "early_commits": earlyCommitCount,
+      "contradicted_pairs": plain.contradictedPairCount, "unchecked_nodes": uncheckedNodes,
       "unread_journals": unreadJournals, "journals_read": journalCount,
       "time_server_answers": answerCount,
     ]
@@ -152,31 +168,32 @@ extension SyncEvent: JSONObject {
   }
 }
 
-extension SyncGap: JSONObject {
-  package var json: JSONMembers {
+extension SyncGap {
+  fileprivate func json(_ subject: SkewSubject) -> JSONMembers {
     [
       "node": node, "from": TimeText.exact(start), "to": end.map(TimeText.exact),
-      "payments": paymentCount, "bound_max_ns": boundMax,
+      subject.plural: paymentCount, "bound_max_ns": boundMax,
     ]
   }
 }
 
 // MARK: - Optional parts
 
-extension ToleranceReport: JSONObject {
-  package var json: JSONMembers {
+extension ToleranceReport {
+  fileprivate func json(_ subject: SkewSubject) -> JSONMembers {
     [
-      "name": tolerance.name, "tolerance_ns": tolerance.nanoseconds, "payments": paymentCount,
-      "covered": coveredCount, "covered_in_retrospect": tightenedCount, "violations": violations,
+      "name": tolerance.name, "tolerance_ns": tolerance.nanoseconds, subject.plural: paymentCount,
+      "covered": coveredCount, "covered_in_retrospect": tightenedCount,
+      "violations": violations.map { $0.json(subject) },
     ]
   }
 }
 
-extension ToleranceViolation: JSONObject {
-  package var json: JSONMembers {
+extension ToleranceViolation {
+  fileprivate func json(_ subject: SkewSubject) -> JSONMembers {
     [
       "node": node, "reason": reason.rawValue, "from": TimeText.exact(start),
-      "to": TimeText.exact(end), "payments": count, "sequence_first": sequences.lowerBound,
+      "to": TimeText.exact(end), subject.plural: count, "sequence_first": sequences.lowerBound,
       "sequence_last": sequences.upperBound, "bound_max_ns": boundMax,
     ]
   }

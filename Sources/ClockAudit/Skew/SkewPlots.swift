@@ -128,6 +128,8 @@ struct SkewPlots {
       series)
   }
 
+  private var subject: SkewSubject { report.subject }
+
   /// For each position in the log, how many payments so far follow a payment with a later time.
   private var inversionPlot: LinePlot? {
     guard report.paymentCount > 1 else { return nil }
@@ -137,10 +139,10 @@ struct SkewPlots {
         report.late.map { (Double($0.paymentCount), Double(count($0))) })
     }
     return LinePlot(
-      "Payments that follow one with a later time in the log", PlotAxis("payments read"),
-      PlotAxis("late payments"), includesZero: true,
-      note: "Counts only the second payment of each pair that is out of order: this can be fewer "
-        + "than the payments affected in the table.",
+      "\(subject.title) that follow one with a later time in the log",
+      PlotAxis("\(subject.plural) read"), PlotAxis("late \(subject.plural)"), includesZero: true,
+      note: "Counts only the second \(subject.rawValue) of each pair that is out of order: this "
+        + "can be fewer than the \(subject.plural) affected in the table.",
       [
         line("by raw clocks", 1, \.raw), line("by corrected time", 0, \.corrected),
         line("by hybrid time", 2, \.hybrid),
@@ -151,9 +153,9 @@ struct SkewPlots {
     // Time orders all payments: there is nothing to show.
     guard report.overlaps.contains(where: { $0.count > 0 }) else { return nil }
     return LinePlot(
-      "Payments that time cannot order", time, PlotAxis("payments"), includesZero: true,
-      note: "For each payment, the number of others whose times are the same within the error "
-        + "bounds.",
+      "\(subject.title) that time cannot order", time, PlotAxis(subject.plural), includesZero: true,
+      note: "For each \(subject.rawValue), the number of others whose times are the same within "
+        + "the error bounds.",
       [
         PlotSeries(
           "", .dots, color: 0,
@@ -183,17 +185,17 @@ struct SkewPlots {
       ]
     }
     return LinePlot(
-      "When \(shown.count) payments were made", PlotAxis("microseconds"), PlotAxis("payment"),
-      size: (880, 420),
-      note: "The stamp (dot) and its error bound (line), where most payments overlap. Times are "
-        + "after the first of them.", series)
+      "When \(shown.count) \(subject.plural) were made", PlotAxis("microseconds"),
+      PlotAxis(subject.rawValue), size: (880, 420),
+      note: "The stamp (dot) and its error bound (line), where most \(subject.plural) overlap. "
+        + "Times are after the first of them.", series)
   }
 
   private var dosePlots: [LinePlot] {
     guard let whatIf = report.whatIf else { return [] }
     return [
       LinePlot(
-        "What if: pairs of payments out of order", PlotAxis("share of the error"),
+        "What if: pairs of \(subject.plural) out of order", PlotAxis("share of the error"),
         PlotAxis("pairs"), includesZero: true, note: "1 is the clock error given with --what-if.",
         [
           PlotSeries(

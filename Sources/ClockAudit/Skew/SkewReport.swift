@@ -34,11 +34,11 @@ package struct AffectedPayment: Hashable, Sendable {
 package struct SkewReport: Sendable {
   /// One entry per node, ordered by node number.
   package let nodes: [NodeSkew]
-  /// Number of payments in the log.
+  /// Number of payments in the log, including the other operations (``SkewSubject``).
   package let paymentCount: Int
   /// Numbers of events by outcome, in the ledger rebuilt from the log.
   package let outcomes: LedgerCounts
-  /// Number of operations that are no payments outside groups. The report does not order them.
+  /// Number of operations that are no payments outside groups.
   package let otherOperationCount: UInt64
   /// Order of payments by raw clocks, compared with the log's order.
   package let rawAgainstLog: Disorder
@@ -89,19 +89,38 @@ package struct SkewReport: Sendable {
   let densest: [SkewSample]
   /// The first payments in the log that the raw clocks put in another order.
   package let affected: [AffectedPayment]
+  /// The report on plain payments, if it was made. It is an array because the type is recursive.
+  fileprivate var secondPass: [SkewReport] = []
+
+  /// The report on plain payments alone. It needs ``SkewOptions/measuresPlainPayments``.
+  var plainPayments: SkewReport { secondPass.first ?? self }
+
+  /// What the text calls the counted events.
+  var subject: SkewSubject { otherOperationCount > 0 ? .operation : .payment }
 }
 
 extension AgreedLog {
   /// Measures the clocks from the log's stamps. Stamps that do not fit into memory are kept in
   /// temporary files, 64 bytes for each event and as many again while they are sorted.
   package func skew(_ options: SkewOptions) throws(AuditError) -> SkewReport {
+    var report: SkewReport = try skew(of: .operation, options)
+    if options.measuresPlainPayments, report.otherOperationCount > 0 {
+      report.secondPass = [try skew(of: .payment, options)]
+    }
+    return report
+  }
+
+  private func skew(
+    of subject: SkewSubject, _ options: SkewOptions
+  ) throws(AuditError) -> SkewReport {
     try requireBeginning()
     try requireEnd()
     let limit = options.includesUncommitted ? lastIndex : committed
     let starts = try partStarts(through: limit, count: options.bucketCount)
     let journals = readJournals(byteCountMax: options.heldByteCountMax)
     let reader = StampReader(
-      CausalityPass(journals, partStarts: starts, listed: options.affectedLimit), in: files)
+      subject, CausalityPass(journals, partStarts: starts, listed: options.affectedLimit),
+      in: files)
     let heldByteCount = journals.reduce(0) { $0 + $1.byteCount }
     let ledger = try replay(through: limit, besides: heldByteCount) {
       header, records, _ throws(AuditError) in
@@ -147,11 +166,11 @@ extension AgreedLog {
         ? nil
         : try WhatIfReport(
           options.whatIf, payments, start: stamps.times?.lowerBound ?? 0, seed: options.seed),
-      effects: try effects(options, limit),
+      effects: subject == .operation ? try effects(options, limit) : nil,
       statement: statement(isPendingShown: options.includesUncommitted), partStarts: starts,
       clocks: clocks, times: stamps.times, late: stamps.late + [stamps.lateCounts],
       overlaps: found.overlaps, densest: found.densest,
-      affected: try self.payments(found.affected, stamps.paymentCounts))
+      affected: try self.payments(found.affected, stamps.paymentCounts, subject))
   }
 
   /// The corrected times at which `count` equal parts of the log's time begin, nanoseconds since
@@ -194,7 +213,7 @@ extension AgreedLog {
   /// Reads payments by their places among the payments of the log, ascending. `counts`: for each
   /// batch from the first on, the number of payments up to its end.
   private func payments(
-    _ places: [Int], _ counts: SpilledArray<Int>
+    _ places: [Int], _ counts: SpilledArray<Int>, _ subject: SkewSubject
   ) throws(AuditError) -> [AffectedPayment] {
     var found: [AffectedPayment] = []
     var reader = counts.reader()
@@ -209,7 +228,7 @@ extension AgreedLog {
           var place = first
           while let record = try cursor.next(in: records), found.count < places.count {
             defer { sequence = sequence.next }
-            guard record.isPayment else { continue }
+            guard subject.includes(record) else { continue }
             if place == places[found.count], let view = try ClientRecord(record, in: records) {
               found.append(
                 AffectedPayment(

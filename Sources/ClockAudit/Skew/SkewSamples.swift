@@ -24,6 +24,9 @@ package struct SkewOptions: Sendable {
   /// Memory for the nodes' journals, and for ``effectsOf``, bytes. What does not fit is left out,
   /// and the verdict says so.
   package var heldByteCountMax = 150_000_000
+  /// Whether plain payments are also measured without the other operations, which takes a second
+  /// pass over a log that has both. Only the JSON output has these figures.
+  package var measuresPlainPayments: Bool = true
 
   /// The defaults.
   package init() {}

@@ -32,8 +32,8 @@ extension SkewReport {
     if let bounds { sections.append(boundSection(bounds)) }
     if !causality.pairs.isEmpty { sections.append(causality.section) }
     sections.append(syncSection)
-    if let tolerance { sections.append(tolerance.section) }
-    if let whatIf { sections.append(whatIf.section) }
+    if let tolerance { sections.append(tolerance.section(subject)) }
+    if let whatIf { sections.append(whatIf.section(subject)) }
     if let effects { sections.append(effects.section) }
     if !affected.isEmpty { sections.append(affectedSection) }
     return sections + [
@@ -57,14 +57,12 @@ extension SkewReport {
 
   private var leadSection: ReportSection {
     guard let times, let bounds else {
-      return ReportSection(
-        role: .lead,
-        sentences: ["The log contains no \(otherOperationCount > 0 ? "plain " : "")payment."])
+      return ReportSection(role: .lead, sentences: ["The log contains no payment."])
     }
     return ReportSection(
       role: .lead,
       sentences: [
-        "\(outcomes.paymentText) of "
+        "\(countText) of "
           + "\(ReportText.count(clocks.count { $0.paymentCount > 0 }, "node")), "
           + "from \(TimeText.text(nanoseconds: times.lowerBound, decimals: 3)) to "
           + "\(TimeText.text(nanoseconds: times.upperBound, decimals: 3)).",
@@ -103,17 +101,17 @@ extension SkewReport {
 
   private var orderSection: ReportSection {
     ReportSection(
-      "Order of \(outcomes.paymentText)",
+      "Order of \(countText)",
       [
-        "Two payments are out of order if the later one in the log, or by corrected time, has the "
-          + "earlier time.",
-        "\"Pairs out of order\" counts all such pairs, \"neighbours\" those of two payments "
-          + "directly after each other, and \"payments affected\" the payments in at least one "
-          + "such pair.",
+        "Two \(subject.plural) are out of order if the later one in the log, or by corrected time, "
+          + "has the earlier time.",
+        "\"Pairs out of order\" counts all such pairs, \"neighbours\" those of two "
+          + "\(subject.plural) directly after each other, and \"\(subject.plural) affected\" the "
+          + "\(subject.plural) in at least one such pair.",
       ],
       [
         ("compared", .left), ("pairs out of order", .right), ("neighbours", .right),
-        ("payments affected", .right), ("farthest moved", .right), ("most behind", .right),
+        ("\(subject.plural) affected", .right), ("farthest moved", .right), ("most behind", .right),
       ],
       orders.map { order in
         [
@@ -138,7 +136,7 @@ extension SkewReport {
       ]
     return ReportSection(
       "How far time determines the order", sentences,
-      [("pairs of payments", .left), ("neighbours in the log", .right), ("all", .right)],
+      [("pairs of \(subject.plural)", .left), ("neighbours in the log", .right), ("all", .right)],
       [
         ["certainly in the log's order", .count(near.ordered), .count(allPairs.ordered)],
         ["certainly in the opposite order", .count(near.reversed), .count(allPairs.reversed)],
@@ -155,7 +153,7 @@ extension SkewReport {
       : "Narrowed by the stamps and \(ReportText.count(answerCount, "answer")) of time servers in "
         + "the journals, from before and after."
     return ReportSection(
-      "Bounds of payments", [rest],
+      "Bounds of \(subject.plural)", [rest],
       [("", .left), ("least", .right), ("median", .right), ("greatest", .right)],
       [("as stamped", bounds.stamped), ("narrowed in retrospect", bounds.tightened)].map {
         [
@@ -172,7 +170,7 @@ extension SkewReport {
           gap.end.map { "until \(TimeText.text(nanoseconds: $0, decimals: 3))" } ?? "to the end"
         return "Node \(gap.node.rawValue) was not synchronized from "
           + "\(TimeText.text(nanoseconds: gap.start, decimals: 3)) \(end): "
-          + "\(ReportText.count(gap.paymentCount, "payment")), bound at most "
+          + "\(ReportText.count(gap.paymentCount, subject.rawValue)), bound at most "
           + "\(ReportText.bound(gap.boundMax))."
       },
       [
@@ -190,8 +188,8 @@ extension SkewReport {
 
   private var affectedSection: ReportSection {
     ReportSection(
-      "First \(affected.count) of \(ReportText.grouped(rawAgainstLog.affectedCount)) payments "
-        + "that the raw clocks put out of order", [],
+      "First \(affected.count) of \(ReportText.grouped(rawAgainstLog.affectedCount)) "
+        + "\(subject.plural) that the raw clocks put out of order", [],
       [
         ("sequence", .right), ("transaction", .left), ("node", .right), ("raw clock", .left),
         ("corrected", .left), ("bound", .right),
@@ -320,17 +318,18 @@ extension ToleranceReport {
     return ReportText.decimal(count * 10_000 / paymentCount, decimals: 2) + " %"
   }
 
-  fileprivate var section: ReportSection {
+  fileprivate func section(_ subject: SkewSubject) -> ReportSection {
     ReportSection(
       "Tolerance \(tolerance.name) (\(ReportText.duration(tolerance.nanoseconds)))",
       [
-        "\(ReportText.grouped(coveredCount)) of \(ReportText.count(paymentCount, "payment")) "
+        "\(ReportText.grouped(coveredCount)) of "
+          + "\(ReportText.count(paymentCount, subject.rawValue)) "
           + "(\(percent(coveredCount))) certainly within the tolerance as stamped, "
           + "\(ReportText.grouped(tightenedCount)) (\(percent(tightenedCount))) in retrospect."
       ],
       [
-        ("from", .left), ("to", .left), ("node", .right), ("why", .left), ("payments", .right),
-        ("sequences", .left), ("bound max", .right),
+        ("from", .left), ("to", .left), ("node", .right), ("why", .left),
+        (subject.plural, .right), ("sequences", .left), ("bound max", .right),
       ],
       violations.map { violation in
         [
@@ -354,11 +353,12 @@ extension WhatIfReport {
     }.joined(separator: "; ")
   }
 
-  fileprivate var section: ReportSection {
+  fileprivate func section(_ subject: SkewSubject) -> ReportSection {
     ReportSection(
       "What if the clocks had been wrong, and nothing had corrected them", [sentence + "."],
       [
-        ("share of it", .right), ("pairs out of order", .right), ("payments affected", .right),
+        ("share of it", .right), ("pairs out of order", .right),
+        ("\(subject.plural) affected", .right),
         ("farthest moved", .right), ("most behind", .right),
       ],
       doses.map { dose in

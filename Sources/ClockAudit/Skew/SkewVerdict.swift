@@ -1,7 +1,7 @@
 package import Bytes
 package import HybridTime
 import JSONText
-package import Ledger
+import Ledger
 import PlainText
 import Timeline
 
@@ -65,10 +65,12 @@ package struct SkewVerdict: Hashable, Sendable {
   package let contradictedPairCount: UInt64
   /// Number of payments in the log.
   package let paymentCount: Int
-  /// Numbers of events by outcome, in the ledger rebuilt from the log.
-  package let outcomes: LedgerCounts
-  /// Number of operations that are no payments outside groups. The report does not order them.
-  package let otherOperationCount: UInt64
+  /// What the sentences call the counted events.
+  let subject: SkewSubject
+  /// See ``SkewReport/countText``.
+  let countText: String
+  /// Whether the effects of another order were requested.
+  let hasEffects: Bool
   /// Number of payments that the system clocks put in another order than the log's.
   package let affectedCount: Int
   /// Number of payments that corrected time puts in another order than the log's.
@@ -107,14 +109,15 @@ extension SkewReport {
       unreadJournals: unreadJournals, effectsStoppedAfter: effects?.stoppedAfter,
       earlyCommitCount: causality.earlyCommitCount,
       contradictedPairCount: allPairs.contradicted,
-      paymentCount: paymentCount, outcomes: outcomes, otherOperationCount: otherOperationCount,
+      paymentCount: paymentCount, subject: subject, countText: countText,
+      hasEffects: effects != nil,
       affectedCount: rawAgainstLog.affectedCount,
       correctedAffectedCount: correctedAgainstLog.affectedCount,
       contradictedPaymentCount: self.clocks.reduce(0) {
         $0 + (suspects.contains($1.node) ? $1.paymentCount : 0)
       },
       outOfToleranceCount: tolerance.map { $0.paymentCount - $0.coveredCount },
-      toleranceAnswer: tolerance?.answer)
+      toleranceAnswer: tolerance?.answer(subject))
   }
 
   /// Wrong system clocks, without the suspects: if a bound is or may be contradicted, the
@@ -177,6 +180,13 @@ extension SkewReport {
 
 // MARK: - Text
 
+extension SkewReport {
+  /// How many events the report orders, such as `90 operations`.
+  var countText: String {
+    subject == .payment ? outcomes.paymentText : ReportText.count(paymentCount, subject.rawValue)
+  }
+}
+
 extension LedgerCounts {
   /// The number of payments and their outcomes: `90 payments (88 applied, 2 rejected)`. Only the
   /// applied ones are in the ledger.
@@ -226,7 +236,7 @@ extension SkewVerdict {
   /// payments.
   package var lines: [String] {
     [toleranceAnswer].compactMap(\.self)
-      + ["Clocks: \(clockSentence)", "Payments: \(paymentSentence)"]
+      + ["Clocks: \(clockSentence)", "\(subject.title): \(orderSentence)"]
   }
 
   private var clockSentence: String {
@@ -236,7 +246,7 @@ extension SkewVerdict {
         "\(ReportText.count(earlyCommitCount, "batch")) committed by the leader's clock before a "
           + "majority had them by their own clocks: a bound is contradicted.")
     } else if contradictedPairCount > 0, !clocks.contains(where: \.reason.contradictsBound) {
-      parts.append("A bound is contradicted by the order of messages and payments.")
+      parts.append("A bound is contradicted by the order of messages and \(subject.plural).")
     }
     if clocks.isEmpty, !isContradicted, !isNothingChecked {
       parts.append("No clock is shown to be wrong.")
@@ -261,6 +271,9 @@ extension SkewVerdict {
           + "of which was synchronized.")
     }
     parts += unreadJournals.map { "Not checked: \($0)." }
+    if hasEffects, subject == .operation {
+      parts.append("Not checked: the effects of reordering operations other than plain payments.")
+    }
     if let last = effectsStoppedAfter {
       parts.append(
         "Not checked: the effects of another order after event \(last.rawValue), for lack of "
@@ -275,15 +288,9 @@ extension SkewVerdict {
     return parts
   }
 
-  private var paymentSentence: String {
-    guard otherOperationCount > 0 else { return orderSentence }
-    let others = ReportText.count(otherOperationCount, "other operation")
-    return "\(orderSentence) This is about plain payments only, and leaves out \(others)."
-  }
-
   private var orderSentence: String {
     guard paymentCount > 0 else { return "The log contains none." }
-    let all = outcomes.paymentText
+    let all = countText
     var parts = [
       correctedAffectedCount == 0
         ? "Corrected time orders \(all) as the log does."

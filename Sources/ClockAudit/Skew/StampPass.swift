@@ -39,6 +39,7 @@ final class StampReader {
     init(_ pass: StampPass) { self.pass = Mutex(pass) }
   }
 
+  private let subject: SkewSubject
   private let shared: SharedPass
   private let groups: HandledBehind<StampGroup>
   private var group = StampGroup()
@@ -46,7 +47,8 @@ final class StampReader {
   private var paymentCount = 0
   private var drifts = [Int64?](repeating: nil, count: Int(NodeID.countMax) + 1)
 
-  init(_ causality: CausalityPass, in files: some LogFileSystem) {
+  init(_ subject: SkewSubject, _ causality: CausalityPass, in files: some LogFileSystem) {
+    self.subject = subject
     let shared = SharedPass(StampPass(causality, TemporaryFiles(files)))
     self.shared = shared
     groups = HandledBehind(in: files) { group in shared.pass.withLock { $0.take(group) } }
@@ -59,7 +61,7 @@ final class StampReader {
       var sequence = header.firstSequence
       while let record = try cursor.next(in: records) {
         let stamp = try record.stamp(in: records)
-        let isPayment = record.isPayment
+        let isPayment = subject.includes(record)
         group.samples.append(
           SkewSample(
             stamp, sequence: sequence, place: paymentCount, hybrid: eras.position(stamp.hybrid),

@@ -141,9 +141,9 @@ package struct ToleranceReport: Sendable {
 
   /// How many payments are proven within the tolerance, and why the others are not; nil if the log
   /// has no payment.
-  var answer: String? {
+  func answer(_ subject: SkewSubject) -> String? {
     guard paymentCount > 0 else { return nil }
-    let all = ReportText.count(paymentCount, "payment")
+    let all = ReportText.count(paymentCount, subject.rawValue)
     let proven = "proven within \(tolerance.title)"
     let missing = Dictionary(grouping: violations, by: \.reason).mapValues {
       $0.reduce(0) { $0 + $1.count }

@@ -87,8 +87,9 @@ extension EndToEnd {
           try audit("timeline", "--order", "log").map {
             $0.words("transaction_id", "member", "sender")
           } == rows + ["v - -", "x - -"])
-        let types = try audit("timeline", "--account", "fees").map { $0.words("operation_type") }
-        #expect(types == ["payment", "refund"])
+        let types = try audit("timeline", "--account", "fees")
+          .map { $0.words("transaction_id", "operation_type") }
+        #expect(types == ["g payment", "s refund", "x -"])
         func found(_ options: String...) throws -> [String] {
           try run("syncpay-audit", ["find", copies[0], "--format", "json"] + options).output
             .split(separator: "\n").compactMap { try JSON(String($0))["transaction_id"].string }
