@@ -61,17 +61,15 @@ extension Record {
     return try kind.type.init(body, in: records)
   }
 
-  /// Writes `kind` and the event's other JSON members. `moved`: see ``Outcome/movedMinorUnits``.
-  package func write(
-    to json: inout JSONWriter, in records: borrowing RawSpan, moved: Int128? = nil
-  ) throws(DecodeError) {
+  /// Writes `kind` and the event's other JSON members.
+  package func write(to json: inout JSONWriter, in records: borrowing RawSpan) throws(DecodeError) {
     json.key("kind")
     if kind == .payment {
       json.string(Payment.name)
       try TransferView(self, in: records).write(to: &json, in: records)
     } else if let operation = try ClientRecord(self, in: records)?.operation(in: records) {
       json.string(operation.typeName)
-      operation.write(to: &json, ShownFields(.number, moved: moved))
+      operation.write(to: &json, ShownFields(.number))
     } else {
       let event = try content(in: records)
       json.string(event.jsonKind)
