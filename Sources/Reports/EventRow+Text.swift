@@ -10,13 +10,17 @@ extension EventRow {
 
   /// What was asked, for people, followed by the steps that the request does not state.
   func text(_ record: Record, in records: borrowing RawSpan) throws(DecodeError) -> String {
-    var text = try record.content(in: records).text
+    let text: String
     if let operation = try record.detailedOperation(in: records) {
       let content = content(of: operation)
-      if member != nil { text = "\(operation.id.text): \(content.text)" }
+      text =
+        member == nil
+        ? try record.content(in: records).text : "\(operation.id.text): \(content.text)"
       guard content.isBalancing || !content.references.isEmpty else { return text }
     } else if case .expiry(let id) = part {
-      text = "\(id.text): \(text)"
+      text = "\(id.text): \(try record.content(in: records).text)"
+    } else {
+      text = try record.content(in: records).text
     }
     let made = steps.map { step in
       let currency = step.sender.currency
