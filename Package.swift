@@ -155,7 +155,7 @@ let package = Package(
       "ClockAudit",
       [
         "ArrowStream", "Audit", "Bytes", "ClockSync", "HybridTime", "JSONText", "Ledger",
-        "PlainText", "Reports", "SegmentLog", "Timeline",
+        "PlainText", "Reports", "SegmentLog", "Timeline", "Books",
       ]),
     library(
       "SyncpayKit",
@@ -284,7 +284,7 @@ let package = Package(
       [
         "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "Ledger", "SegmentLog",
         "OldPayments", "FormatOne", "HostFiles", "Timeline", "Audit", "Reports", "Backups",
-        "ClockAudit",
+        "ClockAudit", "LedgerModel",
       ]),
     tests(
       "SimulationTests",

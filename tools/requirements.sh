@@ -87,6 +87,7 @@ download_store() {
 
 download_applications() {
   local environment=$PWD/.build/applications witness=$PWD/.build/witness
+  download_tests
   conda_environment postgres14 postgresql=14
   python_environment "$environment" "${pytest_packages[@]}" pytest-xdist==3.9.0 \
     schemathesis==4.32.5 openapi-python-client==0.29.1 openapi-spec-validator==0.9.0 \

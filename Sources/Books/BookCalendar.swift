@@ -35,6 +35,17 @@ package struct BookCalendar: Hashable, Sendable {
     zone = closing.zone
   }
 
+  /// Takes any event. All but applied closings and changes of the zone change nothing.
+  package mutating func take(_ event: AppliedEvent, in records: borrowing RawSpan) {
+    if event.record.kind == .zone, let change = try? ZoneChange(event.record.body, in: records) {
+      zone = change.zone
+    } else if event.record.kind == .closePeriod, event.outcome.code == .applied,
+      let closing = event.operation(in: records)
+    {
+      take(closing, at: event.sequence, time: event.stamp(in: records).correctedNanoseconds)
+    }
+  }
+
   private func firstOpen(after count: Int) -> Day {
     count == 0 ? .first : closings[count - 1].through + 1
   }

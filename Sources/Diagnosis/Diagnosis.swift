@@ -201,7 +201,15 @@ package struct Diagnosis {
 
   private mutating func examineClock(_ node: ExaminedNode) {
     guard let (status, reference) = node.clock else { return }
-    let servers = "Set time.servers, or run chrony on the host."
+    // Further servers could outvote a local daemon, and with that undo its authentication.
+    let local: String =
+      "Check the host's time service, for example with `chronyc -N authdata` and `chronyc sources`."
+    let servers: String =
+      node.hasLocalTime
+      ? local
+      : node.timeServers.isEmpty
+        ? "Run chrony on the host, with rtcsync, and check that it is synchronized."
+        : "`syncpay clock` shows why each time server counts or not."
     if status != "synchronized" {
       warning(.clocks, "its clock is \(status)", servers)
     } else if let bound = node["clock_bound_seconds"], let most = node["clock_tolerance_seconds"],
@@ -209,9 +217,14 @@ package struct Diagnosis {
     {
       warning(
         .clocks, "its bound of \(Int(bound * 1000)) ms is above the tolerance",
-        "Use nearer time servers.")
+        node.hasLocalTime || node.timeServers.isEmpty ? servers : "Use nearer time servers.")
     } else if reference != "external" {
       warning(.clocks, "no time server confirms its clock", servers)
+    }
+    if node.hasLocalTime, node.timeServers.count > 1 {
+      warning(
+        .clocks, "its other time servers can outvote the one on its host",
+        "If that one uses NTS, remove the others from the node's settings.")
     }
     if let correction = node["clock_correction_seconds"], abs(correction) > 1 {
       warning(

@@ -28,6 +28,8 @@ package struct ExaminedNode: Sendable {
   package var now = 0.0
   /// As in `GET /status`.
   package var clock: (status: String, reference: String)?
+  /// The names of its time servers, as host or host:port.
+  package var timeServers: [String] = []
   /// Nil if it does not show its settings.
   package var exposure: Exposure?
   /// The names of the rules that let a mistake create money, as far as they do.
@@ -54,6 +56,11 @@ package struct ExaminedNode: Sendable {
       return parts[0] == "syncpay_" + name
         ? (String(parts.dropFirst().first?.dropLast() ?? ""), value) : nil
     }.sorted { $0.labels < $1.labels }
+  }
+
+  /// Whether one of its time servers runs on its own host.
+  var hasLocalTime: Bool {
+    timeServers.contains { ["127.", "localhost", "[::1]", "::1"].contains(where: $0.hasPrefix) }
   }
 
   /// Whether it leads, by its metrics.

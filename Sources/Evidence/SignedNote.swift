@@ -139,6 +139,25 @@ package struct SignedNote: Hashable, Sendable {
       })
   }
 
+  /// The times of the cosignatures under this note and under ``plain``, in seconds since 1970.
+  /// Those in the name of one of `keys` are verified, and left out if they are false.
+  package func cosignatures(
+    _ keys: [NoteKey], where isWanted: (_ name: String) -> Bool
+  ) -> [(name: String, time: UInt64, isVerified: Bool)] {
+    [self, plain].flatMap { note in
+      note.signatures.compactMap { one -> (String, UInt64, Bool)? in
+        guard one.bytes.count == Cosignature.byteCount, !one.name.hasPrefix(Self.plainPrefix),
+          isWanted(one.name)
+        else { return nil }
+        let key: NoteKey? = keys.first { $0.name == one.name && $0.id == one.keyID }
+        var time: UInt64 = one.bytes.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+        if let key { time = (try? key.time(ofSignatureUnder: note)) ?? 0 }
+        // A time of 0 makes no statement.
+        return time == 0 ? nil : (one.name, time, key != nil)
+      }
+    }
+  }
+
   /// Adds a signature under ``plain``. It gets a name that no key has, so that other verifiers do
   /// not take it for a false one.
   package mutating func add(plain signature: Signature) {

@@ -1,6 +1,8 @@
 /// The checkpoints that outside witnesses have cosigned: for each set of witnesses the newest one,
 /// unless a newer one has them all.
 package struct WitnessedCheckpoints: Sendable {
+  /// The name of the file in a node's directory of evidence.
+  package static let fileName: String = "witnessed"
   private static let head = "syncpay-witnessed/v1\n"
   private static let countMax = 16
 
@@ -23,10 +25,14 @@ package struct WitnessedCheckpoints: Sendable {
   /// Reads ``description``. Keeps the valid cosignatures of `witnesses` under the checkpoints that
   /// `isWanted` accepts.
   package init(parsing text: String, witnesses: [NoteKey], isWanted: (SignedNote) -> Bool) {
-    for part in text.split(separator: Self.head).prefix(Self.countMax) {
-      guard let note = try? SignedNote(parsing: String(part)), isWanted(note) else { continue }
+    for note in Self.notes(in: text) where isWanted(note) {
       for key in witnesses where Self.hasCosigned(key, note) { add(note, cosignedBy: key) }
     }
+  }
+
+  /// The well-formed notes in a ``description``. No signature is checked.
+  package static func notes(in text: String) -> [SignedNote] {
+    text.split(separator: head).prefix(countMax).compactMap { try? SignedNote(parsing: String($0)) }
   }
 
   /// Whether a note has a valid cosignature of a witness, under all its lines or the first three.

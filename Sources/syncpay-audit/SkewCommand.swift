@@ -14,10 +14,11 @@ struct SkewCommand: ParsableCommand {
       which clocks were wrong and by how much, whether the error bound of any stamp is \
       contradicted, and how many payments are affected. With --fail-on \
       violation the exit status is 8 if a stamp's bound is contradicted (by messages that arrived \
-      before they were sent, by commits before a majority had a batch, or by time servers' answers \
-      in a journal), or if a tolerance was given and a payment is not certainly within it. A wrong \
+      before they were sent, by commits before a majority had a batch, by time servers' answers \
+      in a journal, or by the time of a witness's cosignature), \
+      or if a tolerance was given and a payment is not certainly within it. A wrong \
       system clock alone is not a violation, because the stamps correct it. Holds, captures, \
-      groups and all other operations of clients count like payments, except with --effects.
+      groups and all other operations of clients count like payments.
 
       The report shows for each node, overall and over time, the offset (raw clock − corrected \
       time), drift, bound and status. It counts exactly how many pairs of payments are out of \
@@ -32,8 +33,9 @@ struct SkewCommand: ParsableCommand {
       certainly stamped within this distance of true time, and which were not and why.
       --what-if node2=+250ms,drift=40ppm,jitter=2ms: how such a clock, without correction, would \
       have changed the recorded order, at several strengths from zero to twice this error.
-      --effects raw|corrected|hlc: which payments would have been accepted, rejected or answered \
-      with another balance if they had been applied in that order.
+      --effects raw|corrected|hlc: which operations would have had another outcome, amount or \
+      date if they had been applied in the order of that time, and how much money that concerns. \
+      With --what-if, the supposed error is added to that time, at each strength.
       --html FILE: the report with plots, as one self-contained page.
 
       Examples:
@@ -72,7 +74,7 @@ struct SkewCommand: ParsableCommand {
   @Option(help: "Random seed for the jitter of --what-if.")
   var seed: UInt64 = 1
 
-  @Option(help: "Also apply the payments in the order of this time: raw, corrected or hlc.")
+  @Option(help: "Also apply the operations in the order of this time: raw, corrected or hlc.")
   var effects: OrderOfEffects?
 
   @Option(help: "The nodes' setting time.slew_ppm_max.")
@@ -92,6 +94,17 @@ struct SkewCommand: ParsableCommand {
 
   @Option(help: "Exit with status 8 in this case: violation.")
   var failOn: FailureCondition?
+
+  @Option(
+    help: ArgumentHelp(
+      "A checkpoint that a witness has cosigned, besides those next to the logs; repeatable.",
+      valueName: "file"))
+  var checkpoint: [String] = []
+
+  @Option(help: ArgumentHelp("Trust policy with the keys of the witnesses.", valueName: "file"))
+  var policy: String?
+
+  @OptionGroup var witness: WitnessOptions
 
   func validate() throws {
     guard (1...10_000).contains(buckets) else {
@@ -128,6 +141,8 @@ struct SkewCommand: ParsableCommand {
     options.limits.frequencyErrorMax = frequencyErrorPpmMax * 1000
     options.limits.drift = driftAllowancePpm * 1000
     options.seed = seed
+    (options.checkpointPaths, options.policyPath) = (checkpoint, policy)
+    options.witnessAllowance = witness.allowance
     options.heldByteCountMax = memory * 1_000_000
     options.measuresPlainPayments = shared.format == .json
     let log = try shared.open()
@@ -146,7 +161,7 @@ struct SkewCommand: ParsableCommand {
     switch failOn {
     case .violation? where report.verdict.isViolation:
       throw ExitCode(AuditStatus.boundContradicted)
-    case .violation? where !report.unreadJournals.isEmpty:
+    case .violation? where !report.unreadJournals.isEmpty || !report.unusedCheckpoints.isEmpty:
       // A violation may be in the part that was not read.
       throw ExitCode(AuditStatus.unreadable)
     case .violation?, nil: break

@@ -23,6 +23,9 @@ struct VerifyCommand: ParsableCommand {
       match these logs, and be signed as the trust policy requires. The report names each log that \
       was changed or cut after it was signed, and each node whose key has signed two histories.
 
+      A stamp that is later than an outside witness's cosignature of it gets a warning, which does \
+      not change the exit status.
+
       Members may have changed since the policy was saved. The signed changes next to the logs, in \
       the logs themselves and in --succession lead from the policy to the members who signed \
       later.
@@ -88,6 +91,8 @@ struct VerifyCommand: ParsableCommand {
         + " need.", valueName: "count"))
   var manifests: UInt32 = 1000
 
+  @OptionGroup var witness: WitnessOptions
+
   func validate() throws {
     guard (1...256).contains(jobs ?? 1) else { throw ValidationError("--jobs takes 1 to 256.") }
     guard writeClaims == nil || shared.directories.count == 1 && since == nil else {
@@ -125,6 +130,7 @@ struct VerifyCommand: ParsableCommand {
     var report = try syncpay_audit.run { () throws(AuditError) in
       var options = VerifyOptions()
       options.policyPath = policy
+      options.witnessAllowance = witness.allowance
       options.bucketFaults = bucketFaults
       options.checkpointPaths = checkpoint
       options.successionPaths = succession

@@ -2,9 +2,10 @@
 
 import itertools
 import json
+import re
 import subprocess
 
-from conftest import BIN, events, every_type, group, operate, payment, run
+from conftest import BIN, events, eventually, every_type, group, operate, payment, run
 
 
 def test_a_log_without_plain_payments_can_violate_a_tolerance(start):
@@ -18,7 +19,32 @@ def test_a_log_without_plain_payments_can_violate_a_tolerance(start):
     )  # fmt: skip
     for text in said, page.read_text():
         assert "None of 2 operations is proven" in text and "Order of 2 operations" in text
-        assert "other than plain payments" in " ".join(text.split())
+        assert "none of 2 operations would have had another result" in " ".join(text.split())
+
+
+def test_the_page_marks_an_outage_and_the_election_after_it(start):
+    cluster = start(3)
+    eventually(
+        lambda: all(
+            cluster.ask("/status", n).json()["clock"]["status"] == "synchronized" for n in range(3)
+        )
+    )
+    cluster.pay("first")
+    [leader] = (n for n in range(3) if cluster.metric("raft_is_leader", n))
+    cluster.kill(leader)
+    page = cluster.directory / "skew.html"
+
+    def marked():
+        others = (cluster.directory / f"node{n}" for n in range(3))
+        run(f"{BIN}/syncpay-audit", "skew", *others, "--html", page)
+        return all(
+            f">{mark}" in page.read_text()
+            for mark in (f"outage of node {leader + 1}", "election of node")
+        )
+
+    eventually(marked)
+    widths = set(re.findall(r'<polyline [^>]*class="s(\d)" stroke-width="(.*?)"', page.read_text()))
+    assert len({width for _, width in widths}) == len(widths) > 1
 
 
 def test_operations_and_plain_payments_have_their_own_figures(start):

@@ -44,7 +44,7 @@ private struct OutputsPage {
           paths.insert(field + member.replacingOccurrences(of: ".payments", with: ".operations"))
         }
       }
-      let shared = ["stamp", "provenance", "committed", "pending", "spread", "disorder"]
+      let shared = ["stamp", "provenance", "committed", "pending", "spread", "disorder", "effects"]
       guard shared.contains(type) else { continue }
       for (inner, _) in sections[type] ?? [] { paths.insert("\(field).\(inner)") }
     }
@@ -200,12 +200,12 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     let page = try OutputsPage()
     var options = SkewOptions()
     options.tolerance = ClockTolerance.profiles[0]
-    options.whatIf = [try #require(InjectedSkew("node3=1s"))]
+    options.whatIf = [try #require(InjectedSkew("node3=90000s"))]
     options.effectsOf = .raw
     let cluster = try cluster()
     let log = try openLog(cluster.all)
     let lacking = try check(page, ["skew"]) { try log.skew(options).write(.json, to: $0) }
-    #expect(lacking == ["provenance.made_at"])
+    #expect(lacking == ["provenance.made_at", "witness_clocks"])
   }
 
   @Test func `every field of the outputs by line is in the table, and no other`() throws {

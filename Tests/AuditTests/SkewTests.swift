@@ -244,7 +244,8 @@ import Timeline
       try payment(1, 1, "bank", "x", 100), .policy(rule), try payment(1, 20, "x", "y", 100),
       try payment(2, 22, "y", "z", 50),
     ]
-    try cluster.append(events)
+    // A rule applies from the next batch on.
+    for event in events { try cluster.append([event]) }
     try cluster.write(1, cluster.batches)
     var options = SkewOptions()
     options.effectsOf = .raw

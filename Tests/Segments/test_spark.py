@@ -121,7 +121,8 @@ def test_skew_has_the_figures_of_the_single_command(job, made):
     assert status == 0 and "syncpay-audit skew" in ours["left_out"]
     for found, expected in zip(ours["nodes"], single["nodes"], strict=True):
         assert found == {key: expected[key] for key in found} and len(found) == 6
-    assert ours["tolerance"] == {key: single["tolerance"][key] for key in ours["tolerance"]}
+    for part, whole in (ours, single), (ours["operations"], single["operations"]):
+        assert part["tolerance"] == {key: whole["tolerance"][key] for key in part["tolerance"]}
 
 
 def test_the_data_source_and_the_export_have_the_same_rows(job, spark, made, tmp_path):

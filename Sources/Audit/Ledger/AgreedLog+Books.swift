@@ -31,17 +31,7 @@ extension AgreedLog {
     guard last > .zero else { return isDated ? calendar : nil }
     _ = try replay(through: last, listing: .none) { _, records, outcomes, ledger in
       var events = AppliedEvents(records, outcomes)
-      while let event = events.next(in: records, of: ledger) {
-        if event.record.kind == .zone, let change = try? ZoneChange(event.record.body, in: records)
-        {
-          calendar.zone = change.zone
-        } else if event.record.kind == .closePeriod, event.outcome.code == .applied,
-          let closing = event.operation(in: records)
-        {
-          calendar.take(
-            closing, at: event.sequence, time: event.stamp(in: records).correctedNanoseconds)
-        }
-      }
+      while let event = events.next(in: records, of: ledger) { calendar.take(event, in: records) }
       return .proceed
     }
     return calendar

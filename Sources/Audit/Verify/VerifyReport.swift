@@ -175,6 +175,8 @@ package struct VerifyOptions {
   package var coreCount = 1
   /// By a bucket's URL: a missing or changed object that the caller has found.
   package var bucketFaults: [String: LogFault] = [:]
+  /// How far a witness's clock may be behind true time, nanoseconds.
+  package var witnessAllowance: Int64 = WitnessClocks.allowanceDefault
 
   /// The defaults.
   package init() {}
@@ -192,6 +194,8 @@ package struct VerifyReport: Sendable {
   package let since: FoundCheckpoint?
   /// Whether the exit status reports a failure if no signature could be checked.
   package let requiresSignatures: Bool
+  /// How the stamps compare with the witnesses' clocks. It has no effect on the verdict.
+  package let witnesses: [WitnessClocks.Witness]
   /// The duration of the reading. The caller sets it, because reports do not read a clock.
   package var elapsed: Duration?
 
@@ -294,6 +298,13 @@ package struct VerifyReport: Sendable {
     self.nodes = nodes
     requiresSignatures = options.requiresSignatures
     divergences = Self.compare(nodes)
+    let longest: LogVerification? = nodes.compactMap(\.log).max { $0.lastIndex < $1.lastIndex }
+    var clocks: WitnessClocks = WitnessClocks(
+      checkpoints, and: since, beside: nodes.map(\.label), allowance: options.witnessAllowance,
+      in: files
+    ) { longest?.hash($0) }
+    if let longest { clocks.compare(longest) }
+    witnesses = clocks.witnesses
   }
 
   /// Compares every node with the one that has the longest log.

@@ -95,6 +95,7 @@ extension VerifyReport: Report {
     lines += checkpoints.problems.map { "could not read: \($0)" }
     lines += checkpoints.damaged.map { "FAULT: damaged evidence: \($0)" }
     lines += unreached.map { "CUT: all logs end before the batch that \($0.path) covers" }
+    lines += witnesses.map { ($0.lateCount > 0 ? "warning: " : "note: ") + $0.sentence }
     lines += signatureNotes.map { "note: \($0)" }
     lines += equivocations.map { "FAULT: \($0.sentence)" }
     if let path = checkpoints.policyFoundAt {
@@ -163,7 +164,7 @@ extension VerifyReport: Report {
       "unreached_checkpoints": unreached.map(\.path),
       "unreadable_checkpoints": checkpoints.problems, "provenance": provenance,
     ]
-    return remarks + found
+    return remarks + (witnesses.isEmpty ? [:] : ["witness_clocks": witnesses]) + found
   }
 }
 

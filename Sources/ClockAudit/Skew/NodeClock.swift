@@ -12,6 +12,8 @@ struct NodeClock: Sendable {
   let narrowed: SpilledArray<Int64>
   /// Stamps at about equal distances, with their narrowed bounds, for plots.
   let shown: [(sample: SkewSample, narrowed: Int64)]
+  /// The first long gaps between its stamps, in corrected time.
+  let silences: [ClosedRange<Int64>]
   /// Whether any bound was narrowed.
   let isNarrowed: Bool
   /// Whether any stamp can be compared with those of other nodes.
@@ -42,6 +44,8 @@ struct NodeClockPass: Sendable {
   private var syncLog = SyncLog()
   private var tolerance: ToleranceReport?
   private var shown: [(sample: SkewSample, narrowed: Int64)] = []
+  private var previous: (sample: SkewSample, narrowed: Int64)?
+  private var silences: [ClosedRange<Int64>] = []
   private var isNarrowed = false
   private var isComparable = false
   private var paymentCount = 0
@@ -163,9 +167,7 @@ struct NodeClockPass: Sendable {
     slope.take(sample)
     syncLog.take(sample)
     if bound.reach < sample.bound { isNarrowed = true }
-    if place >= shown.count * stamps.count / Self.shownCountMax {
-      shown.append((sample, bound.reach))
-    }
+    show((sample, bound.reach), at: place)
     if sample.isPayment {
       paymentCount += 1
       tolerance?.take(sample, bound)
@@ -174,6 +176,24 @@ struct NodeClockPass: Sendable {
     isComparable = true
     let excess = Int64(clamping: sample.correction.magnitude) &- sample.bound
     if excess > systemClockError.excess { systemClockError = (excess, sample.reference) }
+  }
+
+  /// Keeps stamps at equal distances in the log. Quiet periods have few of those, so it also keeps
+  /// the stamps on both sides of a gap that a plot can show.
+  private mutating func show(_ point: (sample: SkewSample, narrowed: Int64), at place: Int) {
+    defer { previous = point }
+    guard let previous, let last = shown.last else { return shown.append(point) }
+    let (from, to) = (previous.sample.corrected, point.sample.corrected)
+    if from < to, to &- from > Outage.silenceNanosecondsMin, silences.count < Outage.countMax {
+      silences.append(from...to)
+    }
+    let pixel: Int64 = ((starts.last ?? 0) &- starts[0]) / Int64(Self.shownCountMax / 2)
+    let isFar: Bool =
+      pixel > 0 && to &- last.sample.corrected > pixel && shown.count < 3 * Self.shownCountMax
+    if isFar, previous.sample != last.sample { shown.append(previous) }
+    if isFar || place % (stamps.count / Self.shownCountMax + 1) == 0 || place == stamps.count - 1 {
+      shown.append(point)
+    }
   }
 
   private mutating func summary() -> NodeClock? {
@@ -191,7 +211,8 @@ struct NodeClockPass: Sendable {
       epochCount: epochs.count,
       buckets: zip(starts, parts).compactMap { $1.bucket(start: $0) })
     return NodeClock(
-      skew: skew, stamps: stamps, narrowed: narrowed, shown: shown, isNarrowed: isNarrowed,
+      skew: skew, stamps: stamps, narrowed: narrowed, shown: shown, silences: silences,
+      isNarrowed: isNarrowed,
       isComparable: isComparable, paymentCount: paymentCount, systemClockError: systemClockError,
       syncLog: syncLog, tolerance: tolerance)
   }

@@ -15,9 +15,21 @@ package struct SegmentClocks: SegmentClockFigures {
     var bounds: [Int64: Int64] = [:]
     var statuses: [ClockStatus: Int64] = [:]
     var epochs: Set<UInt32> = []
-    var tolerance: ToleranceReport?
-    /// Whether its first payment is outside the tolerance.
+    /// Of plain payments, and of all operations; empty without a tolerance.
+    var parts: [Part] = []
+  }
+
+  private struct Part {
+    let subject: SkewSubject
+    var report: ToleranceReport
+    /// Whether its first event is outside the tolerance.
     var beginsOutside = false
+
+    mutating func take(_ record: Record, _ stamp: Stamp, _ sequence: EventSequence) {
+      guard subject.includes(record) else { return }
+      report.take(SkewSample(stamp, sequence: sequence, isPayment: true), nil)
+      if report.paymentCount == 1 { beginsOutside = report.isOpen }
+    }
   }
 
   /// Most violations of a node that are listed for a segment.
@@ -42,9 +54,8 @@ package struct SegmentClocks: SegmentClockFigures {
         run = (stamp, node(stamp.node), 0)
       }
       run?.count += 1
-      if tolerance != nil, record.isPayment, let node = run?.node {
-        node.tolerance?.take(SkewSample(stamp, sequence: sequence, isPayment: true), nil)
-        if node.tolerance?.paymentCount == 1 { node.beginsOutside = node.tolerance?.isOpen == true }
+      if let node = run?.node {
+        for place in node.parts.indices { node.parts[place].take(record, stamp, sequence) }
       }
       sequence = sequence.next
     }
@@ -54,7 +65,9 @@ package struct SegmentClocks: SegmentClockFigures {
   private mutating func node(_ id: NodeID) -> Node {
     if let known = nodes[id] { return known }
     let node = Node()
-    node.tolerance = tolerance.map(ToleranceReport.init)
+    if let report = tolerance.map(ToleranceReport.init) {
+      node.parts = [.payment, .operation].map { Part(subject: $0, report: report) }
+    }
     nodes[id] = node
     return node
   }
@@ -88,23 +101,25 @@ package struct SegmentClocks: SegmentClockFigures {
         node.statuses[status].map { ["status": status.name, "stamps": $0] as JSONMembers }
       }
       return ["node": id.rawValue, "statuses": statuses, "epochs": node.epochs.sorted()]
-        + (node.tolerance.map { ["tolerance": Self.json($0, node.beginsOutside)] } ?? [:])
+        + JSONMembers(
+          zip(["tolerance", "operation_tolerance"], node.parts).map { ($0, Self.json($1)) })
     }
   }
 
-  private static func json(_ report: ToleranceReport, _ beginsOutside: Bool) -> JSONMembers {
+  private static func json(_ part: Part) -> JSONMembers {
+    let (report, noun) = (part.report, part.subject.plural)
     let isWhole = report.violations.count <= violationCountMax
     let violations = report.violations.prefix(violationCountMax).map { one -> JSONMembers in
       [
-        "reason": one.reason.rawValue, "from": one.start, "to": one.end, "payments": one.count,
+        "reason": one.reason.rawValue, "from": one.start, "to": one.end, noun: one.count,
         "sequence_first": one.sequences.lowerBound, "sequence_last": one.sequences.upperBound,
         "bound_max_ns": one.boundMax,
       ]
     }
     return [
       "name": report.tolerance.name, "tolerance_ns": report.tolerance.nanoseconds,
-      "payments": report.paymentCount, "covered": report.coveredCount, "violations": violations,
-      "begins_outside": beginsOutside, "ends_outside": report.isOpen && isWhole,
+      noun: report.paymentCount, "covered": report.coveredCount, "violations": violations,
+      "begins_outside": part.beginsOutside, "ends_outside": report.isOpen && isWhole,
     ]
   }
 }

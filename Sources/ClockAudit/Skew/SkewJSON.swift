@@ -24,7 +24,9 @@ extension SkewReport: Report {
       ] + statement.json + ["nodes": nodes]
     let narrowed: JSONMembers =
       plain.boundsJSON.map { ["payment_bounds_ns": $0, "time_server_answers": answerCount] } ?? [:]
-    let clocks: JSONMembers = ["causality": causality, "sync_log": syncLog.events]
+    let clocks: JSONMembers =
+      ["causality": causality, "sync_log": syncLog.events]
+      + (witnesses.isEmpty ? [:] : ["witness_clocks": witnesses])
     let asked: JSONMembers = effects.map { ["effects_of_order": $0] } ?? [:]
     let last: JSONMembers = [
       "affected": plain.affected, "operations": operationsJSON, "provenance": provenance,
@@ -35,7 +37,8 @@ extension SkewReport: Report {
   private var operationsJSON: JSONMembers {
     let count: JSONMembers = ["count": paymentCount]
     let bounds: JSONMembers = boundsJSON.map { ["bounds_ns": $0] } ?? [:]
-    return count + orderJSON + bounds + countsJSON(.operation) + ["affected": affected]
+    let asked: JSONMembers = effects.map { ["effects": $0.operationsJSON(whatIf)] } ?? [:]
+    return count + orderJSON + bounds + countsJSON(.operation) + asked + ["affected": affected]
   }
 
   private var orderJSON: JSONMembers {

@@ -18,7 +18,7 @@ struct SkewPlots {
   var all: [LinePlot] {
     [offsetPlot, boundPlot, causalityPlot, inversionPlot, overlapPlot, intervalPlot].compactMap {
       $0
-    } + dosePlots
+    } + dosePlots + (report.effects?.plots ?? [])
   }
 
   /// Clock time, with the day in its title.
@@ -27,20 +27,32 @@ struct SkewPlots {
     return PlotAxis("UTC, \(day)", .time(start: start))
   }
 
-  /// The samples in order, and nil at each gap, where no line is drawn: the node was restarted, or
-  /// it gave no stamps for much longer than usual.
+  /// The outages, and the elections after the first.
+  private var marks: [PlotMark] {
+    func mark(_ label: String, _ from: Int64, _ to: Int64) -> PlotMark {
+      let ends: [Double] = [from, to].map { (Double($0) - Double(start)) * 1e-9 }
+      return PlotMark(label, ends[0]...ends[1])
+    }
+    return report.outages.map {
+      mark("outage of node \($0.node.rawValue)", $0.times.lowerBound, $0.times.upperBound)
+    }
+      + report.leaders.dropFirst().prefix(Outage.countMax).map {
+        mark("election of node \($0.node.rawValue)", $0.time, $0.time)
+      }
+  }
+
+  /// The samples in order, and nil at each gap, where no line is drawn: the node had an outage, or
+  /// its clock began another epoch.
   private func runs<T>(_ values: [T], _ sample: (T) -> SkewSample) -> [T?] {
-    let times = values.map { sample($0).corrected }
-    let steps = zip(times.dropFirst(), times).map { $0 &- $1 }.sorted()
-    guard let first = times.first, let last = times.last, !steps.isEmpty else { return values }
-    let usual = max(8 &* steps[steps.count / 2], (last &- first) / 50)
     var result: [T?] = []
     for (position, value) in values.enumerated() {
       if position > 0 {
         let before = sample(values[position - 1])
-        let isGap =
-          times[position] &- times[position - 1] > usual || before.epoch != sample(value).epoch
-        if isGap { result.append(nil) }
+        let isOutage: Bool = report.outages.contains {
+          $0.node.rawValue == before.node && before.corrected < $0.times.upperBound
+            && $0.times.lowerBound < sample(value).corrected
+        }
+        if isOutage || before.epoch != sample(value).epoch { result.append(nil) }
       }
       result.append(value)
     }
@@ -76,7 +88,7 @@ struct SkewPlots {
     return LinePlot(
       "How far each node's system clock was ahead", time, PlotAxis("milliseconds"),
       note: "System clock − corrected time. Corrected time is accurate to within the error bound.",
-      series)
+      marks: marks, series.nested)
   }
 
   private var boundPlot: LinePlot {
@@ -102,7 +114,8 @@ struct SkewPlots {
           ] : [])
     }
     return LinePlot(
-      "Error bound of each node's stamps", time, PlotAxis("microseconds", .logarithmic), series)
+      "Error bound of each node's stamps", time, PlotAxis("microseconds", .logarithmic),
+      marks: marks, series.nested)
   }
 
   /// The range that cause and effect leave for the difference of the corrected clocks. Within the
@@ -125,7 +138,7 @@ struct SkewPlots {
     return LinePlot(
       "What messages allow the corrected clocks to be apart", time, PlotAxis("microseconds"),
       note: "A message is sent before it is received. Each band must contain 0, within the bounds.",
-      series)
+      marks: marks, series)
   }
 
   private var subject: SkewSubject { report.subject }
@@ -146,7 +159,7 @@ struct SkewPlots {
       [
         line("by raw clocks", 1, \.raw), line("by corrected time", 0, \.corrected),
         line("by hybrid time", 2, \.hybrid),
-      ])
+      ].sorted { $0.color < $1.color }.nested)
   }
 
   private var overlapPlot: LinePlot? {
@@ -155,7 +168,7 @@ struct SkewPlots {
     return LinePlot(
       "\(subject.title) that time cannot order", time, PlotAxis(subject.plural), includesZero: true,
       note: "For each \(subject.rawValue), the number of others whose times are the same within "
-        + "the error bounds.",
+        + "the error bounds.", marks: marks,
       [
         PlotSeries(
           "", .dots, color: 0,

@@ -62,6 +62,10 @@ package struct SkewReport: Sendable {
   package let answerCount: Int
   /// The unreadable parts of the journals, one sentence each.
   package let unreadJournals: [String]
+  /// How the stamps compare with the clocks of outside witnesses.
+  let witnesses: [WitnessClocks.Witness]
+  /// The given checkpoints that have no witness's cosignature of this log.
+  package let unusedCheckpoints: [String]
   /// The software and files that the report was made from.
   package let provenance: Provenance
   /// Nodes whose bound is contradicted by time servers' answers in their journals, with the largest
@@ -83,6 +87,10 @@ package struct SkewReport: Sendable {
   let times: ClosedRange<Int64>?
   /// For plots: late payments by their place in the log.
   let late: [LateCounts]
+  /// For plots: the time of the first batch of each term, and its leader.
+  let leaders: [(time: Int64, node: NodeID)]
+  /// For plots.
+  let outages: [Outage]
   /// For plots: some payments, and how many others time cannot order relative to them.
   let overlaps: [(time: Int64, count: Int)]
   /// For plots: payments where most intervals touch, ordered by time; empty if none do.
@@ -122,16 +130,13 @@ extension AgreedLog {
       subject, CausalityPass(journals, partStarts: starts, listed: options.affectedLimit),
       in: files)
     let heldByteCount = journals.reduce(0) { $0 + $1.byteCount }
-    let ledger = try replay(through: limit, besides: heldByteCount) {
-      header, records, _ throws(AuditError) in
+    var outside: WitnessClocks = try witnessClocks(options)
+    let (outcomes, otherCount) = try count(subject, through: limit, besides: heldByteCount) {
+      header, records throws(AuditError) in
       try reader.take(header, records)
+      outside.compare(header, records)
       return .proceed
     }
-    let outcomes = ledger.state.counts
-    let operationCount = ledger.state.operationsByOutcome.reduce(0) { $0 + $1.2 }
-    let otherCount = operationCount - min(operationCount, outcomes.events - outcomes.noted)
-    // Its memory is needed now.
-    _ = consume ledger
     var stamps = try reader.finish()
     var causality = stamps.causality
     let known = Dictionary(
@@ -152,6 +157,7 @@ extension AgreedLog {
         if let own = clock.tolerance { report.add(own) }
       }
     }
+    let start: Int64 = stamps.times?.lowerBound ?? 0
     return SkewReport(
       nodes: clocks.map(\.skew), paymentCount: stamps.paymentCount, outcomes: outcomes,
       otherOperationCount: otherCount,
@@ -160,17 +166,50 @@ extension AgreedLog {
       pairs: stamps.pairs, allPairs: found.pairs, causality: causality.finish(),
       syncLog: SyncLog(clocks.map(\.syncLog)), bounds: found.bounds,
       answerCount: known.values.reduce(0) { $0 + $1.count },
-      unreadJournals: unreadJournals, provenance: provenance(through: limit),
+      unreadJournals: unreadJournals, witnesses: outside.witnesses,
+      unusedCheckpoints: options.checkpointPaths.filter { !outside.usedPaths.contains($0) },
+      provenance: provenance(through: limit),
       contradictedAnswers: contradictions(known.mapValues(\.moments)), tolerance: tolerance,
       whatIf: options.whatIf.isEmpty
-        ? nil
-        : try WhatIfReport(
-          options.whatIf, payments, start: stamps.times?.lowerBound ?? 0, seed: options.seed),
-      effects: subject == .operation ? try effects(options, limit) : nil,
+        ? nil : try WhatIfReport(options.whatIf, payments, start: start, seed: options.seed),
+      effects: subject == .operation ? try effects(options, through: limit, start: start) : nil,
       statement: statement(isPendingShown: options.includesUncommitted), partStarts: starts,
       clocks: clocks, times: stamps.times, late: stamps.late + [stamps.lateCounts],
+      leaders: stamps.leaders,
+      outages: Outage.all(clocks, journals, isWhole: unreadJournals.isEmpty),
       overlaps: found.overlaps, densest: found.densest,
       affected: try self.payments(found.affected, stamps.paymentCounts, subject))
+  }
+
+  /// Reads the log, and returns the outcomes of payments and the number of other operations. The
+  /// pass over plain payments needs neither, so it rebuilds no ledger.
+  private func count(
+    _ subject: SkewSubject, through limit: LogIndex, besides byteCount: Int,
+    _ visit: (BatchHeader, borrowing RawSpan) throws(AuditError) -> VisitAction
+  ) throws(AuditError) -> (LedgerCounts, UInt64) {
+    guard subject == .operation else {
+      try forEachBatch(through: limit, visit)
+      return (LedgerCounts(), 0)
+    }
+    let ledger = try replay(through: limit, besides: byteCount) {
+      header, records, _ throws(AuditError) in try visit(header, records)
+    }
+    let outcomes = ledger.state.counts
+    let operationCount = ledger.state.operationsByOutcome.reduce(0) { $0 + $1.2 }
+    return (outcomes, operationCount - min(operationCount, outcomes.events - outcomes.noted))
+  }
+
+  private func witnessClocks(_ options: SkewOptions) throws(AuditError) -> WitnessClocks {
+    // A given file that is no checkpoint is an error.
+    for path in options.checkpointPaths {
+      _ = try SignedCheckpoints.read(path, under: nil, in: files)
+    }
+    let directories: [String] = surveys.map(\.source.data)
+    let checkpoints: SignedCheckpoints = try SignedCheckpoints(
+      beside: directories, and: options.checkpointPaths, policyPath: options.policyPath, in: files)
+    return WitnessClocks(
+      checkpoints, beside: directories, allowance: options.witnessAllowance, in: files
+    ) { base.place($0)?.hash }
   }
 
   /// The corrected times at which `count` equal parts of the log's time begin, nanoseconds since
@@ -199,15 +238,6 @@ extension AgreedLog {
           own, known: moments, starts: starts, reportedDrift: drift, options, temporary))
     }
     return try together(passes, in: files) { $0.result() }.compactMap(\.self)
-  }
-
-  private func effects(
-    _ options: SkewOptions, _ limit: LogIndex
-  ) throws(AuditError) -> OrderEffects? {
-    guard let order = options.effectsOf else { return nil }
-    return try effects(
-      of: order, through: limit, listed: options.affectedLimit,
-      byteCountMax: options.heldByteCountMax)
   }
 
   /// Reads payments by their places among the payments of the log, ascending. `counts`: for each

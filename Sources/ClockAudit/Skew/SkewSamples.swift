@@ -1,3 +1,4 @@
+import Audit
 package import Bytes
 package import HybridTime
 import SegmentLog
@@ -27,6 +28,12 @@ package struct SkewOptions: Sendable {
   /// Whether plain payments are also measured without the other operations, which takes a second
   /// pass over a log that has both. Only the JSON output has these figures.
   package var measuresPlainPayments: Bool = true
+  /// Files of checkpoints that witnesses have cosigned, besides those next to the logs.
+  package var checkpointPaths: [String] = []
+  /// The file of a trust policy with the keys of the witnesses.
+  package var policyPath: String?
+  /// How far a witness's clock may be behind true time, nanoseconds.
+  package var witnessAllowance: Int64 = WitnessClocks.allowanceDefault
 
   /// The defaults.
   package init() {}

@@ -10,7 +10,7 @@ import Timeline
 
 extension ReportSection {
   /// A section with a heading, sentences and a table. The table is omitted if it has no rows.
-  fileprivate init(
+  init(
     _ heading: String, _ sentences: [String] = [],
     _ columns: [(String, TextTable.Alignment)] = [], names: [String]? = nil,
     _ rows: [[ReportCell]] = [], isLong: Bool = false
@@ -24,8 +24,9 @@ extension ReportSection {
 extension SkewReport {
   /// The sections of the text report: verdict, plots, and one section per question.
   package var sections: [ReportSection] {
+    let cost: [String] = effects.map { [$0.sentence(whatIf)] } ?? []
     var sections = [
-      ReportSection(role: .verdict(tone), sentences: verdict.lines), leadSection,
+      ReportSection(role: .verdict(tone), sentences: verdict.lines + cost), leadSection,
       ReportSection(role: .pictures { SkewPlots(self).all }),
     ]
     sections += [clockSection, orderSection, certaintySection]
@@ -34,7 +35,8 @@ extension SkewReport {
     sections.append(syncSection)
     if let tolerance { sections.append(tolerance.section(subject)) }
     if let whatIf { sections.append(whatIf.section(subject)) }
-    if let effects { sections.append(effects.section) }
+    sections += effects?.operationSections ?? []
+    if let effects, subject == .payment { sections.append(effects.section) }
     if !affected.isEmpty { sections.append(affectedSection) }
     return sections + [
       timeSection, ReportSection("What is committed", statement.lines), provenance.section,
@@ -345,6 +347,14 @@ extension ToleranceReport {
 }
 
 extension WhatIfReport {
+  /// For example `node 2 off by +250.000 ms`.
+  var clocksText: String {
+    skews.map { skew in
+      "node \(skew.node.rawValue) off by \(ReportText.duration(skew.offset, signed: true))"
+        + (skew.drift == 0 ? "" : " plus drift") + (skew.jitter == 0 ? "" : " plus jitter")
+    }.joined(separator: " and ")
+  }
+
   var sentence: String {
     skews.map { skew in
       "node \(skew.node.rawValue) \(ReportText.duration(skew.offset, signed: true)), drift "

@@ -1,3 +1,4 @@
+import Audit
 package import Bytes
 package import HybridTime
 import JSONText
@@ -56,6 +57,10 @@ package struct SkewVerdict: Hashable, Sendable {
   package let answerCount: Int
   /// The unreadable parts of the journals, one sentence each.
   package let unreadJournals: [String]
+  /// What the clocks of outside witnesses show, and which checkpoints were of no use.
+  let witnessSentences: [String]
+  /// Whether a stamp is certainly later than a cosignature that covers it.
+  let isAfterCosignature: Bool
   /// See ``OrderEffects/stoppedAfter``.
   let effectsStoppedAfter: EventSequence?
   /// Number of batches that were committed by the leader's clock before a majority had them by
@@ -69,8 +74,6 @@ package struct SkewVerdict: Hashable, Sendable {
   let subject: SkewSubject
   /// See ``SkewReport/countText``.
   let countText: String
-  /// Whether the effects of another order were requested.
-  let hasEffects: Bool
   /// Number of payments that the system clocks put in another order than the log's.
   package let affectedCount: Int
   /// Number of payments that corrected time puts in another order than the log's.
@@ -83,10 +86,10 @@ package struct SkewVerdict: Hashable, Sendable {
   /// has no payment.
   let toleranceAnswer: String?
 
-  /// Whether the bound of any stamp is contradicted by messages, commits or answers in a journal.
+  /// Whether the bound of any stamp is contradicted by messages, commits, a journal or a witness.
   package var isContradicted: Bool {
     clocks.contains(where: \.reason.contradictsBound) || earlyCommitCount > 0
-      || contradictedPairCount > 0
+      || contradictedPairCount > 0 || isAfterCosignature
   }
 
   /// The condition of `--fail-on violation`: a contradicted bound, or a payment that is not
@@ -106,11 +109,14 @@ extension SkewReport {
       checkedNodeCount: self.clocks.count(where: \.isComparable),
       uncheckedNodes: self.clocks.filter { !$0.isComparable }.map(\.node),
       journalCount: causality.journals.count, answerCount: answerCount,
-      unreadJournals: unreadJournals, effectsStoppedAfter: effects?.stoppedAfter,
+      unreadJournals: unreadJournals,
+      witnessSentences: witnesses.map(\.sentence)
+        + unusedCheckpoints.map { "Not checked: \($0) has no witness's cosignature of this log." },
+      isAfterCosignature: witnesses.contains { $0.lateCount > 0 },
+      effectsStoppedAfter: effects?.stoppedAfter,
       earlyCommitCount: causality.earlyCommitCount,
       contradictedPairCount: allPairs.contradicted,
       paymentCount: paymentCount, subject: subject, countText: countText,
-      hasEffects: effects != nil,
       affectedCount: rawAgainstLog.affectedCount,
       correctedAffectedCount: correctedAgainstLog.affectedCount,
       contradictedPaymentCount: self.clocks.reduce(0) {
@@ -254,7 +260,7 @@ extension SkewVerdict {
     if !isContradicted, !isNothingChecked {
       parts.append("No stamp's bound is contradicted by what was checked.")
     }
-    return (parts + notChecked).joined(separator: " ")
+    return (parts + witnessSentences + notChecked).joined(separator: " ")
   }
 
   /// Whether neither a stamp nor a journal proves anything.
@@ -271,9 +277,6 @@ extension SkewVerdict {
           + "of which was synchronized.")
     }
     parts += unreadJournals.map { "Not checked: \($0)." }
-    if hasEffects, subject == .operation {
-      parts.append("Not checked: the effects of reordering operations other than plain payments.")
-    }
     if let last = effectsStoppedAfter {
       parts.append(
         "Not checked: the effects of another order after event \(last.rawValue), for lack of "

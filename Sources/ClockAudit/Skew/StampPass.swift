@@ -126,6 +126,9 @@ struct StampPass: Sendable {
   /// At about equal distances in the log, for plots.
   private(set) var late: [LateCounts] = []
   private(set) var causality: CausalityPass
+  /// The time of the first batch of each term, and its leader.
+  private(set) var leaders: [(time: Int64, node: NodeID)] = []
+  private var term: Term = .zero
 
   fileprivate init(_ causality: CausalityPass, _ files: TemporaryFiles) {
     self.causality = causality
@@ -145,6 +148,9 @@ struct StampPass: Sendable {
       try paymentCounts.append(paymentCount)
       causality.take(batch.header, batch.change, group.samples[start..<batch.end])
       start = batch.end
+      guard batch.header.term > term else { continue }
+      term = batch.header.term
+      leaders.append((batch.header.stamp.correctedNanoseconds, batch.header.stamp.node))
     }
     try keep(group.samples)
   }

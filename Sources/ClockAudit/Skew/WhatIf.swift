@@ -1,5 +1,6 @@
 import Audit
 package import Bytes
+import HybridTime
 package import Timeline
 
 /// A clock error to simulate on a recorded log.
@@ -36,6 +37,12 @@ package struct InjectedSkew: Hashable, Sendable {
     }
   }
 
+  /// The error in nanoseconds, so many nanoseconds after the log's start.
+  fileprivate func error(after span: Int64, using random: inout SeededGenerator) -> Int128 {
+    Int128(offset) + Int128(span) * Int128(drift) / 1_000_000_000
+      + (jitter > 0 ? Int128(random.normal() * Double(jitter)) : 0)
+  }
+
   private mutating func take(_ key: String, _ value: String) -> Bool {
     switch key {
     case "offset":
@@ -65,7 +72,7 @@ package struct WhatIfDose: Sendable {
 /// The effect that wrong clocks would have had on the order of a recorded log.
 package struct WhatIfReport: Sendable {
   /// The shares that are measured, in thousandths: from none to twice the requested error.
-  private static let doses = [0, 62, 125, 250, 500, 750, 1000, 1500, 2000]
+  static let doses = [0, 62, 125, 250, 500, 750, 1000, 1500, 2000]
 
   /// The requested errors.
   package let skews: [InjectedSkew]
@@ -93,14 +100,32 @@ package struct WhatIfReport: Sendable {
       var random = SeededGenerator(seed: seed)
       let disorder = try payments.compareWithCorrected { sample in
         guard let skew = wrong[Int(sample.node)] else { return sample.corrected }
-        let span = Int128(sample.corrected &- start)
-        var error = Int128(skew.offset) + span * Int128(skew.drift) / 1_000_000_000
-        if skew.jitter > 0 { error += Int128(random.normal() * Double(skew.jitter)) }
+        let error = skew.error(after: sample.corrected &- start, using: &random)
         return Int64(clamping: Int128(sample.corrected) + error * Int128(permille) / 1000)
       }
       doses.append(WhatIfDose(permille: permille, disorder: disorder))
     }
     self.doses = doses
+  }
+}
+
+extension RecordedOperations {
+  /// The supposed error of each operation, nanoseconds. The jitter is drawn in the order in which
+  /// ``WhatIfReport`` draws it, so that both describe the same clocks.
+  func errors(of skews: [InjectedSkew], start: Int64, seed: UInt64) -> [Int64] {
+    var errors: [Int64] = Array(repeating: 0, count: count)
+    var random: SeededGenerator = SeededGenerator(seed: seed)
+    for skew in skews.sorted(by: { $0.node < $1.node }) {
+      let own: [(HybridTimestamp, Int)] = (0..<count).compactMap { index in
+        let stamp: Stamp = stamp(index)
+        return stamp.node == skew.node ? (stamp.hybrid, index) : nil
+      }
+      for (_, index) in own.sorted(by: <) {
+        let span: Int64 = stamp(index).correctedNanoseconds &- start
+        errors[index] = Int64(clamping: skew.error(after: span, using: &random))
+      }
+    }
+    return errors
   }
 }
 

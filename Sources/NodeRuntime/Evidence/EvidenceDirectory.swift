@@ -28,7 +28,7 @@ package struct EvidenceDirectory<FileSystem: LogFileSystem>: Sendable {
   /// The newest checkpoint. Checkpoints of segment ends are named by their batches.
   private static var newestFileName: String { "newest.checkpoint" }
   /// See ``Evidence/WitnessedCheckpoints``.
-  private static var witnessedFileName: String { "witnessed" }
+  private static var witnessedFileName: String { WitnessedCheckpoints.fileName }
   private static var partialSuffix: String { ".partial" }
   private static var asideSuffix: String { ".unreadable" }
   private static var fileByteCountMax: Int { SuccessionStep.byteCountMax }

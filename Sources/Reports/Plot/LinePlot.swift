@@ -23,6 +23,8 @@ package struct PlotSeries: Sendable {
   /// The points, by ascending x. `y2` is the other side of a band. A point whose `y` is not finite
   /// is a gap: nothing is drawn across it.
   package var points: [(x: Double, y: Double, y2: Double)]
+  /// The width of a line, in pixels.
+  fileprivate var width: Double = 1.5
 
   /// Creates a line or dots.
   package init(
@@ -45,6 +47,30 @@ package struct PlotSeries: Sendable {
   }
 }
 
+extension [PlotSeries] {
+  /// The same series, drawn so that none hides another where they coincide: bands come first, and
+  /// each line is narrower than those of the colours before it.
+  package var nested: [PlotSeries] {
+    var lines: [PlotSeries] = filter { $0.style != .band }
+    let colors: Set<Int> = Set(lines.map(\.color))
+    for place in lines.indices {
+      let aboveCount: Int = colors.count { $0 > lines[place].color }
+      lines[place].width += Double(aboveCount) * (colors.count > 3 ? 1.5 : 2.2)
+    }
+    return filter { $0.style == .band } + lines
+  }
+}
+
+/// A moment or a period on the horizontal axis, drawn behind the series over the whole height.
+package struct PlotMark: Sendable {
+  let label: String
+  let range: ClosedRange<Double>
+
+  package init(_ label: String, _ range: ClosedRange<Double>) {
+    (self.label, self.range) = (label, range)
+  }
+}
+
 /// A plot of series over two axes, as SVG 1.1 without scripts or embedded fonts.
 package struct LinePlot: Sendable {
   /// Colours that people with colour blindness can distinguish (Okabe and Ito 2008), on a light and
@@ -53,7 +79,7 @@ package struct LinePlot: Sendable {
     ("#0072b2", "#56b4e9"), ("#d55e00", "#ff8a4c"), ("#009e73", "#2fc79b"), ("#cc79a7", "#e8a6cb"),
     ("#e69f00", "#f0c040"), ("#56b4e9", "#a5d8f5"), ("#444444", "#bbbbbb"),
   ]
-  private static let (left, right, top, bottom) = (72.0, 20.0, 66.0, 50.0)
+  private static let (left, right, top, bottom) = (72.0, 40.0, 66.0, 50.0)
 
   /// The heading above the plot.
   package var title: String
@@ -65,6 +91,8 @@ package struct LinePlot: Sendable {
   package var vertical: PlotAxis
   /// The series, drawn in this order.
   package var series: [PlotSeries]
+  /// The marked moments and periods.
+  package var marks: [PlotMark]
   /// Whether the vertical axis includes 0.
   package var includesZero: Bool
   /// Width and height, in pixels.
@@ -75,8 +103,10 @@ package struct LinePlot: Sendable {
   /// Creates a plot. `size`: in pixels.
   package init(
     _ title: String, _ horizontal: PlotAxis, _ vertical: PlotAxis, includesZero: Bool = false,
-    size: (width: Double, height: Double) = (880, 320), note: String = "", _ series: [PlotSeries]
+    size: (width: Double, height: Double) = (880, 320), note: String = "", marks: [PlotMark] = [],
+    _ series: [PlotSeries]
   ) {
+    self.marks = marks
     self.title = title
     self.note = note
     self.horizontal = horizontal
@@ -155,13 +185,39 @@ package struct LinePlot: Sendable {
     let x = horizontal.fitted(to: series.flatMap { $0.points.map(\.x) })
     let y = vertical.fitted(
       to: series.flatMap { $0.points.flatMap { [$0.y, $0.y2] } }, includesZero: includesZero)
-    var lines = grid(x, y) + series.map { draw($0, x, y) }
+    var lines = grid(x, y) + drawMarks(x) + series.map { draw($0, x, y) }
     if hasHeading { lines += [label(title, 12, 20, size: 14, weight: "bold")] + legend() }
     return lines.joined(separator: "\n")
   }
 
   private var area: (left: Double, right: Double, top: Double, bottom: Double) {
-    (Self.left, size.width - Self.right, hasHeading ? Self.top : 12, size.height - Self.bottom)
+    let top: Double = (hasHeading ? Self.top : 12) + (marks.isEmpty ? 0 : 22)
+    return (Self.left, size.width - Self.right, top, size.height - Self.bottom)
+  }
+
+  /// The labels stand in two rows above the plot. One that has no room remains as a tooltip.
+  private func drawMarks(_ x: PlotAxis) -> [String] {
+    var rowEnds: [Double] = [0, 0]
+    return marks.sorted { $0.range.lowerBound < $1.range.lowerBound }.compactMap { mark in
+      guard let from = x.position(of: mark.range.lowerBound), from <= 1,
+        let to = x.position(of: mark.range.upperBound), to >= 0
+      else { return nil }
+      let (left, right) = (across(max(from, 0)), across(min(to, 1)))
+      let box: [String] = [left, area.top, right - left, area.bottom - area.top]
+        .map(PlotText.coordinate)
+      var shape: String =
+        from == to
+        ? line(left, area.top, left, area.bottom, "axis", dashes: "2 3")
+        : #"<rect x="\#(box[0])" y="\#(box[1])" width="\#(box[2])" height="\#(box[3])""#
+          + #" class="ink" fill-opacity="0.1"/>"#
+      let width: Double = Double(mark.label.count) * 6.4
+      let start: Double = min(left, size.width - width)
+      if let row = rowEnds.firstIndex(where: { $0 <= start }) {
+        rowEnds[row] = start + width + 6
+        shape += label(mark.label, start, area.top - 5 - 13 * Double(row), size: 11)
+      }
+      return "<g><title>\(Escaping.markup(mark.label))</title>\(shape)</g>"
+    }
   }
 
   private func across(_ position: Double) -> Double {
@@ -221,8 +277,9 @@ package struct LinePlot: Sendable {
 
   private func draw(_ series: PlotSeries, _ x: PlotAxis, _ y: PlotAxis) -> String {
     let color = series.color % Self.colors.count
+    let (width, radius) = (PlotText.coordinate(series.width), PlotText.coordinate(series.width + 1))
     func dot(_ point: (x: String, y: String, y2: String)) -> String {
-      #"<circle cx="\#(point.x)" cy="\#(point.y)" r="2.5" class="f\#(color)"/>"#
+      #"<circle cx="\#(point.x)" cy="\#(point.y)" r="\#(radius)" class="f\#(color)"/>"#
     }
     return runs(series, x, y).map { run in
       switch series.style {
@@ -232,7 +289,7 @@ package struct LinePlot: Sendable {
         let dashes = series.style == .dashed ? #" stroke-dasharray="6 4""# : ""
         let points = run.map { $0.x + "," + $0.y }.joined(separator: " ")
         return
-          #"<polyline fill="none" class="s\#(color)" stroke-width="1.5"\#(dashes)"#
+          #"<polyline fill="none" class="s\#(color)" stroke-width="\#(width)"\#(dashes)"#
           + #" points="\#(points)"/>"#
       case .dots: return run.map(dot).joined()
       case .band:

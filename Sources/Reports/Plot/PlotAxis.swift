@@ -53,7 +53,9 @@ package struct PlotAxis: Sendable {
     step *= [0.2, 0.5, 1, 2].first { span / (step * $0) <= 6 } ?? 2
     low = (least / step).rounded(.down) * step
     high = max((most / step).rounded(.up) * step, low + step)
-    ticks = (0...Int(((high - low) / step).rounded())).map { low + Double($0) * step }
+    ticks = (0...Int(((high - low) / step).rounded())).map {
+      ((low / step).rounded() + Double($0)) * step
+    }
   }
 
   /// Steps between ticks that people count in, seconds.
@@ -121,6 +123,11 @@ enum PlotText {
   static func number(_ value: Double) -> String {
     let size = value.magnitude
     if size == 0 { return "0" }
+    if size >= 1e12 || size < 1e-4 {
+      let power: Int = Int((log10(size) + 1e-9).rounded(.down))
+      let unit: Double = (0..<abs(power)).reduce(1) { product, _ in product * 10 }
+      return digits(power < 0 ? value * unit : value / unit) + "e\(power)"
+    }
     for (unit, suffix) in [(1e9, "G"), (1e6, "M"), (1e4, "k")] as [(Double, String)]
     where size >= unit {
       return digits(value / (suffix == "k" ? 1e3 : unit)) + suffix

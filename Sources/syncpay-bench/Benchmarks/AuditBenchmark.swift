@@ -20,6 +20,15 @@ struct AuditBenchmark: Sendable {
     Limit(command: ["skew"], seconds: 6, byteCount: 600_000_000),
   ]
 
+  /// These are measured only on request, because they need gigabytes.
+  private static let effects: [Limit] = [
+    Limit(command: ["skew", "--effects=raw"], seconds: 20, byteCount: 600_000_000),
+    Limit(command: wholeEffects, seconds: 60, byteCount: 8_000_000_000),
+    Limit(
+      command: wholeEffects + ["--what-if=node2=250ms"], seconds: 400, byteCount: 8_000_000_000),
+  ]
+  private static let wholeEffects: [String] = ["skew", "--effects=raw", "--memory=8000"]
+
   private let settings: EvidenceSettings
   private let program: String
   private let reports: [String]
@@ -43,7 +52,8 @@ struct AuditBenchmark: Sendable {
         .count("file_bytes", Int(log.fileByteCount)), .flag("random_ids", settings.hasRandomIDs),
         .text("load", settings.load.rawValue), .count("runs", settings.runs),
       ])
-    for limit in Self.limits where reports.isEmpty || reports.contains(limit.command[0]) {
+    let usual: [Limit] = Self.limits.filter { reports.isEmpty || reports.contains($0.command[0]) }
+    for limit in usual + (reports.contains("effects") ? Self.effects : []) {
       let name = limit.command.joined(separator: " ")
       var times: [Double] = []
       var byteCount = 0

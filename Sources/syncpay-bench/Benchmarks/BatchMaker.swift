@@ -20,7 +20,9 @@ struct BatchMaker: ~Copyable {
   }
 
   /// Generates the next payments, to be passed to ``close(_:startsSegment:)``.
-  mutating func records(_ count: Int) throws -> MadeRecords { try payments.records(count) }
+  mutating func records(_ count: Int, asCheckouts: Bool = false) throws -> MadeRecords {
+    try asCheckouts ? payments.checkouts(operationCount: count) : payments.records(count)
+  }
 
   /// Compresses and hashes the next batch.
   mutating func close(_ made: consuming MadeRecords, startsSegment: Bool) throws -> Batch {

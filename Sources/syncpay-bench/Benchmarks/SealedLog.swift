@@ -11,6 +11,7 @@ struct EvidenceSettings: Sendable {
   var batch = 1_000
   var load = PaymentLoad.compact
   var hasRandomIDs = false
+  var hasCheckouts: Bool = false
   /// Size limit of a segment, bytes. The first batch after it is exceeded starts a new segment.
   var segmentByteCount: UInt64 = 8 << 20
   var runs = 3
@@ -60,7 +61,7 @@ struct SealedLog {
     let step = max(1, settings.events / settings.batch / settings.lookups)
     while left > 0 {
       Terminal.progress("generating the log, \(left) payments left …")
-      let made = try maker.records(min(left, settings.batch))
+      let made = try maker.records(min(left, settings.batch), asCheckouts: settings.hasCheckouts)
       left -= made.count
       let starts = store.currentSegmentByteCount > settings.segmentByteCount
       let batch = try maker.close(made, startsSegment: starts)

@@ -94,8 +94,14 @@ struct AuditCommand: AsyncParsableCommand {
 
   @Option(
     name: .customLong("report"),
-    help: "Measure only this report; repeatable. Default: ledger, verify, replay, timeline, skew.")
+    help: """
+      Measure only this report; repeatable. Default: ledger, verify, replay, timeline, skew. \
+      "effects" is skew with --effects, within the default memory and without a limit.
+      """)
   var reports: [String] = []
+
+  @Flag(help: "Log payments, holds, groups and refunds in equal numbers.")
+  var checkouts: Bool = false
 
   @Option(help: "Runs of each report.")
   var runs = EvidenceSettings().runs
@@ -121,6 +127,7 @@ struct AuditCommand: AsyncParsableCommand {
     settings.seed = shared.seed
     (settings.load, settings.hasRandomIDs) = (payments.load, randomIds)
     let program = program ?? Files.sibling("syncpay-audit")
+    settings.hasCheckouts = checkouts
     let benchmark = AuditBenchmark(settings, program: program, reports: reports)
     try await shared.report {
       try await MeasuredProgram.check(at: program)

@@ -49,6 +49,30 @@ struct PaymentMaker {
       correctedMax: stamp.correctedNanoseconds, stamp: stamp)
   }
 
+  /// Generates checkouts of four operations: a top-up, a hold, a group that captures the hold and
+  /// pays a fee, and a refund of the top-up.
+  mutating func checkouts(operationCount count: Int) throws -> MadeRecords {
+    writer.bytes.removeAll(keepingCapacity: true)
+    let stamps: [Stamp] = (0..<count).map { _ in nextStamp() }
+    var ids: [TransactionID] = []
+    for (place, stamp) in stamps.enumerated() {
+      let payment: PaymentDraft = try draft()
+      let paid: PaymentOperation = PaymentOperation(payment)
+      let content: any OperationContent =
+        switch place % 4 {
+        case 0: paid
+        case 1: HoldOperation(paid, timeoutSeconds: 600)
+        case 2: GroupOperation([CaptureOperation(StepName(ids[place - 1])), paid])
+        default: RefundOperation(StepName(ids[place - 3]))
+        }
+      ClientOperation(id: payment.id, content).encode(stamp: stamp, into: &writer)
+      ids.append(payment.id)
+    }
+    return MadeRecords(
+      bytes: writer.bytes, count: count, correctedMin: stamps[0].correctedNanoseconds,
+      correctedMax: nowNanoseconds, stamp: stamps[count - 1])
+  }
+
   private mutating func nextStamp() -> Stamp {
     let draw = random.next()
     nowNanoseconds += 1_000 + Int64(draw % 20_000)

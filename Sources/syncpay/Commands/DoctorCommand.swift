@@ -113,6 +113,8 @@ extension ExaminedNode {
     now = report.health?["timestamp"]?.double ?? report.status?["timestamp"]?.double ?? 0
     if let shown = report.status?["clock"], let status = shown["status"]?.text {
       clock = (status, shown["reference"]?.text ?? "")
+      timeServers = (shown["sources"]?.elements ?? []).filter { $0["kind"]?.text == "time_server" }
+        .compactMap { $0["name"]?.text }
     }
     // The status lists only the rules that were set.
     if let policy = report.status?["policy"] {

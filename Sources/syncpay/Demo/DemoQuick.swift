@@ -206,5 +206,12 @@ struct DemoQuick: OperatorCommand {
     try await tool.check(
       "verify", directories, showsLast: 12,
       "verify: every byte re-read, every hash checked, the nodes compared", narrator)
+    // The wallet's top-up went through the first node, and its hold through the last.
+    let supposed: [String] = ["--what-if=\(files[0].id)=+250ms", "--effects=raw", "--format=json"]
+    let output: String = try await tool.run(["skew"] + directories + supposed).output
+    let cost: String? =
+      (try? JSONDocument(parsing: output))?["operations"]?["effects"]?["sentence"]?.text
+    narrator.check(
+      cost != nil, "what skew would have cost\(cost?.drop { $0 != ":" } ?? " is unknown")")
   }
 }

@@ -7,11 +7,14 @@ extension DemoStage {
   /// Shows a wallet with a floor, a hold, a capture in part with a fee, and a refund.
   func useWallet(_ narrator: Narrator) async throws {
     narrator.begin("A wallet with a floor: a hold, a capture in part with a fee, and a refund.")
-    let payer = Payer(client: client, nodes: cluster.addresses, policy: RetryPolicy())
     /// Makes an operation, and checks its code and what the wallet has available after it.
     func step(
       _ id: String, _ path: String, _ body: JSONDocument, _ expected: String, _ story: String
     ) async {
+      // The bank uses the first node, and the others use the last.
+      let isBank: Bool = id == "top-up"
+      let nodes = isBank ? cluster.addresses : cluster.addresses.reversed()
+      let payer = Payer(client: client, nodes: nodes, policy: RetryPolicy())
       let named = body.setting(["transaction_id"], to: .string(id))
       let answer: JSONDocument? =
         switch await payer.send(.post(path, named), id: id).0 {

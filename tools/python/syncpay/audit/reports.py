@@ -88,28 +88,28 @@ def _time(nanoseconds: int) -> str:
     return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%dT%H:%M:%S}.{rest:09}Z"
 
 
-def _tolerance(clocks: list[Json]) -> Json:
+def _tolerance(clocks: list[Json], field: str, noun: str) -> Json:
     """Joins the reports of the segments, in the order of the log."""
     violations: list[Json] = []
     # By node, the violation that its last payment belongs to.
     running: dict[int, Json | None] = {}
     for clock in clocks:
-        part, node = clock["tolerance"], clock["node"]
+        part, node = clock[field], clock["node"]
         runs = [{"node": node, **run} for run in part["violations"]]
         last = running.get(node)
         if last and part["begins_outside"] and runs[0]["reason"] == last["reason"]:
             first = runs.pop(0)
             last.update(to=first["to"], sequence_last=first["sequence_last"])
-            last["payments"] += first["payments"]
+            last[noun] += first[noun]
             last["bound_max_ns"] = max(last["bound_max_ns"], first["bound_max_ns"])
         violations += runs[: VIOLATIONS_MAX - len(violations)]
-        if part["payments"]:
+        if part[noun]:
             running[node] = (runs[-1] if runs else last) if part["ends_outside"] else None
-    parts = [clock["tolerance"] for clock in clocks]
+    parts = [clock[field] for clock in clocks]
     violations.sort(key=lambda run: (run["from"], run["node"]))
     return {
         "name": parts[0]["name"], "tolerance_ns": parts[0]["tolerance_ns"],
-        "payments": sum(part["payments"] for part in parts),
+        noun: sum(part[noun] for part in parts),
         "covered": sum(part["covered"] for part in parts),
         "violations": [
             run | {"from": _time(run["from"]), "to": _time(run["to"])} for run in violations
@@ -137,9 +137,15 @@ def skew(verdict: Verdict, spreads: list[Any]) -> Report:
     ]
     lines = _table([titles, *rows], left=1)
     if clocks and "tolerance" in clocks[0]:
-        within = report["tolerance"] = _tolerance(clocks)
+        within = report["tolerance"] = _tolerance(clocks, "tolerance", "payments")
+        noun = "payments"
+        # An older syncpay-audit counts only plain payments.
+        if all("operation_tolerance" in clock for clock in clocks):
+            every = _tolerance(clocks, "operation_tolerance", "operations")
+            report["operations"] = {"tolerance": every}
+            if every["operations"] > within["payments"]:
+                within, noun = every, "operations"
         lines.append(
-            f"{within['covered']:,} of {within['payments']:,} payments are proven within"
-            f" {within['name']}."
+            f"{within['covered']:,} of {within[noun]:,} {noun} are proven within {within['name']}."
         )
     return report, [*lines, LEFT_OUT.capitalize() + "."]

@@ -1,0 +1,115 @@
+import Audit
+package import Bytes
+package import Ledger
+import SegmentLog
+
+/// A plain payment that has another result in another order.
+package struct AffectedByOrder: Sendable {
+  /// The event's sequence number.
+  package let sequence: EventSequence
+  /// The transaction id.
+  package let id: String
+  /// The outcome in the log's order, and in the other order.
+  package let outcomes: (log: OutcomeCode, other: OutcomeCode)
+  /// The currency of the payment and of the balances.
+  package let currency: Currency
+  /// The sender's balance right after the payment, in minor units, in the log's order and in the
+  /// other order.
+  package let senderBalances: (log: Int128, other: Int128)
+  /// The receiver's balance, in the same way.
+  package let receiverBalances: (log: Int128, other: Int128)
+}
+
+/// How another order of the same operations would change the ledger.
+package struct OrderEffects: Sendable {
+  /// The time that defines the other order.
+  package let order: TimelineOrder
+  /// The effects on operations of all types.
+  let operations: OperationEffects
+  /// The same at each share of the supposed clock errors, in thousandths; empty without any.
+  fileprivate(set) var doses: [(permille: Int, effects: OperationEffects)] = []
+  /// Number of plain payments with another position in that order.
+  package private(set) var movedCount = 0
+  /// Number of plain payments that are accepted in only one of the two orders.
+  package private(set) var acceptanceCount = 0
+  /// Number of plain payments after which the sender or the receiver has another balance.
+  package private(set) var balanceCount = 0
+  /// The first affected payments in the log's order. Those that differ in acceptance precede those
+  /// that differ only in a balance.
+  package private(set) var affected: [AffectedByOrder] = []
+  /// The last event that was compared if later ones did not fit into memory; otherwise nil.
+  package fileprivate(set) var stoppedAfter: EventSequence?
+  /// Number of operations that were compared.
+  let comparedCount: Int
+
+  /// Number of accounts with another final balance.
+  package var finalBalanceCount: Int { operations.finalBalanceCount }
+
+  fileprivate init(_ both: Reordering, order: TimelineOrder, listed: Int) {
+    (self.order, comparedCount) = (order, both.positions.count)
+    operations = OperationEffects(both, listed: listed)
+    var first: (accepted: [Int], balanced: [Int]) = ([], [])
+    for (index, position) in both.positions.enumerated() where both.log.all[index].isPayment {
+      let (one, two) = (both.log.all[index], both.other.all[position])
+      if position != index { movedCount += 1 }
+      if one.balances != two.balances { balanceCount += 1 }
+      if one.code.isRejection != two.code.isRejection {
+        acceptanceCount += 1
+        if first.accepted.count < listed { first.accepted.append(index) }
+      } else if one.balances != two.balances, first.balanced.count < listed {
+        first.balanced.append(index)
+      }
+    }
+    affected = (first.accepted + first.balanced).prefix(listed).map { index in
+      let (one, two) = (both.log.all[index], both.other.all[both.positions[index]])
+      let payment: ClientOperation = both.operations.operation(index)
+      return AffectedByOrder(
+        sequence: both.operations.sequences[index], id: payment.id.text,
+        outcomes: (one.code, two.code), currency: payment.content.accounts[0].currency,
+        senderBalances: (one.balances.sender, two.balances.sender),
+        receiverBalances: (one.balances.receiver, two.balances.receiver))
+    }
+  }
+}
+
+extension AgreedLog {
+  /// Applies the log's operations in the order of another time, and compares the results with the
+  /// log's. It takes as many of the first batches as fit into the options' memory. `start`: the
+  /// time from which a supposed clock drifts.
+  func effects(
+    _ options: SkewOptions, through limit: LogIndex, start: Int64
+  ) throws(AuditError) -> OrderEffects? {
+    guard let order = options.effectsOf else { return nil }
+    var operations: RecordedOperations = RecordedOperations()
+    var log: ReplayResults = ReplayResults()
+    var stoppedAfter: EventSequence?
+    _ = try replay(through: limit, isPartial: true, listing: .all) {
+      header, records, outcomes, ledger in
+      // The results of two replays, the order, and the ledger of the second replay.
+      let byteCount: Int =
+        operations.byteCount + 220 * operations.count + 100 * log.postingCount
+        + 400 * log.accounts.keys.count
+      guard byteCount <= options.heldByteCountMax || header.count == 0 else {
+        stoppedAfter = EventSequence(header.firstSequence.rawValue - 1)
+        return .stop
+      }
+      operations.append(header, records, ledger)
+      log.append(records, outcomes, ledger)
+      return .proceed
+    }
+    let errors: [Int64] = operations.errors(of: options.whatIf, start: start, seed: options.seed)
+    func reordered(_ permille: Int) throws(AuditError) -> Reordering {
+      try Reordering(operations, log, by: order, seed: files.hashSeed) {
+        Int128(errors[$0]) * Int128(permille) / 1000
+      }
+    }
+    var effects = OrderEffects(try reordered(1000), order: order, listed: options.affectedLimit)
+    effects.stoppedAfter = stoppedAfter
+    for permille in options.whatIf.isEmpty ? [] : WhatIfReport.doses {
+      let dose: OperationEffects =
+        permille == 1000 ? effects.operations : OperationEffects(try reordered(permille), listed: 0)
+      effects.doses.append((permille, dose))
+    }
+    return effects
+  }
+}

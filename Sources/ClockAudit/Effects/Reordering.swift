@@ -1,0 +1,76 @@
+import Audit
+import HybridTime
+import Ledger
+
+/// The results of the same operations in the log's order and in the order of another time.
+struct Reordering {
+  private struct Key: BitwiseCopyable, Comparable {
+    let time: Int64
+    let index: Int
+    let era: UInt32
+    let logical: UInt32
+
+    static func < (one: Key, other: Key) -> Bool {
+      (one.era, one.time, one.logical, one.index)
+        < (other.era, other.time, other.logical, other.index)
+    }
+  }
+
+  let operations: RecordedOperations
+  let log: ReplayResults
+  private(set) var other: ReplayResults
+  /// The position of each operation in the other order.
+  private(set) var positions: [Int]
+  /// The other time at each of these positions, nanoseconds since 1970.
+  private(set) var times: [Int64]
+
+  /// Replays the operations. `error`: the nanoseconds that are added to the time of an operation.
+  init(
+    _ operations: RecordedOperations, _ log: ReplayResults, by order: TimelineOrder, seed: UInt64,
+    error: (Int) -> Int128
+  ) throws(AuditError) {
+    (self.operations, self.log, other) = (operations, log, ReplayResults(like: log))
+    var keys: [Key] = (0..<operations.count).map { index in
+      let stamp: Stamp = operations.stamp(index)
+      return Key(
+        time: Int64(clamping: Int128(stamp.time(order)) + error(index)), index: index,
+        era: order == .hlc ? stamp.hybrid.era : 0,
+        logical: order == .hlc ? stamp.hybrid.logical : 0)
+    }
+    keys.sortNearlySorted()
+    times = keys.map(\.time)
+    let indexes: [Int] = keys.map(\.index)
+    keys = []
+    positions = indexes
+    for (position, index) in indexes.enumerated() { positions[index] = position }
+    try operations.apply(inOrder: indexes, seed: seed, to: &other)
+  }
+
+  /// Number of accounts with another final balance.
+  var finalBalanceCount: Int {
+    (0..<Int32(log.accounts.keys.count)).count { log.balance($0) != other.balance($0) }
+  }
+
+  /// The nearest operation that changes sides with this one, and with that changes the funds of an
+  /// account in the given direction. The search ends after 100,000 operations on each side.
+  func overtaken(by index: Int, funding account: AccountKey, gains: Bool) -> Int? {
+    let account: Int32 = log.accounts.number(of: account)
+    func matches(_ near: Int) -> Bool {
+      guard positions.indices.contains(near),
+        (near < index) != (positions[near] < positions[index])
+      else { return false }
+      // Its postings in the order in which it comes first.
+      let postings = near < index ? log.postings(at: near) : other.postings(at: positions[near])
+      return postings.contains {
+        gains == (near > index)
+          ? $0.type.movesMoney && $0.receiver == account || $0.type == .void && $0.sender == account
+          : $0.sender == account && $0.type != .void && $0.type != .capture
+      }
+    }
+    for distance in 1...min(positions.count, 100_000) {
+      if matches(index - distance) { return index - distance }
+      if matches(index + distance) { return index + distance }
+    }
+    return nil
+  }
+}

@@ -1,0 +1,214 @@
+import Bytes
+import HybridTime
+import Ledger
+import LedgerModel
+import Testing
+
+@testable import Audit
+@testable import ClockAudit
+
+/// Operations of three nodes, which the reference model applies as a leader would.
+private struct Script {
+  typealias Sent = (operation: ClientOperation, node: Int, time: Int64)
+
+  static let midnight = (Day(at: TestCluster.start) + 1).start
+  var cluster = TestCluster(clocks: (0..<3).map { _ in TestClock(offset: 0, correction: 0) })
+  var batches: [[Sent]] = []
+
+  /// Adds a batch with one operation, so many milliseconds after midnight.
+  mutating func send(
+    _ id: String, at milliseconds: Int64, node: Int = 1, _ content: any OperationContent,
+    date: Day? = nil
+  ) throws {
+    var operation = ClientOperation(id: try draft(id).id, content)
+    operation.valueDate = date
+    batches.append([(operation, node, Self.midnight + milliseconds * 1_000_000)])
+  }
+
+  /// The model after the operations in the given order, and the batches with its expiries.
+  func run(_ order: [Sent], expires: Bool = true) throws -> (ModelLedger, [[LogEvent]]) {
+    var (model, logged, rest) = (ModelLedger(), [[LogEvent]](), order[...])
+    for batch in batches {
+      let now = cluster.stamp(batch[0].node, at: batch[0].time)
+      var (expiries, operations) = (ByteWriter(), ByteWriter())
+      for hold in model.openHolds.sorted()
+      where expires && model.steps[hold]?.deadline ?? .max <= now.earliestNanoseconds {
+        HoldExpiry(stamp: now, hold: hold).encode(into: &expiries)
+      }
+      for one in batch.map({ _ in rest.removeFirst() }) {
+        one.operation.encode(stamp: cluster.stamp(one.node, at: one.time), into: &operations)
+      }
+      for bytes in [expiries.bytes, operations.bytes] where !bytes.isEmpty {
+        try model.apply(bytes, stamp: now)
+        var (cursor, events) = (RecordCursor(bytes.span.bytes), [LogEvent]())
+        while let record = try cursor.next(in: bytes.span.bytes) {
+          events.append(try LogEvent(record, in: bytes.span.bytes))
+        }
+        logged.append(events)
+      }
+    }
+    return (model, logged)
+  }
+
+  mutating func report(_ whatIf: String, expires: Bool = true) throws -> SkewReport {
+    for events in try run(batches.flatMap(\.self), expires: expires).1 {
+      try cluster.append(events)
+    }
+    try cluster.write(1, cluster.batches)
+    var options = SkewOptions()
+    (options.effectsOf, options.affectedLimit) = (.raw, .max)
+    options.whatIf = [try #require(InjectedSkew(whatIf))]
+    return try openLog([cluster.data(1)]).skew(options)
+  }
+}
+
+private func draft(
+  _ id: String, _ sender: String = "a", _ receiver: String = "b", _ amount: Int = 1
+) throws -> PaymentDraft {
+  try PaymentDraft(
+    validating: PaymentRequest(
+      amount: Array("\(amount)".utf8), sender: Array(sender.utf8), receiver: Array(receiver.utf8),
+      transactionID: Array(id.utf8)), rules: PaymentRules(), makeID: { fatalError("has an id") })
+}
+
+private func pay(_ sender: String, _ receiver: String, _ amount: Int) throws -> PaymentOperation {
+  PaymentOperation(try draft("x", sender, receiver, amount))
+}
+
+@Suite struct EffectsTests {
+  @Test func `each kind of change is named with its cause and its amount`() throws {
+    var script = Script()
+    var wallet = OpenAccount(try pay("ann", "shop", 1).sender)
+    wallet.floor = .amount(0)
+    let day = Day(at: TestCluster.start)
+    try script.send("wallet", at: -9000, wallet)
+    try script.send("top-up", at: -8000, node: 2, pay("bank", "ann", 100))
+    try script.send("h1", at: -7900, HoldOperation(pay("ann", "shop", 80), timeoutSeconds: nil))
+    try script.send("c1", at: -7000, CaptureOperation(StepName(draft("h1").id)))
+    try script.send("h2", at: -6000, node: 2, HoldOperation(pay("b", "shop", 7), timeoutSeconds: 1))
+    try script.send("c2", at: -5900, CaptureOperation(StepName(draft("h2").id)))
+    try script.send("p", at: -4000, node: 2, pay("b", "shop", 5))
+    try script.send("r", at: -3900, RefundOperation(StepName(draft("p").id)))
+    try script.send("retried", at: -3000, node: 2, pay("b", "shop", 1000))
+    try script.send("retried", at: -2900, pay("b", "shop", 1000))
+    try script.send("late", at: -100, node: 2, pay("b", "shop", 3))
+    try script.send("dated", at: 1000, node: 2, pay("b", "shop", 2), date: day)
+    try script.send("closing", at: 1100, ClosePeriod(through: day, in: .utc))
+    let report = try script.report("node2=+250ms")
+    let effects = try #require(report.effects)
+    #expect(
+      effects.operations.affected.map { "\($0.id.text): \($0.reason)" } == [
+        "h1: it comes before the payment top-up", "c1: its hold h1 is rejected",
+        "c2: it comes before its hold h2", "r: it comes before its payment p",
+        "dated: \(day) is already closed", "late: it is booked on \(day + 1) instead of \(day)",
+      ])
+    #expect(
+      effects.sentence(report.whatIf).hasSuffix(
+        "6 of 13 operations would have had another result: 94.00 USD not moved, "
+          + "80.00 USD not reserved, 3.00 USD on another day."))
+    #expect(effects.operations.expiryCounts == (0, 1))
+    #expect(effects.doses.map(\.effects.changedCount) == [0, 0, 0, 0, 6, 6, 6, 6, 6])
+    #expect(effects.plots.count == 2)
+  }
+
+  @Test func `a capture that came before a late expiry stays applied`() throws {
+    var script = Script()
+    try script.send("h", at: 0, HoldOperation(pay("a", "b", 7), timeoutSeconds: 1))
+    try script.send("p", at: 2000, node: 2, pay("a", "b", 1))
+    try script.send("c", at: 3000, CaptureOperation(StepName(draft("h").id)))
+    let effects = try #require(script.report("node2=1ms", expires: false).effects).operations
+    #expect(effects.changedCount == 0 && effects.expiryCounts == (0, 0))
+  }
+
+  private func randomScript(seed: UInt64) throws -> Script {
+    var (script, random) = (Script(), SeededGenerator(seed: seed))
+    var (time, earlier) = (Script.midnight - 8_000_000_000, [ClientOperation]())
+    for number in 0..<500 {
+      let names = ["a", "b", "c", "d", "e"].shuffled(using: &random).map { "\($0)\(number / 100)" }
+      var payment = try draft("o\(number)", names[0], names[1], .random(in: 1...90, using: &random))
+      if number % 7 == 0 { payment = RandomOperations.widened(payment, using: &random) }
+      let content: any OperationContent =
+        switch Int.random(in: 0..<10, using: &random) {
+        case 0...1: PaymentOperation(payment)
+        case 2...4: RandomOperations.other(than: payment, using: &random)
+        case 5: RandomOperations.conditional(payment, using: &random)
+        default: RandomOperations.referring(to: earlier.suffix(20), payment, using: &random)
+        }
+      var operation = ClientOperation(id: payment.id, content)
+      if number % 5 == 0 {
+        operation = RandomOperations.dated(
+          operation, today: Day(at: time), zones: [.utc], using: &random)
+      }
+      if number % 23 == 22 { operation = earlier[number - 2] }
+      earlier.append(operation)
+      time += .random(in: 1...60_000_000, using: &random)
+      if number == 0 || Bool.random(using: &random) { script.batches.append([]) }
+      script.batches[script.batches.count - 1].append(
+        (operation, .random(in: 1...3, using: &random), time))
+    }
+    return script
+  }
+
+  /// What payments, captures and refunds have moved, by currency.
+  private func turnover(_ model: ModelLedger) -> [Currency: Int128] {
+    Dictionary(model.accounts.map { ($0.currency, $1.last.received) }, uniquingKeysWith: +)
+  }
+
+  /// `id change`, for each request with another result in the second model.
+  private func changes(_ log: ModelLedger, _ other: ModelLedger) throws -> Set<String> {
+    func amounts(_ model: ModelLedger, _ sequence: EventSequence) -> [AccountKey: [[Int128]]] {
+      model.accounts.mapValues { account in
+        account.lines.indices.filter { account.lines[$0].sequence == sequence.rawValue }.map {
+          let heldBefore = $0 == 0 ? 0 : account.lines[$0 - 1].heldOut
+          let line = account.lines[$0]
+          return [line.change, line.type.movesMoney ? 0 : line.heldOut - heldBefore]
+        }
+      }.filter { !$1.isEmpty }
+    }
+    return Set(
+      try log.events.compactMap(\.operation?.id).compactMap { id in
+        let (one, two) = (try #require(log.first(id)), try #require(other.first(id)))
+        if (one.event.code == .applied) != (two.event.code == .applied) {
+          return "\(id.text) \(one.event.code == .applied ? "rejected" : "accepted")"
+        }
+        guard !one.event.lines.isEmpty else { return nil }
+        if amounts(log, one.sequence) != amounts(other, two.sequence) { return "\(id.text) amount" }
+        let isSame = log.date(of: one.sequence.rawValue) == other.date(of: two.sequence.rawValue)
+        return isSame ? nil : "\(id.text) date"
+      })
+  }
+
+  @Test func `the effects on random logs are those of the model in that order`() throws {
+    var (kinds, types, expiryCount) = (Set<ChangedOperation.Change>(), Set<String>(), 0)
+    for seed: UInt64 in 1...8 {
+      var script = try randomScript(seed: seed)
+      let offset: Int64 = seed % 2 == 0 ? 400_000_000 : -900_000_000
+      let effects = try #require(script.report("node2=\(offset)ns").effects)
+      let sent = script.batches.flatMap(\.self)
+      let log = try script.run(sent).0
+      for (permille, dose) in effects.doses where permille % 1000 == 0 {
+        let error = offset * Int64(permille) / 1000
+        let skewed = sent.map { ($0.operation, $0.node, $0.time + ($0.node == 2 ? error : 0)) }
+        let other = try script.run(skewed.sorted { $0.2 < $1.2 }).0
+        let expected = try changes(log, other)
+        #expect(dose.changedCount == expected.count, "seed \(seed)")
+        if permille == 1000 {
+          #expect(Set(dose.affected.map { "\($0.id.text) \($0.change)" }) == expected)
+        }
+        let net = turnover(other).merging(turnover(log).mapValues(-), uniquingKeysWith: +)
+        let found = dose.money.mapValues { $0.movedMore - $0.movedLess }
+        #expect(found.filter { $1 != 0 } == net.filter { $1 != 0 }, "seed \(seed)")
+        let differing = Set(log.accounts.keys).union(other.accounts.keys).count {
+          log.accounts[$0]?.balance ?? 0 != other.accounts[$0]?.balance ?? 0
+        }
+        #expect(dose.finalBalanceCount == differing, "seed \(seed)")
+        #expect(dose.expiryCounts.other == other.events.count - sent.count, "seed \(seed)")
+        kinds.formUnion(dose.counts.keys)
+        expiryCount += dose.expiryCounts.other
+      }
+      types.formUnion(sent.map(\.operation.typeName))
+    }
+    #expect(kinds.count == 4 && expiryCount > 0)
+    #expect(types == Set(EventKind.operationTypes.map { $0.name }))
+  }
+}
