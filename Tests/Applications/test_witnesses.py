@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import json
 import re
 import shutil
 import subprocess
@@ -281,3 +282,63 @@ def test_a_wrong_entry_is_named_at_the_start(entry, tmp_path):
         [f"{BIN}/syncpayd", *flags], capture_output=True, cwd=tmp_path, check=False
     )
     assert done.returncode != 0 and b"evidence.witnesses: " in done.stderr
+
+
+@pytest.mark.parametrize(("seconds", "status"), [(3600, 8), (20, 0)])
+def test_only_a_witness_shows_that_all_clocks_are_fast(start, spawn, tmp_path, seconds, status):
+    cluster, address = start(), free_address()
+    policy = save_policy(cluster, tmp_path)
+    _, entry = own_witness(spawn, tmp_path, address)
+    (tmp_path / "both").write_text(f"witness audit {entry.split('#')[1]}\n{policy}")
+    cluster.settings = [f"evidence.witnesses={entry}", "time.kernel=false"]
+    for n in range(3):
+        cluster.kill(n)
+    for n in range(3):
+        cluster.start(n, "syncpayd-wrong-clock", f"--clock-offset={seconds * 1000}")
+    eventually(lambda: all(map(cluster.is_ready, cluster.urls)))
+    cluster.pay("p")
+    with s.Client(cluster.urls) as client:
+        awaited_receipt(client, "p", requiring(policy, entry))
+    (tmp_path / "seen").write_text(get(f"http://{address}/checkpoint").text)
+    data = [cluster.directory / f"node{n}" for n in range(3)]
+    eventually(lambda: any((one / "evidence/witnessed").exists() for one in data))
+    cluster.back_up()
+    run(
+        f"{BIN}/syncpay",
+        "restore",
+        cluster.directory / "backup",
+        "--data",
+        tmp_path / "restored",
+        "--number=1",
+        "--policy",
+        tmp_path / "nodes.txt",
+    )
+    for n in range(3):
+        cluster.kill(n)
+
+    def clocks(*words, status=0):
+        command = f"{BIN}/syncpay-audit", *words, *data, "--format=json"
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, check=False)
+        assert done.returncode == status, done
+        found = json.loads(done.stdout).get("witness_clocks", [])
+        return [(one["late_events"] > 0, one["signature_checked"]) for one in found]
+
+    given, strict = (
+        ("--checkpoint=seen", "--policy=both"),
+        ("skew", "--fail-on=violation"),
+    )
+    assert clocks("verify", *given) == clocks("skew", *given) == [(status == 8, True)]
+    assert clocks(*strict, status=status) == [(status == 8, False)]
+    assert clocks(*strict, "--witness-allowance=0s", status=8) == [(True, False)]
+    assert ("warning: The witness audit" in run(f"{BIN}/syncpay-audit", "verify", *data)) == (
+        status == 8
+    )
+    for one in data:
+        (one / "evidence/witnessed").unlink(missing_ok=True)
+    assert clocks(*strict) == []
+    # A changed time makes the cosignature false, and then it accuses nobody.
+    text, signature = (tmp_path / "seen").read_text().rsplit(" ", 1)
+    changed = bytearray(base64.b64decode(signature))
+    changed[8] -= 1
+    (tmp_path / "seen").write_text(f"{text} {base64.b64encode(changed).decode()}\n")
+    assert clocks(*strict, *given, status=2) == []
