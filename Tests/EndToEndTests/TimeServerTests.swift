@@ -23,6 +23,13 @@ extension EndToEnd {
           cluster.nodes.allSatisfy { follows($0) }
         }
         for node in cluster.nodes { try requireTrue(node) }
+        // The last pause is long enough to count as a disruption.
+        for milliseconds: UInt32 in [5, 30, 100, 400, 900, 2200] {
+          cluster.nodes[1].signal(SIGSTOP)
+          usleep(milliseconds * 1000)
+          cluster.nodes[1].signal(SIGCONT)
+          for node in cluster.nodes { try requireTrue(node) }
+        }
       }
     }
 
@@ -73,12 +80,16 @@ extension EndToEnd {
         let correction = try #require(node.status()?["clock", "correction"].double)
         try #require(
           abs(correction + 0.3) < 0.1, "libfaketime did not shift the clock: \(correction)")
-        // Compare each server's offset as reported by the node.
-        let sources = try node.get("/status").json["clock", "sources"].array
+        // A server's offset is relative to corrected time. After a slow start that is still being
+        // slewed, and its error is part of the node's bound, not of the server's.
+        let clock = try node.get("/status").json["clock"]
+        let (sources, ownError) = (
+          clock["sources"].array, try #require(clock["correction"].double) + 0.3
+        )
         for (position, offset) in offsets.enumerated() {
           let source = try #require(
             sources.filter { $0["kind"].string == "time_server" }.dropFirst(position).first)
-          let told = try #require(source["offset"].double)
+          let told = try #require(source["offset"].double) + ownError
           let bound = try #require(source["bound"].double)
           let wanted = try #require(Double(offset.dropLast()))
           // libfaketime does not shift chronyd's kernel timestamps, so chronyd may mix both times.
