@@ -121,7 +121,7 @@ let package = Package(
     library(
       "Reconciliation",
       ["Books", "Bytes", "JSONText", "LedgerRecords", "PaymentFiles", "PlainText"]),
-    library("BookStore", ["Books", "Bytes", "Ledger", "SQLite"]),
+    library("BookStore", ["Books", "Bytes", "Ledger", "SQLite", "HostFiles", "SegmentLog"]),
     library("LedgerModel", ["Bytes", "HybridTime", "Ledger"]),
     library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
     library("FormatOne", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
@@ -284,7 +284,7 @@ let package = Package(
       [
         "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "Ledger", "SegmentLog",
         "OldPayments", "FormatOne", "HostFiles", "Timeline", "Audit", "Reports", "Backups",
-        "ClockAudit", "LedgerModel",
+        "ClockAudit", "LedgerModel", "Books",
       ]),
     tests(
       "SimulationTests",

@@ -149,7 +149,7 @@ OPERATIONS = {4: ("open_account", open_account), 12: ("change_account", change_a
               16: ("capture", lambda f: original(f, "hold") | present(f, amount=decimal) | {"final": f.number("B") == 1}),
               17: ("void", lambda f: original(f, "hold")),
               18: ("refund", lambda f: original(f, "payment") | present(f, amount=decimal, reference=string)), 19: ("group", group),
-              23: ("close_period", lambda f: {"through": day(f)} | zone(f))}
+              23: ("close_period", lambda f: {"through": day(f)} | zone(f) | ({"unchanged_since": f.varint()} if f.at < len(f.data) else {}))}
 KINDS = {1: ("payment", payment), 2: ("clock_report", clock_report), 3: ("beacon", lambda f: {"stamp": f.stamp()}),
          5: ("members", membership), 6: ("policy", lambda f: {"stamp": f.stamp(), "key": f.number("H"), "value": f.signed()}),
          7: ("leadership", lambda f: {"stamp": f.stamp(), "target": f.number("H")}), 8: ("clock_measurement", lambda f: {

@@ -7,6 +7,8 @@ package struct IndexedTerms: Sendable {
   /// The events whose numbers agree above so many bits are a span, with words of its own. That
   /// bounds the work of a search for two common terms that seldom meet.
   static let spanShift: UInt64 = 21
+  /// The kinds that version 2 of the store does not have.
+  static let laterKinds: [SearchTerm.Kind] = [.memberType, .valueDate]
 
   /// Nil for no terms at all, and empty for all keys.
   private let metadataKeys: Set<[UInt8]>?

@@ -7,6 +7,11 @@ import SQLite
 package struct StoreDamage: Error, Sendable {
   package init() {}
 
+  /// Whether an error of the store only says that the disk has no room.
+  package static func isFullDisk(_ error: any Error) -> Bool {
+    (error as? SQLiteError)?.isFull == true
+  }
+
   /// Whether an error of the store says so.
   package static func isShown(by error: any Error) -> Bool {
     error is StoreDamage || error is DecodeError || (error as? SQLiteError)?.isDamage == true
@@ -53,7 +58,15 @@ package struct StoreState: Sendable {
 /// The tables (Ledger's decisions 0006 and 0007). SQLite has no integers of 128 bits, so sums are
 /// in blobs.
 enum StoreFormat {
-  static let version = 2
+  static let version = 3
+  /// Converts version 2, which lacks the ``IndexedTerms/laterKinds``. The new table has the last
+  /// event that was indexed without them.
+  static func conversion(at sequence: EventSequence) -> [String] {
+    [
+      "CREATE TABLE converted AS SELECT \(sequence.rawValue) AS sequence",
+      "PRAGMA user_version = \(version)",
+    ]
+  }
   /// A row of `sums` has the days of one account whose numbers agree above so many bits.
   static let blockShift = 5
 
@@ -89,8 +102,8 @@ enum StoreFormat {
 
   /// Opens the database.
   static func open(_ path: String, mayCreate: Bool) throws -> Database {
-    let database = try Database(path, mayCreate: mayCreate)
-    try database.checkPages()
+    let database = try Database(path, mayCreate: mayCreate, checksPages: true)
+    try database.run("PRAGMA page_size = \(Database.pageByteCount)")
     try database.run("PRAGMA busy_timeout = 2000")
     return database
   }

@@ -8,14 +8,26 @@ extension StoreSnapshot {
   /// Includes the next operations among `events` that have one term of each clause, and removes
   /// the events up to the last one from there. It may find none although further events remain.
   ///
-  /// Precondition: there are clauses and events, and the store has the terms.
+  /// Precondition: there are events, and the store has the terms.
   package func candidates(
     for clauses: [[SearchTerm]], among events: inout Range<UInt64>, isAscending: Bool, countMax: Int
   ) throws -> [EventSequence] {
     let shift = IndexedTerms.spanShift
     let start = ((isAscending ? events.lowerBound : events.upperBound - 1) >> shift) << shift
-    let span = events.clamped(to: start..<start + (1 << shift))
-    let groups = clauses.map { terms in
+    var (span, usable) = (events.clamped(to: start..<start + (1 << shift)), clauses)
+    var firstWhole: UInt64 = 0
+    try database.run("SELECT sequence FROM converted") { row in
+      firstWhole = UInt64(clamping: row.integer(0)) + 1
+      return false
+    }
+    if (isAscending ? span.lowerBound : span.upperBound - 1) < firstWhole {
+      span = span.clamped(to: 0..<firstWhole)
+      usable.removeAll { $0.contains { IndexedTerms.laterKinds.contains($0.kind) } }
+    } else {
+      span = span.clamped(to: firstWhole..<UInt64.max)
+    }
+    if usable.isEmpty { usable = [SearchTerm.typeNames.map { SearchTerm(.type, $0.utf8) }] }
+    let groups = usable.map { terms in
       let words = terms.map { term in
         var word: [UInt8] = []
         term.appendWord(at: start, to: &word)

@@ -8,13 +8,16 @@ import SQLite
 /// `@unchecked Sendable`: its owner makes one call at a time, and waits for its end.
 package final class StoreSnapshot: @unchecked Sendable {
   let database: Database
-  package let state: StoreState
+  package var state: StoreState
 
   package init(_ path: String) throws {
     database = try StoreFormat.open(path, mayCreate: false)
     try database.run("BEGIN")
     state = try StoreState(in: database)
   }
+
+  /// Makes the running call fail. Any thread may call it.
+  package func interrupt() { database.interrupt() }
 
   /// The sums of one account.
   package func sums(of account: AccountKey, in period: ClosedRange<Day>) throws -> PeriodSums {

@@ -1,4 +1,3 @@
-import Glibc
 package import Books
 package import Bytes
 package import Ledger
@@ -26,10 +25,8 @@ package final class StoreWriter: @unchecked Sendable {
 
   /// Most bytes of words in one transaction.
   private static let wordByteCountMax = 8 << 20
-  /// A longer write-ahead log is moved into the database.
-  private static let logByteCountMax = 4 << 20
 
-  private let path: String
+  private var files: StoreFiles
   private let terms: IndexedTerms
   private let database: Database
   private var pending: [Key: Change] = [:]
@@ -40,10 +37,11 @@ package final class StoreWriter: @unchecked Sendable {
   /// As of the movements that were added.
   package var state: StoreState
 
-  /// Opens the store, or makes an empty one.
-  package init(_ path: String, terms: IndexedTerms) throws {
-    (self.path, self.terms) = (path, terms)
+  /// Opens the store, or makes an empty one. See ``keepFree(_:)``.
+  package init(_ path: String, terms: IndexedTerms, keepingFree byteCount: UInt64 = 0) throws {
+    (files, self.terms) = (StoreFiles(path), terms)
     database = try StoreFormat.open(path, mayCreate: true)
+    database.keepFree(byteCount)
     // A power cut may lose the last transactions. The log has them.
     for setting in [
       "journal_mode = WAL", "synchronous = NORMAL", "wal_autocheckpoint = 0",
@@ -56,15 +54,19 @@ package final class StoreWriter: @unchecked Sendable {
       version = row.integer(0)
       return false
     }
+    try files.recover(database)
     if version == 0 {
       let tables = StoreFormat.tables + (terms.isOn ? StoreFormat.searchTables : [])
-      for text in ["BEGIN"] + tables + ["PRAGMA user_version = \(StoreFormat.version)"] {
+      for text in ["BEGIN"] + tables + StoreFormat.conversion(at: .zero) {
         try database.run(text)
       }
       var empty = StoreState()
       empty.termsMark = terms.mark
       try empty.write(to: database)
       try database.run("COMMIT")
+    } else if version == 2 {
+      let steps: [String] = StoreFormat.conversion(at: try StoreState(in: database).sequence)
+      for text in ["BEGIN"] + steps + ["COMMIT"] { try database.run(text) }
     } else if version != StoreFormat.version {
       throw StoreDamage()
     }
@@ -76,11 +78,18 @@ package final class StoreWriter: @unchecked Sendable {
   package var isCommitDue: Bool { hasWrittenSums || wordByteCount >= Self.wordByteCountMax }
 
   /// Size of its files.
-  package var byteCount: Int { byteCount(of: path) + byteCount(of: path + "-wal") }
+  package var byteCount: Int { files.byteCount }
 
-  private func byteCount(of file: String) -> Int {
-    var status = stat()
-    return stat(file, &status) == 0 ? status.st_size : 0
+  /// From now on, a write fails if it would leave less free space on the disk.
+  package func keepFree(_ byteCount: UInt64) { database.keepFree(byteCount) }
+
+  /// Throws if somebody has removed, replaced or shortened one of its files.
+  package func checkFiles() throws { try files.check() }
+
+  /// Drops what is not committed, and empties the write-ahead log. No call may follow.
+  package func close() throws {
+    try? database.run("ROLLBACK")
+    try files.checkpoint(database, isUrgent: true)
   }
 
   private func begin() throws {
@@ -141,11 +150,7 @@ package final class StoreWriter: @unchecked Sendable {
     try state.write(to: database)
     try database.run("COMMIT")
     (isInTransaction, hasWrittenSums, wordByteCount) = (false, false, 0)
-    // HAZARD: damage in a log that is already in the database would mix old and new pages at the
-    // next start. So the log is emptied when it is moved.
-    if byteCount(of: path + "-wal") > Self.logByteCountMax {
-      try database.run("PRAGMA wal_checkpoint(TRUNCATE)")
-    }
+    try files.checkpoint(database)
   }
 
   /// In the order of the table, so each page is visited once.

@@ -30,6 +30,8 @@ package struct BookEntry: Sendable {
   package var sums = BookSums()
   /// Its corrected time, and the interval that stamps prove; nanoseconds since 1970.
   package var time: (corrected: Int64, earliest: Int64?, latest: Int64?) = (0, nil, nil)
+  /// See `PaymentMoment.logTime`.
+  var logTime: Int64 = .min
 
   /// The date that the client gave.
   package var valueDate: Day?
@@ -55,6 +57,7 @@ package struct BookEntry: Sendable {
     (type, other) = (entry.type.name, String(decoding: named.otherAccount.name, as: UTF8.self))
     (change, sums) = (entry.change, BookSums(entry.sums))
     time = (corrected, moment.earliest, moment.latest)
+    logTime = moment.logTime
     if let step = entry.step, step.heldChange != 0 {
       let id = expired ?? StepID(entry.sequence, member: step.member)
       let content = operation?.content.members.dropFirst(step.member ?? 0).first

@@ -6,7 +6,16 @@ package import Ledger
 ///
 /// It begins with the first entry whose corrected time is at or after `from`, and ends before the
 /// first at or after `to`. So it has no gaps, and the next period's begins where it ends.
+///
+/// An operation can reach the log any time after it was stamped, for example after a failover. So
+/// there is a cut-off: an entry that is logged too long after a boundary counts as after it. Once
+/// the log has passed the cut-off, the statement is complete.
 package struct Statement: Sendable {
+  /// Whether the cut-off of a boundary has passed at a hybrid time of the log.
+  package static func isPast(_ boundary: Int64, atLogTime time: Int64) -> Bool {
+    Int128(time) - 5_000_000_000 >= boundary
+  }
+
   /// The forms in which it is written.
   package enum Format: String, CaseIterable, Sendable {
     case table, csv, json, html, camt053
@@ -58,19 +67,22 @@ package struct Statement: Sendable {
   /// Takes the account's next entry, which may lie before or after the period.
   package mutating func take(_ entry: BookEntry) {
     let (time, earliest, latest) = entry.time
-    isOver = isOver || time >= period.upperBound
-    let hasBegun = isOver || !entries.isEmpty || time >= period.lowerBound
+    let isLate: Bool = Self.isPast(period.upperBound, atLogTime: entry.logTime)
+    isOver = isOver || isLate || time >= period.upperBound
+    let hasBegun =
+      isOver || !entries.isEmpty || time >= period.lowerBound
+      || Self.isPast(period.lowerBound, atLogTime: entry.logTime)
     if !hasBegun { opening = entry.sums } else if !isOver { entries.append(entry) }
-    guard entry.change != 0, let latest else { return }
+    guard entry.change != 0, !isLate, let latest else { return }
     let isAstride = [(period.lowerBound, hasBegun), (period.upperBound, isOver)].contains {
       boundary, isAfter in isAfter ? earliest ?? .min < boundary : latest >= boundary
     }
     if isAstride { uncertain.append(entry) }
   }
 
-  /// After the last entry: notes up to which time the log is known.
+  /// After the last entry: notes the hybrid time that the log has reached.
   package mutating func finish(at time: Int64) {
-    logEnd = isOver || time >= period.upperBound ? nil : time
+    logEnd = isOver || Self.isPast(period.upperBound, atLogTime: time) ? nil : time
   }
 
   /// What holds reserve at its end that are not in ``openHolds``, minor units.

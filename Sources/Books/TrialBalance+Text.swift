@@ -10,17 +10,43 @@ extension TrialBalance {
     case .table: return Array(page.text.utf8)
     case .html: return Array(page.html.utf8)
     case .json: return json.bytes + [0x0a]
-    case .csv:
-      var bytes = Array("name,currency,opening,received,sent,closing\r\n".utf8)
-      for row in rows {
-        let amounts = [row.sums.opening, row.sums.received, row.sums.sent, row.sums.closing]
-        Escaping.appendCSV(row.key.text, guardsFormula: guardsFormulas, to: &bytes)
-        bytes +=
-          (["", row.key.currency.code] + amounts.map(row.key.money)).joined(separator: ",").utf8
-        bytes += [0x0d, 0x0a]
-      }
-      return bytes
+    case .csv: return csv(guardsFormulas: guardsFormulas)
     }
+  }
+
+  /// Every row says what it is part of, because a line before the header would confuse readers.
+  private func csv(guardsFormulas: Bool) -> [UInt8] {
+    let header: String =
+      "name,currency,opening,received,sent,closing,closing_debit,closing_credit,"
+      + "ledger,from,through,zone,filter,final\r\n"
+    var (bytes, end) = (Array(header.utf8), [UInt8]())
+    let days: [String] = ["\(period.lowerBound)", "\(period.upperBound)"]
+    for cell in [ledger ?? ""] + days + [zone ?? "", filterText, "\(closedBy != nil)"] {
+      end.append(UInt8(ascii: ","))
+      Escaping.appendCSV(cell, guardsFormula: guardsFormulas, to: &end)
+    }
+    for row in rows {
+      let amounts: [Int128?] = [
+        row.sums.opening, row.sums.received, row.sums.sent, row.sums.closing, row.closingDebit,
+        row.closingCredit,
+      ]
+      let cells: [String] =
+        ["", row.key.currency.code] + amounts.map { $0.map(row.key.money) ?? "" }
+      Escaping.appendCSV(row.key.text, guardsFormula: guardsFormulas, to: &bytes)
+      bytes += cells.joined(separator: ",").utf8
+      bytes += end + [0x0d, 0x0a]
+    }
+    return bytes
+  }
+
+  private var filterText: String {
+    let accounts: String =
+      switch prefixes {
+      case []: "no accounts"
+      case [""]: "all accounts"
+      default: "accounts that begin with " + prefixes.joined(separator: " or ")
+      }
+    return accounts + (currency.map { " in \($0)" } ?? "") + (depth.map { " at depth \($0)" } ?? "")
   }
 
   private var page: StatementPage {
@@ -33,14 +59,19 @@ extension TrialBalance {
       func side(_ units: Int128) -> String {
         money(abs(units)) + (units < 0 ? " Dr" : units > 0 ? " Cr" : "")
       }
-      func cells(_ name: String, _ sums: PeriodSums) -> [String] {
-        [name, side(sums.opening), money(sums.sent), money(sums.received), side(sums.closing)]
+      func cells(_ name: String, _ row: Row) -> [String] {
+        let sums: PeriodSums = row.sums
+        return [
+          name, side(sums.opening), money(sums.sent), money(sums.received), side(sums.closing),
+        ]
+          + [row.closingDebit, row.closingCredit].map { $0.map(money) ?? "" }
       }
       return StatementPage.Section(
-        titles: ["account in \(currency.code)", ">opening", ">debit", ">credit", ">closing"],
-        rows: (byCurrency[currency] ?? []).map { cells($0.key.text, $0.sums) } + [
-          cells("Total", total.sums)
+        titles: [
+          "account in \(currency.code)", ">opening", ">debit", ">credit", ">closing",
+          ">debit balances", ">credit balances",
         ],
+        rows: (byCurrency[currency] ?? []).map { cells($0.key.text, $0) } + [cells("Total", total)],
         endsWithTotal: true)
     }
     let state =
@@ -50,8 +81,11 @@ extension TrialBalance {
       totals.isEmpty
       ? "No money has moved." : "Debit is what an account sent, and credit what it received."
     let start = period.lowerBound == .first ? "" : " from \(period.lowerBound)"
+    let scope: String =
+      "It covers \(filterText)" + (ledger.map { " of the ledger \($0)" } ?? "")
+      + (zone.map { ", by the days of \($0)." } ?? ".")
     return StatementPage(
       title: "Trial balance\(start) through \(period.upperBound)",
-      sections: [.init(heading: state)] + tables + [.init(heading: note)])
+      sections: [.init(heading: scope), .init(heading: state)] + tables + [.init(heading: note)])
   }
 }

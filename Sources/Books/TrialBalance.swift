@@ -1,3 +1,4 @@
+package import Bytes
 package import JSONText
 package import Ledger
 
@@ -40,7 +41,13 @@ package struct TrialBalance: Sendable {
   /// An account, or all that begin with a name. A total has an empty name.
   package struct Row: Hashable, Sendable {
     package let key: AccountKey
-    package var sums: PeriodSums
+    package var sums: PeriodSums = PeriodSums()
+    /// The sum of its accounts' negative closing balances, as a positive number. Nil if it was
+    /// read from a node before 1.4.0.
+    var closingDebit: Int128?
+
+    /// The sum of its accounts' positive closing balances.
+    var closingCredit: Int128? { closingDebit.map { $0 + sums.closing } }
   }
 
   /// Both ends belong to it.
@@ -53,8 +60,21 @@ package struct TrialBalance: Sendable {
   package var sequence: UInt64 = 0
   /// The closing that has made it final.
   package var closedBy: (id: String, sequence: UInt64)?
+  /// The ledger's id, and the zone of the last day. A node before 1.4.0 gives neither.
+  package var ledger: String?, zone: String?
+  /// It has the accounts with these prefixes, which follow from the filter and the permissions.
+  package var prefixes: [String] = [""]
+  package var depth: Int?
+  package var currency: String?
 
   package init(of period: ClosedRange<Day>) { self.period = period }
+
+  /// Sets its last event, its closing and its zone. A later zone does not change a final one.
+  package mutating func describe(at last: EventSequence, by calendar: BookCalendar) {
+    let closing: BookCalendar.Closing? = calendar.closing(of: period.upperBound, by: last)
+    (sequence, zone) = (last.rawValue, (closing?.zone ?? calendar.zone).name)
+    closedBy = closing.map { ($0.id, $0.sequence.rawValue) }
+  }
 
   /// Its members in JSON.
   package var json: JSONMembers {
@@ -63,7 +83,9 @@ package struct TrialBalance: Sendable {
     }
     return [
       "from": period.lowerBound, "through": period.upperBound, "rows": rows, "totals": totals,
-      "final": closedBy != nil, "closed_by": closing, "sequence": sequence,
+      "final": closedBy != nil, "closed_by": closing, "sequence": sequence, "ledger": ledger,
+      "zone": zone,
+      "filter": ["prefixes": prefixes, "depth": depth, "currency": currency] as JSONMembers,
     ]
   }
 }
@@ -78,6 +100,9 @@ extension TrialBalance.Row: JSONRepresentable {
       $0.quoted(sums.received, decimals: decimals, key: "received")
       $0.quoted(sums.sent, decimals: decimals, key: "sent")
       $0.quoted(sums.closing, decimals: decimals, key: "closing")
+      guard let closingDebit, let closingCredit else { return }
+      $0.quoted(closingDebit, decimals: decimals, key: "closing_debit")
+      $0.quoted(closingCredit, decimals: decimals, key: "closing_credit")
     }
   }
 
@@ -88,9 +113,8 @@ extension TrialBalance.Row: JSONRepresentable {
     guard units.count == 3,
       let currency = Currency(code: (cell("currency") ?? "").utf8, exponent: decimals)
     else { return nil }
-    (key, sums) = (
-      AccountKey(name: Array((cell("name") ?? "").utf8), currency: currency), PeriodSums()
-    )
+    key = AccountKey(name: Array((cell("name") ?? "").utf8), currency: currency)
+    closingDebit = BookSums.units(cell("closing_debit"))
     (sums.opening, sums.received, sums.sent) = (units[0], units[1], units[2])
   }
 }
@@ -100,7 +124,7 @@ package struct RowCollector {
   /// Accounts are added up by so many parts of their names; nil for none.
   private let depth: Int?
   private var name: [UInt8] = []
-  private var open: [Currency: PeriodSums] = [:]
+  private var open: [Currency: (sums: PeriodSums, debit: Int128)] = [:]
   /// The rows that no later account can change.
   package private(set) var rows: [TrialBalance.Row] = []
 
@@ -118,13 +142,17 @@ package struct RowCollector {
       finish()
       name = Array(account.name[..<end])
     }
-    open[account.currency, default: PeriodSums()].add(sums)
+    var row: (sums: PeriodSums, debit: Int128) = open[account.currency] ?? (PeriodSums(), 0)
+    row.sums.add(sums)
+    open[account.currency] = (row.sums, row.debit + max(-sums.closing, 0))
   }
 
   /// Ends the present name.
   package mutating func finish() {
     rows += open.sorted { $0.key < $1.key }.map {
-      TrialBalance.Row(key: AccountKey(name: name, currency: $0.key), sums: $0.value)
+      TrialBalance.Row(
+        key: AccountKey(name: name, currency: $0.key), sums: $0.value.sums,
+        closingDebit: $0.value.debit)
     }
     open.removeAll(keepingCapacity: true)
   }

@@ -12,7 +12,7 @@ package enum ZoneFile {
   package static func zone(named name: String, _ file: [UInt8]) -> BookZone? {
     guard let (first, listed, rule) = try? table(file.span.bytes), let later = changes(by: rule)
     else { return nil }
-    let all = listed + later.filter { $0.second > listed.last?.second ?? 0 }
+    let all = listed + later.filter { $0.second > listed.last?.second ?? .min }
     let offset = all.last { $0.second <= 0 }?.offset ?? first
     var kept: [BookZone.Change] = []
     let end = second(ofYear: lastYear + 1, month: 1)
@@ -72,24 +72,42 @@ package enum ZoneFile {
     }
     guard let standard = offset() else { return nil }
     let summer = offset() ?? standard + 3600
-    var changes: [BookZone.Change] = []
+    var changes: [(year: Int, change: BookZone.Change)] = []
     for (part, before, after) in [(parts[1], standard, summer), (parts[2], summer, standard)] {
-      let halves = part.dropFirst().split(separator: UInt8(ascii: "/"))
-      let numbers = halves.first?.split(separator: UInt8(ascii: ".")).compactMap(number) ?? []
-      guard part.first == UInt8(ascii: "M"), numbers.count == 3, (1...12).contains(numbers[0]),
-        (1...5).contains(numbers[1]), numbers[2] < 7,
-        let time = halves.count > 1 ? seconds(halves[1]) : 7200
-      else { return nil }
-      for year in 1970...lastYear {
-        let start = second(ofYear: year, month: numbers[0], week: numbers[1], weekday: numbers[2])
-        changes.append(BookZone.Change(second: start + Int64(time - before), offset: after))
+      let halves = part.split(separator: UInt8(ascii: "/"))
+      guard let date = halves.first, let time = halves.count > 1 ? seconds(halves[1]) : 7200 else {
+        return nil
+      }
+      for year in 1969...lastYear + 1 {
+        guard let start = second(ofYear: year, date: date) else { return nil }
+        changes.append((year, BookZone.Change(second: start + Int64(time - before), offset: after)))
       }
     }
-    return changes.sorted { $0.second < $1.second }
+    // With summer time all year, it ends at the moment at which next year's begins (§3.3.1).
+    let all = changes.sorted { ($0.change.second, $0.year) < ($1.change.second, $1.year) }.map(
+      \.change)
+    return all.indices.filter { all.dropFirst($0 + 1).first?.second != all[$0].second }.map {
+      all[$0]
+    }
+  }
+
+  /// The start of the day `Mm.w.d`, `Jn` (from 1, without February 29) or `n` (from 0).
+  private static func second(ofYear year: Int, date: ArraySlice<UInt8>) -> Int64? {
+    if date.first == UInt8(ascii: "M") {
+      let numbers: [Int] = date.dropFirst().split(separator: UInt8(ascii: ".")).compactMap(number)
+      guard numbers.count == 3, (1...12).contains(numbers[0]), (1...5).contains(numbers[1]),
+        numbers[2] < 7
+      else { return nil }
+      return second(ofYear: year, month: numbers[0], week: numbers[1], weekday: numbers[2])
+    }
+    let first: Int = date.first == UInt8(ascii: "J") ? 1 : 0
+    guard let day = number(date.dropFirst(first)), (first...365).contains(day) else { return nil }
+    let (month, days) = first == 1 && day >= 60 ? (3, day - 60) : (1, day - first)
+    return second(ofYear: year, month: month) + Int64(days) * 86_400
   }
 
   private static func number(_ digits: ArraySlice<UInt8>) -> Int? {
-    UInt8(String(decoding: digits, as: UTF8.self)).map { Int($0) }
+    UInt16(String(decoding: digits, as: UTF8.self)).map { Int($0) }
   }
 
   /// Reads `[+-]h[:mm[:ss]]`.

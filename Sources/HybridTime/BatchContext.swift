@@ -12,12 +12,15 @@ package struct BatchContext: Hashable, Sendable {
   package let stamp: Stamp
   /// Whether the batch is the first of a segment.
   package let startsSegment: Bool
+  /// The earliest corrected time of its events, nanoseconds since 1970.
+  package let correctedMin: Int64
 
   /// A context from its parts.
   package init(
     firstSequence: EventSequence, count: UInt64, hash: Digest256, stamp: Stamp,
-    startsSegment: Bool = false
+    startsSegment: Bool = false, correctedMin: Int64? = nil
   ) {
+    self.correctedMin = correctedMin ?? stamp.correctedNanoseconds
     self.firstSequence = firstSequence
     self.count = count
     self.hash = hash

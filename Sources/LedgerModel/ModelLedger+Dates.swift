@@ -12,6 +12,14 @@ extension ModelLedger {
     guard let clock, closing.zone.day(at: clock.earliestNanoseconds) > closing.through else {
       return (.periodNotOver, nil)
     }
+    if let seen = closing.unchangedSince?.rawValue {
+      // The ledger may also reject a few closings that this exact rule applies.
+      let isChanged: Bool = events.dropFirst(Int(clamping: seen)).contains {
+        $0.lines.contains(where: \.type.movesMoney)
+          && $0.operation?.valueDate ?? closing.zone.day(at: $0.time) <= closing.through
+      }
+      if isChanged || seen < zoneSequence || seen >= sequence { return (.periodChanged, nil) }
+    }
     closings.append((sequence, closing))
     zone = closing.zone
     return nil

@@ -104,6 +104,8 @@ package struct ModelLedger {
   private var voterCount: Int?
   /// The zone of the last closing or change of the rule.
   var zone = BookZone.utc
+  /// The event of the last change of that rule.
+  var zoneSequence: UInt64 = 0
   /// The applied closings with their events.
   package internal(set) var closings: [(sequence: UInt64, closing: ClosePeriod)] = []
   /// The stamp of the present batch, if timeouts may rest on it.
@@ -148,7 +150,7 @@ package struct ModelLedger {
       var code = OutcomeCode.noted
       switch try LogEvent(record, in: span) {
       case .policy(let change): changes.append(change)
-      case .zone(let change): newZone = change.zone
+      case .zone(let change): (newZone, zoneSequence) = (change.zone, sequence)
       case .membership(let change): voterCount = change.voters.count + change.outgoing.count
       case .expiry(let expiry): code = expire(expiry.hold) ? .applied : .noted
       case .payment, .clockReport, .beacon, .leadership, .access, .operation: break

@@ -36,12 +36,12 @@ struct NodeAssembly: Sendable {
     async throws -> NodeAssembly
   {
     let lock = try DataDirectoryLock(settings.dataDirectory, logger: logger)
-    let counters = NodeCounters(directory: settings.dataDirectory)
+    let clock = HostClock(settings.distortion)
+    let corrected = CorrectedClock(clock, settings)
+    let counters = NodeCounters(directory: settings.dataDirectory) { corrected.seconds }
     let pools = NodePools()
     let group = loopGroup(counters)
     let loop = group.next()
-    let clock = HostClock(settings.distortion)
-    let corrected = CorrectedClock(clock, settings)
     let tls = try PeerTLS(settings, clock: corrected, logger: logger)
     let httpTLS = try HTTPTLS(settings, clock: corrected, counters: counters)
     let tokens = try await TokenVerifier.reading(settings.tokens)
@@ -163,7 +163,6 @@ extension NodeAssembly {
       backups: StoredTime("last-backup", in: settings.dataDirectory),
       electionMilliseconds: settings[.electionMax],
       answerMilliseconds: settings[.answerMilliseconds])
-    let clock = environment.clock
     if settings.adminSocket == nil, !HostPort(host: settings.httpHost, port: 0).isLoopback {
       logger.warning("other hosts can change the cluster over HTTP: set admin.socket")
     }
@@ -172,7 +171,7 @@ extension NodeAssembly {
       searchedKeys: settings.hasSearch ? settings.searchedKeys : nil, logger: logger)
     let node = NodeResources(
       gateway, payments: gateway, identity: identity, books: books, counters: environment.counters,
-      wallNanoseconds: { clock.now().rawNanoseconds })
+      wallNanoseconds: { [clock = environment.corrected] in clock.nanoseconds })
     do {
       try await withThrowingTaskGroup { group in
         group.addTask {

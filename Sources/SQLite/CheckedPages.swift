@@ -1,76 +1,188 @@
-/// Checksums for the pages of a database, which SQLite does not have: damage would give wrong rows,
-/// or none.
-///
-/// SQLite leaves the last bytes of each page to us. A file's functions (`sqlite3_io_methods`) are
-/// replaced by a copy whose `xWrite` fills these bytes, and whose `xRead` checks them. The
-/// write-ahead log has checksums of its own.
-final class CheckedPages {
+import Glibc
+import Synchronization
+
+/// What all connections to one database share.
+final class CheckedPages: Sendable {
   static let pageByteCount: Int32 = 4096
   static let reservedByteCount: Int32 = 8
+  /// A write-ahead log has a header of 32 bytes, and one of this size before each page.
+  static let frameHeaderByteCount: Int32 = 24
 
-  /// A `sqlite3_file` begins with the address of its functions.
-  typealias File = UnsafeMutablePointer<UnsafeMutablePointer<Int>>
-  private typealias Transfer =
-    @convention(c) (OpaquePointer, UnsafeMutableRawPointer, Int32, Int64) -> Int32
+  private struct Known { weak var pages: CheckedPages? }
+  private static let byInode: Mutex<[[UInt]: Known]> = Mutex([:])
 
-  /// Version 3 has so many words. After them, the copy has the two original functions.
-  private static let wordCount = 19
-  private static let (readPlace, writePlace) = (2, 3)
-  private static let corrupt: Int32 = 11
-  private static let shortRead: Int32 = 522
+  /// The checksums of the pages in the write-ahead log, by their offsets.
+  fileprivate let logged: Mutex<[Int64: UInt64]> = Mutex([:])
+  /// The files do not grow if that would leave less free space on the disk.
+  let freeByteCountMin: Atomic<UInt64> = Atomic(0)
 
-  private let functions = UnsafeMutablePointer<Int>.allocate(capacity: wordCount + 2)
+  /// That of the database which is at this path now.
+  static func at(_ path: String) -> CheckedPages {
+    var status: stat = stat()
+    guard stat(path, &status) == 0 else { return CheckedPages() }
+    return byInode.withLock { all in
+      let pages: CheckedPages = all[[status.st_dev, status.st_ino]]?.pages ?? CheckedPages()
+      all = all.filter { $0.value.pages != nil }
+      all[[status.st_dev, status.st_ino]] = Known(pages: pages)
+      return pages
+    }
+  }
+}
 
-  /// Keep it until the file is closed. Nil if the file has functions of another version.
-  init?(_ file: File) {
-    guard UnsafeRawPointer(file.pointee).load(as: Int32.self) == 3 else { return nil }
-    functions.initialize(from: file.pointee, count: Self.wordCount)
-    (functions + Self.wordCount).initialize(from: file.pointee + Self.readPlace, count: 2)
-    let read: Transfer = { CheckedPages.read($0, $1, $2, $3) }
-    let write: Transfer = { CheckedPages.write($0, $1, $2, $3) }
-    UnsafeMutableRawPointer(functions + Self.readPlace).storeBytes(of: read, as: Transfer.self)
-    UnsafeMutableRawPointer(functions + Self.writePlace).storeBytes(of: write, as: Transfer.self)
-    file.pointee = functions
+/// An open database file or write-ahead log whose pages have checksums. Without them, damage would
+/// give wrong rows, or none.
+///
+/// In the database, SQLite leaves the last bytes of each page to us. It checks its log only when
+/// it recovers after a crash, so the checksums of logged pages are kept in memory.
+final class CheckedFile {
+  static let fileSystemName: StaticString = "syncpay-checked"
+
+  /// A C structure as words. A `sqlite3_file` begins with the address of its `sqlite3_io_methods`.
+  typealias Words = UnsafeMutablePointer<Int>
+  private typealias File = UnsafeMutablePointer<Words>
+  private typealias Open =
+    @convention(c) (Words, UnsafePointer<CChar>?, File, Int32, UnsafeMutableRawPointer?) -> Int32
+  private typealias Close = @convention(c) (File) -> Int32
+  private typealias Transfer = @convention(c) (File, UnsafeMutableRawPointer, Int32, Int64) -> Int32
+
+  /// The sizes of version 3 of `sqlite3_vfs` and `sqlite3_io_methods`. Our copies have one more
+  /// word, which points to the original file system, and to this object.
+  private static let (systemWordCount, methodWordCount) = (21, 19)
+  private static let (namePlace, openPlace, closePlace, readPlace, writePlace) = (3, 5, 1, 2, 3)
+  private static let (corrupt, full, shortRead): (Int32, Int32, Int32) = (11, 13, 522)
+  /// The free space is checked whenever a file has grown by so much.
+  private static let growthByteCount: Int64 = 64 << 10
+
+  private let original: Words
+  private let methods: Words = .allocate(capacity: methodWordCount + 1)
+  private let path: String
+  private let isLog: Bool
+  private let pages: CheckedPages
+  /// The size up to which the file may grow without a look at the disk.
+  private var allowedEnd: Int64 = 0
+
+  /// A copy of a `sqlite3_vfs` that opens checked files; nil if it has another version.
+  static func fileSystem(over base: Words) -> Words? {
+    guard UnsafeRawPointer(base).load(as: Int32.self) == 3 else { return nil }
+    let system: Words = .allocate(capacity: systemWordCount + 1)
+    system.initialize(from: base, count: systemWordCount)
+    system[systemWordCount] = Int(bitPattern: base)
+    system[namePlace] = Int(bitPattern: fileSystemName.utf8Start)
+    let open: Open = { system, name, file, flags, granted in
+      let base: Words = CheckedFile.word(CheckedFile.systemWordCount, of: system)
+      let open: Open = CheckedFile.word(CheckedFile.openPlace, of: base)
+      let status: Int32 = open(base, name, file, flags, granted)
+      // SQLITE_OPEN_MAIN_DB and SQLITE_OPEN_WAL.
+      if status == 0, flags & 0x80100 != 0, let name {
+        _ = CheckedFile(file, path: String(cString: name), isLog: flags & 0x80000 != 0)
+      }
+      return status
+    }
+    setWord(openPlace, of: system, to: open)
+    return system
   }
 
-  deinit { functions.deallocate() }
-
-  private static func original(_ place: Int, of file: OpaquePointer) -> Transfer {
-    UnsafeRawPointer(File(file).pointee + wordCount + place - readPlace).load(as: Transfer.self)
+  /// Replaces the file's methods. It lives until the file is closed.
+  private init(_ file: File, path: String, isLog: Bool) {
+    (original, self.path, self.isLog) = (file.pointee, path, isLog)
+    pages = CheckedPages.at(isLog ? String(path.dropLast("-wal".count)) : path)
+    let read: Transfer = { CheckedFile.of($0).takeUnretainedValue().read($0, $1, $2, $3) }
+    let write: Transfer = { CheckedFile.of($0).takeUnretainedValue().write($0, $1, $2, $3) }
+    let close: Close = { file in
+      file.pointee = CheckedFile.of(file).takeRetainedValue().original
+      return (CheckedFile.word(CheckedFile.closePlace, of: file.pointee) as Close)(file)
+    }
+    methods.initialize(from: original, count: Self.methodWordCount)
+    Self.setWord(Self.readPlace, of: methods, to: read)
+    Self.setWord(Self.writePlace, of: methods, to: write)
+    Self.setWord(Self.closePlace, of: methods, to: close)
+    methods[Self.methodWordCount] = Int(bitPattern: Unmanaged.passRetained(self).toOpaque())
+    file.pointee = methods
   }
+
+  deinit { methods.deallocate() }
+
+  private static func word<Value>(_ place: Int, of words: Words) -> Value {
+    UnsafeRawPointer(words + place).load(as: Value.self)
+  }
+
+  private static func setWord<Value>(_ place: Int, of words: Words, to value: Value) {
+    UnsafeMutableRawPointer(words + place).storeBytes(of: value, as: Value.self)
+  }
+
+  private static func of(_ file: File) -> Unmanaged<CheckedFile> {
+    .fromOpaque(word(methodWordCount, of: file.pointee))
+  }
+
+  private static let contentByteCount: Int = Int(
+    CheckedPages.pageByteCount - CheckedPages.reservedByteCount)
 
   /// Each step is a bijection, so a change of one word always shows.
   private static func checksum(_ page: UnsafeRawPointer, at offset: Int64) -> UInt64 {
-    var sum = UInt64(truncatingIfNeeded: offset) &+ 1
-    for place in stride(from: 0, to: Int(pageByteCount - reservedByteCount), by: 8) {
+    var (sum, place) = (UInt64(truncatingIfNeeded: offset) &+ 1, 0)
+    while place < contentByteCount {
       sum =
         (sum ^ page.loadUnaligned(fromByteOffset: place, as: UInt64.self)) &* 0x9e37_79b9_7f4a_7c15
-      sum ^= sum >> 32
+      (sum, place) = (sum ^ sum >> 32, place &+ 8)
     }
     return sum
   }
 
-  private static func read(
-    _ file: OpaquePointer, _ page: UnsafeMutableRawPointer, _ count: Int32, _ offset: Int64
+  private func read(
+    _ file: File, _ bytes: UnsafeMutableRawPointer, _ count: Int32, _ offset: Int64
   ) -> Int32 {
-    let status = original(readPlace, of: file)(file, page, count, offset)
-    // Shorter reads are of the header, which is read again with its page.
-    guard count >= 512, status == 0 || status == shortRead else { return status }
-    let isWhole =
-      status == 0 && count == pageByteCount
-      && page.loadUnaligned(fromByteOffset: Int(count - reservedByteCount), as: UInt64.self)
-        == checksum(page, at: offset)
-    return isWhole ? 0 : corrupt
+    let status: Int32 = (Self.word(Self.readPlace, of: original) as Transfer)(
+      file, bytes, count, offset)
+    // Shorter reads are of headers, which have checksums or are read again with their page.
+    guard count >= 512, status == 0 || status == Self.shortRead else { return status }
+    let skipped: Int = Int(count - CheckedPages.pageByteCount)
+    let isFrame: Bool = isLog && skipped == CheckedPages.frameHeaderByteCount
+    guard status == 0, skipped == 0 || isFrame else { return Self.corrupt }
+    let start: Int64 = offset + Int64(skipped)
+    let sum: UInt64 = Self.checksum(bytes + skipped, at: start)
+    guard isLog else {
+      let stored = bytes.loadUnaligned(fromByteOffset: Self.contentByteCount, as: UInt64.self)
+      return stored == sum ? 0 : Self.corrupt
+    }
+    return pages.logged.withLock { known in
+      // A recovery reads whole frames, and checks them itself.
+      if isFrame, known[start] == nil { known[start] = sum }
+      return known[start] == sum ? 0 : Self.corrupt
+    }
   }
 
-  private static func write(
-    _ file: OpaquePointer, _ page: UnsafeMutableRawPointer, _ count: Int32, _ offset: Int64
+  private func write(
+    _ file: File, _ bytes: UnsafeMutableRawPointer, _ count: Int32, _ offset: Int64
   ) -> Int32 {
-    if count == pageByteCount {
-      page.storeBytes(
-        of: checksum(page, at: offset), toByteOffset: Int(count - reservedByteCount),
-        as: UInt64.self)
+    if isLog, offset == 0 {
+      // The log begins again.
+      allowedEnd = 0
+      pages.logged.withLock { $0 = [:] }
     }
-    return original(writePlace, of: file)(file, page, count, offset)
+    guard hasRoom(upTo: offset + Int64(count)) else { return Self.full }
+    if count == CheckedPages.pageByteCount {
+      let sum: UInt64 = Self.checksum(bytes, at: offset)
+      if isLog {
+        pages.logged.withLock { $0[offset] = sum }
+      } else {
+        bytes.storeBytes(of: sum, toByteOffset: Self.contentByteCount, as: UInt64.self)
+      }
+    }
+    return (Self.word(Self.writePlace, of: original) as Transfer)(file, bytes, count, offset)
+  }
+
+  private func hasRoom(upTo end: Int64) -> Bool {
+    var (file, disk) = (stat(), statvfs())
+    guard end > allowedEnd, stat(path, &file) == 0, statvfs(path, &disk) == 0 else { return true }
+    if end <= file.st_size {
+      allowedEnd = Int64(file.st_size)
+      return true
+    }
+    let kept: UInt64 = pages.freeByteCountMin.load(ordering: .relaxed)
+    guard kept == 0 || disk.f_bavail * disk.f_frsize >= kept + UInt64(Self.growthByteCount) else {
+      return false
+    }
+    allowedEnd = end + Self.growthByteCount
+    return true
   }
 }

@@ -1,10 +1,13 @@
 import SharedLibrary
+import Synchronization
 
 /// Why SQLite failed.
 package struct SQLiteError: Error, Sendable, CustomStringConvertible {
   package let description: String
   /// Whether the file is no database, or a damaged one.
   package let isDamage: Bool
+  /// Whether the disk has no room.
+  package var isFull: Bool = false
 }
 
 /// A connection to a database of SQLite, for one thread at a time. The system's library is loaded
@@ -39,30 +42,56 @@ package final class Database {
   /// By their text.
   private var statements: [String: Handle] = [:]
 
-  /// Opens a database, or creates it if that is allowed.
-  package init(_ path: String, mayCreate: Bool = true) throws(SQLiteError) {
+  /// Opens a database, or creates it if that is allowed. With `checksPages` its pages have
+  /// checksums, and no other process can use it while it is open. Other programs may read such a
+  /// database, and damage it if they write.
+  package init(_ path: String, mayCreate: Bool = true, checksPages: Bool = false)
+    throws(SQLiteError)
+  {
     guard let library = Library.loaded else {
       throw SQLiteError(
         description: "it needs the library SQLite: install libsqlite3-0", isDamage: false)
     }
     self.library = library
     // SQLITE_OPEN_READWRITE, SQLITE_OPEN_NOMUTEX and SQLITE_OPEN_CREATE.
-    try require(library.open(path, &handle, 0x2 | 0x8000 | (mayCreate ? 0x4 : 0), nil))
-  }
-
-  /// Gives its pages checksums; a page with a wrong one is damage. Call it before the first
-  /// statement. Other programs may read such a database, and damage it if they write.
-  package func checkPages() throws {
-    var (file, reserved) = (CheckedPages.File?.none, CheckedPages.reservedByteCount)
-    // SQLITE_FCNTL_FILE_POINTER, and SQLITE_FCNTL_RESERVE_BYTES.
-    if library.control(handle, "main", 7, &file) == 0 {
-      checkedPages = file.flatMap(CheckedPages.init)
-    }
-    guard checkedPages != nil, library.control(handle, "main", 38, &reserved) == 0 else {
+    let flags: Int32 = 0x2 | 0x8000 | (mayCreate ? 0x4 : 0)
+    let system: String = checksPages ? "\(CheckedFile.fileSystemName)" : "unix"
+    try require(library.open(path, &handle, flags, system))
+    guard checksPages else { return }
+    checkedPages = CheckedPages.at(path)
+    var reserved: Int32 = CheckedPages.reservedByteCount
+    // SQLITE_FCNTL_RESERVE_BYTES.
+    guard library.control(handle, "main", 38, &reserved) == 0 else {
       throw SQLiteError(description: "it needs SQLite 3.32 or later", isDamage: false)
     }
-    try run("PRAGMA page_size = \(CheckedPages.pageByteCount)")
   }
+
+  /// The size of checked pages.
+  package static var pageByteCount: Int { Int(CheckedPages.pageByteCount) }
+
+  /// Number of pages in a write-ahead log of this size.
+  package static func pageCount(inLogOf byteCount: Int) -> Int {
+    byteCount / (pageByteCount + Int(CheckedPages.frameHeaderByteCount))
+  }
+
+  /// With checked pages, a write fails from now on if it would leave less free space on the disk.
+  package func keepFree(_ byteCount: UInt64) {
+    checkedPages?.freeByteCountMin.store(byteCount, ordering: .relaxed)
+  }
+
+  /// Copies the write-ahead log into the database, as far as readers and the disk allow.
+  /// `pageCount`: the valid pages in the log afterwards.
+  package func checkpoint(empties: Bool) throws(SQLiteError) -> (isComplete: Bool, pageCount: Int) {
+    var count: Int32 = 0
+    // SQLITE_CHECKPOINT_TRUNCATE or _PASSIVE.
+    let status: Int32 = library.checkpoint(handle, "main", empties ? 3 : 0, &count, nil)
+    // After SQLITE_BUSY the count is known, and after SQLITE_FULL it is not.
+    if status != 5, status != 13 || !empties { try require(status) }
+    return (status == 0, Int(count))
+  }
+
+  /// Makes a running statement fail. Any thread may call it.
+  package func interrupt() { library.interrupt(handle) }
 
   /// Rolls back a transaction that was not committed.
   deinit {
@@ -74,7 +103,8 @@ package final class Database {
     guard status != 0 else { return }
     // SQLITE_CORRUPT and SQLITE_NOTADB.
     throw SQLiteError(
-      description: String(cString: library.message(handle)), isDamage: [11, 26].contains(status))
+      description: String(cString: library.message(handle)), isDamage: [11, 26].contains(status),
+      isFull: status == 13)
   }
 
   /// Runs a statement. `take` gets each row of its result, until it returns false.
@@ -132,6 +162,9 @@ private final class Library: Sendable {
   let blob: @convention(c) (Handle, Int32) -> UnsafeRawPointer?
   let length: @convention(c) (Handle, Int32) -> Int32
   let control: @convention(c) (Handle?, Text, Int32, UnsafeMutableRawPointer) -> Int32
+  let checkpoint:
+    @convention(c) (Handle?, Text, Int32, UnsafeMutablePointer<Int32>, UnsafeRawPointer?) -> Int32
+  let interrupt: @convention(c) (Handle?) -> Void
   let message: @convention(c) (Handle?) -> Text
   let step, reset, finalize, close: @convention(c) (Handle?) -> Int32
 
@@ -146,6 +179,14 @@ private final class Library: Sendable {
       find("bind_text"), find("bind_blob"), find("bind_int64")
     )
     control = try find("file_control")
+    (checkpoint, interrupt) = try (find("wal_checkpoint_v2"), find("interrupt"))
+    let findSystem: @convention(c) (Text) -> CheckedFile.Words? = try find("vfs_find")
+    let register: @convention(c) (CheckedFile.Words, Int32) -> Int32 = try find("vfs_register")
+    // This file system keeps the index of the write-ahead log in memory. The usual one maps a file
+    // for it, which has no checksums, and whose truncation ends the process with SIGBUS.
+    if let checked = findSystem("unix-excl").flatMap(CheckedFile.fileSystem) {
+      _ = register(checked, 0)
+    }
     (integer, blob, length) = try (find("column_int64"), find("column_blob"), find("column_bytes"))
     (step, reset, finalize, close) = try (
       find("step"), find("reset"), find("finalize"), find("close")

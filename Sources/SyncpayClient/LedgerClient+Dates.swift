@@ -54,11 +54,17 @@ public struct LedgerTrialBalance: Hashable, Sendable {
     public let currency: String
     /// The balance before the period, the sums in it, and the balance after it.
     public let opening, received, sent, closing: ExactAmount
+    /// The debit and the credit balances of its accounts, each added up. Nil from a node before
+    /// 1.4.0.
+    public let closingDebit, closingCredit: ExactAmount?
 
     init?(_ json: JSONDocument) {
       let sums = ["opening", "received", "sent", "closing"].compactMap { json[$0]?.amount }
       guard let currency = json["currency"]?.text, sums.count == 4 else { return nil }
       (name, self.currency) = (json["name"]?.text ?? "", currency)
+      (closingDebit, closingCredit) = (
+        json["closing_debit"]?.amount, json["closing_credit"]?.amount
+      )
       (opening, received, sent, closing) = (sums[0], sums[1], sums[2], sums[3])
     }
   }
@@ -69,9 +75,16 @@ public struct LedgerTrialBalance: Hashable, Sendable {
   public let totals: [Row]
   /// Whether the period is closed, so that its figures never change.
   public let isFinal: Bool
+  /// The last event that it includes.
+  public let sequence: Int
+  /// The ledger's id, and the zone of its days. Nil from a node before 1.4.0.
+  public let ledger, zone: String?
   fileprivate var cursor: String?
 
   init?(_ json: JSONDocument) {
+    (sequence, ledger, zone) = (
+      json["sequence"]?.integer ?? 0, json["ledger"]?.text, json["zone"]?.text
+    )
     guard let rows = json["rows"]?.all(Row.init), let totals = json["totals"]?.all(Row.init),
       let isFinal = json["final"]?.bool, let next = json["next_cursor"]
     else { return nil }

@@ -121,7 +121,24 @@ extension LedgerClient {
     account: String? = nil, currency: String? = nil, types: [String] = [], isApplied: Bool? = nil,
     from start: String? = nil, to end: String? = nil, isNewestFirst: Bool = true
   ) -> LedgerList<LedgerEvent> {
+    operations(
+      reference: reference, metadata: metadata, original: original, account: account,
+      currency: currency, types: types, including: [], isApplied: isApplied, from: start, to: end,
+      isNewestFirst: isNewestFirst)
+  }
+
+  /// The same with further filters. `including` is like `types`, and a group also matches by the
+  /// types of its members. The value dates are those that clients gave, and both are inclusive.
+  @_disfavoredOverload
+  public func operations(
+    reference: String? = nil, metadata: [String: String] = [:], original: String? = nil,
+    account: String? = nil, currency: String? = nil, types: [String] = [], including: [String] = [],
+    isApplied: Bool? = nil, from start: String? = nil, to end: String? = nil,
+    valueDateFrom: String? = nil, valueDateThrough: String? = nil, isNewestFirst: Bool = true
+  ) -> LedgerList<LedgerEvent> {
     let query: Query = [
+      ("includes", including.isEmpty ? nil : including.joined(separator: ",")),
+      ("value_date_from", valueDateFrom), ("value_date_through", valueDateThrough),
       ("reference", reference), ("original", original), ("account", account),
       ("currency", currency),
       ("type", types.isEmpty ? nil : types.joined(separator: ",")),

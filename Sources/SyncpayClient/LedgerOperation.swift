@@ -207,6 +207,13 @@ public struct LedgerOperation: Sendable {
     Self("close_period", ["through": day.json])
   }
 
+  /// The same, but only if the figures are still those of the trial balance with this sequence.
+  public static func closePeriod(through day: String, unchangedSince sequence: Int)
+    -> LedgerOperation
+  {
+    Self("close_period", ["through": day.json, "unchanged_since": sequence.json])
+  }
+
   /// Defines a currency outside ISO 4217.
   public static func defineCurrency(_ currency: String, decimals: Int) -> LedgerOperation {
     Self("define_currency", ["currency": currency.json, "decimals": decimals.json])

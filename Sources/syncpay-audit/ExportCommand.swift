@@ -8,6 +8,7 @@ import Glibc
 import HostFiles
 import HybridTime
 import JSONText
+import LedgerRecords
 import SegmentLog
 
 /// `syncpay-audit export`.
@@ -74,17 +75,38 @@ struct ExportCommand: ParsableCommand {
     return ExitCode(status)
   }
 
-  /// The batch up to which the earlier export goes; zero without one.
-  private func earlierEnd(in log: AgreedLog<AuditFiles>) throws -> LogIndex {
-    guard let since else { return .zero }
-    let manifest = Files.small(since).flatMap { try? JSONDocument(parsing: $0) }
-    if to == .hledger, manifest?["format"] == "hledger",
-      manifest?["zone"]?.text ?? "UTC" != zone.name
+  private var earlierManifest: JSONDocument? {
+    since.flatMap { Files.small($0) }.flatMap { try? JSONDocument(parsing: $0) }
+  }
+
+  /// The last day on which an earlier journal may assert a balance. Manifests before 1.4.0 do not
+  /// say whether there is one.
+  private var assertedThrough: Day? {
+    guard to == .hledger, let manifest = earlierManifest, manifest["format"] == "hledger" else {
+      return nil
+    }
+    return (manifest["asserted_through"] ?? manifest["last_time"])?.text
+      .flatMap { Day(text: $0.utf8.prefix(10)) }
+  }
+
+  private func warn(of written: Written) {
+    if to == .hledger, let manifest = earlierManifest, manifest["format"] == "hledger",
+      manifest["zone"]?.text ?? "UTC" != written.zone
     {
       Terminal.complain(
         "warning: the earlier export has the dates of another --zone, so a date may go back.")
     }
-    guard let note = manifest?["checkpoint"]?.text,
+    guard !written.asserts, let last = assertedThrough, written.firstDay < last else { return }
+    Terminal.complain(
+      "warning: an entry is dated \(written.firstDay), which breaks the balance assertions of the "
+        + "earlier journals. Export everything again without --since, or run hledger with "
+        + "--ignore-assertions.")
+  }
+
+  /// The batch up to which the earlier export goes; zero without one.
+  private func earlierEnd(in log: AgreedLog<AuditFiles>) throws -> LogIndex {
+    guard let since else { return .zero }
+    guard let note = earlierManifest?["checkpoint"]?.text,
       let end = try? LogCheckpoint(SignedNote(parsing: note))
     else { throw failure(.unreadable, "\(since) cannot be read, or is no manifest.") }
     guard log.hash(at: end.index) == end.hash else {
@@ -122,6 +144,7 @@ struct ExportCommand: ParsableCommand {
       let last = newest.checkpoint.lastSequence.rawValue
       try publish(
         partial, written, after: first, newest, leftOut: max(log.committedSequence, last) - last)
+      warn(of: written)
     } catch let problem as BookProblem {
       throw failure(.unreadable, "\(output) cannot be written: \(problem.sentence).")
     }
@@ -129,8 +152,11 @@ struct ExportCommand: ParsableCommand {
 
   private var systemProblem: BookProblem { BookProblem(sentence: String(cString: strerror(errno))) }
 
-  /// The number of entries, and the time of the last batch.
-  private typealias Written = (count: Int, time: String)
+  /// The number of entries, the time and the day of the last batch, the zone of the dates, the
+  /// earliest date of a movement, and whether balances are asserted.
+  private typealias Written = (
+    count: Int, time: String, lastDay: Day, zone: String, firstDay: Day, asserts: Bool
+  )
 
   private func write(
     _ log: AgreedLog<AuditFiles>, after first: LogIndex, through end: FoundCheckpoint,
@@ -145,7 +171,9 @@ struct ExportCommand: ParsableCommand {
     var journal = PlainJournal(offset: ZoneOption.offset)
     (journal.asserts, journal.isInverted) = (calendar == nil, signs == .accountants)
     // Without a calendar, a journal keeps its dates in the order of the log.
-    calendar = to != .hledger ? calendar ?? BookCalendar() : zone.name == "UTC" ? calendar : nil
+    calendar = to != .hledger ? calendar ?? BookCalendar() : zone.isGiven ? nil : calendar
+    func day(_ time: Int64) -> Day { Day(at: time, offset: ZoneOption.offset(time)) }
+    var firstDay: Day = .last
     let file: any BookFile =
       to == .sqlite
       ? try SQLiteBook(Files.absolute(path))
@@ -156,6 +184,9 @@ struct ExportCommand: ParsableCommand {
         var entry = given
         if let calendar { entry.takeDate(from: calendar) }
         if index > first { count += 1 }
+        if index > first, entry.change != 0 {
+          firstDay = min(firstDay, entry.date ?? entry.valueDate ?? day(entry.time.corrected))
+        }
         do throws(BookProblem) { try file.take(entry, isNew: index > first) } catch {
           problem = error
         }
@@ -173,7 +204,8 @@ struct ExportCommand: ParsableCommand {
     guard to != .hledger || HostOutput.write(remark.utf8, to: descriptor) == 0,
       fsync(descriptor) == 0
     else { throw systemProblem }
-    return (count, time)
+    let used: String = calendar?.zone.name ?? zone.name
+    return (count, time, day(reached.time), used, firstDay, to == .hledger && journal.asserts)
   }
 
   /// Gives the file its name, and writes its manifest. `leftOut`: the committed events after its
@@ -189,7 +221,8 @@ struct ExportCommand: ParsableCommand {
       "sha256": digest.hexadecimal, "entries": count, "after_index": first.rawValue,
       "last_index": end.checkpoint.index.rawValue,
       "last_sequence": end.checkpoint.lastSequence.rawValue, "checkpoint": end.note.description,
-      "last_time": written.time, "events_left_out": leftOut, "zone": zone.name,
+      "last_time": written.time, "events_left_out": leftOut, "zone": written.zone,
+      "asserted_through": written.asserts ? written.lastDay : assertedThrough,
     ]
     try Interruption.deferred {
       guard rename(path, output) == 0 else { throw systemProblem }

@@ -206,7 +206,8 @@ func profileArgument(_ text: String) throws -> ClockTolerance {
 private func skewArgument(_ text: String) throws -> InjectedSkew {
   guard let skew = InjectedSkew(text) else {
     throw ValidationError(
-      "\"\(text)\" is not a clock error: write node2=+250ms,drift=40ppm,jitter=2ms.")
+      "\"\(text)\" is not a clock error: write node2=+250ms,drift=40ppm,jitter=2ms. The units are"
+        + " ns, us, ms and s, and the limit is 9000000s (104 days).")
   }
   return skew
 }

@@ -62,7 +62,7 @@ struct StatementCommand: ParsableCommand {
     }
     if var found = statement {
       try syncpay_audit.run { () throws(AuditError) in try log.addOriginalReferences(to: &found) }
-      if days == nil { found.finish(at: end.time) }
+      if days == nil { found.finish(at: end.hybridTime) }
       found.openHolds = holds.all
       statement = found
     }
@@ -72,7 +72,8 @@ struct StatementCommand: ParsableCommand {
     }
     if statement?.logEnd != nil {
       Terminal.complain(
-        "note: the log ends at \(TimeText.text(nanoseconds: end.time)), before the period does.")
+        "note: the log ends at \(TimeText.text(nanoseconds: end.time)), "
+          + (end.time < period.upperBound ? "before the period does." : "before the cut-off."))
     }
     do throws(CommandFailure) {
       guard let statement else {

@@ -35,6 +35,9 @@ struct TrialBalanceCommand: ParsableCommand {
     if log.tailCount > 0 {
       Terminal.complain("note: \(log.tailCount) batches are left out, as not certainly committed.")
     }
+    guard let balance else {
+      throw ValidationError("\(options.currency ?? "") is no currency of ISO 4217 or of this log.")
+    }
     options.show(balance, as: format)
   }
 }

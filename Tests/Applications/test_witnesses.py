@@ -333,6 +333,8 @@ def test_only_a_witness_shows_that_all_clocks_are_fast(start, spawn, tmp_path, s
     assert ("warning: The witness audit" in run(f"{BIN}/syncpay-audit", "verify", *data)) == (
         status == 8
     )
+    said = run(f"{BIN}/syncpay-audit", "skew", *data, "--profile=cat")
+    assert ("a witness contradicts the bounds" in said) == (status == 8)
     for one in data:
         (one / "evidence/witnessed").unlink(missing_ok=True)
     assert clocks(*strict) == []
@@ -340,5 +342,9 @@ def test_only_a_witness_shows_that_all_clocks_are_fast(start, spawn, tmp_path, s
     text, signature = (tmp_path / "seen").read_text().rsplit(" ", 1)
     changed = bytearray(base64.b64decode(signature))
     changed[8] -= 1
+    (tmp_path / "seen").write_text(f"{text} {base64.b64encode(changed).decode()}\n")
+    assert clocks(*strict, *given, status=2) == []
+    # So does a line under a key that the policy does not have.
+    changed[0] ^= 1
     (tmp_path / "seen").write_text(f"{text} {base64.b64encode(changed).decode()}\n")
     assert clocks(*strict, *given, status=2) == []

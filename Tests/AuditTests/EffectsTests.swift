@@ -28,14 +28,25 @@ private struct Script {
   /// The model after the operations in the given order, and the batches with its expiries.
   func run(_ order: [Sent], expires: Bool = true) throws -> (ModelLedger, [[LogEvent]]) {
     var (model, logged, rest) = (ModelLedger(), [[LogEvent]](), order[...])
-    for batch in batches {
+    // An operation of node 2 stays in its batch, unless it passes one of another node.
+    let own = Dictionary(
+      batches.enumerated().flatMap { number, batch in batch.map { ($0.node == 2, [number]) } },
+      uniquingKeysWith: +)
+    var (right, wrong, last) = (own[false, default: []][...], own[true, default: []][...], 0)
+    let numbers = order.map {
+      last =
+        $0.node == 2
+        ? min(max(wrong.removeFirst(), last), right.first ?? .max) : right.removeFirst()
+      return last
+    }
+    for (number, batch) in batches.enumerated() {
       let now = cluster.stamp(batch[0].node, at: batch[0].time)
       var (expiries, operations) = (ByteWriter(), ByteWriter())
       for hold in model.openHolds.sorted()
       where expires && model.steps[hold]?.deadline ?? .max <= now.earliestNanoseconds {
         HoldExpiry(stamp: now, hold: hold).encode(into: &expiries)
       }
-      for one in batch.map({ _ in rest.removeFirst() }) {
+      for one in numbers.filter({ $0 == number }).map({ _ in rest.removeFirst() }) {
         one.operation.encode(stamp: cluster.stamp(one.node, at: one.time), into: &operations)
       }
       for bytes in [expiries.bytes, operations.bytes] where !bytes.isEmpty {
@@ -118,6 +129,17 @@ private func pay(_ sender: String, _ receiver: String, _ amount: Int) throws -> 
     try script.send("c", at: 3000, CaptureOperation(StepName(draft("h").id)))
     let effects = try #require(script.report("node2=1ms", expires: false).effects).operations
     #expect(effects.changedCount == 0 && effects.expiryCounts == (0, 0))
+  }
+
+  @Test func `a wrong clock does not move other operations past a deadline or midnight`() throws {
+    var script = Script()
+    try script.send("p", at: -100, node: 2, pay("c", "d", 1), date: Day(at: Script.midnight))
+    try script.send("closing", at: 100, ClosePeriod(through: Day(at: TestCluster.start), in: .utc))
+    try script.send("q", at: 5000, node: 2, pay("c", "d", 1))
+    try script.send("h", at: 6900, HoldOperation(pay("a", "b", 7), timeoutSeconds: 1))
+    try script.send("c", at: 6910, CaptureOperation(StepName(draft("h").id)))
+    let effects = try #require(script.report("node2=2s").effects).operations
+    #expect(effects.movedCount == 5 && effects.changedCount == 0)
   }
 
   private func randomScript(seed: UInt64) throws -> Script {

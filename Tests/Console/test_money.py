@@ -111,11 +111,11 @@ def test_amounts_are_exact_and_the_search_finds_ids_accounts_and_sequences(start
     for text, title, shown in [
         ("big", "Payment big", "899,999,999,999,999.99 USD"),
         ("short", "Payment short", "add money to it, or lower its floor"),
-        (str(sequence), "Payment big", "Not before"),
+        (str(sequence), f"Search {sequence}", "only the event with the sequence number"),
         ("bank", "Account bank", "−900,000,000,000,000.01 USD"),
         ("ANN", "Account c/ann", "900,000,000,000,000.01"),
         ("c/ann", "Search c/ann", "Operationsc/ann"),
-        ("987654", "Search 987654", "No operation has this id"),
+        ("987654", "Search 987654", "must match exactly"),
     ]:
         page.keyboard.press("/")
         page.get_by_role("searchbox").fill(text)
@@ -195,6 +195,17 @@ def test_the_books_open_down_to_entries_and_are_closed(start, page):
     visit(page, url, "books", through="2021-11-30")
     books = card(page, "Trial balance")
     expect(books).to_contain_text(re.compile("Open.*shops/5.000.001,200.001,205.00 USD"))
+    with page.expect_download() as download:
+        click(page, "Download CSV")
+    words = "trial-balance", "--from=2021-11-01", "--through=2021-11-30", "--as=csv"
+    assert download.value.path().read_text("utf-8-sig").replace('"', "") == run(
+        f"{BIN}/syncpay", *words, "--node", url
+    )
+    pay(url, "unseen", value_date="2021-11-29")
+    click(page, "Close a period…")
+    click(page, "Check")
+    expect(page.locator("dialog")).to_contain_text("may have changed")
+    click(page, "Cancel")
     for name in "shops/", "a/", "shops/a/till":
         books.get_by_role("link", name=name, exact=True).click()
     expect(card(page, "Entries by date")).to_contain_text("2021-11-30firstpaymentbank")
@@ -204,3 +215,9 @@ def test_the_books_open_down_to_entries_and_are_closed(start, page):
     visit(page, url, "books", through="2021-11-30")
     expect(books).to_contain_text("never change")
     expect(card(page, "Closings")).to_contain_text("2021-11-30")
+    visit(page, url, "account", name="shops/a/till")
+    page.get_by_label("First day").fill("2021-11-01")
+    page.get_by_label("Day after the last").fill("2021-12-01")
+    with page.expect_download() as download:
+        click(page, "Download")
+    assert "<td>first" in download.value.path().read_text()

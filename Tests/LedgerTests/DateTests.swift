@@ -53,6 +53,30 @@ import Testing
     #expect(pair.model.closings.count > 5)
   }
 
+  @Test func `a checked closing is rejected exactly if its days have changed`() throws {
+    var pair = pair()
+    var random = SeededGenerator(seed: 3)
+    pair.now.reading.rawNanoseconds = Day(20_535).start
+    try pair.apply(record(PolicyChange(stamp: pair.now, key: .featureLevel, value: 7)))
+    for number in 1...UInt64(2000) {
+      pair.now.reading.rawNanoseconds += 3 * Self.hour + 1
+      let day = Day(at: pair.now.reading.rawNanoseconds) + .random(in: -3...1, using: &random)
+      var payment = ClientOperation(try draft("p\(number)", "1", "a", "b", "USD"))
+      let closed = Day(at: pair.now.reading.rawNanoseconds) + -1
+      if number % 3 == 0, day <= closed { payment.valueDate = day }
+      var closing = ClosePeriod(through: day, in: .utc)
+      closing.unchangedSince = EventSequence(
+        UInt64(max(1, pair.model.events.count + .random(in: -8...2, using: &random))))
+      let operations = [payment, ClientOperation(id: TransactionID(high: 0, low: number), closing)]
+      try pair.apply(
+        operations.prefix(number % 4 == 0 ? 2 : 1).flatMap { $0.unstamped.stamped(pair.now) })
+      if number % 101 == 0 { try pair.apply(record(ZoneChange(stamp: pair.now, zone: .utc))) }
+      if number % 250 == 0 { pair.ledger = try LedgerState(pieces: pair.ledger.pieces()) }
+    }
+    #expect(pair.model.events.count { $0.code == .periodChanged } > 30)
+    #expect(pair.model.closings.count > 30)
+  }
+
   /// Summer time began on 2026-03-29, so that day ended at 22:00 UTC.
   @Test(arguments: [(9, OutcomeCode.periodNotOver), (10, .applied)] as [(Int64, OutcomeCode)])
   func `a day is over when the earliest time of the stamp is past its end`(

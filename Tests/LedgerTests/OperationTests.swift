@@ -93,7 +93,7 @@ func operation(
       missing
         == Self.referringCodes.union([
           .balanceOverflow, .sameAccount, .exponentMismatch, .accountsFull, .checkFailed,
-          .currenciesFull, .periodClosed, .periodNotOver, .zoneDiffers,
+          .currenciesFull, .periodClosed, .periodNotOver, .zoneDiffers, .periodChanged,
         ]))
   }
 

@@ -65,7 +65,7 @@ import Testing
     #expect(ledger.outcomeHead.root.hexadecimal == pin.root)
     let missing = Set(OutcomeCode.allCases).subtracting(outcomes.map(\.code))
     let later: Set<OutcomeCode> = [
-      .checkFailed, .currenciesFull, .periodClosed, .periodNotOver, .zoneDiffers,
+      .checkFailed, .currenciesFull, .periodClosed, .periodNotOver, .zoneDiffers, .periodChanged,
     ]
     #expect(missing == later.union([.balanceOverflow, .accountsFull]))
     #expect(ledger.oldTransactionCount > 0 || !pin.evicts)

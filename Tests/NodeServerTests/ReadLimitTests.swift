@@ -30,10 +30,17 @@ import Testing
       }
       return statuses
     }
-    for _ in 1..<NodeResources.pageCountMax { #expect(node.pages.enter()) }
-    #expect(try await statuses() == [200, 200, 200])
-    #expect(node.pages.enter())
+    let limits = ReadBudget.Lane.page.limits
+    var unsent: UnsentBytes? = node.budget.hold(limits.byteCount, in: .page)
+    let page = try EndpointTable.find(method: "GET", target: "/transactions")
+    let waiting = (0..<limits.waitingCount).map { _ in Task { await node.answer(page).status } }
+    while node.budget.waitingCount(in: .page) < waiting.count { await Task.yield() }
     #expect(try await statuses() == [503, 503, 200])
+    waiting[7].cancel()
+    #expect(await waiting[7].value == 503)
+    #expect(unsent.take() != nil)
+    for task in waiting where !task.isCancelled { #expect(await task.value == 200) }
+    #expect(try await statuses() == [200, 200, 200])
   }
 
   @Test func `look-ups above the limit are refused while the disk is slow`() async throws {

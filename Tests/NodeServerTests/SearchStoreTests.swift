@@ -56,6 +56,21 @@ import Testing
     return all
   }
 
+  /// A writer that waited for the reader at each commit would exceed the suite's time limit.
+  @Test func `a long reader only delays the checkpoint`() throws {
+    let store = try StoreWriter(path, terms: terms)
+    var reader: StoreSnapshot? = try StoreSnapshot(path)
+    for number in 1...UInt64(3100) {
+      store.state.sequence = EventSequence(number)
+      try store.commit()
+      if number == 2500 {
+        #expect(store.byteCount > 8 << 20 && reader.take()?.state.sequence == .zero)
+      }
+    }
+    #expect(store.byteCount < 4 << 20)
+    #expect(try StoreSnapshot(path).state.sequence == EventSequence(3100))
+  }
+
   @Test(arguments: [1, 2, 100])
   func `a search passes the ends of spans in both directions`(countMax: Int) throws {
     let ends: [UInt64] = [1, 2, 9].map { $0 << IndexedTerms.spanShift }

@@ -7,7 +7,7 @@ enum Rules {
   static let levels: [String: Int] = [
     "CLZ4": 0, "CHost": 0, "CCacheLine": 0, "CSHA256": 0, "CSipHash": 0, "Bytes": 1,
     "BuildInfo": 1, "CommitPlugin": 8, "Console": 1, "ConsolePlugin": 8, "Diagnosis": 3,
-    "SharedLibrary": 1, "SQLite": 2, "Books": 4, "BookStore": 5,
+    "SharedLibrary": 1, "SQLite": 5, "Books": 4, "BookStore": 5,
     "HybridTime": 2, "JSONText": 2, "ArrowStream": 2,
     "ClockSync": 2,
     "Raft": 2,
@@ -29,6 +29,7 @@ enum Rules {
     "ClockSync→HybridTime", "PlainText→JSONText", "SyncpayClient→SyncpayKit",
     "CommandKit→SyncpayClient", "ClusterKit→CommandKit", "Backups→Audit", "ClockAudit→Audit",
     "NodeServer→NodeAPI", "Ledger→LedgerRecords", "Buckets→CommandKit",
+    "BookStore→SQLite", "BookStore→HostFiles",
   ]
 
   private static let levelRuntime = 5

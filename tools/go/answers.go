@@ -214,6 +214,9 @@ type TrialBalanceRow struct {
 	Received Amount `json:"received"`
 	Sent     Amount `json:"sent"`
 	Closing  Amount `json:"closing"`
+	// The debit and the credit balances of its accounts, each added up. Nodes give them from 1.4.0 on.
+	ClosingDebit  Amount `json:"closing_debit"`
+	ClosingCredit Amount `json:"closing_credit"`
 }
 
 // TrialBalance has the sums of accounts in a period, by date. Those of a final one never change.
@@ -222,4 +225,6 @@ type TrialBalance struct {
 	Totals   []TrialBalanceRow `json:"totals"`
 	Final    bool              `json:"final"`
 	Sequence uint64            `json:"sequence"`
+	Ledger   string            `json:"ledger"`
+	Zone     string            `json:"zone"`
 }

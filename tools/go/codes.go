@@ -35,6 +35,7 @@ const (
 	CodePeriodClosed             = "period_closed"
 	CodePeriodNotOver            = "period_not_over"
 	CodeZoneDiffers              = "zone_differs"
+	CodePeriodChanged            = "period_changed"
 )
 
 // The codes of a [RefusedError] that applications usually handle. There are more, which name an

@@ -213,6 +213,10 @@ type Search struct {
 	Status      string
 	From, To    time.Time
 	OldestFirst bool
+	// Includes is like Types, and a group also matches by the types of its members.
+	Includes []string
+	// The first and the last value date that the client gave, both inclusive.
+	ValueDateFrom, ValueDateThrough string
 }
 
 // Operations yields the logged operations that pass all filters, also rejected ones.
@@ -220,6 +224,8 @@ func (c *Client) Operations(ctx context.Context, s Search) iter.Seq2[Event, erro
 	return pages[Event](
 		ctx, c, "/v1/operations", s.Metadata, "reference", s.Reference, "account", s.Account,
 		"currency", s.Currency, "original", s.Original, "type", strings.Join(s.Types, ","),
+		"includes", strings.Join(s.Includes, ","), "value_date_from", s.ValueDateFrom,
+		"value_date_through", s.ValueDateThrough,
 		"status", s.Status, "from", timeText(s.From), "to", timeText(s.To), "order", order(s.OldestFirst),
 	)
 }

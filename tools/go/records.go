@@ -22,7 +22,7 @@ var rejections = strings.Fields(`transaction_id_reused balance_overflow same_acc
 	account_closed above_ceiling account_exists version_differs balance_not_zero currency_exists
 	hold_unknown hold_captured hold_voided hold_expired amount_too_precise above_hold payment_unknown
 	above_refundable holds_full holds_open check_failed currencies_full period_closed period_not_over
-	zone_differs`)
+	zone_differs period_changed`)
 
 var stepTypes = []string{"payment", "hold", "capture", "void", "expiry", "refund"}
 

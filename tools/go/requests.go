@@ -119,6 +119,15 @@ type ClosePeriod struct {
 	Through string `json:"through"`
 }
 
+// CloseUnchangedPeriod is like ClosePeriod, but is rejected unless the figures are still those of
+// the trial balance whose Sequence it has.
+type CloseUnchangedPeriod struct {
+	Through  string `json:"through"`
+	Sequence uint64 `json:"unchanged_since"`
+}
+
+func (r CloseUnchangedPeriod) own() (string, Request) { return "close_period", r }
+
 func (r Payment) own() (string, Request)        { return "payment", r }
 func (r Hold) own() (string, Request)           { return "hold", r }
 func (r Capture) own() (string, Request)        { return "capture", r }

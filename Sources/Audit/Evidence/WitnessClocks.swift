@@ -26,6 +26,8 @@ package struct WitnessClocks: Sendable {
     fileprivate var cosigned: [(checkpoint: LogCheckpoint, latest: Int64)] = []
     /// Number of events whose stamps are certainly later than a cosignature that covers them.
     package fileprivate(set) var lateCount: Int = 0
+    /// The nodes that made these stamps.
+    package fileprivate(set) var lateNodes: Set<NodeID> = []
     /// The one that is latest by most, with its distance in nanoseconds.
     fileprivate var worst: (sequence: EventSequence, node: NodeID, excess: Int64)?
 
@@ -55,8 +57,13 @@ package struct WitnessClocks: Sendable {
     for (path, note) in notes {
       guard let checkpoint = try? LogCheckpoint(note) else { continue }
       let nodes: String = LogCheckpoint.origin(of: checkpoint.cluster) + "/node"
+      // Once the policy names a witness, unknown keys are ignored (C2SP signed-note).
+      let needsKey: Bool = keys.contains { !$0.name.hasPrefix(nodes) }
+      // A time after 2242 is in another unit than seconds.
       for (name, seconds, isVerified) in note.cosignatures(keys, where: { !$0.hasPrefix(nodes) })
-      where hash(checkpoint.index) == checkpoint.hash {
+      where hash(checkpoint.index) == checkpoint.hash && (isVerified || !needsKey)
+        && seconds < 1 << 33
+      {
         let place: Int =
           witnesses.firstIndex { $0.name == name && $0.isVerified == isVerified } ?? witnesses.count
         if place == witnesses.count {
@@ -80,6 +87,7 @@ package struct WitnessClocks: Sendable {
         defer { sequence = sequence.next }
         guard stamp.earliestNanoseconds > limit else { continue }
         witnesses[place].lateCount += 1
+        witnesses[place].lateNodes.insert(stamp.node)
         let excess: Int64 = stamp.earliestNanoseconds - limit
         if excess > witnesses[place].worst?.excess ?? 0 {
           witnesses[place].worst = (sequence, stamp.node, excess)

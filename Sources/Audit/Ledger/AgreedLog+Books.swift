@@ -10,6 +10,8 @@ package struct BooksEnd {
   package let digest: Digest256
   /// The corrected time of the last batch, nanoseconds since 1970.
   package let time: Int64
+  /// Its hybrid time.
+  package let hybridTime: Int64
   /// The currencies of the accounts with the name that was asked for.
   package let currencies: [Currency]
 }
@@ -38,9 +40,10 @@ extension AgreedLog {
   }
 
   /// The trial balance of the certainly committed log. `through`: nil for the day of its end.
+  /// Returns nil if the currency does not exist.
   package func trialBalance(
     from: Day, through: Day?, prefix: [UInt8], depth: Int?, currency: String?
-  ) throws(AuditError) -> TrialBalance {
+  ) throws(AuditError) -> TrialBalance? {
     let calendar = try calendar(through: committed) ?? BookCalendar()
     var time: Int64 = 0
     if through == nil {
@@ -51,7 +54,10 @@ extension AgreedLog {
     }
     var balance = TrialBalance(of: from...(through ?? max(calendar.zone.day(at: time), from)))
     var sums: [AccountKey: PeriodSums] = [:]
-    let end = try replay(through: committed, listing: .all) { _, records, outcomes, ledger in
+    let end = try replay(through: committed, listing: .all) { header, records, outcomes, ledger in
+      if balance.ledger == nil, header.count > 0 {
+        balance.ledger = EventPosition.text(ofMark: EventPosition.mark(of: header.hash))
+      }
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
         guard event.movesMoney else { continue }
@@ -71,6 +77,10 @@ extension AgreedLog {
       return .proceed
     }
     try requireEnd()
+    let known: [String] = end.state.currencies.map(\.code)
+    if let currency, !known.contains(currency), (try? Currency(iso4217: currency)) == nil {
+      return nil
+    }
     var (rows, totals) = (RowCollector(depth: depth), RowCollector(depth: 0))
     for (key, sums) in sums.sorted(by: { $0.key < $1.key })
     where key.name.starts(with: prefix) && currency ?? key.currency.code == key.currency.code {
@@ -79,12 +89,10 @@ extension AgreedLog {
     }
     rows.finish()
     totals.finish()
-    (balance.rows, balance.totals, balance.sequence) = (
-      rows.rows, totals.rows, end.state.lastSequence.rawValue
-    )
-    balance.closedBy = calendar.closing(of: balance.period.upperBound).map {
-      ($0.id, $0.sequence.rawValue)
-    }
+    (balance.rows, balance.totals) = (rows.rows, totals.rows)
+    balance.describe(at: end.state.lastSequence, by: calendar)
+    (balance.depth, balance.currency) = (depth, currency)
+    balance.prefixes = [String(decoding: prefix, as: UTF8.self)]
     return balance
   }
 
@@ -94,9 +102,9 @@ extension AgreedLog {
     through limit: LogIndex, of name: [UInt8]? = nil,
     _ visit: (BookEntry, LogIndex) -> VisitAction
   ) throws(AuditError) -> BooksEnd {
-    var time: Int64 = 0
+    var (time, hybrid): (Int64, Int64) = (0, 0)
     let ledger = try replay(through: limit, listing: .all) { header, records, outcomes, ledger in
-      time = header.stamp.correctedNanoseconds
+      (time, hybrid) = (header.stamp.correctedNanoseconds, header.stamp.hybrid.wallNanoseconds)
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
         let entries = ledger.entries(of: event, concerning: name)
@@ -113,7 +121,8 @@ extension AgreedLog {
     }
     var currencies: [Currency] = []
     if let name { currencies = ledger.state.currencies(of: name) }
-    return BooksEnd(digest: ledger.state.digest, time: time, currencies: currencies)
+    return BooksEnd(
+      digest: ledger.state.digest, time: time, hybridTime: hybrid, currencies: currencies)
   }
 
   /// Gives a statement's entries the references of their originals. Reads the log again for that.

@@ -24,6 +24,31 @@ package struct OperationFilter: Hashable, Sendable {
     return names.allSatisfy(SearchTerm.typeNames.contains)
   }
 
+  /// The same, and a group also matches by the types of its members.
+  package mutating func require(including types: String) -> Bool {
+    let names: [String] = types.split(separator: ",", omittingEmptySubsequences: false).map(
+      String.init)
+    clauses.append(
+      Set(names).sorted().flatMap {
+        [SearchTerm(.type, $0.utf8), SearchTerm(.memberType, $0.utf8)]
+      })
+    return names.allSatisfy(SearchTerm.includedNames.contains)
+  }
+
+  /// Adds the filter for the value dates that clients gave, unless both ends are open. Both ends
+  /// are inclusive. False if they are reversed.
+  package mutating func require(valueDateFrom first: Day?, through last: Day?) -> Bool {
+    guard first != nil || last != nil else { return true }
+    var (next, terms) = ((first ?? .first).number, [SearchTerm]())
+    let end: Int = (last ?? .last).number + 1
+    while let size = SearchTerm.dayBlockSizes.first(where: { next % $0 == 0 && next + $0 <= end }) {
+      terms.append(SearchTerm(valueDate: next, blockSize: size))
+      next += size
+    }
+    if !terms.isEmpty { clauses.append(terms) }
+    return !terms.isEmpty
+  }
+
   /// Whether ``matches(_:_:)`` reads originals.
   package var hasTexts: Bool { clauses.contains { $0[0].isText } }
 

@@ -4,13 +4,18 @@ package import Ledger
 package struct SearchTerm: Hashable, Sendable {
   /// HAZARD: stored indexes have hashes of these numbers.
   package enum Kind: UInt8, Sendable {
-    case reference, metadata, original, account, currency, type, status
+    case reference, metadata, original, account, currency, type, status, memberType, valueDate
   }
 
   /// The values of the kind `type`.
   package static let typeNames = EventKind.operationTypes.filter { $0.kind.standsAlone }.map {
     $0.name
   }
+  /// The types of operations, and those that only members of groups have.
+  package static let includedNames: [String] = typeNames + [CheckOperation.name]
+  /// A value date has a term for each aligned block of so many days that contains it. So any range
+  /// of days takes few terms.
+  static let dayBlockSizes: [Int] = [4096, 256, 16, 1]
   package static let applied = SearchTerm(.status, "applied".utf8)
   package static let rejected = SearchTerm(.status, "rejected".utf8)
 
@@ -21,6 +26,10 @@ package struct SearchTerm: Hashable, Sendable {
 
   package init(_ kind: Kind, key: [UInt8] = [], _ value: some Sequence<UInt8>) {
     (self.kind, self.key, self.value) = (kind, key, Array(value))
+  }
+
+  init(valueDate number: Int, blockSize: Int) {
+    self.init(.valueDate, "\(blockSize) \(number / blockSize)".utf8)
   }
 
   /// Whether captures, voids and refunds take it over from their originals.
@@ -58,10 +67,16 @@ package struct SearchedOperation {
     }
     take(SearchTerm(.type, operation.typeName.utf8))
     take(isApplied ? .applied : .rejected)
+    if let day = operation.valueDate {
+      for size in SearchTerm.dayBlockSizes {
+        take(SearchTerm(valueDate: day.number, blockSize: size))
+      }
+    }
     if let new = operation.content.definedCurrency { take(SearchTerm(.currency, new.code.utf8)) }
     if operation.isGroup { SearchTerm.forEachText(of: operation.content, take) }
     for (place, member) in operation.members.enumerated() where !hiddenMembers.contains(place) {
       note(member.accounts)
+      if operation.isGroup { take(SearchTerm(.memberType, type(of: member).name.utf8)) }
       SearchTerm.forEachText(of: member, take)
       for reference in member.references {
         take(SearchTerm(.original, reference.id.bytes))

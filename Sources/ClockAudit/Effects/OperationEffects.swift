@@ -162,8 +162,10 @@ extension Reordering {
     if failure.code == .periodClosed, let day = operation.valueDate {
       return "\(day) is \(isRejected ? "already" : "not yet") closed"
     }
-    if operations.ruleChanges.contains(where: { ($0 <= index) != ($0 <= positions[index]) }) {
-      return "it comes \(positions[index] < index ? "before" : "after") a change of the rules"
+    let logged: Int = operations.batch(of: index)
+    let replayed: Int = partition(batchEnds.count) { batchEnds[$0] <= positions[index] }
+    if operations.ruleChanges.contains(where: { ($0 <= logged) != ($0 <= replayed) }) {
+      return "it comes \(replayed < logged ? "before" : "after") a change of the rules"
     }
     if failure.code == .insufficientFunds, searches, let account = member.accounts.first,
       let near = overtaken(by: index, funding: account, gains: !isRejected)

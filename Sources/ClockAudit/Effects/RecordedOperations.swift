@@ -10,6 +10,8 @@ import Synchronization
 struct RecordedOperations: Sendable {
   private struct Batch: Sendable {
     let stamp: Stamp
+    let correctedMin: Int64
+    let lastSequence: EventSequence
     /// Number of operations up to its end.
     let end: Int
     /// Its records that change the rules, the zone or the members.
@@ -26,7 +28,7 @@ struct RecordedOperations: Sendable {
   private var nextExpiry: (deadline: Int64, hold: StepID)?
   /// The sequence of each operation in the log.
   private(set) var sequences: [EventSequence] = []
-  /// For each change of a rule, the first position at which it applies.
+  /// For each change of a rule, the first batch in which it applies.
   private(set) var ruleChanges: [Int] = []
 
   var count: Int { sequences.count }
@@ -52,7 +54,7 @@ struct RecordedOperations: Sendable {
       hasRules = hasRules || record.kind == .policy && Self.decidesOutcomes(record, in: records)
       sequence = sequence.next
     }
-    if hasRules { ruleChanges.append(count) }
+    if hasRules { ruleChanges.append(batches.count + 1) }
     var open: (deadline: Int64, hold: StepID)? = nextExpiry
     nextExpiry = nil
     if let deadline = ledger.nextDeadline, let hold = ledger.dueHolds(by: .max, limit: 1).first {
@@ -63,7 +65,8 @@ struct RecordedOperations: Sendable {
     let isOverdue: Bool = open?.deadline ?? .max <= header.stamp.earliestNanoseconds
     batches.append(
       Batch(
-        stamp: header.stamp, end: count, changes: changes, overdue: isOverdue ? open?.hold : nil))
+        stamp: header.stamp, correctedMin: header.correctedMin, lastSequence: header.lastSequence,
+        end: count, changes: changes, overdue: isOverdue ? open?.hold : nil))
   }
 
   private static func decidesOutcomes(_ policy: Record, in records: borrowing RawSpan) -> Bool {
@@ -87,14 +90,44 @@ struct RecordedOperations: Sendable {
     read(index) { try ClientRecord($0, in: $1)?.operation(in: $1) }
   }
 
+  /// The number of the batch that has an operation in the log, from 0.
+  func batch(of index: Int) -> Int { partition(batches.count) { batches[$0].end <= index } }
+
+  /// For each batch, the number of operations up to its end in another order.
+  ///
+  /// The operations of right clocks exchange batches only with each other, and so do those of wrong
+  /// clocks. The latter then move as far as the order requires. Otherwise one wrong clock would
+  /// push unrelated operations past a deadline or a change of the rules.
+  func batchEnds(inOrder order: [Int], isWrong: [Bool]) -> [Int] {
+    func walk(_ wanted: Bool) -> AnyIterator<Int> {
+      var (index, batch) = (0, 0)
+      return AnyIterator {
+        while index < count, isWrong[index] != wanted { index += 1 }
+        guard index < count else { return nil }
+        while batches[batch].end <= index { batch += 1 }
+        index += 1
+        return batch
+      }
+    }
+    let (right, wrong) = (walk(false), walk(true))
+    var (previous, next) = (0, right.next() ?? .max)
+    var ends: [Int] = Array(repeating: 0, count: batches.count)
+    for index in order {
+      if !isWrong[index] { (previous, next) = (next, right.next() ?? .max) }
+      ends[isWrong[index] ? min(max(wrong.next() ?? 0, previous), next) : previous] += 1
+    }
+    for batch in ends.indices.dropFirst() { ends[batch] += ends[batch - 1] }
+    return ends
+  }
+
   /// Applies the operations to an empty ledger, in the order of these indexes. Each batch keeps its
-  /// stamp, its number of operations and its changes of rules.
+  /// stamp and its changes of rules.
   ///
   /// The log's expiries do not fit another order, in which other holds are open. So they are made
   /// again before each batch, as a leader would. Where the log's leader was late, this one is too:
   /// the log's own order must give the log's results.
   func apply(
-    inOrder order: [Int], seed: UInt64, to results: inout ReplayResults
+    inOrder order: [Int], batchEnds: [Int], seed: UInt64, to results: inout ReplayResults
   ) throws(AuditError) {
     let history: History = History(self)
     var ledger: LedgerState = LedgerState(seed: seed)
@@ -104,7 +137,8 @@ struct RecordedOperations: Sendable {
     var start: Int = 0
     var outcomes: [Outcome] = []
     var records: [UInt8] = []
-    for batch in batches {
+    var ends: [EventSequence] = [.zero]
+    for (batch, end) in zip(batches, batchEnds) {
       let expired: [StepID] = expiries(before: batch, ledger, history)
       var writer: ByteWriter = ByteWriter(capacity: 64 * expired.count)
       for hold in expired { HoldExpiry(stamp: batch.stamp, hold: hold).encode(into: &writer) }
@@ -112,14 +146,14 @@ struct RecordedOperations: Sendable {
       var indexes: [Int] = []
       var cursor: RecordCursor = RecordCursor(records.span.bytes)
       while (try? cursor.next(in: records.span.bytes)) != nil { indexes.append(-1) }
-      indexes += order[start..<batch.end]
-      for index in order[start..<batch.end] {
-        records += bytes[offsets[index]..<offsets[index + 1]]
+      indexes += order[start..<end]
+      for index in order[start..<end] {
+        records += record(index, batchEnds: ends)
       }
       history.indexes.withLock { $0 += indexes }
       let context: BatchContext = BatchContext(
         firstSequence: ledger.lastSequence.next, count: UInt64(indexes.count), hash: .zero,
-        stamp: batch.stamp)
+        stamp: batch.stamp, correctedMin: batch.correctedMin)
       outcomes.removeAll(keepingCapacity: true)
       do throws(LedgerError) {
         try ledger.apply(context, records: records.span.bytes, outcomes: &outcomes)
@@ -127,8 +161,26 @@ struct RecordedOperations: Sendable {
         throw .ledger(index: .zero, error)
       }
       results.append(records.span.bytes, outcomes, ledger)
-      start = batch.end
+      start = end
+      ends.append(ledger.lastSequence)
     }
+  }
+
+  /// A record for a replay. A closing may name an event, and a replay numbers its events
+  /// differently.
+  /// `batchEnds`: the replay's last sequence after each number of batches so far.
+  private func record(_ index: Int, batchEnds: [EventSequence]) -> ArraySlice<UInt8> {
+    let logged: ArraySlice<UInt8> = bytes[offsets[index]..<offsets[index + 1]]
+    guard logged[offsets[index] + Record.headerByteCount - 1] == EventKind.closePeriod.rawValue,
+      case var operation = operation(index), var closing = operation.content.closing,
+      let seen = closing.unchangedSince, seen < sequences[index]
+    else { return logged }
+    closing.unchangedSince =
+      batchEnds[partition(batchEnds.count - 1) { batches[$0].lastSequence <= seen }]
+    operation.content = closing
+    var writer: ByteWriter = ByteWriter()
+    operation.encode(stamp: stamp(index), into: &writer)
+    return writer.bytes[...]
   }
 
   private func expiries(

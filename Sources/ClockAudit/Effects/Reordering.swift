@@ -23,6 +23,8 @@ struct Reordering {
   private(set) var positions: [Int]
   /// The other time at each of these positions, nanoseconds since 1970.
   private(set) var times: [Int64]
+  /// For each batch, the number of positions up to its end.
+  let batchEnds: [Int]
 
   /// Replays the operations. `error`: the nanoseconds that are added to the time of an operation.
   init(
@@ -30,8 +32,14 @@ struct Reordering {
     error: (Int) -> Int128
   ) throws(AuditError) {
     (self.operations, self.log, other) = (operations, log, ReplayResults(like: log))
+    var isWrong: [Bool] = []
+    // Reports on plain payments have always exchanged the batches of all payments.
+    let judgesRawClocks: Bool = order == .raw && !log.all.allSatisfy(\.isPayment)
     var keys: [Key] = (0..<operations.count).map { index in
       let stamp: Stamp = operations.stamp(index)
+      let isOff: Bool =
+        stamp.reading.correctionNanoseconds.magnitude > stamp.reading.boundNanoseconds
+      isWrong.append(error(index) != 0 || judgesRawClocks && isOff)
       return Key(
         time: Int64(clamping: Int128(stamp.time(order)) + error(index)), index: index,
         era: order == .hlc ? stamp.hybrid.era : 0,
@@ -41,9 +49,10 @@ struct Reordering {
     times = keys.map(\.time)
     let indexes: [Int] = keys.map(\.index)
     keys = []
+    batchEnds = operations.batchEnds(inOrder: indexes, isWrong: isWrong)
     positions = indexes
     for (position, index) in indexes.enumerated() { positions[index] = position }
-    try operations.apply(inOrder: indexes, seed: seed, to: &other)
+    try operations.apply(inOrder: indexes, batchEnds: batchEnds, seed: seed, to: &other)
   }
 
   /// Number of accounts with another final balance.

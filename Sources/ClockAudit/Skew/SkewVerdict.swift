@@ -102,8 +102,10 @@ extension SkewReport {
   /// The result of the report.
   package var verdict: SkewVerdict {
     let contradicted = contradictedByMessages + contradictedByAnswers
-    let suspects = Set(contradicted.flatMap(\.nodes))
+    let suspects = Set(contradicted.flatMap(\.nodes) + witnesses.flatMap(\.lateNodes))
     let clocks = systemClocks(besides: suspects) + contradicted
+    // The nodes agree with each other, so then no stamp's bound proves anything about true time.
+    let isLate: Bool = witnesses.contains { $0.lateCount > 0 }
     return SkewVerdict(
       clocks: clocks,
       checkedNodeCount: self.clocks.count(where: \.isComparable),
@@ -112,7 +114,7 @@ extension SkewReport {
       unreadJournals: unreadJournals,
       witnessSentences: witnesses.map(\.sentence)
         + unusedCheckpoints.map { "Not checked: \($0) has no witness's cosignature of this log." },
-      isAfterCosignature: witnesses.contains { $0.lateCount > 0 },
+      isAfterCosignature: isLate,
       effectsStoppedAfter: effects?.stoppedAfter,
       earlyCommitCount: causality.earlyCommitCount,
       contradictedPairCount: allPairs.contradicted,
@@ -122,7 +124,7 @@ extension SkewReport {
       contradictedPaymentCount: self.clocks.reduce(0) {
         $0 + (suspects.contains($1.node) ? $1.paymentCount : 0)
       },
-      outOfToleranceCount: tolerance.map { $0.paymentCount - $0.coveredCount },
+      outOfToleranceCount: tolerance.map { $0.paymentCount - (isLate ? 0 : $0.coveredCount) },
       toleranceAnswer: tolerance?.answer(subject))
   }
 
@@ -241,7 +243,8 @@ extension SkewVerdict {
   /// One line about the tolerance, if one was given, one about the clocks and one about the
   /// payments.
   package var lines: [String] {
-    [toleranceAnswer].compactMap(\.self)
+    let doubt: String = "The tolerance is not proven, because a witness contradicts the bounds."
+    return [toleranceAnswer.map { isAfterCosignature ? doubt : $0 }].compactMap(\.self)
       + ["Clocks: \(clockSentence)", "\(subject.title): \(orderSentence)"]
   }
 

@@ -29,6 +29,21 @@ package struct SearchOptions: ParsableArguments {
   @Option(help: "Only these types, with commas between them.")
   private var type: String?
 
+  @Option(help: ArgumentHelp("Only these types, and groups that have one.", valueName: "type"))
+  private var includes: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "Only those that were given this value date or a later one.", valueName: "day"),
+    transform: Day.typed)
+  private var valueDateFrom: Day?
+
+  @Option(
+    help: ArgumentHelp(
+      "Only those that were given this value date or an earlier one.", valueName: "day"),
+    transform: Day.typed)
+  private var valueDateThrough: Day?
+
   @Option(help: "Only applied ones, or only rejected ones.")
   private var status: String?
 
@@ -46,7 +61,9 @@ package struct SearchOptions: ParsableArguments {
     let named = [
       ("reference", reference), ("original", original), ("account", account),
       ("currency", currency),
-      ("type", type), ("status", status), ("from", from), ("to", end.text),
+      ("type", type), ("status", status), ("from", from), ("to", end.text), ("includes", includes),
+      ("value_date_from", valueDateFrom?.description),
+      ("value_date_through", valueDateThrough?.description),
     ]
     return try named.filter { $0.1 != nil } + Self.query(metadata: metadata)
   }
@@ -90,6 +107,13 @@ package struct SearchOptions: ParsableArguments {
     }
     if let type, !filter.require(types: type) {
       throw ValidationError("--type must be among \(SearchTerm.typeNames.joined(separator: ", ")).")
+    }
+    if let includes, !filter.require(including: includes) {
+      let names: String = SearchTerm.includedNames.joined(separator: ", ")
+      throw ValidationError("--includes must be among \(names).")
+    }
+    guard filter.require(valueDateFrom: valueDateFrom, through: valueDateThrough) else {
+      throw ValidationError("--value-date-from must not be after --value-date-through.")
     }
     return filter
   }

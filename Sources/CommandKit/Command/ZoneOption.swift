@@ -5,10 +5,15 @@ import PlainText
 /// `--zone`.
 package struct ZoneOption: ParsableArguments {
   /// The zone's name.
-  package var name: String { zone }
+  package var name: String { zone ?? "UTC" }
+  package var isGiven: Bool { zone != nil }
 
-  @Option(help: "The time zone of dates and of times without one, such as Europe/Berlin.")
-  private var zone = "UTC"
+  @Option(
+    help: """
+      The time zone of dates and of times without one, such as Europe/Berlin; default: UTC, and \
+      for an export the zone of the books.
+      """)
+  private var zone: String?
 
   /// For the parser.
   package init() {}

@@ -60,7 +60,8 @@ function statementCard({ account, currency }) {
       fill(result);
       save(`statement-${account}-${query.from}.${query.format.replace("camt053", "xml")}`, text);
     }, (error) => fill(result, banner("bad", given(error.message)))),
-  field("First day (UTC)", input("from", month(0), { type: "date", required: true })),
+  field("Entries by", h("select", { name: "dates" }, new Option("date in the books", "value"), new Option("time of logging (UTC)", "time"))),
+  field("First day", input("from", month(0), { type: "date", required: true })),
   field("Day after the last", input("to", month(1), { type: "date", required: true })),
   field("Form", h("select", { name: "format" }, ...Object.entries(forms).map(([value, name]) => new Option(name, value)))),
   h("button", {}, "Download")), { class: "filters" }), result);

@@ -21,7 +21,7 @@ import { cause, entryTable } from "./steps.js";
  * The options of the commands that are not named like their fields.
  * @type {Record<string, ?string>}
  */
-const options = { sender: "from", receiver: "to", transaction_id: "id", value_date: "date", expected_version: "expected-version", account: null, state: null };
+const options = { sender: "from", receiver: "to", transaction_id: "id", value_date: "date", expected_version: "expected-version", unchanged_since: "unchanged-since", account: null, state: null };
 
 /**
  * What the API takes for the words of forms and commands.
@@ -167,9 +167,9 @@ export const open = async (prefix) => ask({
     field("Floor", input("floor", "0")), field("Ceiling", input("ceiling", "", { placeholder: "none" }))],
 });
 
-/** @param {string} through */
-export const closePeriod = (through) => ask({
-  title: "Close a period", path: "v1/periods/close", command: ["period", "close"],
+/** @param {string} through @param {number} [sequence] That of the figures on the page. */
+export const closePeriod = (through, sequence) => ask({
+  title: "Close a period", fixed: { unchanged_since: sequence }, path: "v1/periods/close", command: ["period", "close"],
   fields: [field("Last day", input("through", through, { type: "date", required: true })),
     note("Nothing can be dated into this day or an earlier one afterwards. It cannot be undone.")],
 });

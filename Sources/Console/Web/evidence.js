@@ -341,7 +341,7 @@ async function isIncluded(leaf, index, path, { size, root }) {
 const rejections = `transaction_id_reused balance_overflow same_account currency_exponent_mismatch accounts_full insufficient_funds
   unknown_account account_frozen account_closed above_ceiling account_exists version_differs balance_not_zero currency_exists
   hold_unknown hold_captured hold_voided hold_expired amount_too_precise above_hold payment_unknown above_refundable holds_full
-  holds_open check_failed currencies_full period_closed period_not_over zone_differs`.split(/\s+/);
+  holds_open check_failed currencies_full period_closed period_not_over zone_differs period_changed`.split(/\s+/);
 
 /** @param {Uint8Array} statement @returns {Outcome} */
 function readStatement(statement) {

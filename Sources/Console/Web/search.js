@@ -108,7 +108,9 @@ export async function search(query, signal) {
   /** @type {Account[]} */
   const accounts = [...byName, ...labelled?.accounts ?? []];
   const more = byReference?.next_cursor ? { reference: text } : byPair?.next_cursor && { pair: text };
-  const only = obstacles.size === 0 && !more && accounts.length === 0 && await destination(operations, text, signal);
+  // A customer's order number may be the sequence of somebody else's event, so that is never opened unasked.
+  const isSequence = !byID && matching.length === 0 && operations.length > 0;
+  const only = !isSequence && obstacles.size === 0 && !more && accounts.length === 0 && await destination(operations, text, signal);
 
   if (signal.aborted) return [];
   if (only) {
@@ -119,7 +121,9 @@ export async function search(query, signal) {
   return [
     heading("Search", text), ...[...obstacles].map((sentence) => banner("warning", given(`${sentence}.`))),
     operations.length + accounts.length === 0 && !more &&
-      card("Found", note("No operation has this id, reference or key:value, and no account has such a name, as far as you may see.")),
+      card("Found", note("No operation has this id, reference or key:value, and no account has such a name, as far as you may see."),
+        note("Ids, references and metadata must match exactly, including case and spaces.")),
+    isSequence && banner("warning", given(`No operation has exactly this id or reference. The one below is only the event with the sequence number ${text}.`)),
     accounts.length > 0 && card("Accounts", table(["Name", ">Available", ">Balance"], accounts.map((one) =>
       [accountLink(one.account, one.currency), money(one.available), money(one.balance, one.currency)])),
     (byName.length === shownCount || labelled?.next_cursor) && note("There may be more."),

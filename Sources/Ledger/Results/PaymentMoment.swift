@@ -26,9 +26,12 @@ package struct PaymentMoment: Hashable, Sendable {
   package let proof: Proof
   /// The time scale of both limits; nil if none is proven.
   package let reference: ClockReference?
+  /// The hybrid time of its batch, nanoseconds since 1970. Within an era it never goes back.
+  package let logTime: Int64
 
   /// The moment of a payment with `stamp` in a batch that was closed at `batchStamp`.
   package init(_ stamp: Stamp, batchStamp: Stamp) {
+    logTime = batchStamp.hybrid.wallNanoseconds
     if stamp.provesTime {
       earliest = stamp.earliestNanoseconds
       latest = stamp.latestNanoseconds

@@ -78,6 +78,12 @@ extension Overlay {
     else {
       throw Rejection(.periodNotOver)
     }
+    if let seen = closing.unchangedSince {
+      let bookings: RecentBookings? = ledger.bookings(through: EventSequence(sequence.rawValue - 1))
+      guard seen < sequence, bookings?.mayHaveChanged(closing, after: seen) == false else {
+        throw Rejection(.periodChanged)
+      }
+    }
     closedThrough = closing.through
   }
 

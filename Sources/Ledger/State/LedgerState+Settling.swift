@@ -193,6 +193,11 @@ extension LedgerState {
     // After the id, because it may add keys.
     if outcome.code == .applied {
       commit(overlay)
+      if event.isEnveloped, let day = operations[Int(event.amount)].valueDate,
+        overlay.entries.contains(where: \.entry.type.movesMoney)
+      {
+        cluster.bookings?.note(valueDate: day, at: sequence)
+      }
       if results.isKept, event.isEnveloped { results.addApplied(overlay) }
       if event.isEnveloped { addLeaf(Rejection(.applied), overlay, at: index, in: records) }
     }

@@ -63,6 +63,8 @@ package struct LedgerState: ~Copyable, Sendable {
   var endedHoldCounts: [HoldState: UInt64] = [:]
   /// The time of the current or last batch.
   var batchTime = BatchTime()
+  /// Of the current batch: its earliest corrected time, and the number of movements before it.
+  var batchStart: (time: Int64, movementCount: UInt64)?
   /// The originals of the current or last batch that were read from files.
   var originals: [TransactionKey: Original] = [:]
   /// The expiries of the current or last batch.
@@ -222,6 +224,7 @@ package struct LedgerState: ~Copyable, Sendable {
     }
     beginBatch()
     takeTime(of: batch.stamp)
+    batchStart = (batch.correctedMin, movementCount)
     var (accumulator, overlay) = (OutcomeAccumulator(), spareOverlay.take() ?? Overlay())
     defer { spareOverlay = overlay }
     let offset = outcomes.count
@@ -244,6 +247,8 @@ package struct LedgerState: ~Copyable, Sendable {
     if collector.isCollecting {
       collector.endBatch(decoded.elements, from: firstSequence, in: records)
     }
+    cluster.bookings = bookings(through: EventSequence(lastSequence.rawValue + count))
+    batchStart = nil
     for change in changes {
       change.event.change(
         &cluster, at: EventSequence(firstSequence.rawValue + UInt64(change.offset)))
@@ -256,6 +261,15 @@ package struct LedgerState: ~Copyable, Sendable {
     let workCount = decoded.count - operations.count + stepCountMax
     age(workCount)
     ageSteps(workCount)
+  }
+
+  /// The recent bookings, with those of the current batch up to its latest event.
+  func bookings(through sequence: EventSequence) -> RecentBookings? {
+    var bookings: RecentBookings? = cluster.bookings
+    if let batchStart, movementCount != batchStart.movementCount {
+      bookings?.note(time: batchStart.time, at: sequence)
+    }
+    return bookings
   }
 
   /// Forgets what the last batch made.

@@ -28,6 +28,8 @@ package struct ClusterFacts: Hashable, Sendable {
 
   /// The last day that is closed. Unlike the other facts it changes within a batch.
   package var closedThrough: Day?
+  /// Nil below ``FeatureLevel/checkedClosings``. It changes within a batch too.
+  package var bookings: RecentBookings?
   /// The name of the zone of the books.
   package var zoneName: String { policy.zoneName ?? BookZone.utc.name }
 
@@ -52,6 +54,8 @@ package struct ClusterFacts: Hashable, Sendable {
     policy.set(key, to: value)
     markedIDsAfter =
       policy[.featureLevel] >= FeatureLevel.markedIDs ? markedIDsAfter ?? sequence : nil
+    let isChecked: Bool = policy[.featureLevel] >= FeatureLevel.checkedClosings
+    bookings = isChecked ? bookings ?? RecentBookings(unknownThrough: sequence) : nil
     needsFunds = policy[.overdraft] == 0
     opensAccounts = policy[.accountsOpen] == 1
   }
@@ -65,7 +69,7 @@ package struct ClusterFacts: Hashable, Sendable {
   /// (``AccessTable``). Then u16, the greatest member number. If there was a change of members: its
   /// sequence as u64, u8 count of former members, each of these with its name, and the change's
   /// record. If bit 7 of the first count is set, the zone's name (empty if it is not set) and the
-  /// last closed day (optional) precede the rules.
+  /// last closed day (optional) precede the rules. The ``bookings`` follow ``markedIDsAfter``.
   package func encode(into writer: inout ByteWriter) {
     let set = PolicyKey.allCases.filter { policy.isSet($0) }
     let hasBooks = policy.zoneName != nil || closedThrough != nil
@@ -79,6 +83,7 @@ package struct ClusterFacts: Hashable, Sendable {
       writer.signedVarint(policy[key])
     }
     if let markedIDsAfter { writer.integer(markedIDsAfter.rawValue) }
+    bookings?.encode(into: &writer)
     access.encode(into: &writer)
     writer.integer(memberNumberMax.rawValue)
     guard let membership else { return }
@@ -115,6 +120,7 @@ package struct ClusterFacts: Hashable, Sendable {
     if markedIDsAfter != nil {
       markedIDsAfter = EventSequence(try reader.integer(UInt64.self, in: bytes))
     }
+    if bookings != nil { bookings = try RecentBookings(from: &reader, in: bytes) }
     access = try AccessTable(from: &reader, in: bytes)
     let numberOffset = reader.offset
     let numberMax = NodeID(try reader.integer(UInt16.self, in: bytes))

@@ -12,7 +12,7 @@
 /// | 4 | addresses and principals of over 64 bytes; all operations but plain payments |
 /// | 5 | checkpoints cover outcomes; nodes sign their plain form for witnesses |
 /// | 6 | the `webhook-id` of an event names its history; wide amounts; conditions; dates |
-/// | 7 | deduplication by content; results name the member at fault in the refund of a group |
+/// | 7 | deduplication by content; the member at fault in a group's refund; checked closings |
 public enum FeatureLevel {
   /// The level of this version.
   public static let current: Int64 = 7
@@ -41,6 +41,8 @@ public enum FeatureLevel {
   package static let duplicateWindow: Int64 = 7
   /// ``Rejection/originalMember`` in results and snapshots.
   package static let originalMembers: Int64 = 7
+  /// ``ClosePeriod/unchangedSince``, and ``RecentBookings`` in snapshots and claims.
+  package static let checkedClosings: Int64 = 7
 
   /// The limits of addresses, names and principals, ascending, each with the level that allows it.
   private static let textLimits: [(byteCountMax: Int, level: Int64)] = [

@@ -35,6 +35,8 @@ extension ZoneChange: EventContent {
 
   package func change(_ cluster: inout ClusterFacts, at sequence: EventSequence) {
     cluster.setZone(zone.name)
+    // Operations may have moved between any open days.
+    cluster.bookings?.note(valueDate: .first, at: sequence)
   }
 
   private var words: String { "policy: \(BookZone.ruleName) = \(zone.name)" }

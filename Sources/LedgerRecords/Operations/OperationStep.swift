@@ -20,6 +20,8 @@ import Bytes
   package var isAll = false
   /// Whether a capture releases the rest.
   package var isFinal = true
+  /// Whether it is a closing that names the figures which its client saw.
+  private var isCheckedClosing = false
   /// The position in its group; nil outside a group.
   package var member: UInt8?
   /// The position of the original in its group.
@@ -51,6 +53,7 @@ import Bytes
     let decoded = try Content(from: &reader, in: bytes)
     content = RecordRange(start..<reader.offset)
     minorUnits = decoded.limits.map(abs).max() ?? 0
+    isCheckedClosing = decoded.closing?.unchangedSince != nil
     currency = decoded.definedCurrency ?? currency
     guard !decoded.accounts.isEmpty else { return }
     (currency, sender) = (try head.currency(in: bytes), try head.name(in: bytes))
@@ -58,6 +61,7 @@ import Bytes
 
   /// The lowest level of the log at which it may be logged, whatever its record's kind is.
   var featureLevel: Int64 {
+    if isCheckedClosing { return FeatureLevel.checkedClosings }
     let isCondition =
       switch action {
       case .check: true

@@ -64,6 +64,8 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   case periodNotOver = 43
   /// The zone of the books has changed since a node received the closing.
   case zoneDiffers = 44
+  /// The figures of the days to close may have changed since the event that the closing names.
+  case periodChanged = 45
 
   /// Whether the ledger rejected the payment.
   @inlinable public var isRejection: Bool { rawValue >= 16 }
@@ -103,6 +105,7 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case .periodClosed: "period_closed"
     case .periodNotOver: "period_not_over"
     case .zoneDiffers: "zone_differs"
+    case .periodChanged: "period_changed"
     }
   }
 }

@@ -147,6 +147,8 @@ package struct Rejection: Error, Hashable, Sendable {
     case .periodNotOver:
       ("through", "that day is not certainly over; close it later, with a new id")
     case .zoneDiffers: (nil, "the rule books.zone has just changed; close it again, with a new id")
+    case .periodChanged:
+      ("unchanged_since", "the figures may have changed; review them, and close with a new id")
     case .applied, .duplicate, .noted, .idReused: (nil, code.name)
     }
   }

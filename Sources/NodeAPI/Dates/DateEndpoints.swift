@@ -1,6 +1,7 @@
 import BookStore
 import Books
 import Bytes
+import HybridTime
 import JSONText
 import Ledger
 
@@ -31,11 +32,11 @@ extension Endpoint {
     async throws(HTTPProblem) -> HTTPAnswer
   {
     try await node.confirm(request.query)
-    let calendar = try await node.index.snapshot().state.calendar
+    let calendar = try await node.withIndex { $0.state.calendar }
     return HTTPAnswer(
       200,
       [
-        "zone": calendar.zone.name, "today": calendar.zone.day(at: node.wallNanoseconds()),
+        "zone": calendar.zone.name, "today": node.today(in: calendar),
         "closed_through": calendar.closings.last?.through, "closings": calendar.closings,
       ])
   }
@@ -46,11 +47,11 @@ extension Endpoint {
     let currency = request.query["currency"] == nil ? nil : try await node.currency(request.query)
     _ = try TrialBalanceQuery(request, currency: currency, today: .last)
     try await node.confirm(request.query)
-    return try await node.page { () async throws(HTTPProblem) in
-      let store = try await node.index.snapshot()
-      let today = store.state.calendar.zone.day(at: node.wallNanoseconds())
+    let ledger: String? = await node.ledgerIdentity.text()
+    return try await node.indexedPage { store async throws(HTTPProblem) in
+      let today = node.today(in: store.state.calendar)
       let query = try TrialBalanceQuery(request, currency: currency, today: today)
-      let (page, cursor) = try await query.page(of: store, node.index)
+      let (page, cursor) = try await query.page(of: store, node.index, ledger: ledger)
       return { (page.json + ["next_cursor": cursor]).bytes }
     }
   }
@@ -72,75 +73,26 @@ extension NodeResources {
     }
   }
 
+  /// The present day. The log may be past midnight a moment before this node's clock is.
+  fileprivate func today(in calendar: BookCalendar) -> Day {
+    calendar.zone.day(at: max(wallNanoseconds(), status.status().ledgerTime.wallNanoseconds))
+  }
+
   /// The answer to `on`.
   func sums(of key: AccountKey, on day: Day) async throws(HTTPProblem) -> HTTPAnswer {
-    let store = try await index.snapshot()
-    let sums = try await index.read { try store.sums(of: key, in: Day.first...day) }
+    let (sums, calendar) = try await withIndex { store async throws(HTTPProblem) in
+      try await index.read(store) {
+        (try store.sums(of: key, in: Day.first...day), store.state.calendar)
+      }
+    }
     let body = JSONWriter.object(capacity: 256) { json in
       json.members(of: key)
       json.member("on", day.description)
       json.member("received", sums.received, key.currency)
       json.member("sent", sums.sent, key.currency)
       json.member("balance", sums.closing, key.currency)
-      json.member("final", store.state.calendar.closing(of: day) != nil)
+      json.member("final", calendar.closing(of: day) != nil)
     }
     return HTTPAnswer(200, body)
-  }
-
-  /// The statement by dates.
-  func statement(of key: AccountKey, in days: Range<Day>, countMax: Int) async throws(HTTPProblem)
-    -> Statement
-  {
-    let store = try await index.snapshot()
-    let period = days.lowerBound...days.upperBound + -1
-    let sums = try await index.read { try store.sums(of: key, in: period) }
-    let (numbers, isCut) = try await numbers(
-      of: key, near: days, after: .zero, countMax: countMax, store)
-    guard !isCut else { throw .statementTooLong }
-    let all = try await datedEntries(numbers, of: key, store)
-    let isFinal = store.state.calendar.closing(of: period.upperBound) != nil
-    let statement = Statement(of: key, days: days, isFinal: isFinal, opening: sums.opening, all)
-    let closing = statement.closing.balance
-    try await index.read { if closing != sums.closing { throw StoreDamage() } }
-    return statement
-  }
-
-  /// The first entries after an event that may have these dates: those of about these days, and the
-  /// displaced ones. `isCut`: there are more than `countMax`.
-  func numbers(
-    of key: AccountKey, near days: Range<Day>, after: EventSequence, countMax: Int,
-    _ store: StoreSnapshot
-  ) async throws(HTTPProblem) -> (numbers: [UInt64], isCut: Bool) {
-    let displaced = try await index.read {
-      try store.displaced(of: key, in: days, after: after, countMax: countMax + 1)
-    }
-    let (times, usual) = (try await withLedger { $0.times }, usualTimes(of: days))
-    let near = try await readFiles(isLong: true) { _ in
-      try times?.events(from: usual.lowerBound, to: usual.upperBound)
-    }
-    var ranges = displaced.filter { near?.contains($0) != true }.map { $0...$0 }
-    let last = displaced.count > countMax ? displaced[countMax] : store.state.sequence
-    if let near, after < last, near.overlaps(after.next...last) {
-      ranges.append(near.clamped(to: after.next...last))
-    }
-    ranges.sort { $0.lowerBound < $1.lowerBound }
-    let ends = try await self.sums(
-      of: key, after: ranges.flatMap { [EventSequence($0.lowerBound.rawValue - 1), $0.upperBound] })
-    let all = ranges.indices.map { ends[2 * $0].entryCount + 1..<ends[2 * $0 + 1].entryCount + 1 }
-    let numbers = Array(all.joined().prefix(countMax + 1))
-    return (Array(numbers.prefix(countMax)), numbers.count > countMax)
-  }
-
-  func datedEntries(_ numbers: [UInt64], of key: AccountKey, _ store: StoreSnapshot)
-    async throws(HTTPProblem) -> [BookEntry]
-  {
-    var (rest, all) = (numbers[...], [BookEntry]())
-    while !rest.isEmpty {
-      all += try await withOriginalReferences(entries(rest.prefix(4096), of: key)).map(
-        BookEntry.init)
-      rest = rest.dropFirst(4096)
-    }
-    for place in all.indices { all[place].takeDate(from: store.state.calendar) }
-    return all
   }
 }

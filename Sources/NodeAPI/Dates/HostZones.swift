@@ -33,8 +33,9 @@ extension NodeResources {
     }
     return operations.map { given in
       var operation = given
-      if let through = given.content.closing?.through {
-        operation.content = ClosePeriod(through: through, in: zone)
+      if var closing = given.content.closing {
+        closing.zone = zone
+        operation.content = closing
       }
       return operation
     }

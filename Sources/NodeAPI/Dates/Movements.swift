@@ -13,6 +13,8 @@ struct MovementsQuery: Sendable {
   let limit: Int
   /// The last event that an earlier page has passed.
   private(set) var after = EventSequence.zero
+  /// An event under whose calendar the earlier pages were read; nil on the first page.
+  private var calendarSequence: EventSequence?
   /// 32 bits of a digest of the account and the days.
   let mark: UInt32
 
@@ -25,9 +27,29 @@ struct MovementsQuery: Sendable {
     (filters.fromNanoseconds, filters.toNanoseconds) = (from.start, through.start)
     mark = filters.filterMark
     guard let bytes = text["cursor"] else { return }
-    guard let (position, given) = CursorText.position(bytes) else { throw .badCursor }
-    guard given == mark else { throw .otherList }
-    after = position
+    let parts = bytes.split(
+      separator: UInt8(ascii: "_"), maxSplits: 1, omittingEmptySubsequences: false)
+    for (place, part) in parts.enumerated() {
+      guard let (position, given) = CursorText.position(Array(part)) else { throw .badCursor }
+      guard given == mark else { throw .otherList }
+      if place == 0 { after = position }
+      calendarSequence = position
+    }
+  }
+
+  /// Throws unless a page of this state adds up with the earlier ones.
+  func require(_ state: StoreState) throws(HTTPProblem) {
+    guard let sequence = calendarSequence else { return }
+    let isClosed: Bool = state.calendar.closing(of: days.upperBound, by: sequence) != nil
+    guard sequence <= state.sequence, state.redated <= sequence || isClosed else {
+      throw .cursorExpired
+    }
+  }
+
+  /// The cursor after an event. It names the last change of the zone if that is later.
+  func cursor(after last: EventSequence, _ state: StoreState) -> String {
+    ([last] + (state.redated > last ? [state.redated] : [])).map { CursorText.text($0, mark) }
+      .joined(separator: "_")
   }
 }
 
@@ -39,21 +61,25 @@ extension Endpoint {
   {
     let key = try await node.account(request.query["account"] ?? [], in: request).key
     let query = try MovementsQuery(request.query, of: key)
-    return try await node.page { () async throws(HTTPProblem) in
-      let store = try await node.index.snapshot()
-      let sums = try await node.index.read { try store.sums(of: key, in: query.days) }
-      let (numbers, isCut) = try await node.numbers(
-        of: key, near: query.days.lowerBound..<query.days.upperBound + 1, after: query.after,
-        countMax: query.limit, store)
-      var entries = try await node.datedEntries(numbers, of: key, store)
-      let last = isCut ? entries.last.map { EventSequence($0.sequence) } : nil
-      if let last, let number = numbers.last {
+    let dated = try await node.withIndex { store async throws(HTTPProblem) in
+      try query.require(store.state)
+      return try await DatedEntries(
+        of: key, in: query.days.lowerBound..<query.days.upperBound + 1, after: query.after,
+        countMax: query.limit, store, node)
+    }
+    let sums: PeriodSums = dated.sums
+    return try await node.page(entryCount: min(dated.count, query.limit)) {
+      () async throws(HTTPProblem) in
+      var numbers: [UInt64] = Array(dated.numbers.joined().prefix(query.limit))
+      var cursor: String?
+      if dated.count > query.limit, let number = numbers.last {
         // A page ends with a whole operation.
-        let end = try await node.sums(of: key, after: [last])[0].entryCount
-        entries += try await node.datedEntries(Array(number + 1..<end + 1), of: key, store)
+        let last: EventSequence = try await node.entries([number], of: key)[0].logged.sequence
+        numbers += number + 1..<(try await node.sums(of: key, after: [last])[0].entryCount + 1)
+        cursor = query.cursor(after: last, dated.state)
       }
-      let page = entries.filter { $0.isMovement && $0.date.map(query.days.contains) == true }
-      return {
+      let page: [BookEntry] = try await dated.read(numbers, node)
+      return { [cursor] in
         JSONWriter.object(capacity: 256 + 192 * page.count) { json in
           json.members(of: key)
           json.member("opening", sums.opening, key.currency)
@@ -62,7 +88,7 @@ extension Endpoint {
             json.object { entry.write(movementTo: &$0) }
           }
           json.key("next_cursor")
-          json.optional(last) { $0.string(CursorText.text($1, query.mark)) }
+          json.optional(cursor) { $0.string($1) }
         }
       }
     }

@@ -11,6 +11,14 @@ struct TrialBalanceQuery: Sendable {
   /// Most events that may have followed the first page when a later one is asked for.
   private static let undoneCountMax: UInt64 = 1_000_000
 
+  /// All that the totals depend on.
+  struct TotalsKey: Equatable, Sendable {
+    let sequence: UInt64
+    let period: ClosedRange<Day>
+    let currency: Currency?
+    let prefixes: [[UInt8]]
+  }
+
   private let period: ClosedRange<Day>
   private let prefixes: [[UInt8]]
   private let depth: Int?
@@ -47,22 +55,23 @@ struct TrialBalanceQuery: Sendable {
   }
 
   /// The page, and the cursor of the next one.
-  func page(of store: StoreSnapshot, _ index: BookIndex) async throws(HTTPProblem) -> (
-    TrialBalance, cursor: String?
-  ) {
+  func page(of store: StoreSnapshot, _ index: BookIndex, ledger: String?) async throws(HTTPProblem)
+    -> (
+      TrialBalance, cursor: String?
+    )
+  {
     let sequence = cursor?.sequence ?? store.state.sequence
     guard sequence <= store.state.sequence else { throw .badCursor }
     var page = TrialBalance(of: period)
-    page.sequence = sequence.rawValue
-    page.closedBy = store.state.calendar.closing(of: period.upperBound, by: sequence).map {
-      ($0.id, $0.sequence.rawValue)
-    }
+    page.describe(at: sequence, by: store.state.calendar)
+    (page.ledger, page.depth, page.currency) = (ledger, depth, currency?.code)
+    page.prefixes = prefixes.map { String(decoding: $0, as: UTF8.self) }
     let undone = page.closedBy == nil ? try await undone(after: sequence, store.state, index) : [:]
-    let key =
-      Array("\(page.closedBy?.sequence ?? page.sequence) \(period) \(currency?.code ?? "")".utf8)
-      + prefixes.flatMap { [0] + $0 }
+    let key: TotalsKey = TotalsKey(
+      sequence: page.closedBy?.sequence ?? page.sequence, period: period, currency: currency,
+      prefixes: prefixes)
     let known = index.totals.withLock { $0.first { $0.key == key }?.rows }
-    let (rows, totals) = try await index.read { try read(store, undone, totals: known) }
+    let (rows, totals) = try await index.read(store) { try read(store, undone, totals: known) }
     if known == nil { index.totals.withLock { $0 = $0.suffix(15) + [(key, totals)] } }
     (page.rows, page.totals) = (Array(rows.prefix(limit)), totals)
     guard rows.count > limit else { return (page, nil) }
@@ -79,11 +88,7 @@ struct TrialBalanceQuery: Sendable {
   {
     guard state.redated <= sequence,
       state.sequence.rawValue - sequence.rawValue <= Self.undoneCountMax
-    else {
-      throw HTTPProblem(
-        409, "cursor_expired",
-        "Too much has changed since the first page; begin again without cursor", field: "cursor")
-    }
+    else { throw .cursorExpired }
     var undone: [AccountKey: PeriodSums] = [:]
     do {
       try await index.forEachWindow(after: sequence, through: state.sequence) { events in
@@ -138,4 +143,10 @@ struct TrialBalanceQuery: Sendable {
     }
     return (Array(rows.rows.dropFirst(passedCount)), known ?? totals.rows)
   }
+}
+
+extension HTTPProblem {
+  static let cursorExpired: HTTPProblem = HTTPProblem(
+    409, "cursor_expired", "Too much has changed since the first page; begin again without cursor",
+    field: "cursor")
 }

@@ -37,6 +37,7 @@ extension APISchema {
       "expected_version?": integer(), "decimals?": integer(), "entry_count?": integer(),
       "balance_min?": money, "balance_max?": money, "available_min?": money,
       "available_max?": money, "value_date?": day, "through?": day, "zone?": string(),
+      "unchanged_since?": integer(),
     ])
 
   private static var ledger: [(String, APISchema)] {
@@ -174,13 +175,20 @@ extension APISchema {
       ["zone": string(), "today": day, "closed_through": day.orNull, "closings": array(closing)])
     let total = object(
       "",
-      ["currency": string(), "opening": money, "received": money, "sent": money, "closing": money])
+      [
+        "currency": string(), "opening": money, "received": money, "sent": money, "closing": money,
+        "closing_debit?": money, "closing_credit?": money,
+      ])
+    let filter: APISchema = object(
+      "Which accounts it has. The prefixes follow from the request and the client's permissions",
+      ["prefixes": array(string()), "depth": integer().orNull, "currency": string().orNull])
     let balance = object(
       "A page of the trial balance",
       [
         "from": day, "through": day, "rows": array(total.adding("", ["name": string()])),
         "totals": array(total, "Of all pages"), "final": isFinal, "closed_by": event.orNull,
         "sequence": integer("The last event that all pages include"), "next_cursor": cursor,
+        "ledger?": string().orNull, "zone?": string("The zone of its last day"), "filter?": filter,
       ])
     let movement = object(
       "An entry that moved money",
@@ -226,7 +234,7 @@ extension APISchema {
           "The holds that reserve money at the end; negative if it is the account's"),
         "held_unlisted": money, "dates?": word("", ["value"]),
         "final?": boolean("With dates=value: whether its days are closed"),
-        "complete?": boolean("False if the log ends before the period does"),
+        "complete?": boolean("Whether its entries and balances can no longer change"),
       ])
   }
 

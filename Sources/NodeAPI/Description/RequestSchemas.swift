@@ -68,6 +68,8 @@ extension APISchema {
       case "balancing": choice("Whose limit lowers the amount", Balancing.allCases.map(\.name))
       case "timeout_seconds": integer("When it expires", 1...Int(HoldOperation.timeoutSecondsMax))
       case "through": day.described("The last day to close")
+      case "unchanged_since":
+        integer("Reject it if the figures have changed since this sequence", 0...Int.max)
       case "member": member
       case "final": boolean("Whether it releases the rest; true by default")
       case "operations":
@@ -249,6 +251,10 @@ extension APISchema {
     case QueryText.pairParameter:
       string("Only those with this pair of metadata; write its key in the place of KEY")
     case "original": id.described("Only what names this operation as its hold or its payment")
+    case "includes": string("Only these types, and groups that have one; with commas between them")
+    case "value_date_from": day.described("Only what was given this value date or a later one")
+    case "value_date_through":
+      day.described("Only what was given this value date or an earlier one")
     case "status": choice("Only this outcome", ["applied", "rejected"])
     case "containing": string("Only names with this text, in any case of ASCII letters")
     default: nil

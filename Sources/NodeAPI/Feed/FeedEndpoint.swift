@@ -118,8 +118,12 @@ final class FeedReader: Sendable {
     guard position.next <= end.sequence else {
       return FeedPage(request, at: position, isAtEnd: true)
     }
-    do { try await page.read(through: end, from: node.feed, text: node.text) } catch {
-      throw HTTPProblem(error)
+    try await node.budget.run(in: .feed) { () async throws(HTTPProblem) in
+      do throws(ReadProblem) {
+        try await page.read(through: end, from: node.feed, text: node.text)
+      } catch {
+        throw HTTPProblem(error)
+      }
     }
     return page
   }

@@ -32,9 +32,20 @@ struct AccountSearch: Sendable {
     cursor = key
   }
 
-  /// The accounts, each with its metadata.
-  func page(_ node: NodeResources) async throws(HTTPProblem) -> (Page, [Metadata]) {
-    guard pairs.isEmpty else { return try await labelled(node) }
+  /// Responds with the accounts. `text` writes them, each with its metadata.
+  func answer(
+    _ node: NodeResources, _ text: @escaping @Sendable (Page, [Metadata]) -> [UInt8]
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    func written(_ found: (Page, [Metadata])) -> PageText { { text(found.0, found.1) } }
+    guard pairs.isEmpty else {
+      return try await node.indexedPage { store async throws(HTTPProblem) in
+        written(try await labelled(node, store))
+      }
+    }
+    return try await node.page { () async throws(HTTPProblem) in written(try await named(node)) }
+  }
+
+  private func named(_ node: NodeResources) async throws(HTTPProblem) -> (Page, [Metadata]) {
     do { try await node.accounts.arrangeAccounts() } catch { throw HTTPProblem(error) }
     let page = try await node.withLedger(isLong: true) { ledger in
       ledger.accounts(prefixes: prefixes, filter: filter, after: cursor, limit: limit)
@@ -43,13 +54,14 @@ struct AccountSearch: Sendable {
   }
 
   /// The index has the accounts that ever had a pair. Their present metadata decides.
-  private func labelled(_ node: NodeResources) async throws(HTTPProblem) -> (Page, [Metadata]) {
-    let store = try await node.index.snapshot()
+  private func labelled(_ node: NodeResources, _ store: StoreSnapshot) async throws(HTTPProblem)
+    -> (Page, [Metadata])
+  {
     var (page, shown) = (Page([], nil), [Metadata]())
     var (rest, last, candidateCount) = (prefixes[...], cursor, 0)
     while let prefix = rest.first {
       guard candidateCount < Self.candidateCountMax else { return ((page.accounts, last), shown) }
-      let keys = try await node.index.read { [last] in
+      let keys = try await node.index.read(store) { [last] in
         try candidates(in: store, prefix, after: last)
       }
       let accounts = try await node.withLedger { ledger in

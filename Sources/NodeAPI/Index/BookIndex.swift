@@ -20,6 +20,9 @@ package final class BookIndex: Sendable {
   /// How long changes stay in memory while no read needs them.
   private static let commitInterval = Duration.seconds(30)
 
+  /// An index that lacks more events leaves the disk's whole reserve to payments.
+  private static let shortLagCountMax: UInt64 = 1 << 20
+
   /// The index is slower than so many events a second. On few cores it would only delay them.
   private static let burstRateMin = System.coreCount < 4 ? 30_000.0 : .infinity
 
@@ -43,6 +46,8 @@ package final class BookIndex: Sendable {
   private struct Progress {
     /// The last event that readers find in the store; nil while there is none.
     var committed: EventSequence?
+    /// The last event of the last transaction. Those from there to `committed` change nothing.
+    var written = EventSequence.zero
     /// The last event that was read from the log.
     var reached = EventSequence.zero
     /// The event that a read waits for.
@@ -64,7 +69,7 @@ package final class BookIndex: Sendable {
   )
   private let wakings = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
   /// The totals of the last trial balances, for their further pages.
-  let totals = Mutex<[(key: [UInt8], rows: [TrialBalance.Row])]>([])
+  let totals = Mutex<[(key: TrialBalanceQuery.TotalsKey, rows: [TrialBalance.Row])]>([])
 
   /// `searchedKeys`: the keys of metadata that can be searched; empty for all, nil for no search.
   package init(
@@ -87,13 +92,11 @@ package final class BookIndex: Sendable {
       isStopped: now.failure != nil)
   }
 
-  /// Commits on the writer's thread, and notes the size of the files.
-  private func commit(_ store: StoreWriter) async throws {
-    try await writers.runBelowPayments { [self] in
-      try store.commit()
-      let byteCount = store.byteCount
-      progress.withLock { $0.byteCount = byteCount }
-    }
+  /// The free space that the index must leave on the disk. It may use a part of the reserve for the
+  /// last payments that the node accepted, or no search could be served while the disk is short.
+  /// The log stops at a quarter, and payments resume at nine eighths.
+  private func keptByteCount(isFarBehind: Bool) -> UInt64 {
+    node.status().disk.reserveByteCount / 4 * (isFarBehind ? 5 : 2)
   }
 
   /// Follows the log until graceful shutdown.
@@ -113,60 +116,82 @@ package final class BookIndex: Sendable {
   }
 
   private func recover(from error: any Error) async {
-    guard !Task.isCancelled else { return }
     let isDamage = StoreDamage.isShown(by: error)
+    if isDamage { StoreFiles(path).remove() }
+    guard !Task.isCancelled else { return }
     let reason =
       if case ReadProblem.unreadable(let reason) = error { reason } else { "\(error)" }
     let failure = isDamage ? nil : reason
     let isNew = progress.withLock { progress in
-      if isDamage {
-        (progress.committed, progress.reached, progress.isDamaged) = (nil, .zero, false)
-      }
+      progress.committed = nil
+      if isDamage { (progress.reached, progress.isDamaged) = (.zero, false) }
       return exchange(&progress.failure, with: failure) != failure
     }
     if isDamage {
       logger.warning("the index is damaged, or of another history or setting; it is made again")
-      for ending in ["-shm", "-wal", ""] { unlink(path + ending) }
+      totals.withLock { $0 = [] }
     } else if isNew {
       logger.error("the index does not go on", metadata: ["reason": "\(reason)"])
     }
     try? await Task.sleep(for: .milliseconds(isDamage ? 100 : 1000))
+    guard StoreDamage.isFullDisk(error) else { return }
+    // Each try would fill the disk for a moment, so the next one waits for more room.
+    let free: UInt64 = node.status().disk.freeByteCount ?? 0
+    for _ in 0..<30 where node.status().disk.freeByteCount ?? 0 <= free + (1 << 20) {
+      try? await Task.sleep(for: .seconds(1))
+    }
   }
 
   private func follow() async throws {
     let store = try await writers.runBelowPayments { [self] in
       mkdir(directory, 0o777)
-      return try StoreWriter(path, terms: terms)
+      return try StoreWriter(path, terms: terms, keepingFree: keptByteCount(isFarBehind: false))
     }
+    var failure: (any Error)?
+    do { try await follow(with: store) } catch { failure = error }
+    if failure.map(StoreDamage.isShown) == true {
+      // Before SQLite closes the database, and copies a part of a damaged log into it.
+      StoreFiles(path).remove()
+    } else {
+      // A new task, because the pool runs nothing for one that is cancelled.
+      try await Task { try await writers.runBelowPayments { try store.close() } }.value
+    }
+    if let failure { throw failure }
+  }
+
+  private func follow(with store: StoreWriter) async throws {
     if case let last = store.state.sequence, last > .zero {
       let hash = try await node.readFiles(isLong: true) { [node] _ in
         try node.hash(containing: last)
       }
       guard hash.map(EventPosition.mark) == store.state.mark else { throw StoreDamage() }
     }
-    try await commit(store)
     var (committed, commitTime) = (store.state.sequence, ContinuousClock.now)
-    progress.withLock { ($0.committed, $0.reached) = (committed, committed) }
+    var (written, hasChanges) = (committed, false)
+    progress.withLock { ($0.committed, $0.written, $0.reached) = (committed, written, committed) }
     var wakings = wakings.stream.makeAsyncIterator()
     var (burst, ahead) = (BurstWatch(), Task<FeedWindow, any Error>?.none)
     while !Task.isCancelled {
-      let isHeld = node.status().disk.isShort
+      store.keepFree(keptByteCount(isFarBehind: state.lagCount > Self.shortLagCountMax))
       let givesWay =
         burst.sees(node.publishedEnd().sequence) && progress.withLock { $0.wanted <= $0.reached }
-      let hasRead = isHeld || givesWay ? false : try await advance(store, &ahead)
+      let window: FeedWindow? = givesWay ? nil : try await advance(store, &ahead)
+      if let window, !window.events.isEmpty || !window.zones.isEmpty { hasChanges = true }
       let (reached, now) = (store.state.sequence, progress.withLock { $0 })
-      guard !now.isDamaged, access(path, F_OK) == 0 else { throw StoreDamage() }
+      guard !now.isDamaged else { throw StoreDamage() }
+      try store.checkFiles()
       let isWanted = committed < now.wanted && now.wanted <= reached
-      if isWanted || store.isCommitDue
-        || committed < reached && .now > commitTime + Self.commitInterval
-      {
-        try await commit(store)
-        (committed, commitTime) = (reached, .now)
+      if hasChanges, isWanted || store.isCommitDue || .now > commitTime + Self.commitInterval {
+        try await writers.runBelowPayments { try store.commit() }
+        (written, commitTime, hasChanges) = (reached, .now, false)
       }
+      // Clock reports need no write, so reads go on while the disk is full.
+      if !hasChanges { committed = reached }
+      let (hasRead, byteCount) = (window != nil, store.byteCount)
       progress.withLock {
-        ($0.committed, $0.reached, $0.failure) = (
-          committed, reached, isHeld ? "the disk is nearly full" : nil
-        )
+        ($0.committed, $0.written, $0.reached) = (committed, written, reached)
+        $0.byteCount = byteCount
+        if !hasChanges { $0.failure = nil }
       }
       // While few events arrive, they are read once a second.
       if !hasRead || reached >= now.wanted && reached >= node.publishedEnd().sequence {
@@ -175,19 +200,19 @@ package final class BookIndex: Sendable {
     }
   }
 
-  /// Adds the next window of the log. Returns false if its files have no further event. `ahead`
+  /// Adds the next window of the log, and returns it; nil if there is no further event. `ahead`
   /// reads the window after it meanwhile.
   private func advance(_ store: StoreWriter, _ ahead: inout Task<FeedWindow, any Error>?)
-    async throws -> Bool
+    async throws -> FeedWindow?
   {
     let (after, end) = (store.state.sequence, node.publishedEnd())
-    guard after < end.sequence else { return false }
+    guard after < end.sequence else { return nil }
     func read(after sequence: EventSequence) -> Task<FeedWindow, any Error> {
       Task { try await self.window(after: sequence, through: end) }
     }
     let window = try await (ahead.take() ?? read(after: after)).value
     guard window.end.sequence > after, let mark = window.mark(of: window.end.sequence) else {
-      return false
+      return nil
     }
     if window.end.sequence < end.sequence { ahead = read(after: window.end.sequence) }
     var done = after
@@ -200,7 +225,7 @@ package final class BookIndex: Sendable {
     }
     if terms.isOn { try await addTerms(of: window.events, to: store) }
     (store.state.sequence, store.state.mark) = (window.end.sequence, mark)
-    return true
+    return window
   }
 
   private func window(after: EventSequence, through end: AppliedEnd) async throws -> FeedWindow {
@@ -276,8 +301,9 @@ package final class BookIndex: Sendable {
 // MARK: - Reading
 
 extension BookIndex {
-  /// The store with at least all that this node has applied. Throws if that takes too long.
-  func snapshot() async throws(HTTPProblem) -> StoreSnapshot {
+  /// Waits until the store has all that this node has applied, and returns the last of those
+  /// events. Throws if that takes too long.
+  func awaitApplied() async throws(HTTPProblem) -> EventSequence {
     let (wanted, deadline) = (try await appliedSequence(), ContinuousClock.now + Self.patience)
     while true {
       let now = progress.withLock { progress in
@@ -285,14 +311,25 @@ extension BookIndex {
         if progress.wanted <= progress.committed ?? .zero { progress.wanted = wanted }
         return progress
       }
-      if let committed = now.committed, committed >= wanted, !now.isDamaged { break }
+      // After a restart the store may be ahead of the ledger, whose entries a read needs too.
+      guard now.committed ?? .zero <= node.publishedEnd().sequence else { throw building(wanted) }
+      if let committed = now.committed, committed >= wanted, !now.isDamaged { return wanted }
       wakings.continuation.yield()
-      guard .now < deadline, (try? await Task.sleep(for: .milliseconds(1))) != nil else {
+      let pause: Duration = max(.milliseconds(1), (Self.patience - (deadline - .now)) / 8)
+      guard .now < deadline, (try? await Task.sleep(for: pause)) != nil else {
         throw building(wanted)
       }
     }
-    let snapshot = try await read { [path] in try StoreSnapshot(path) }
-    guard snapshot.state.sequence >= wanted else { throw building(wanted) }
+  }
+
+  /// The store as it is now. It holds two file descriptors, so only a read with a turn in the
+  /// ``ReadBudget`` may have one. `wanted`: the result of ``awaitApplied()``.
+  func snapshot(including wanted: EventSequence) async throws(HTTPProblem) -> StoreSnapshot {
+    let now: Progress = progress.withLock { $0 }
+    guard let committed = now.committed, committed >= wanted else { throw building(wanted) }
+    let snapshot = try await read(nil) { [path] in try StoreSnapshot(path) }
+    guard snapshot.state.sequence >= now.written else { throw building(wanted) }
+    snapshot.state.sequence = max(snapshot.state.sequence, committed)
     return snapshot
   }
 
@@ -300,11 +337,21 @@ extension BookIndex {
     do { return try await node.appliedEnd().sequence } catch { throw HTTPProblem(error) }
   }
 
-  /// Runs a read of the store on a thread for that.
-  func read<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value)
+  /// Runs a read of the store on a thread for that. It ends early if the task is cancelled.
+  func read<Value: Sendable>(
+    _ store: StoreSnapshot?, _ body: @escaping @Sendable () throws -> Value
+  )
     async throws(HTTPProblem) -> Value
   {
-    do { return try await readers.runBelowPayments(body) } catch {
+    do {
+      return try await withTaskCancellationHandler {
+        try await readers.runBelowPayments(body)
+      } onCancel: {
+        store?.interrupt()
+      }
+    } catch {
+      // SQLite may report an interrupted statement as damage.
+      guard !Task.isCancelled else { throw HTTPProblem(ReadProblem.stopping) }
       if StoreDamage.isShown(by: error) { progress.withLock { $0.isDamaged = true } }
       wakings.continuation.yield()
       throw building(node.publishedEnd().sequence)
@@ -317,6 +364,7 @@ extension BookIndex {
     var problem = HTTPProblem(
       503, "index_building",
       "This node's index has \(reached.rawValue) of \(wanted.rawValue) events"
+        + (now.reached > node.publishedEnd().sequence ? ", but the node is still catching up" : "")
         + (now.failure == nil ? "" : ", and does not go on: its log says why")
         + "; ask again, or ask another node",
       retryAfterSeconds: 1)

@@ -14,9 +14,8 @@ extension Endpoint {
       let currency = request.query["currency"] == nil ? nil : try await node.currency(request.query)
       let query = try SearchQuery(request, currency: currency, terms: node.index.terms)
       try await node.confirm(request.query)
-      return try await node.page { () async throws(HTTPProblem) in
-        let store = try await node.index.snapshot()
-        return try await OperationSearch(
+      return try await node.indexedPage { store async throws(HTTPProblem) in
+        try await OperationSearch(
           query: query, party: request.party, node: node, store: store
         ).page()
       }
@@ -103,10 +102,8 @@ private struct OperationSearch: Sendable {
   {
     let index = try node.index
     guard index.terms.isOn else { return try await scanned(among: events, index) }
-    let indexed = query.filter.clauses.filter { $0.allSatisfy(index.terms.has) }
-    let clauses =
-      indexed.isEmpty ? [SearchTerm.typeNames.map { SearchTerm(.type, $0.utf8) }] : indexed
-    let (sequences, rest) = try await index.read {
+    let clauses = query.filter.clauses.filter { $0.allSatisfy(index.terms.has) }
+    let (sequences, rest) = try await index.read(store) {
       var rest = events
       let found = try store.candidates(
         for: clauses, among: &rest, isAscending: query.isAscending, countMax: countMax)

@@ -7,8 +7,7 @@ import Ledger
 package struct SearchQuery: Sendable {
   static let parameters = [
     "reference", QueryText.pairParameter, "original", "account", "currency", "type", "status",
-    "from",
-    "to", "order", "limit", "cursor",
+    "includes", "value_date_from", "value_date_through", "from", "to", "order", "limit", "cursor",
   ]
 
   private(set) var filter = OperationFilter()
@@ -36,6 +35,14 @@ package struct SearchQuery: Sendable {
     filter.require(.status, try query.choice("status", ["applied", "rejected"])?.utf8)
     if let types = query["type"], !filter.require(types: String(decoding: types, as: UTF8.self)) {
       throw .types(SearchTerm.typeNames)
+    }
+    let included: String? = query["includes"].map { String(decoding: $0, as: UTF8.self) }
+    if let included, !filter.require(including: included) {
+      throw .types(SearchTerm.includedNames, parameter: "includes")
+    }
+    let (first, last) = (try query.day("value_date_from"), try query.day("value_date_through"))
+    guard filter.require(valueDateFrom: first, through: last) else {
+      throw .parameter("value_date_from", "value_date_from must not be after value_date_through")
     }
     (filter.from, filter.to) = (try query.time("from"), try query.time("to"))
     guard let text = query["cursor"] else { return }
@@ -97,10 +104,10 @@ extension HTTPProblem {
       field: name)
   }
 
-  static func types(_ names: [String]) -> HTTPProblem {
+  static func types(_ names: [String], parameter name: String = "type") -> HTTPProblem {
     .parameter(
-      "type",
-      "type must be one or more of these, with commas between them: "
+      name,
+      "\(name) must be one or more of these, with commas between them: "
         + names.joined(separator: ", "))
   }
 }

@@ -1,5 +1,4 @@
 package import Bytes
-import Glibc
 import HostFiles
 import Ledger
 package import Replica
@@ -95,14 +94,17 @@ package final class NodeCounters: Sendable {
   package let checkpointSigners = Atomic<Int>(0)
 
   /// `directory`: the node's data directory.
-  package init(directory: String? = nil) {
+  package init(directory: String? = nil, seconds: @escaping @Sendable () -> Int64 = { 0 }) {
+    correctedSeconds = seconds
     lastDamage = directory.map { StoredTime("last-damage", in: $0) }
   }
+
+  private let correctedSeconds: @Sendable () -> Int64
 
   /// Counts a damaged or missing file.
   package func foundDamage(in part: Part) {
     damages.add(part.rawValue)
-    let now = Int64(time(nil))
+    let now = correctedSeconds()
     guard let lastDamage, lastDamage.seconds != now else { return }
     HostThread.detached { lastDamage.note(seconds: now) }
   }

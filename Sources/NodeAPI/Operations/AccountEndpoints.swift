@@ -60,19 +60,16 @@ extension Endpoint {
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let search = try await AccountSearch(request, node)
     try await node.confirm(request.query)
-    return try await node.page { () async throws(HTTPProblem) in
-      let (page, metadata) = try await search.page(node)
-      return {
-        JSONWriter.object(capacity: 320 * page.accounts.count) { json in
-          json.key("accounts")
-          json.beginArray()
-          for (account, metadata) in zip(page.accounts, metadata) {
-            json.account(account.key, account.state, metadata)
-          }
-          json.endArray()
-          json.key("next_cursor")
-          json.optional(page.next) { $0.string(CursorText.text($1)) }
+    return try await search.answer(node) { page, metadata in
+      JSONWriter.object(capacity: 320 * page.accounts.count) { json in
+        json.key("accounts")
+        json.beginArray()
+        for (account, metadata) in zip(page.accounts, metadata) {
+          json.account(account.key, account.state, metadata)
         }
+        json.endArray()
+        json.key("next_cursor")
+        json.optional(page.next) { $0.string(CursorText.text($1)) }
       }
     }
   }

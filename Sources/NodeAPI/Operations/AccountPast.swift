@@ -289,7 +289,7 @@ extension NodeResources {
       if range.is == nil { comparedCount += numbers.count }
       guard comparedCount <= BalanceAtTime.comparedCountMax else { throw .tooUncertain }
       while !numbers.isEmpty {
-        let found = try await entries(numbers.prefix(4096), of: key)
+        let found = try await entries(numbers.prefix(Endpoint.statementPartCount), of: key)
         numbers = numbers.dropFirst(found.count)
         for item in found {
           let certainty = item.moment.certainty(at: time)

@@ -4,8 +4,10 @@ import HybridTime
 import Ledger
 
 extension Endpoint {
-  /// Most entries that a node reads for one statement.
-  fileprivate static let statementCountMax: UInt64 = 100_000
+  /// Most entries in a node's statement.
+  static let statementCountMax: Int = 100_000
+  /// Number of entries whose whole operations are in memory at a time.
+  static let statementPartCount: Int = 1024
   /// The media types of the forms of a statement.
   static let statementTypes: [(format: Statement.Format, type: String)] = [
     (.json, "application/json"), (.table, "text/plain"), (.csv, "text/csv"), (.html, "text/html"),
@@ -28,17 +30,11 @@ extension Endpoint {
     {
       days = first..<end
     }
-    let asked = node.wallNanoseconds()
     let key = try await node.account(named: request).key
-    var answer = try await node.page { () async throws(HTTPProblem) in
-      var found: Statement
-      if let days {
-        found = try await node.statement(of: key, in: days, countMax: Int(statementCountMax))
-      } else {
-        found = try await statement(of: key, from..<to, node)
-        found.finish(at: asked)
-      }
-      let statement = found
+    let (count, read) = try await plan(of: key, from..<to, days, node)
+    var answer = try await node.page(entryCount: min(count, statementCountMax)) {
+      () async throws(HTTPProblem) in
+      let statement: Statement = try await read()
       let created = node.wallNanoseconds()
       let text = try await node.readFiles(isLong: true) { _ in
         Result { () throws(StatementProblem) in try statement.text(form.format, created: created) }
@@ -53,10 +49,35 @@ extension Endpoint {
     return answer
   }
 
-  /// Reads the entries of the period, and those around it whose stamps reach into it.
-  private static func statement(
-    of key: AccountKey, _ period: Range<Int64>, _ node: NodeResources
-  ) async throws(HTTPProblem) -> Statement {
+  /// Finds how many entries a statement must read, so that their memory can be reserved first.
+  private static func plan(
+    of key: AccountKey, _ period: Range<Int64>, _ days: Range<Day>?, _ node: NodeResources
+  ) async throws(HTTPProblem) -> (count: Int, read: () async throws(HTTPProblem) -> Statement) {
+    if let days {
+      let dated: DatedEntries = try await node.withIndex { store async throws(HTTPProblem) in
+        try await DatedEntries(of: key, in: days, countMax: statementCountMax, store, node)
+      }
+      guard !dated.isCut else { throw .statementTooLong }
+      return (dated.count, { () async throws(HTTPProblem) in try await dated.statement(node) })
+    }
+    // Before the entries, so that they include all that was logged by this time.
+    let logTime: Int64 = node.status.status().ledgerTime.wallNanoseconds
+    let (numbers, opening) = try await node.budget.run(in: .page) { () async throws(HTTPProblem) in
+      try await Self.numbers(of: key, near: period, node)
+    }
+    func read() async throws(HTTPProblem) -> Statement {
+      var statement: Statement = Statement(of: key, period: period, opening: BookSums(opening))
+      try await fill(&statement, with: numbers, node)
+      statement.finish(at: logTime)
+      return statement
+    }
+    return (numbers.count, read)
+  }
+
+  /// The entries of the period, and those around it whose stamps reach into it.
+  private static func numbers(
+    of key: AccountKey, near period: Range<Int64>, _ node: NodeResources
+  ) async throws(HTTPProblem) -> (Range<UInt64>, before: AccountSums) {
     let (times, end) = try await node.withLedger { ($0.times, $0.lastSequence) }
     let (first, last) = try await node.readFiles(isLong: true) { _ in
       let before = try times?.ranges(at: max(period.lowerBound, .min + 1) - 1) ?? []
@@ -73,23 +94,41 @@ extension Endpoint {
       return (first, max(first, ends.compactMap(\.self).max() ?? first))
     }
     let sums = try await node.sums(of: key, after: [first, last])
-    var numbers = sums[0].entryCount + 1..<sums[1].entryCount + 1
-    guard numbers.count <= statementCountMax else {
-      throw .statementTooLong
+    // Earlier stamps belong to the period if they were logged late. This is a binary search for
+    // the first such entry, which begins with the last one because there is rarely any.
+    var (before, low, probe) = (sums[0], UInt64(0), sums[0].entryCount)
+    while low < before.entryCount {
+      let item: LoggedEntry = try await node.entries([probe], of: key)[0]
+      if Statement.isPast(period.lowerBound, atLogTime: item.moment.logTime) {
+        before = item.named.entry.sumsBefore
+      } else {
+        low = probe
+      }
+      probe = (low + before.entryCount + 1) / 2
     }
-    var statement = Statement(of: key, period: period, opening: BookSums(sums[0]))
-    var holds = OpenHolds()
+    return (before.entryCount + 1..<sums[1].entryCount + 1, before)
+  }
+
+  private static func fill(
+    _ statement: inout Statement, with all: Range<UInt64>, _ node: NodeResources
+  ) async throws(HTTPProblem) {
+    let key: AccountKey = statement.account
+    var (numbers, holds) = (all, OpenHolds())
     while !numbers.isEmpty {
-      let found = try await node.withOriginalReferences(node.entries(numbers.prefix(4096), of: key))
+      let found = try await node.withOriginalReferences(
+        node.entries(numbers.prefix(statementPartCount), of: key))
       numbers = numbers.dropFirst(found.count)
       for entry in found.map(BookEntry.init) {
         statement.take(entry)
         if !statement.isOver { holds.take(entry) }
       }
+      guard max(statement.entries.count, statement.uncertain.count) <= statementCountMax else {
+        throw .statementTooLong
+      }
     }
     // Back from the period, until the holds that were found explain what is held.
     let held = statement.closing.heldIn + statement.closing.heldOut
-    var earlier = (1..<sums[0].entryCount + 1).suffix(Int(statementCountMax))
+    var earlier = (1..<all.lowerBound).suffix(statementCountMax)
     while holds.reserved < held, !earlier.isEmpty {
       var (part, found) = (earlier.suffix(512), [BookEntry]())
       earlier = earlier.dropLast(part.count)
@@ -100,7 +139,6 @@ extension Endpoint {
       for entry in found.reversed() { holds.take(entry) }
     }
     statement.openHolds = holds.all
-    return statement
   }
 }
 
@@ -109,6 +147,8 @@ extension BookEntry {
     self.init(
       item.named, of: item.logged.operation, expired: item.logged.expired,
       corrected: item.logged.stamp.correctedNanoseconds, item.moment)
+    // A node shows no other metadata, which could take many times the memory of the rest.
+    metadata = metadata.filter { ["end_to_end_id", "payment_information_id"].contains($0.key) }
     originalReference = String(decoding: item.originalReference ?? [], as: UTF8.self)
   }
 }

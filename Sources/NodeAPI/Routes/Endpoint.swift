@@ -49,6 +49,12 @@ package final class Endpoint: Sendable {
   /// connection.
   var isShort: Bool { roles == [.pay] && !takesMany }
 
+  /// Whether a request waits for a turn in the ``ReadBudget``. The feed takes one for each page
+  /// instead. Probes cost nothing, and a load balancer must not take a busy node for a dead one.
+  var takesTurn: Bool {
+    !hasBody && !["/v1/events", "/ping", "/livez", "/readyz", "/health"].contains(path)
+  }
+
   /// The roles for the documentation.
   var rolesText: String {
     roles == AccessRole.allCases

@@ -83,12 +83,16 @@ extension Endpoint {
           DecimalLine.number($0)
         } ?? 0
       guard let id = SegmentID(fileName: request.name) else { throw .segmentUnknown(request.name) }
-      let bytes: [UInt8]?
-      do throws(ReadProblem) { bytes = try await node.log.bytes(of: id, from: offset) } catch {
-        throw HTTPProblem(error)
+      var answer: HTTPAnswer = try await node.page { () async throws(HTTPProblem) in
+        let bytes: [UInt8]?
+        do throws(ReadProblem) { bytes = try await node.log.bytes(of: id, from: offset) } catch {
+          throw HTTPProblem(error)
+        }
+        guard let bytes else { throw .segmentUnknown(request.name) }
+        return { bytes }
       }
-      guard let bytes else { throw .segmentUnknown(request.name) }
-      return HTTPAnswer(bytes: bytes)
+      answer.contentType = "application/octet-stream"
+      return answer
     },
     Endpoint(
       "POST", "/v1/backups", for: [.backup], "notes a complete backup in this node's metrics"

@@ -24,6 +24,8 @@ package struct HTTPAnswer: Hashable {
   package var closes = false
   /// What follows the body; nil if that is complete.
   package var stream: AnswerStream?
+  /// The server keeps this until the client has taken the body.
+  package var unsent: UnsentBytes?
 
   init(_ status: Int, _ body: [UInt8]) {
     self.status = status
@@ -37,12 +39,6 @@ package struct HTTPAnswer: Hashable {
   package init(text: String) {
     self.init(200, Array(text.utf8))
     contentType = "text/plain; charset=utf-8"
-  }
-
-  /// A binary answer, used for segment files.
-  init(bytes: [UInt8]) {
-    self.init(200, bytes)
-    contentType = "application/octet-stream"
   }
 
   /// Server-sent events. The connection serves no further request.

@@ -1,9 +1,6 @@
 import Bytes
 import Ledger
 
-/// Writes the text of a page that was read.
-typealias PageText = @Sendable () -> [UInt8]
-
 extension Endpoint {
   /// Endpoints for payments and balances.
   static let lists = [
@@ -102,21 +99,6 @@ extension TransactionID {
 extension NodeResources {
   fileprivate func balances(_ query: BalanceQuery) async throws(HTTPProblem) -> BalancePage {
     do { return try await ledger.balances(query) } catch { throw HTTPProblem(error) }
-  }
-
-  /// Answers with the page that `read` returns, or with 503 if too many pages are in progress. Its
-  /// text is written below payments.
-  func page(
-    _ read: () async throws(HTTPProblem) -> PageText
-  ) async throws(HTTPProblem) -> HTTPAnswer {
-    guard pages.enter() else { throw HTTPProblem(ReadProblem.busy(retryAfterSeconds: 1)) }
-    defer { pages.leave() }
-    let write = try await read()
-    do throws(ReadProblem) {
-      return HTTPAnswer(200, try await ledger.belowPayments(write))
-    } catch {
-      throw HTTPProblem(error)
-    }
   }
 
   /// Looks up an id; nil if the node cannot.

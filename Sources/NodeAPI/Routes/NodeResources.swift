@@ -13,9 +13,6 @@ package import Trust
 /// Many tasks may call them at the same time. No call may block a thread, and each must end within
 /// a bounded time.
 package final class NodeResources: Sendable {
-  /// Most pages of payments or balances that are being read or written. Each is kept in memory.
-  static let pageCountMax = 256
-
   /// Identity of this node.
   package let identity: NodeIdentity
   let payments: any PaymentResource
@@ -31,10 +28,10 @@ package final class NodeResources: Sendable {
   let metrics: any MetricsResource
   /// Counts answers for the metrics.
   package let counters: NodeCounters
-  /// System clock, nanoseconds since 1970. Used for the Date field and for new transaction ids.
+  /// Corrected time, nanoseconds since 1970. No route reads the host's own clock.
   package let wallNanoseconds: @Sendable () -> Int64
-  /// Limits the pages of all listeners to ``pageCountMax``.
-  let pages = RequestLimit(pageCountMax)
+  /// Limits the reads of all listeners.
+  let budget: ReadBudget = ReadBudget()
   /// The ledger's currencies, as of the last request with an unknown one.
   let currencies = Mutex(CurrencyList())
 
@@ -101,7 +98,12 @@ extension NodeResources {
       if !isIgnored, !target.query.isEmpty {
         request.query = try QueryText(target.query, known: endpoint.parameters)
       }
-      return try await answerWithPresentRights(request, at: endpoint)
+      guard endpoint.takesTurn else {
+        return try await answerWithPresentRights(request, at: endpoint)
+      }
+      return try await budget.run(in: .request) { () async throws(HTTPProblem) in
+        try await answerWithPresentRights(request, at: endpoint)
+      }
     } catch {
       return HTTPAnswer(error)
     }

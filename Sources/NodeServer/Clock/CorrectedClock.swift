@@ -31,11 +31,13 @@ final class CorrectedClock: Sendable {
     }
   }
 
-  /// Corrected time, seconds since 1970.
-  var seconds: Int64 {
-    let reading = readingIfPublished()?.reading
-    return (reading?.correctedNanoseconds ?? host.now().rawNanoseconds) / 1_000_000_000
+  /// Corrected time, nanoseconds since 1970. While the node starts, it is the host's time.
+  var nanoseconds: Int64 {
+    readingIfPublished()?.reading.correctedNanoseconds ?? host.now().rawNanoseconds
   }
+
+  /// Corrected time, seconds since 1970.
+  var seconds: Int64 { nanoseconds / 1_000_000_000 }
 
   func setLogTime(nanoseconds: Int64) { logNanoseconds.store(nanoseconds, ordering: .relaxed) }
 

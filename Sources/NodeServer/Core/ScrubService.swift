@@ -20,7 +20,7 @@ final class ScrubService: @unchecked Sendable {
   private let pool: NIOThreadPool
   private let storage: StorageQueue<PosixFileSystem>
   private let transport: PeerTransport
-  private let clock: HostClock
+  private let clock: CorrectedClock
   private let counters: NodeCounters
   private let logger: Logger
   private let scrubber: ScrubberBox
@@ -33,7 +33,7 @@ final class ScrubService: @unchecked Sendable {
   /// `pool` must be started. The first pass starts at a random index up to `last`, the log's end.
   init(
     _ settings: NodeSettings, loop: any EventLoop, pool: NIOThreadPool,
-    storage: StorageQueue<PosixFileSystem>, transport: PeerTransport, clock: HostClock,
+    storage: StorageQueue<PosixFileSystem>, transport: PeerTransport, clock: CorrectedClock,
     last: LogIndex, counters: NodeCounters, logger: Logger
   ) {
     self.counters = counters
@@ -47,7 +47,7 @@ final class ScrubService: @unchecked Sendable {
       bytesPerSecond: UInt64(settings[.scrubBytes]),
       pauseNanoseconds: Int64(settings[.scrubPause]) * 1_000_000_000,
       position: LogIndex(UInt64.random(in: 0...last.rawValue)),
-      at: clock.now().monotonicNanoseconds)
+      at: clock.host.now().monotonicNanoseconds)
     scrubber = ScrubberBox(
       SegmentScrubber(PosixFileSystem(), logDirectory: settings.dataDirectory + "/log"))
   }
@@ -85,7 +85,7 @@ final class ScrubService: @unchecked Sendable {
   /// Checks the segment soon. From any thread.
   func suspect(_ segment: SegmentID) { loop.execute { self.plan.suspect(segment) } }
 
-  private var now: Int64 { clock.now().monotonicNanoseconds }
+  private var now: Int64 { clock.host.now().monotonicNanoseconds }
 
   private func carryOut(_ order: ScrubPlan.Order?) {
     switch order {
@@ -141,7 +141,7 @@ final class ScrubService: @unchecked Sendable {
       progress.checkedCount = plan.checkedCount
       progress.repairedCount = plan.repairedCount
       if progress.passCount < plan.passCount {
-        progress.lastPassNanoseconds = clock.now().rawNanoseconds
+        progress.lastPassNanoseconds = clock.nanoseconds
       }
       progress.passCount = plan.passCount
     }

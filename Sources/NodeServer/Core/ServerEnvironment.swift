@@ -93,7 +93,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
       counters: counters)
     scrub = ScrubService(
       settings, loop: loop, pool: pools.background, storage: storage, transport: transport,
-      clock: clock, last: recovered.positions.last?.index ?? .zero, counters: counters,
+      clock: corrected, last: recovered.positions.last?.index ?? .zero, counters: counters,
       logger: logger)
     let met: @Sendable (LogError) -> Void = { [scrub] in scrub.met($0) }
     catchUp = CatchUpReader(

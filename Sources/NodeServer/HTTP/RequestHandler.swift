@@ -77,6 +77,8 @@ final class RequestHandler: ChannelDuplexHandler {
   private var pieces: [[UInt8]] = []
   /// What follows ``pieces``; nil if the answer ends there.
   private var stream: AnswerStream?
+  /// Keeps ``unwritten`` in the budget of reads.
+  private var unsent: UnsentBytes?
   /// Whether the answer goes on when the client has room for it.
   private var isWaitingForRoom = false
   /// Whether the connection is closed after the present answer.
@@ -101,7 +103,8 @@ final class RequestHandler: ChannelDuplexHandler {
   func handlerAdded(context: ChannelHandlerContext) { self.context = context }
 
   func handlerRemoved(context: ChannelHandlerContext) {
-    (self.context, stream) = (nil, nil)
+    (self.context, stream, unsent, unwritten) = (nil, nil, nil, [])
+    if isReading { task?.cancel() }
     endWaiting()
     // A request counts in the limits until its task ends. Otherwise a client that resets its
     // connections could leave any number of requests behind.
@@ -126,6 +129,7 @@ final class RequestHandler: ChannelDuplexHandler {
     switch event {
     case ChannelEvent.inputClosed:
       endWaiting()
+      if isReading { ClientProbe.begin(on: context.channel) }
       accept(.end)
     case is ReaderStalled: cutStream()
     case is ChannelShouldQuiesceEvent:
@@ -400,6 +404,7 @@ extension RequestHandler {
     context.write(wrapOutboundOut(.head(head)), promise: nil)
     if !isHead {
       (unwritten, pieces, stream) = (answer.body[...], answer.pieces.reversed(), answer.stream)
+      unsent = answer.unsent
     }
     exchange?.step = .answer
     writeBody()
@@ -418,7 +423,7 @@ extension RequestHandler {
       while unwritten.isEmpty, let next = pieces.popLast() { unwritten = next[...] }
       context.write(wrapOutboundOut(.body(.byteBuffer(piece))), promise: nil)
     }
-    unwritten = []
+    (unwritten, unsent) = ([], nil)
     if let stream {
       context.flush()
       isWaitingForRoom = !context.channel.isWritable
@@ -438,6 +443,11 @@ extension RequestHandler {
 
 /// Streams and long polls.
 extension RequestHandler {
+  /// Whether the node works on a request that changes nothing, and has not begun its response.
+  private var isReading: Bool {
+    task != nil && stream == nil && ["GET", "HEAD"].contains(exchange?.facts.method)
+  }
+
   private func endWaiting() {
     isWaitingOver = true
     if exchange?.facts.mayWait == true { task?.cancel() }

@@ -191,13 +191,15 @@ package struct LinePlot: Sendable {
   }
 
   private var area: (left: Double, right: Double, top: Double, bottom: Double) {
-    let top: Double = (hasHeading ? Self.top : 12) + (marks.isEmpty ? 0 : 22)
+    let top: Double = (hasHeading ? Self.top : 12) + 13 * Double(markRowCount)
     return (Self.left, size.width - Self.right, top, size.height - Self.bottom)
   }
 
-  /// The labels stand in two rows above the plot. One that has no room remains as a tooltip.
+  private var markRowCount: Int { min(marks.count, 6) }
+
+  /// The labels stand in rows above the plot. One that has no room remains as a tooltip.
   private func drawMarks(_ x: PlotAxis) -> [String] {
-    var rowEnds: [Double] = [0, 0]
+    var rowEnds: [Double] = Array(repeating: 0, count: markRowCount)
     return marks.sorted { $0.range.lowerBound < $1.range.lowerBound }.compactMap { mark in
       guard let from = x.position(of: mark.range.lowerBound), from <= 1,
         let to = x.position(of: mark.range.upperBound), to >= 0

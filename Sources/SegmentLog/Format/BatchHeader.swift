@@ -151,7 +151,7 @@ package struct BatchHeader: Sendable, Hashable {
   package var context: BatchContext {
     BatchContext(
       firstSequence: firstSequence, count: UInt64(count), hash: hash, stamp: stamp,
-      startsSegment: startsSegment)
+      startsSegment: startsSegment, correctedMin: correctedMin)
   }
 }
 

@@ -27,7 +27,7 @@ struct FindCommand: OperatorCommand {
   func perform() async throws {
     let columns = [
       "time", "transaction_id", "type", "code", "sender", "receiver", "amount", "currency",
-      "value_date", "reference",
+      "value_date", "reference", "principal",
     ]
     try await reading.list(
       "operations", "/v1/operations", search.query() + [("order", order.rawValue)], limit: limit,
@@ -69,7 +69,7 @@ struct FindCommand: OperatorCommand {
         ("transaction_id", operation["transaction_id"]), ("type", step["type"] ?? "hidden"),
         ("code", operation["code"]), ("sender", step["sender"] ?? step["account"]),
         ("receiver", step["receiver"]), ("amount", step["amount"]), ("currency", step["currency"]),
-        ("value_date", operation["value_date"]),
+        ("value_date", operation["value_date"]), ("principal", operation["principal"]),
         ("reference", step["reference"] ?? operation["reference"]),
       ])
     }

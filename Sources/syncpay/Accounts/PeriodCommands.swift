@@ -68,6 +68,11 @@ extension Reader {
       var balance = TrialBalance(of: days[0]...days[1])
       (balance.rows, balance.totals) = (all, try rows("totals"))
       balance.sequence = UInt64(clamping: page["sequence"]?.integer ?? 0)
+      (balance.ledger, balance.zone) = (page["ledger"]?.text, page["zone"]?.text)
+      func given(_ name: String) -> String? { filters.first { $0.0 == name }?.1 }
+      (balance.depth, balance.currency) = (given("depth").flatMap { Int($0) }, given("currency"))
+      balance.prefixes =
+        page["filter"]?["prefixes"]?.elements?.compactMap(\.text) ?? [given("prefix") ?? ""]
       if let id = page["closed_by"]?["transaction_id"]?.text {
         balance.closedBy = (id, UInt64(clamping: page["closed_by"]?["sequence"]?.integer ?? 0))
       }
@@ -110,7 +115,8 @@ struct PeriodClose: OperatorCommand {
     commandName: "close", abstract: "Close all days up to one, for good.",
     discussion: """
       Nothing can be dated into a closed day, and it cannot be opened again. The command shows the \
-      trial balance of the days that it closes, and asks first.
+      trial balance of the days that it closes, and asks first. If these figures change meanwhile, \
+      nothing is closed.
 
       Example: syncpay period close --through 2026-11-30
 
@@ -125,15 +131,69 @@ struct PeriodClose: OperatorCommand {
   @Flag(help: "Do not show the trial balance, and do not ask.")
   var yes = false
 
+  @Option(
+    help: ArgumentHelp(
+      "Close only if the figures are still those of the trial balance with this sequence.",
+      valueName: "sequence"))
+  var unchangedSince: UInt64?
+
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
-    if !yes, !operation.dryRun { try await ask() }
-    try await operation.make(
-      "POST", "/v1/periods/close", [("through", .string(through.description))])
+    guard !yes, !operation.dryRun, let shown = try await ask() else {
+      return try await close(unchangedSince: unchangedSince)
+    }
+    // The level is read first, because the ledger can check only figures from after its raise.
+    let (level, present) = try await operation.nodes.read { reader in
+      (
+        try await reader.get("/v1/members")["feature_level"]?.integer ?? 0,
+        try await figures(of: shown.period, reader)
+      )
+    }
+    guard present.rows == shown.rows, present.zone == shown.zone else {
+      show(present)
+      throw CommandFailure(.refused, "the figures have changed meanwhile. Nothing was closed.")
+    }
+    guard level < FeatureLevel.checkedClosings else {
+      return try await close(unchangedSince: min(unchangedSince ?? .max, present.sequence))
+    }
+    // The check would raise the level, after which no node could return to its earlier version.
+    try await close(unchangedSince: unchangedSince)
+    let closed: TrialBalance? = try? await operation.nodes.read {
+      try await figures(of: shown.period, $0)
+    }
+    guard let closed else {
+      return Terminal.complain("warning: the closed figures could not be read and compared.")
+    }
+    guard closed.rows != shown.rows else { return }
+    show(closed)
+    Terminal.complain("warning: the figures changed just before the closing. These were closed.")
   }
 
-  private func ask() async throws {
+  private func close(unchangedSince sequence: UInt64?) async throws {
+    try await operation.make(
+      "POST", "/v1/periods/close",
+      [
+        ("through", .string(through.description)),
+        ("unchanged_since", sequence.map { .number("\($0)") }),
+      ])
+  }
+
+  private func figures(of days: ClosedRange<Day>, _ reader: Reader) async throws -> TrialBalance {
+    try await reader.trialBalance([
+      ("from", "\(days.lowerBound)"), ("through", "\(days.upperBound)"), ("depth", "1"),
+    ])
+  }
+
+  private func show(_ balance: TrialBalance) {
+    let text: String = String(decoding: balance.text(.table), as: UTF8.self)
+    for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
+      Terminal.note(String(line))
+    }
+  }
+
+  /// Returns the figures that the user has confirmed; nil if the days are closed already.
+  private func ask() async throws -> TrialBalance? {
     let balance = try await operation.nodes.read { reader -> TrialBalance? in
       let periods = try await reader.get("/v1/periods")
       let first =
@@ -144,19 +204,14 @@ struct PeriodClose: OperatorCommand {
         throw CommandFailure(
           .refused, "\(through) is not over in the zone of the books. Nothing was closed.")
       }
-      return try await reader.trialBalance([
-        ("from", "\(first)"), ("through", "\(through)"), ("depth", "1"),
-      ])
+      return try await figures(of: first...through, reader)
     }
-    guard let balance else { return }
-    for line in String(decoding: balance.text(.table), as: UTF8.self).split(
-      separator: "\n", omittingEmptySubsequences: false)
-    {
-      Terminal.note(String(line))
-    }
+    guard let balance else { return nil }
+    show(balance)
     Terminal.note("Close all days through \(through)? This cannot be undone. Answer yes or no.")
     guard ["y", "yes"].contains(NameText.trimmed(readLine() ?? "").lowercased()) else {
       throw CommandFailure(.refused, "nothing was closed. Answer yes, or say --yes.")
     }
+    return balance
   }
 }

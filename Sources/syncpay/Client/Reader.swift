@@ -26,13 +26,16 @@ struct Reader: Sendable {
     let policy = RetryPolicy(total: timeout, attempt: timeout / max(nodes.count, 1))
     var rounds = NodeRounds(nodes, policy, silent: silent)
     var reasons: [String] = []
-    while !rounds.isRoundOver, let attempt = await rounds.next() {
+    // A node that is only busy will respond later, so it gets the whole time.
+    var isBusy: Bool = false
+    while !rounds.isRoundOver || exchange(&isBusy, with: false), let attempt = await rounds.next() {
       let node = attempt.node
       let answer: Answer
       do throws(NoAnswer) {
         answer = try await rounds.send(request, attempt, with: client)
       } catch {
-        reasons.append("\(node.name): \(error.reason)")
+        let reason: String = "\(node.name): \(error.reason)"
+        if !reasons.contains(reason) { reasons.append(reason) }
         continue
       }
       if answer.isSuccess, answer.body != nil { return answer }
@@ -40,6 +43,8 @@ struct Reader: Sendable {
       guard answer.isWorthRetrying || answer.isSuccess || !answer.isOfNode else {
         throw CommandFailure(.refused, "\(node.name): \(answer.sentence)")
       }
+      if ["index_building", "overloaded"].contains(answer.body?["code"]?.text) { isBusy = true }
+      reasons.removeAll { $0.hasPrefix("\(node.name): ") }
       reasons.append("\(node.name): " + (answer.isSuccess ? "not JSON" : answer.sentence))
     }
     throw CommandFailure(

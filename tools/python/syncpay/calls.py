@@ -358,16 +358,24 @@ class Calls:
         start: Time | None = None,
         end: Time | None = None,
         order: Literal["asc", "desc"] = "desc",
+        includes: Sequence[str] = (),
+        value_date_from: Day | None = None,
+        value_date_through: Day | None = None,
     ) -> Listing[Event]:
         """The logged operations that pass all given filters, also rejected ones.
 
         Texts match exactly. A group matches by its members too, and an applied capture, void or
         refund by the texts of its hold or payment. `original` is the id of that hold or payment.
+        `includes` is like `types`, and also matches members. Both value dates are inclusive.
         """
+        included = includes if isinstance(includes, str) else ",".join(includes)
         wanted = types if isinstance(types, str) else ",".join(types)
         return self._pages(
             "/v1/operations", Event.read, reference=reference, original=original, account=account,
             currency=currency, type=wanted or None, status=status, order=order,
+            includes=included or None,
+            value_date_from=day_text(value_date_from) if value_date_from else None,
+            value_date_through=day_text(value_date_through) if value_date_through else None,
             **{"from": _time(start), "to": _time(end)}, **_pairs(metadata),
         )  # fmt: skip
 

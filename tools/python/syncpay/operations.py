@@ -249,6 +249,10 @@ def define_currency(currency: str, decimals: int) -> Operation:
     return _make("define_currency", currency=currency, decimals=decimals)
 
 
-def close_period(through: Day) -> Operation:
-    """Closes all days up to and including one, for good."""
-    return _make("close_period", through=day_text(through))
+def close_period(through: Day, *, unchanged_since: int | None = None) -> Operation:
+    """Closes all days up to and including one, for good.
+
+    With `unchanged_since`, it is rejected unless the figures are still those of the trial balance
+    with this `sequence`.
+    """
+    return _make("close_period", through=day_text(through), unchanged_since=unchanged_since)

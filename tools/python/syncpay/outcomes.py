@@ -15,6 +15,7 @@ CODES = {1: "applied", 2: "duplicate"} | dict(enumerate((
     "hold_unknown", "hold_captured", "hold_voided", "hold_expired", "amount_too_precise",
     "above_hold", "payment_unknown", "above_refundable", "holds_full", "holds_open",
     "check_failed", "currencies_full", "period_closed", "period_not_over", "zone_differs",
+    "period_changed",
 ), 16))  # fmt: skip
 TYPES = ("payment", "hold", "capture", "void", "expiry", "refund")
 

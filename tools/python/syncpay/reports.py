@@ -1,6 +1,6 @@
 """What reads return, other than accounts and events. `fields` has everything that the node said."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, field
 from datetime import date, datetime
 from decimal import Decimal
 
@@ -143,10 +143,16 @@ class TrialBalanceRow:
     received: Decimal
     sent: Decimal
     closing: Decimal
+    # The debit and the credit balances of its accounts, each added up; None before 1.4.0.
+    closing_debit: Decimal | None = field(default=None, compare=False)
+    closing_credit: Decimal | None = field(default=None, compare=False)
 
     @classmethod
     def read(cls, given: Fields) -> "TrialBalanceRow":
-        sums = (exact(given[name]) for name in ("opening", "received", "sent", "closing"))
+        sums = [exact(given[name]) for name in ("opening", "received", "sent", "closing")]
+        sums += (
+            exact(given[name]) for name in ("closing_debit", "closing_credit") if name in given
+        )
         return cls(given.get("name"), given["currency"], *sums)
 
 
@@ -158,11 +164,15 @@ class TrialBalance:
     totals: tuple[TrialBalanceRow, ...]
     is_final: bool
     sequence: int
+    ledger: str | None = field(default=None, compare=False)
+    zone: str | None = field(default=None, compare=False)
 
     @classmethod
     def read(cls, given: Fields) -> "TrialBalance":
         rows, totals = (tuple(map(TrialBalanceRow.read, given[key])) for key in ("rows", "totals"))
-        return cls(rows, totals, given["final"], given["sequence"])
+        return cls(
+            rows, totals, given["final"], given["sequence"], given.get("ledger"), given.get("zone")
+        )
 
 
 @dataclass(frozen=True)

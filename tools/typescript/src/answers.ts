@@ -163,9 +163,14 @@ export interface TrialBalanceRow {
   received: Decimal;
   sent: Decimal;
   closing: Decimal;
+  /** The debit and the credit balances of its accounts, each added up. */
+  closing_debit?: Decimal;
+  closing_credit?: Decimal;
 }
 
 export interface TrialBalance {
+  ledger?: string | null;
+  zone?: string;
   rows: TrialBalanceRow[];
   totals: TrialBalanceRow[];
   /** Whether its days are closed, so that it never changes. */

@@ -40,6 +40,11 @@ export interface Search extends CallOptions, Period {
   account?: string;
   currency?: string;
   type?: string | readonly string[];
+  /** Like `type`, and a group also matches by the types of its members. */
+  includes?: string | readonly string[];
+  /** The first and the last value date that the client gave, both inclusive. */
+  value_date_from?: string;
+  value_date_through?: string;
   status?: "applied" | "rejected";
 }
 

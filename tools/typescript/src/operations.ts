@@ -19,7 +19,7 @@ const fieldNames: Record<string, string | undefined> = {
   open_account: terms,
   change_account: `${terms} state expected_version`,
   define_currency: "currency decimals",
-  close_period: "through",
+  close_period: "through unchanged_since",
 };
 
 /**
@@ -203,8 +203,11 @@ export function defineCurrency(fields: { currency: string; decimals: number }): 
   return make("define_currency", fields, arguments[1]);
 }
 
-/** Closes all days up to and including one, for good. */
-export function closePeriod(fields: { through: string }): Operation {
+/**
+ * Closes all days up to and including one, for good. With `unchanged_since`, it is rejected unless
+ * the figures are still those of the trial balance with this `sequence`.
+ */
+export function closePeriod(fields: { through: string; unchanged_since?: number }): Operation {
   return make("close_period", fields, arguments[1]);
 }
 

@@ -1,0 +1,95 @@
+package import Bytes
+
+/// How far back money was booked after a given event. With it the ledger can reject a closing
+/// whose figures have changed since its client saw them, although it keeps no sums by day.
+///
+/// It never misses a change. It may report one falsely for an event that is more than two days old,
+/// or if a batch moves money and also has another event that was stamped before midnight.
+package struct RecentBookings: Hashable, Sendable {
+  /// Days begin at a full quarter of an hour in every present zone.
+  private static let quarterNanoseconds: Int64 = 900_000_000_000
+
+  /// The value dates of the operations that moved money.
+  private var days: SuffixMinimum
+  /// The earliest times in the batches that moved money, in quarters of an hour.
+  private var quarters: SuffixMinimum
+
+  /// Up to this event, anything may have been booked on any day.
+  init(unknownThrough sequence: EventSequence) {
+    (days, quarters) = (SuffixMinimum(at: sequence), SuffixMinimum(at: sequence))
+  }
+
+  package mutating func note(valueDate: Day, at sequence: EventSequence) {
+    days.append(UInt32(valueDate.number), at: sequence, countMax: 512)
+  }
+
+  /// `time`: corrected time, nanoseconds since 1970.
+  package mutating func note(time: Int64, at sequence: EventSequence) {
+    quarters.append(UInt32(clamping: time / Self.quarterNanoseconds), at: sequence, countMax: 256)
+  }
+
+  /// Whether an event after `sequence` may have changed the days up to the last one of a closing.
+  package func mayHaveChanged(_ closing: ClosePeriod, after sequence: EventSequence) -> Bool {
+    if let day = days.minimum(after: sequence), day <= closing.through.number { return true }
+    guard let quarter = quarters.minimum(after: sequence) else { return false }
+    let time: Int64 = Int64(clamping: Int128(quarter) * Int128(Self.quarterNanoseconds))
+    return closing.zone.day(at: time) <= closing.through
+  }
+
+  /// For the days and then the quarters: a varint count, and so many u32 values with u64 sequences.
+  func encode(into writer: inout ByteWriter) {
+    for part in [days, quarters] {
+      writer.varint(UInt64(part.earlier.count + 1))
+      for mark in part.earlier + [part.last] {
+        writer.integer(mark.value)
+        writer.integer(mark.sequence.rawValue)
+      }
+    }
+  }
+
+  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    days = try SuffixMinimum(from: &reader, in: bytes)
+    quarters = try SuffixMinimum(from: &reader, in: bytes)
+  }
+}
+
+/// The least of the values that were appended after a given event.
+private struct SuffixMinimum: Hashable, Sendable {
+  struct Mark: Hashable, Sendable {
+    var value: UInt32
+    let sequence: EventSequence
+  }
+
+  /// The values that are less than all later ones, in order.
+  private(set) var earlier: [Mark] = []
+  /// It changes with nearly every batch, which must not copy the array.
+  private(set) var last: Mark
+
+  init(at sequence: EventSequence) { last = Mark(value: 0, sequence: sequence) }
+
+  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    for _ in 0..<(try reader.varint(in: bytes)) {
+      let value: UInt32 = try reader.integer(UInt32.self, in: bytes)
+      earlier.append(
+        Mark(value: value, sequence: EventSequence(try reader.integer(UInt64.self, in: bytes))))
+    }
+    guard let mark = earlier.popLast() else {
+      throw .invalidField("facts.bookings", offset: reader.offset)
+    }
+    last = mark
+  }
+
+  /// Beyond `countMax` marks the two oldest become one, which can only lower a minimum.
+  mutating func append(_ value: UInt32, at sequence: EventSequence, countMax: Int) {
+    if last.value < value { earlier.append(last) }
+    while let mark = earlier.last, mark.value >= value { earlier.removeLast() }
+    last = Mark(value: value, sequence: sequence)
+    guard earlier.count > countMax else { return }
+    let oldest: Mark = earlier.removeFirst()
+    earlier[0].value = oldest.value
+  }
+
+  func minimum(after sequence: EventSequence) -> UInt32? {
+    (earlier + [last]).first { $0.sequence > sequence }?.value
+  }
+}

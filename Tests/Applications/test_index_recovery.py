@@ -1,0 +1,132 @@
+"""Whatever happens to the files of the index, a response is right or an error that goes away."""
+
+import os
+import random
+import shutil
+import signal
+from decimal import Decimal
+
+from conftest import eventually, operate, payment, size
+from test_final_figures import read
+
+
+class Books:
+    def __init__(self, cluster):
+        self.cluster, self.count, self.folder = cluster, 0, cluster.directory / "node0/index"
+
+    def pay(self):
+        names = (f"c/{n}" for n in range(self.count, self.count + 10))
+        operate(
+            self.cluster.http(),
+            [payment("bank", name, "7", value_date="2024-03-05", reference="r") for name in names],
+        )
+        self.count += 10
+
+    def check(self):
+        with self.cluster.http() as http:
+            assert (
+                Decimal(read(http, "/v1/accounts/bank", on="2024-03-31")["sent"]) == 7 * self.count
+            )
+            rows = read(http, "/v1/trial-balance", prefix="c/", limit=10000)["rows"]
+            assert [row["closing"] for row in rows] == ["7.00"] * self.count
+            assert (
+                len(
+                    read(http, "/v1/movements", account="bank", through="2024-03-31", limit=10000)[
+                        "movements"
+                    ]
+                )
+                == self.count
+            )
+            for name in "c/0", f"c/{self.count - 1}":
+                assert (
+                    len(read(http, "/v1/operations", reference="r", account=name)["operations"])
+                    == 1
+                )
+
+    def restart(self, number):
+        self.cluster.processes[0].end(number)
+        self.cluster.restart()
+
+
+def test_flipped_bits_in_any_file_of_a_running_node(start):
+    books, rng, hit = Books(start(1)), random.Random(94), set()
+    for _ in range(size(120, quick=30)):
+        for _ in range(2):
+            books.pay()
+            books.check()
+        path = rng.choice(sorted(books.folder.iterdir()))
+        hit.add(path.name)
+        with open(path, "r+b") as file:
+            data = file.read()
+            # Most of a file is zeros and outdated pages.
+            used = [place for place in range(max(0, len(data) - 60000), len(data)) if data[place]]
+            for place in rng.sample(rng.choice([used, used, range(100)]), rng.choice([1, 5])):
+                file.seek(place)
+                file.write(bytes([data[place] ^ 1 << rng.randrange(8)]))
+        if number := rng.choice([None, None, signal.SIGTERM, signal.SIGKILL]):
+            books.restart(number)
+        books.check()
+    assert hit == {"books.sqlite", "books.sqlite-wal"} and "made again" in books.cluster.said()
+
+
+def test_lost_and_emptied_files(start):
+    books = Books(start(1))
+    for name in "books.sqlite", "books.sqlite-wal":
+        for harm in (
+            os.remove,
+            lambda path: os.truncate(path, 0),
+            lambda path: shutil.rmtree(path.parent),
+        ):
+            books.pay()
+            books.check()
+            harm(books.folder / name)
+            books.check()
+
+
+def test_a_crash_in_a_checkpoint_needs_the_whole_write_ahead_log(start):
+    books = Books(start(1))
+    for lost in 0, 1:
+        books.pay()
+        books.check()
+        books.cluster.kill(0)
+        log = books.folder / "books.sqlite-wal"
+        (books.folder / "books.sqlite-checkpoint").write_text(str(log.stat().st_size // 4120))
+        os.truncate(log, log.stat().st_size - lost)
+        books.cluster.restart()
+        books.check()
+        assert books.cluster.said().count("made again") == lost
+
+
+def test_below_the_reserve_it_serves_what_it_has_and_does_not_grow(start):
+    cluster = start(1)
+    books = Books(cluster)
+    books.pay()
+    books.check()
+    cluster.processes[0].end(signal.SIGTERM)
+    cluster.settings = [
+        f"storage.reserve_bytes={min(shutil.disk_usage(books.folder).free * 3, 1 << 40)}"
+    ]
+    cluster.start(0)
+    eventually(lambda: (found := cluster.ask("/readyz")) and "disk" in found.text)
+    books.check()
+    shutil.rmtree(books.folder)
+    eventually(lambda: "disk is full" in cluster.said())
+    assert cluster.ask("/v1/periods").json()["code"] == "index_building"
+    assert sum(path.stat().st_size for path in books.folder.iterdir()) == 0
+
+
+def test_an_index_that_is_ahead_of_the_ledger_gives_no_partial_page(start):
+    cluster = start(3)
+    books = Books(cluster)
+    books.pay()
+    books.check()
+    books.pay()
+    read(cluster.http(), "/v1/periods")
+    for n in range(3):
+        cluster.kill(n)
+    cluster.start(0)
+    page = eventually(lambda: cluster.ask("/v1/movements?account=bank&consistency=local")).json()
+    assert "code" in page or Decimal(page["closing"]) == -7 * len(page["movements"])
+    cluster.start(1)
+    books.check()
+    assert "made again" not in cluster.said()
