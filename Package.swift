@@ -264,7 +264,7 @@ let package = Package(
     tests(
       "PaymentFilesTests",
       ["HostFiles", "Ledger", "PaymentFiles", "SegmentLog"]),
-    tests("ReconciliationTests", ["LedgerRecords", "PaymentFiles", "Reconciliation"]),
+    tests("ReconciliationTests", ["Bytes", "LedgerRecords", "PaymentFiles", "Reconciliation"]),
     tests("CertificatesTests", ["Certificates", "Bytes", x509]),
     tests("TimelineTests", ["Bytes", "HybridTime", "Timeline"]),
     tests(

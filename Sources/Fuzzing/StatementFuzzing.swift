@@ -6,6 +6,10 @@ import Reconciliation
 enum StatementFuzzing {
   static func run(_ bytes: [UInt8]) {
     _ = try? DecidedMatch.all(in: FileInput(bytes))
+    if let layout = try? BankFileOptions(layout: FileInput(bytes)) {
+      _ = read(FileInput(seeds[5]), layout)
+      _ = layout.layoutText
+    }
     var numbered = BankFileOptions()
     (numbered.columns, numbered.dateOrder) = ([.date: "1", .amount: "2"], .mdy)
     for options in [BankFileOptions(), numbered] {
@@ -86,6 +90,7 @@ enum StatementFuzzing {
     1;02.01.26;;b;;2;1.001,50\n;;;Anfangssaldo;;;999,50\n
     """,
     "Date,Amount,Type,Status\n01/13/2026,$5,debit,Posted\n01/14/2026,(2.50) CR,credit,Pending\n",
+    "#\ncolumn sign=Type\nsigns column\nword debit=x\nwritten fee=negative\ndate-order mdy\n",
     "bank_id;ledger_id;note\n20260102-0123456789;'-a#1;\n;b;why\n",
   ].map { Array($0.utf8) }
 }

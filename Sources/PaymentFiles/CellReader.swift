@@ -133,7 +133,7 @@ struct CellReader {
   private func amount(_ cell: Cell?, in code: String) throws(FileFault) -> Cell? {
     guard let cell, !cell.isBlank else { return nil }
     guard cell.isText else { return cell }
-    guard let amount = AmountText(cell.bytes) ?? Self.amount(cell.bytes, beside: code) else {
+    guard let amount = AmountText(AmountText.text(cell.bytes, without: code)) else {
       throw FileFault("the amount \(cell.bytes.shown) is not a number: write it like 1250.50.")
     }
     if let evidence, let own = amount.mark, own != evidence.mark {
@@ -143,13 +143,6 @@ struct CellReader {
     }
     let decimals = options.currencies[code: code.utf8]?.exponent
     return Cell(bytes: try amount.number(in: code, decimals: decimals, mark: mark))
-  }
-
-  /// An amount beside a code that has digits itself: `2.5 ERC20`.
-  private static func amount(_ text: [UInt8], beside code: String) -> AmountText? {
-    let words = text.split(separator: UInt8(ascii: " "))
-    let rest = words.filter { !$0.elementsEqual(code.utf8) }
-    return words.count == 2 && rest.count == 1 ? AmountText(Array(rest[0])) : nil
   }
 }
 

@@ -22,6 +22,9 @@ package struct Reconciliation {
     /// What it adds to the bank's balance on the way to the ledger's.
     var difference: Int128 = 0
 
+    /// Of a batch whose other parts were booked from proposals.
+    var lackingParts: [(amount: Int128, details: BankDetails)] = []
+
     var isExplained: Bool { status == .matched || !note.isEmpty }
   }
 
@@ -43,6 +46,11 @@ package struct Reconciliation {
   private(set) var items: [Item] = []
   private(set) var remainder = Remainder()
   private(set) var problems: [String]
+  /// The ledger's entries without a match or a note, and what ``Matcher/carried`` is without them.
+  private(set) var unmatched:
+    (entries: [Int], proposed: [ProposedEntries.Payment], carried: Int128?) = ([], [], nil)
+  /// Nil unless payments were proposed.
+  package var withheld: [Proposal.Withheld]?
   /// Whether the other sign would match far better.
   package private(set) var isSignDoubtful = false
 
@@ -62,15 +70,41 @@ package struct Reconciliation {
     problems += decisions.problems
     var proposed = ProposedEntries(
       ProposalID(account: mirror.name, currency: bank.currency), &matcher)
-    matcher.matchIDs()
-    decisions.bookedEarlier += proposed.match(&matcher).map { ($0, MatchReason.proposed.rawValue) }
-    for (entry, _) in decisions.bookedEarlier {
-      matcher.carried = matcher.carried.map { $0 + ledger[entry].amount }
+    matcher.carry(decisions.bookedEarlier.map(\.0))
+    // A second pass is needed only if an earlier entry could be linked.
+    let start = ledger.first?.date ?? .last < bank.days.lowerBound ? (matcher, proposed) : nil
+    match(&matcher, &proposed)
+    var repeats: [Int: Int] = [:]
+    if let start, case let twice = matcher.linkedTwice, !twice.isEmpty {
+      var links: Links = matcher.links
+      let roots = Dictionary(twice.map { (links.root(of: bank.items.count + $0), $0) }) { $1 }
+      for item in bank.items.indices { repeats[item] = roots[links.root(of: item)] }
+      (matcher, proposed) = start
+      for entry in twice { matcher.setAside(entry: entry) }
+      match(&matcher, &proposed)
     }
-    matcher.matchRest()
-    proposed.matchRest(&matcher)
+    decisions.bookedEarlier += proposed.bookedEarlier(matcher).map {
+      ($0, MatchReason.proposed.rawValue)
+    }
+    let hasNoNote: (Int) -> Bool = { decisions.notes[bank.items.count + $0] == nil }
+    unmatched = (
+      matcher.openEntries.filter(hasNoNote), proposed.payments.filter { hasNoNote($0.entries[0]) },
+      matcher.carried
+    )
     collect(&matcher, decisions)
+    for place in items.indices where items[place].status == .onlyAtBank {
+      guard let entry = repeats[items[place].bank[0]] else { continue }
+      items[place].why = "may be paid twice: the opening balance includes \(ledger[entry].id)"
+    }
     checkSign(&matcher)
+  }
+
+  private func match(_ matcher: inout Matcher, _ proposed: inout ProposedEntries) {
+    matcher.matchIDs()
+    proposed.match(&matcher, bank)
+    proposed.matchChanged(&matcher, bank)
+    matcher.matchRest()
+    proposed.matchInTransit(&matcher)
   }
 
   /// The ledger's balance at the end of the period.
@@ -113,6 +147,11 @@ package struct Reconciliation {
     items = groups.all.map { _, group in
       var item = judged(group.item, group.reasons)
       if item.bank.isEmpty, let why = explained[item.ledger[0]] { item.bookEarlier(why) }
+      guard item.status == .different, group.reasons == [.proposed] else { return item }
+      let parts = matcher.probes[matcher.probe(ofItem: item.bank[0])...]
+        .prefix { $0.item == item.bank[0] }.filter { !$0.isLinked && $0.amount ?? 0 != 0 }
+        .map { (amount: $0.amount ?? 0, details: $0.details) }
+      if parts.reduce(0, { $0 - $1.amount }) == item.difference { item.lackingParts = parts }
       return item
     }
     if let opening = bank.opening, let closing = bank.closing {
@@ -123,7 +162,10 @@ package struct Reconciliation {
         remainder.bookedLater -= ledger[entry].amount
       }
     }
-    if bank.closing != nil { explainOpening(open: matcher.openEntries, decisions.notes) }
+    if bank.closing != nil {
+      let open: [Int] = matcher.openEntries + unmatched.proposed.flatMap(\.entries)
+      explainOpening(open: open.sorted(), decisions.notes)
+    }
     items = items.map { (date(of: $0), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
   }
 

@@ -10,7 +10,7 @@ from decimal import Decimal
 
 import bank
 import pytest
-from conftest import BIN, ENVIRONMENT, group, operate, payment, run
+from conftest import BIN, ENVIRONMENT, ROOT, group, operate, payment, run
 
 NOVEMBER = "--from=2025-11-01", "--through=2025-11-30"
 SEEDS = range(int(os.environ.get("SYNCPAY_SEEDS", "2")))
@@ -239,3 +239,56 @@ def test_pages_of_movements_have_each_entry_once_while_payments_go_on(guarded):
     assert http.get("/v1/movements", params=query | cursor | {"account": "shop"}).status_code == 400
     other = node.client("other", "read:balance=shop")
     assert other.get("/v1/movements", params=query).status_code == 403
+
+
+def test_a_layout_is_written_once_and_reads_the_next_file(start, tmp_path):
+    cluster, file, layout = start(1), tmp_path / "bank.csv", tmp_path / "bank.layout"
+    operate(cluster.http(), [mirrored(900, "2025-10-01", "capital")])
+    file.write_text("Day;Sum;Way;Balance\n13/10/2025;1,50;Sent;9,00\n")
+    words = "reconcile", "--show", file, "--column=date=Day", "--column=amount=Sum"
+    words += "--column=sign=Way", f"--write-layout={layout}"
+    assert "--word 'debit=sent'" in cli(cluster, *words, status=64)
+    cli(cluster, *words, "--word=debit=Sent")
+    layout.write_text(layout.read_text(), encoding="utf-16", newline="\r\n")
+    file.write_text("Day;Sum;Way;Balance\n03/11/2025;1.000;Sent;-991\nTotal;1.000;;\n")
+    report = reconcile(cluster, file, "--layout", layout, "--propose", tmp_path / "fees")
+    assert (report["left_out"]["total"], report["withheld"]) == (1, [])
+    [row] = csv.DictReader((tmp_path / "fees").open())
+    assert (row["receiver"], row["amount"], row["value_date"]) == ("bank", "1000.00", "2025-11-03")
+
+
+def test_a_payment_file_is_paid_in_the_currency_that_it_names(start, tmp_path):
+    cluster, file = start(1), tmp_path / "payouts.csv"
+    for code in "ETH", "USD1":
+        cluster.http().post("/v1/currencies", json={"currency": code, "decimals": 4})
+
+    def pay(id, title, amount, *words, **more):
+        file.write_text(f"transaction_id,sender,receiver,{title}\n{id},a,b,{amount}\n")
+        return cli(cluster, "pay", "--file", file, f"--column=amount={title}", *words, **more)
+
+    assert "2.5000 ETH" in pay("a", "amount_eth", "2.5")
+    assert "2.5000 USD1" in pay("b", "Amount (USD1)", "2.5")
+    assert "'STETH'" in pay("c", "Amount (stETH)", "2.5", status=64)
+    assert "may be in the currency USD1" in pay("d", "amount", "USD1 250.75", status=64)
+    assert " 250.7500 USD1" in pay("d", "amount", "USD1 250.75", "--currency=USD1")
+
+
+def test_recorded_proposals_exports_and_rows_are_recognized(start, tmp_path):
+    cluster, recorded = start(1), ROOT / "Tests/Applications/recorded"
+    http = cluster.http()
+    operate(http, json.loads((recorded / "operations.json").read_text()))
+    words = "--propose", tmp_path / "proposal.csv"
+    reconcile(cluster, recorded / "statement.csv", *words)
+    assert words[1].read_text() == (recorded / "proposal.csv").read_text()
+    for name in "proposal.csv", "transfers.xml":
+        cli(cluster, "pay", "--file", recorded / name)
+    assert reconcile(cluster, recorded / "statement.csv", *words)["explained"]
+    before = http.get("/v1/accounts").json()["accounts"]
+    # A spreadsheet has dropped the columns that mark an export, and no id ends with /0.
+    with open(tmp_path / "export.csv", "w") as cut:
+        csv.writer(cut).writerows(row[:6] for row in csv.reader((recorded / "export.csv").open()))
+    for folder in recorded, tmp_path:
+        cli(cluster, "pay", "--file", folder / "export.csv")
+    assert http.get("/v1/accounts").json()["accounts"] == before
+    other = (recorded / "transfers.xml").read_text().replace("BBAN", "BGNR", 1)
+    assert "scheme" in cli(cluster, "pay", "--file", "-", input=other, status=64)

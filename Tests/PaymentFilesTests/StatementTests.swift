@@ -215,6 +215,18 @@ private func cut(_ text: String, _ count: Int) -> String { String(text.dropLast(
       ])
   }
 
+  @Test func `BAI2 may have a comma before the slash`() {
+    #expect(shown(bai2("03,7,,010,5,,,/\n88,015,5,,,/\n49,10,3/")) == "7 JPY 5 [] 5")
+  }
+
+  @Test func `OFX says what it cannot compare`() throws {
+    #expect(shown(ofx("<INCOME><TOTAL>12.30</INCOME>")).contains("investment transactions"))
+    let entry = "<STMTTRN><TRNTYPE>DEBIT<DTPOSTED>20260102<TRNAMT>1"
+    #expect(shown(ofx(entry)).contains("--signs amount"))
+    let early = ofx(entry).replacing("-7", with: "-7<DTASOF>20260101")
+    #expect(try statements(Array(early.utf8))[0].isClosingOfOtherDay)
+  }
+
   @Test func `stated counts are checked`() {
     let summary = "<TxsSummry><TtlNtries><NbOfNtries>2</NbOfNtries></TtlNtries></TxsSummry>"
     #expect(shown(camt(summary + entry(sum("1")))).hasSuffix("it counts 2 entries, and has 1."))
@@ -246,6 +258,8 @@ private func cut(_ text: String, _ count: Int) -> String { String(text.dropLast(
     (cut(camt(""), 9), "cut off"), ("<Document xmlns='pain.001'/>", "no camt"),
     ("<!DOCTYPE a><a/>", "DOCTYPE"), (cut(mt940(":61:260102C1,NTRF"), 22), "cut off"),
     (mt940(":61:260132C1,NTRF"), "no date"),
+    (":20:A\n:25:1\n:34F:EUR0,\n:61:260102D12,5", "cut off"),
+    (cut(mt940(":61:260102C1,NTRF"), 5), "cut off"),
     (mt940(":61:260102X1,NTRF"), "neither a debit nor a credit"),
     (mt940(":61:260102C1234567890123456789,NTRF"), "more than 18 digits"),
     (cut(bai2("03,7,,/\n49,0,2/"), 11), "cut off"),

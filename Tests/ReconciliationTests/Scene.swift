@@ -38,6 +38,12 @@ struct Scene {
     _ files: String..., ledger: [Movement], opening: Int = 0, closed: Int? = nil,
     decided: String = ""
   ) throws {
+    try self.init(files: files, ledger: ledger, opening: opening, closed: closed, decided: decided)
+  }
+
+  init(
+    files: [String], ledger: [Movement], opening: Int = 0, closed: Int? = nil, decided: String = ""
+  ) throws {
     var read = StatementFiles(BankFileOptions())
     for (place, file) in files.enumerated() {
       try read.read(FileInput(Array(file.utf8)), named: "f\(place)")

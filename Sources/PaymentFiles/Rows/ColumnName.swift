@@ -53,7 +53,7 @@ struct ColumnName {
     mayChangeEffect =
       isUnread && (simple == "status" || PaymentField.changesEffect(name, HoldOperation.name))
     today = isUnread && Self.dateNames.contains(simple) ? options.today : nil
-    unit = fields.contains(.amount) ? AmountUnit(name) : nil
+    unit = fields.contains(.amount) ? AmountUnit(name, currencies: options.currencies) : nil
     isSequence = isAdded && simple == "sequence"
   }
 

@@ -40,6 +40,11 @@ struct CreditTransferFields {
   private static let banks = [
     "BICFI", "BIC", "ClrSysMmbId/MmbId", "ClrSysMmbId/Id", "ClrSysMmbId/Prtry",
   ].map { "FinInstnId/" + $0 }
+  /// The ways to say what kind of number an account has.
+  private static let schemes: [String] = [
+    "Id/Othr/SchmeNm/Cd", "Id/Othr/SchmeNm/Prtry", "Prxy/Tp/Cd", "Prxy/Tp/Prtry",
+  ]
+  private static let issuer: String = "Id/Othr/Issr"
   /// The parts of a reference, in its order.
   static let remittance = [
     "Strd/CdtrRefInf/Ref", "Strd/CdtrRefInf/CdtrRef", "Strd/RfrdDocInf/Nb",
@@ -48,9 +53,13 @@ struct CreditTransferFields {
   /// The paths that it reads, except those of ``remittance``.
   static let paths =
     ["Dbtr", "Cdtr"].flatMap { party in
-      numbers.map { "\(party)Acct/\($0)" } + banks.map { "\(party)Agt/\($0)" }
+      paths(of: party)
     }
     + ["GrpHdr/MsgId", "GrpHdr/CreDtTm", "PmtInfId", "PmtId/EndToEndId"]
+
+  private static func paths(of party: String) -> [String] {
+    (numbers + schemes + [issuer]).map { "\(party)Acct/\($0)" } + banks.map { "\(party)Agt/\($0)" }
+  }
 
   private let ignored: [String]
   private let allowsSimilarNames: Bool
@@ -164,20 +173,30 @@ struct CreditTransferFields {
     if let iban = IBAN(written), form == Self.numbers[0] || iban.isValid {
       return (iban.compact, written)
     }
+    // All that tells two accounts with one number apart.
+    var marks: [(kind: UInt8, name: String, code: [UInt8])] = []
     for (kind, path) in Self.banks.enumerated() {
       guard let given = texts["\(party)Agt/\(path)"], !given.isEmpty else { continue }
       // The rest of a BIC names a branch.
       let code = kind < 2 ? Array(given.prefix(8)) : given.filter { !$0.isBlank && $0 != 0x2d }
-      let key = [kind < 2 ? 0 : 1] + written
+      marks.append((kind < 2 ? 0 : 1, "is at the bank", code))
+    }
+    let scheme: [UInt8]? = Self.schemes.filter { $0.first == form.first }
+      .compactMap { texts["\(party)Acct/\($0)"] }.first
+    let usual: String = ["Id/Othr/Id", "Id/BBAN"].contains(form) ? "BBAN" : form
+    marks.append((2, "has the scheme", Array((scheme?.text.uppercased() ?? usual).utf8)))
+    if let code = texts["\(party)Acct/\(Self.issuer)"] { marks.append((3, "has the issuer", code)) }
+    for (kind, name, code) in marks {
+      let key: [UInt8] = [kind] + written
       guard let first = firstBanks[key] else {
         firstBanks[key] = (code, line)
         continue
       }
       guard first.code != code else { continue }
       let text =
-        "line \(line): the account \(written.shown) is at the bank \(code.shown), and in line"
-        + " \(first.line)"
-        + " at \(first.code.shown). The ledger has one account for both."
+        "line \(line): the account \(written.shown) \(name) \(code.shown), and in line"
+        + " \(first.line) \(kind < 2 ? "at " : "")\(first.code.shown)."
+        + " The ledger has one account for both."
       guard allowsSimilarNames else {
         throw FileFault(
           text + " Write IBANs or the bank's code into the numbers, or say --allow-similar-names.")

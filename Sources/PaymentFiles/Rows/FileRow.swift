@@ -86,7 +86,7 @@ struct FileRow: Sendable {
   /// Takes what the name of the amount's column says of the currency.
   mutating func take(_ unit: AmountUnit?) throws(FileFault) {
     guard let unit else { return }
-    symbol = unit.symbol
+    symbol = unit.symbol ?? unit.unknownCode
     guard let code = unit.code else { return }
     guard let given = currency, !given.isBlank, given.trimmed.text.uppercased() != code else {
       return currency = Cell(bytes: Array(code.utf8))

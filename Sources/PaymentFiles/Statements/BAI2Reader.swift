@@ -141,7 +141,12 @@ struct BAI2Reader {
     (opened.currency, opened.through) = (own.isEmpty ? currency : own.text, day)
     (statement, control) = (opened, .zero)
     counts.accounts += 1
-    while !record.rest.isEmpty {
+    while let rest = record.rest.last {
+      // A comma before the slash ends the line's last group, and does not begin one.
+      guard rest.contains(where: { !$0.isBlank && $0 != UInt8(ascii: ",") }) else {
+        record.rest.removeLast()
+        continue
+      }
       let (type, amount) = (record.next().wholeNumber, try amount(record.next(), record.line))
       _ = (record.next(), try record.funds())
       control += amount ?? .zero

@@ -6,7 +6,7 @@ package struct BankAmount: Hashable, Sendable, AdditiveArithmetic {
   private static let wholeDigitCountMax = 18
 
   /// In 10^−``decimals``. The limits leave room for the sum of 100 million amounts.
-  private var units: Int128
+  package private(set) var units: Int128
 
   package static let zero = BankAmount(units: 0)
 

@@ -29,6 +29,17 @@ struct MT940Reader {
       for part in parts(of: whole) { try reader.take(part, line: line, &files) }
       line = text.line
     }
+    // An amount always has its comma, and only the end of its line shows that no digit follows.
+    if let field = reader.field, field.tag.hasPrefix("62"), field.lines.count == 1,
+      !text.wasLineEnded, !field.lines[0].contains(where: ".,".utf8.contains)
+    {
+      throw FileFault(line: field.line, "this balance has no decimal comma. Is it cut off?")
+    }
+    if let field = reader.field, field.lines.count > 1, let last = field.lines.last,
+      last.first == colon, last.count <= 4
+    {
+      throw FileFault(line: line, "the file ends with \(last.shown). Is it cut off?")
+    }
     try reader.endField(&files)
     try reader.endStatement(&files)
   }
@@ -176,6 +187,9 @@ struct MT940Reader {
     rest = rest[letters.endIndex...].drop { $0 == 0x20 }
     let digits = rest.prefix { $0.isDigit || ".,".utf8.contains($0) }
     let amount = try BankAmount(digits, line: line)
+    guard digits.endIndex < rest.endIndex || !more.isEmpty else {
+      throw FileFault(line: line, "the entry \(text.shown) ends in its amount. Is it cut off?")
+    }
     (entry.amount, entry.isBooked) = (isDebit ? -amount : amount, mark.first != "E")
     rest = rest[digits.endIndex...].dropFirst(4)
     let slashes =

@@ -108,6 +108,9 @@ struct OFXReader {
       }
     case "LEDGERBAL", "/LEDGERBAL", "AVAILBAL": isInBalance = name == "LEDGERBAL"
     case _ where value.isEmpty: break
+    case "TOTAL" where value.contains { $0.isDigit && $0 != 0x30 }:
+      // Whether a trade or an income moves cash depends on the broker.
+      statement?.leaveOut(.investment, line: line)
     case "BALAMT" where isInBalance:
       let amount = try Self.amount(value, in: statement?.currency, line)
       statement?.closing = amount
@@ -170,14 +173,30 @@ struct OFXReader {
       if let end = whole.through, day > end + 1 {
         whole.notes.append(
           "its balance is that of \(day), after its last day, and is not compared.")
-        whole.isClosingLater = true
+        whole.isClosingOfOtherDay = true
+      }
+      if whole.entries.contains(where: { $0.isBooked && $0.date > day }), whole.closing != nil {
+        // Some banks count such entries in it, and others do not.
+        whole.notes.append(
+          "its balance is that of \(day), before its last entry, and is not compared.")
+        whole.isClosingOfOtherDay = true
       }
       // DTEND is no part of the period, but many banks write the last day.
       if whole.through == nil || whole.through == day + 1 { whole.through = day }
     }
-    if exchange(&hasPositiveDebit, with: false) {
-      whole.notes.append(
-        "an entry of the type DEBIT has a positive amount, and is read as a credit.")
+    if let lines = whole.omitted[.investment] {
+      whole.faults.append(
+        "its investment transactions are not read: \(lines.count), the first in line \(lines[0]).")
+    }
+    if exchange(&hasPositiveDebit, with: false), files.options.signs != .amount {
+      // Where no amount is negative, the bank may have left out all signs.
+      let text: String =
+        "an entry of the type DEBIT has a positive amount, and is read as a credit."
+      if whole.entries.contains(where: \.amount.isNegative) {
+        whole.notes.append(text)
+      } else {
+        whole.faults.append(text + " If that is right, say --signs amount.")
+      }
     }
     try files.add(whole)
   }

@@ -27,8 +27,9 @@ package struct ReadStatement: Sendable {
   package var isContinued = false
   package var opening: BankAmount?
   package var closing: BankAmount?
-  /// Whether ``closing`` is the balance of a later day, and may include further entries.
-  package var isClosingLater = false
+  /// Whether ``closing`` is the balance of another day than its last, so that it cannot be
+  /// compared.
+  package var isClosingOfOtherDay = false
   /// Its first and its last day. Invariant: they include the days of the booked entries.
   package var from: Day?
   package var through: Day?
@@ -38,6 +39,8 @@ package struct ReadStatement: Sendable {
   package var faults: [String] = []
   /// What else a person should know of it.
   package var notes: [String] = []
+  /// The lines of the rows that are no entries.
+  package private(set) var omitted: [Omission: [Int]] = [:]
   /// Whether syncpay has written it, so that it has the signs of the ledger's account.
   package var isOwn = false
 
@@ -61,8 +64,26 @@ package struct ReadStatement: Sendable {
     }
   }
 
+  mutating func leaveOut(_ reason: Omission, line: Int) {
+    omitted[reason, default: []].append(line)
+  }
+
   /// Where it is, for messages.
   package var place: String { "\(file), line \(line)" }
+}
+
+/// Why a row of a file is not compared with the ledger.
+package enum Omission: String, CaseIterable, Sendable {
+  case balance, total, pending, investment
+  case noAmount = "no_amount"
+  /// The user has said so.
+  case stated = "skipped"
+  case otherAccount = "other_account"
+  case otherPeriod = "other_period"
+  /// Another statement has the same entry.
+  case repeated
+  /// A notification has it, and the statement of its day does not.
+  case announced
 }
 
 /// One line of a statement.

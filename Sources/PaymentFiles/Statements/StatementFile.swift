@@ -2,21 +2,6 @@ import HybridTime
 import LedgerRecords
 import PlainText
 
-/// What a person says about a statement that its file cannot say.
-package struct BankFileOptions: Sendable {
-  /// By a name that iconv(3) knows; nil: UTF-8, UTF-16 or Windows-1252.
-  package var encoding: String?
-  /// The currency of a CSV file that names none, in capitals.
-  package var currency: String?
-  package var decimalMark: DecimalMark?
-  package var dateOrder: DateOrder?
-  /// The column of CSV that has a field: its name, or its number from 1.
-  package var columns: [StatementField: String] = [:]
-  package var ignoredColumns: [String] = []
-
-  package init() {}
-}
-
 /// Reads the statements of files, whose formats it recognizes by their contents.
 package struct StatementFiles {
   /// Most statements, entries and parts of batches in all files together.
@@ -25,6 +10,8 @@ package struct StatementFiles {
   private static let headByteCount = 8192
 
   package private(set) var statements: [ReadStatement] = []
+  /// For each CSV file, options that state how it was read.
+  package internal(set) var layouts: [BankFileOptions] = []
   let options: BankFileOptions
   private let countMax: Int
   private var count = 0

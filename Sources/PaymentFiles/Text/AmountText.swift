@@ -48,6 +48,22 @@ package struct AmountText {
     (self.written, symbol) = (written, around.text)
   }
 
+  /// An amount without the word that is its currency's code, if that has digits: `2.5 ERC20`.
+  static func text(_ written: [UInt8], without code: String) -> [UInt8] {
+    guard code.utf8.contains(where: \.isDigit) else { return written }
+    let words = plain(written).split(separator: 0x20).filter { Array($0).text.uppercased() != code }
+    return Array(words.joined(separator: [0x20]))
+  }
+
+  /// The first word, if it has letters and then digits: `USD1 250.75` may be in USD or in USD1.
+  var possibleCode: String? {
+    let words: [ArraySlice<UInt8>] = Self.plain(written).split(separator: 0x20)
+    guard words.count > 1, symbol.count >= 3, words[0].last?.isDigit == true,
+      words[0].contains(where: { ($0 | 0x20) &- 0x61 < 26 })
+    else { return nil }
+    return Array(words[0]).text
+  }
+
   /// The text with typographic spaces, apostrophes and minus signs as those of ASCII.
   private static func plain(_ text: [UInt8]) -> [UInt8] {
     text.text.unicodeScalars.flatMap { scalar -> [UInt8] in
@@ -119,6 +135,11 @@ package struct AmountText {
     -> [UInt8]
   {
     var hasThree: Bool { decimals == 3 || Self.decimals(of: code) >= 3 }
+    if !symbol.isEmpty, let word = possibleCode {
+      throw FileFault(
+        "the amount \(written.shown) may be in the currency \(word). Name that with --currency, or"
+          + " put a space after \(symbol).")
+    }
     guard symbol.isEmpty || CurrencySymbols.isSymbol(symbol, of: code) else {
       throw FileFault(
         "the amount \(written.shown) has '\(symbol)', which is no symbol of its currency, \(code)."

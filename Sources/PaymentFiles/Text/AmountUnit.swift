@@ -7,35 +7,71 @@ struct AmountUnit {
     "all", "bob", "cup", "gel", "mad", "mop", "pen", "rub", "sos", "top", "try",
   ]
   private static let scales = ["cent", "cents", "pence", "thousands", "millions", "minor"]
+  /// Words that may stand where a unit does, and are none.
+  private static let qualifiers: Set<Substring> = Set(
+    """
+    amount amt net gross netto brutto total sum due paid pay payout payment incl excl vat tax mwst \
+    ttc ht required mandatory dr cr in out full tx txn
+    """.split(separator: " "))
 
   /// A currency's code.
   let code: String?
   /// A currency's symbol, or a word for another unit than the currency's.
   let symbol: String?
+  /// A word that stands where a currency does, and is no known one; in capitals.
+  private(set) var unknownCode: String?
 
-  /// Nil if the name says nothing of it.
-  init?(_ name: String) {
-    var tokens = [""]
+  /// Nil if the name says nothing of it. `currencies`: those that the ledger defines.
+  init?(_ name: String, currencies: CurrencyList = CurrencyList()) {
+    let (tokens, bracketed) = (Self.tokens(name), Self.tokens(name.drop { !"([".contains($0) }))
+    let whole: [String] = name.prefix(200).split { !$0.isLetter && !$0.isNumber }.map(String.init)
+    // `stETH` is not ETH.
+    let parts: [String] = whole.flatMap {
+      $0.lowercased().contains("amount") ? Self.tokens($0) : [$0]
+    }
+    let defined: String? = parts.last { part in
+      currencies[code: part.uppercased().utf8] != nil && parts.count > 1
+        && (try? Currency(iso4217: part.uppercased())) == nil
+    }
+    let hasLowercase: Bool = name.contains(where: \.isLowercase)
+    let other: String? = parts.indices.last { place in
+      let (word, before) = (parts[place], parts[..<place].last?.lowercased())
+      let isInCapitals: Bool = hasLowercase && word.suffix(2).allSatisfy { !$0.isLowercase }
+      return word.count > 1 && word.first?.isLetter == true && word.allSatisfy(\.isASCII)
+        && !Self.qualifiers.contains(word.lowercased()[...])
+        && (isInCapitals && !word.dropLast().allSatisfy(\.isLowercase) || bracketed == [word]
+          || place == parts.count - 1 && before == "in")
+    }.map { parts[$0] }
+    let standard: String? = tokens.first { token in
+      let standsAlone =
+        token == tokens.last || tokens.dropFirst().map { $0.lowercased() } == ["amount"]
+      return (try? Currency(iso4217: token.uppercased())) != nil
+        && (parts.contains(token) || parts.count == 1)
+        && (token == token.uppercased() && standsAlone || !Self.words.contains(token.lowercased()))
+    }
+    let isEuro: Bool = tokens.contains { ["euro", "euros"].contains($0.lowercased()) }
+    code = (defined ?? standard)?.uppercased() ?? (isEuro ? "EUR" : nil)
+    symbol =
+      tokens.first { Self.scales.contains($0.lowercased()) }
+      ?? tokens.first { $0.contains(where: \.isCurrencySymbol) }
+    guard code == nil, symbol == nil else { return }
+    guard let other else { return nil }
+    unknownCode = other.uppercased()
+  }
+
+  private static func tokens(_ name: some StringProtocol) -> [String] {
+    var tokens: [String] = [""]
     for character in name.prefix(200) {
-      let isPart = character.isLetter || character.isCurrencySymbol
+      let isPart: Bool = character.isLetter || character.isNumber || character.isCurrencySymbol
       // `amountEUR`, `Amount€`
       let isNew = tokens[tokens.count - 1].last?.isLowercase == true && !character.isLowercase
       if !isPart || isNew { tokens.append("") }
       if isPart { tokens[tokens.count - 1].append(character) }
     }
-    tokens.removeAll(where: \.isEmpty)
-    code = tokens.first { token in
-      let letters = Array(token.uppercased().utf8)
-      let standsAlone =
-        token == tokens.last || tokens.dropFirst().map { $0.lowercased() } == ["amount"]
-      return (try? Currency(iso4217: letters.span.bytes)) != nil
-        && (token == token.uppercased() && standsAlone || !Self.words.contains(token.lowercased()))
-    }?.uppercased()
-    symbol =
-      tokens.first { Self.scales.contains($0.lowercased()) }
-      ?? tokens.first { $0.contains(where: \.isCurrencySymbol) }
-    if code == nil, symbol == nil { return nil }
+    return tokens.filter { !$0.isEmpty }
   }
+
+  static func isScale(_ symbol: String) -> Bool { scales.contains(symbol.lowercased()) }
 
   /// Throws unless a ``symbol`` fits a currency.
   static func require(_ symbol: String, of code: String) throws(FileFault) {
@@ -44,7 +80,8 @@ struct AmountUnit {
     else { return }
     let cure =
       scales.contains(symbol.lowercased())
-      ? "Write the amounts in \(code), under another name." : "Name the currency with --currency."
+      ? "Write the amounts in \(code), under another name."
+      : "Name the currency with --currency, or rename the column."
     throw FileFault(
       "the name of the amount has '\(symbol)', which is not its currency, \(code). \(cure)")
   }

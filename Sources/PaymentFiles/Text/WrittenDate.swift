@@ -30,6 +30,10 @@ enum WrittenDate {
     """.split(separator: " ")
   private static let months = monthNames.map { $0.prefix(3) }
 
+  private static let monthWords: Set<String> = Set((monthNames + months).map(String.init))
+
+  static func isMonth(_ word: String) -> Bool { monthWords.contains(word) }
+
   /// The earliest date that a text may mean, as 2026-01-02; nil if it is none.
   static func earliest(_ text: [UInt8]) -> String? {
     guard let first = days(text).min(), (0..<100_000).contains(first) else { return nil }

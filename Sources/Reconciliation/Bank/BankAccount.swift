@@ -17,6 +17,8 @@ struct BankItem {
   let amount: Int128
   /// Its name in reports and in decided matches. It begins with ``Day/digits``.
   let id: String
+  /// The day of other entries of which it may be a copy.
+  let mayRepeat: Day?
 
   var date: Day { entry.date }
 }
@@ -24,13 +26,22 @@ struct BankItem {
 /// The bank's side of a reconciliation.
 package struct BankAccount {
   package let days: ClosedRange<Day>
-  let currency: Currency
+  package let currency: Currency
   private(set) var items: [BankItem] = []
   /// Minor units; nil if no statement has a balance.
   package private(set) var opening: Int128?
   private(set) var closing: Int128?
   private(set) var problems: [String]
   private(set) var notes: [String]
+  /// The rows of the files that are not compared.
+  private(set) var omitted: OmittedRows
+  /// See ``StatementSeries``.
+  let isContradictory, areInConflict: Bool
+  /// The days of the statements, other than notifications, and whether they have all of each.
+  private var isWhole: [Day: Bool] = [:]
+
+  func covers(_ day: Day) -> Bool { isWhole[day] != nil }
+  func hasWholeDay(_ day: Day) -> Bool { isWhole[day] == true }
 
   /// The statements of one account in one currency.
   ///
@@ -76,8 +87,10 @@ package struct BankAccount {
   }
 
   /// `from`, `through`: the ends of the period, if they are not those of the statements.
+  /// `otherCount`: the entries of other accounts and currencies in the same files.
   package init(
-    _ statements: [ReadStatement], in currency: Currency, from: Day?, through: Day?
+    _ statements: [ReadStatement], in currency: Currency, from: Day?, through: Day?,
+    otherCount: Int = 0
   ) throws(ReconciliationFault) {
     let series = StatementSeries(statements.map(\.compared))
     guard let first = from ?? series.days?.lowerBound, let last = through ?? series.days?.upperBound
@@ -87,6 +100,11 @@ package struct BankAccount {
     }
     (days, self.currency) = (first...last, currency)
     (problems, notes) = (series.problems, series.notes)
+    (isContradictory, areInConflict) = (series.isContradictory, series.areInConflict)
+    omitted = OmittedRows(statements)
+    omitted.counts.merge(series.omitted, uniquingKeysWith: +)
+    omitted.counts[.otherAccount] = otherCount
+    noteDays(of: statements)
     // CSV does not state its period.
     if let stated = series.days, !statements.contains(where: { $0.format == .csv }) {
       for (start, end) in [(first, stated.lowerBound + -1), (stated.upperBound + 1, last)]
@@ -97,27 +115,40 @@ package struct BankAccount {
     (opening, closing) = (try units(series.opening), try units(series.closing))
     var (repeats, turnover) = ([String: Int](), Int128(0))
     var prefix = (day: Day?.none, text: "")
-    for entry in series.entries {
-      guard let amount = try units(entry.amount), amount != 0 else { continue }
+    for (place, entry) in series.entries.enumerated() {
+      guard let amount = try units(entry.amount), amount != 0 else {
+        omitted.counts[.noAmount, default: 0] += 1
+        continue
+      }
       turnover += abs(amount)
       guard turnover < Amount.minorUnitsMax else {
         throw ReconciliationFault("the amounts are too large.")
       }
       if entry.date < first { opening = opening.map { $0 + amount } }
       if entry.date > last { closing = closing.map { $0 - amount } }
-      guard days.contains(entry.date) else { continue }
+      guard days.contains(entry.date) else {
+        omitted.counts[.otherPeriod, default: 0] += 1
+        continue
+      }
       if prefix.day != entry.date { prefix = (entry.date, entry.date.digits + "-") }
       let id = prefix.text + "\(amount)\n\(entry.identity)".digest.prefix(10)
       repeats[id, default: 0] += 1
       let suffix = repeats[id].map { $0 > 1 ? "-\($0)" : "" } ?? ""
-      items.append(BankItem(entry: entry, amount: amount, id: id + suffix))
+      items.append(
+        BankItem(entry: entry, amount: amount, id: id + suffix, mayRepeat: series.doubts[place]))
     }
-    let pendingCount = statements.reduce(0) { $0 + $1.entries.count { !$0.isBooked } }
-    if pendingCount > 0 {
-      notes.append(
-        "Entries that are pending at the bank are not compared:"
-          + " \(ReportText.grouped(pendingCount))."
-      )
+    notes += omitted.notes
+  }
+
+  private mutating func noteDays(of statements: [ReadStatement]) {
+    var next: Int = days.lowerBound.number
+    for one in statements.sorted(by: { $0.from ?? .first < $1.from ?? .first }) {
+      guard !one.isInterim, let from = one.from, let through = one.through else { continue }
+      let last: Int = min(through, days.upperBound).number
+      for day in stride(from: max(from.number, next), through: last, by: 1).map({ Day($0) }) {
+        isWhole[day] = hasWholeDay(day) || one.hasWholeDay(day)
+      }
+      next = max(next, last)
     }
   }
 
@@ -138,7 +169,7 @@ extension ReadStatement {
   fileprivate var compared: ReadStatement {
     guard addsUp != true else { return self }
     var statement = self
-    if isClosingLater { statement.closing = nil }
+    if isClosingOfOtherDay { statement.closing = nil }
     for (place, entry) in entries.enumerated() where entry.isBooked {
       guard let other = entry.currency else { continue }
       statement.entries[place].amount = entry.accountAmount ?? .zero

@@ -2,74 +2,199 @@ import LedgerRecords
 import PaymentFiles
 
 /// The entries of the statements so far, to find those that a further one has again. Banks repeat
-/// their references, and write other texts in other downloads, so days and amounts mostly decide.
+/// their references, and another download may have other ids, texts, days and batches.
 struct KnownEntries {
-  /// Where an entry came from.
-  private struct Source: Hashable {
+  /// What an entry of a further statement is.
+  enum Finding: Equatable {
+    case new
+    /// The known entry at this place is the same.
+    case twin(Int)
+    /// It is a part of the known batch at this place.
+    case part(of: Int)
+    /// Its parts are known.
+    case batch
+    /// Nothing shows whether it repeats the known entries of this day.
+    case doubtful(Day)
+
+    var isKnown: Bool { if case .doubtful = self { false } else { self != .new } }
+  }
+
+  /// Most days by which a download moves an entry: any, and one that keeps its reference.
+  private static let reach: (any: Int, sameReference: Int) = (5, 25)
+
+  private struct Known {
+    let dated: Dated
+    let entry: BankEntry
     let format: ReadStatement.Format
-    let hasReference: Bool
+    /// Whether its statement has all entries of its day.
+    let isOfWholeDay: Bool
   }
 
-  private struct Key: Hashable {
-    enum Kind: Hashable {
-      case exact(identity: String)
-      case booked(Source)
-      case valued
-    }
-
-    let day: Day
-    let amount: BankAmount
-    let kind: Kind
+  private enum Key: Hashable {
+    case exact(Day, BankAmount, identity: String)
+    case reference(Day, BankAmount, String)
+    case valued(Day, BankAmount)
   }
 
+  private var all: [Known] = []
   private var places: [Key: [Int]] = [:]
-  private var sources: [Source] = []
+  private var byDay: [Day: [Int]] = [:]
 
-  /// `place`: its number among all entries.
-  mutating func add(_ entry: BankEntry, at place: Int, of statement: ReadStatement) {
-    let source = Source(format: statement.format, hasReference: !entry.bankReference.isEmpty)
-    if !sources.contains(source) { sources.append(source) }
-    var keys = [
-      Self.key(entry, .exact(identity: entry.identity)), Self.key(entry, .booked(source)),
-    ]
-    if !statement.isInterim { keys.append(Self.key(entry, .valued)) }
-    for key in keys { places[key, default: []].append(place) }
+  /// Entries are numbered in the order in which they are added.
+  mutating func add(_ entry: BankEntry, of statement: ReadStatement) {
+    var keys: [Key] = [.exact(entry.date, entry.amount, identity: entry.identity)]
+    if !statement.isInterim { keys.append(.valued(entry.valueDate ?? entry.date, entry.amount)) }
+    if !entry.bankReference.isEmpty {
+      keys.append(.reference(entry.date, entry.amount, entry.bankReference))
+    }
+    for key in keys { places[key, default: []].append(all.count) }
+    byDay[entry.date, default: []].append(all.count)
+    all.append(
+      Known(
+        dated: entry.dated(all.count), entry: entry, format: statement.format,
+        isOfWholeDay: statement.hasWholeDay(entry.date)))
   }
 
-  private static func key(_ entry: BankEntry, _ kind: Key.Kind) -> Key {
-    Key(
-      day: kind == .valued ? entry.valueDate ?? entry.date : entry.date, amount: entry.amount,
-      kind: kind)
-  }
-
-  /// For each booked entry of a statement, the place of the same one. `isContinuing`: it opens with
-  /// the balance that the earlier ones close with.
-  func twins(of booked: [BankEntry], in statement: ReadStatement, isContinuing: Bool) -> [Int?] {
+  /// `shared`: by the balances, the sum of the entries that are known; nil if they do not say.
+  func findings(for booked: [BankEntry], in statement: ReadStatement, shared: BankAmount?)
+    -> [Finding]
+  {
+    var found: [Finding] = booked.map { _ in .new }
+    guard !all.isEmpty else { return found }
     var (passed, used) = ([Key: Int](), Set<Int>())
-    func take(_ key: Key) -> Int? {
-      guard let all = places[key] else { return nil }
-      let next = all[passed[key, default: 0]...].firstIndex { used.insert($0).inserted }
+    func take(_ key: Key, for place: Int) {
+      guard found[place] == .new, let all = places[key] else { return }
+      let next: Int? = all[passed[key, default: 0]...].firstIndex { used.insert($0).inserted }
       passed[key] = next.map { $0 + 1 } ?? all.count
-      return next.map { all[$0] }
+      if let next { found[place] = .twin(all[next]) }
     }
-    var found = booked.map { take(Self.key($0, .exact(identity: $0.identity))) }
-    guard !isContinuing else {
-      // It then repeats only what adds up to nothing.
-      let shared = zip(booked, found).reduce(BankAmount.zero) {
-        $1.1 == nil ? $0 : $0 + $1.0.amount
-      }
-      return shared == .zero ? found : found.map { _ in nil }
+    for (place, entry) in booked.enumerated() {
+      take(.exact(entry.date, entry.amount, identity: entry.identity), for: place)
     }
-    for (place, entry) in booked.enumerated() where found[place] == nil {
-      // Without a balance to confirm it, two notifications differ, and so do two references.
-      let alike = sources.filter { source in
-        source.format != statement.format || statement.closing != nil
-          || !statement.isInterim && (!source.hasReference || entry.bankReference.isEmpty)
+    if statement.isInterim {
+      for (place, entry) in booked.enumerated() {
+        take(.valued(entry.valueDate ?? entry.date, entry.amount), for: place)
       }
-      for kind in alike.map(Key.Kind.booked) + (statement.isInterim ? [.valued] : []) {
-        found[place] = found[place] ?? take(Self.key(entry, kind))
+    }
+    var pairs: [Pair] = found.indices.compactMap { place in
+      guard case .twin(let twin) = found[place] else { return nil }
+      return Pair(own: [booked[place].dated(place)], known: [all[twin].dated], isSure: true)
+    }
+    if shared?.units == pairs.reduce(0, { $0 + $1.sum }), shared != .zero { return found }
+    for (place, entry) in booked.enumerated() where found[place] == .new {
+      for distance in 0...Self.reach.sameReference where !entry.bankReference.isEmpty {
+        for day in [entry.date + -distance, entry.date + distance] {
+          take(.reference(day, entry.amount, entry.bankReference), for: place)
+        }
       }
+      guard case .twin(let twin) = found[place] else { continue }
+      let day: Day = all[twin].dated.day
+      let isSure: Bool = day == entry.date || statement.hasWholeDay(day)
+      pairs.append(Pair(own: [entry.dated(place)], known: [all[twin].dated], isSure: isSure))
+    }
+    let open: [Dated] = found.indices.filter { found[$0] == .new }.map { booked[$0].dated($0) }
+    let near: [Dated] = unused(near: open, used, countMax: 1000 + 2 * booked.count)
+    pairs += DatedAmounts.pairs(open, near, within: Self.reach.any, sumsWithin: Self.reach.any)
+      .compactMap { judged(Pair(own: $0.left, known: $0.right), booked, statement) }
+    return decided(pairs, booked, near, statement, shared: shared?.units)
+  }
+
+  /// Entries of the further statement, and known ones with the same sum.
+  private struct Pair {
+    let own: [Dated]
+    let known: [Dated]
+    var isSure: Bool = false
+
+    var sum: Int128 { own.reduce(0) { $0 + $1.amount } }
+
+    var finding: Finding {
+      known.count > 1 ? .batch : own.count > 1 ? .part(of: known[0].place) : .twin(known[0].place)
+    }
+  }
+
+  /// `countMax`: of each day, so that many small statements do not take quadratic time.
+  private func unused(near open: [Dated], _ used: Set<Int>, countMax: Int) -> [Dated] {
+    let reach: ClosedRange<Int> = -Self.reach.any...Self.reach.any
+    let days: Set<Day> = Set(Set(open.map(\.day)).flatMap { day in reach.map { day + $0 } })
+    return days.sorted().flatMap { byDay[$0, default: []].suffix(countMax) }
+      .filter { !used.contains($0) }.map { all[$0].dated }
+  }
+
+  /// What a pair is if no balance decides; nil if its entries differ.
+  private func judged(_ pair: Pair, _ booked: [BankEntry], _ statement: ReadStatement) -> Pair? {
+    let (own, known) = (booked[pair.own[0].place], all[pair.known[0].place])
+    let isSingle: Bool = pair.own.count + pair.known.count == 2
+    let isAlike: Bool =
+      isSingle && MatchText.areAlike(own.details.summary, known.entry.details.summary)
+    let hasOtherID: Bool =
+      known.format == statement.format && !own.bankReference.isEmpty
+      && !known.entry.bankReference.isEmpty
+    // A bank notifies each entry once, under a reference of its own.
+    if statement.format == .notification, hasOtherID, isSingle, !isAlike { return nil }
+    var judged: Pair = pair
+    judged.isSure =
+      own.date == known.dated.day
+      && (known.isOfWholeDay || statement.hasWholeDay(own.date) || isAlike && !hasOtherID)
+    return judged
+  }
+
+  private func decided(
+    _ pairs: [Pair], _ booked: [BankEntry], _ near: [Dated], _ statement: ReadStatement,
+    shared: Int128?
+  ) -> [Finding] {
+    // Downloads that agree on several days overlap, and do not just meet.
+    let isOverlap: Bool =
+      !statement.isInterim
+      && Set(pairs.filter { $0.own[0].day == $0.known[0].day }.map(\.own[0].day)).count > 1
+    func isSure(_ pair: Pair) -> Bool {
+      pair.isSure || isOverlap && pair.own[0].day == pair.known[0].day
+    }
+    var (sure, unsure) = (pairs.filter(isSure), pairs.filter { !isSure($0) })
+    var isConfirmed: Bool = false
+    if let shared {
+      let rest: Int128 = sure.reduce(shared) { $0 - $1.sum }
+      if let chosen = unsure.map(\.sum).onlySubset(adding: rest) {
+        (sure, unsure, isConfirmed) = (sure + chosen.map { unsure[$0] }, [], true)
+      } else if shared == 0, !isOverlap {
+        // It goes on where the others end, and equal entries are different ones.
+        (sure, unsure, isConfirmed) = ([], [], true)
+      }
+    }
+    var found: [Finding] = booked.map { _ in .new }
+    for pair in sure { for own in pair.own { found[own.place] = pair.finding } }
+    for pair in unsure { for own in pair.own { found[own.place] = .doubtful(pair.known[0].day) } }
+    guard !isConfirmed else { return found }
+    // If each has entries of a day that the other lacks, one may be a batch with the other's in it.
+    let paired: Set<Int> = Set(sure.flatMap(\.known).map(\.place))
+    let rest: [Dated] = near.filter { !paired.contains($0.place) }
+    let lacking: DatedAmounts = DatedAmounts(
+      rest.filter { all[$0.place].format != .notification || statement.format != .notification })
+    // A batch may also have moved, while only some of its parts are shown.
+    let batches: DatedAmounts = DatedAmounts(rest.filter { all[$0.place].entry.isBatch })
+    let partial: DatedAmounts = DatedAmounts(rest.filter { !all[$0.place].isOfWholeDay })
+    for (place, entry) in booked.enumerated() where found[place] == .new && !rest.isEmpty {
+      let (one, reach) = (entry.dated(place), Self.reach.any)
+      var other: Dated? = lacking.beside(one, within: 0)
+      if !statement.hasWholeDay(one.day) {
+        other = other ?? batches.larger(than: one, within: reach)
+      }
+      if let part = partial.beside(one, within: reach), entry.isBatch { other = other ?? part }
+      if let other { found[place] = .doubtful(other.day) }
     }
     return found
+  }
+}
+
+extension BankEntry {
+  fileprivate func dated(_ place: Int) -> Dated {
+    Dated(place: place, day: date, amount: amount.units)
+  }
+}
+
+extension ReadStatement {
+  /// Whether it has all entries of a day. A download may begin and end within one.
+  func hasWholeDay(_ day: Day) -> Bool {
+    guard !isInterim, let from, let through else { return false }
+    return format == .csv ? from < day && day < through : from <= day && day <= through
   }
 }

@@ -20,6 +20,7 @@ package struct StatementListing {
       problems += series.problems
       notes += series.notes
     }
+    notes += OmittedRows(statements).notes
   }
 
   package func text(_ form: ReportForm) -> [UInt8] {
@@ -56,6 +57,7 @@ package struct StatementListing {
       }
       json.member("problems", list: problems) { $0.string($1) }
       json.member("notes", list: notes) { $0.string($1) }
+      OmittedRows(statements).write(to: &json)
     }
   }
 

@@ -20,12 +20,21 @@ package struct StatementSeries {
   package private(set) var problems: [String] = []
   package private(set) var notes: [String] = []
 
+  /// By place among ``entries``: the day of others that it may repeat.
+  private(set) var doubts: [Int: Day] = [:]
+  /// Whether a statement contradicts itself.
+  private(set) var isContradictory: Bool = false
+  /// Whether the balances of statements that overlap or meet contradict each other.
+  private(set) var areInConflict: Bool = false
+  private(set) var omitted: [Omission: Int] = [:]
+
   /// Nil if there is only one statement.
   private var known: KnownEntries?
   /// The announced entries that the statement of their day lacks, by announcement.
   private var announced: [[BankEntry]] = []
   /// The sum of ``entries``.
   private var sum = BankAmount.zero
+  private var lastBooked: Day = .first
   /// The statement that reaches furthest.
   private var last: ReadStatement?
   /// The days of which a statement with both balances has all entries.
@@ -37,8 +46,11 @@ package struct StatementSeries {
     var unmarked = 0
     for statement in Self.ordered(distinct.filter { !$0.isInterim }) {
       take(statement)
-      guard statement.addsUp != nil, statement.format != .report, let from = statement.from,
-        let end = statement.through?.number, end >= unmarked
+      // A download may end within its last day.
+      let isFinal: Bool = statement.addsUp != nil && statement.format != .report
+      guard statement.closing != nil, let from = statement.from,
+        let end = statement.through.map({ $0.number - (isFinal ? 0 : 1) }),
+        end >= max(from.number, unmarked)
       else { continue }
       complete.formUnion((max(from.number, unmarked)...end).map { Day($0) })
       unmarked = end + 1
@@ -93,6 +105,7 @@ package struct StatementSeries {
         "\(one.place): this statement is given twice, also as \(statements[first].place)."
           + " It counts once."
       )
+      omitted[.repeated, default: 0] += one.entries.count(where: \.isBooked)
       return false
     }.map { statements[$0] }
   }
@@ -101,11 +114,22 @@ package struct StatementSeries {
   private static func ordered(_ statements: [ReadStatement]) -> [ReadStatement] {
     let byDay = Dictionary(grouping: statements) { $0.from ?? .first }.sorted { $0.key < $1.key }
     return byDay.flatMap { _, given -> [ReadStatement] in
-      let day = given.sorted {
-        ($0.through ?? .first, $0.entries.count) > ($1.through ?? .first, $1.entries.count)
-      }
+      let day = given.map { (statement: $0, opening: $0.impliedOpening, closing: $0.closing) }
+        .sorted {
+          ($0.statement.through ?? .first, $0.statement.entries.count)
+            > ($1.statement.through ?? .first, $1.statement.entries.count)
+        }
       var byOpening = Dictionary(grouping: day.indices.reversed()) { day[$0].opening }
-      let closings = Set(day.filter { $0.opening != $0.closing }.map(\.closing))
+      // One that opens with a balance which another reaches on that day begins later.
+      var closings = Set(day.filter { $0.opening != $0.closing }.map(\.closing))
+      for one in day where day.count > 1 {
+        guard var balance = one.opening else { continue }
+        for entry in one.statement.entries where entry.isBooked && entry.date == one.statement.from
+        {
+          balance += entry.amount
+          if balance != one.opening { closings.insert(balance) }
+        }
+      }
       var (order, taken) = ([Int](), Set<Int>())
       for head in day.indices.filter({ !closings.contains(day[$0].opening) }) + day.indices {
         var next: Int? = head
@@ -119,7 +143,7 @@ package struct StatementSeries {
           }
         }
       }
-      return order.map { day[$0] }
+      return order.map { day[$0].statement }
     }
   }
 
@@ -127,24 +151,29 @@ package struct StatementSeries {
     problems += statement.problems.map { "\(statement.place): \($0)" }
     notes += statement.notes.map { "\(statement.place): \($0)" }
     let booked = statement.entries.filter(\.isBooked)
-    let isContinuing = statement.opening != nil && statement.opening == closing
-    let twins =
-      known?.twins(of: booked, in: statement, isContinuing: isContinuing) ?? booked.map { _ in nil }
+    isContradictory = isContradictory || !statement.problems.isEmpty
+    let findings: [KnownEntries.Finding] =
+      known?.findings(for: booked, in: statement, shared: sharedSum(with: statement))
+      ?? booked.map { _ in .new }
     let (start, earlierSum) = (entries.count, sum)
-    var lacking: [BankEntry] = []
-    for (entry, twin) in zip(booked, twins) {
-      if let twin {
-        if entries[twin].parts.isEmpty { entries[twin].parts = entry.parts }
-      } else if statement.isInterim, complete.contains(entry.date) {
+    var (lacking, parts) = ([BankEntry](), [Int: [BankDetails]]())
+    for (entry, finding) in zip(booked, findings) {
+      if case .twin(let twin) = finding { parts[twin] = entry.parts }
+      if case .part(let batch) = finding { parts[batch, default: []].append(entry.asPart) }
+      guard !finding.isKnown else { continue }
+      if statement.isInterim, complete.contains(entry.date) {
         lacking.append(entry)
       } else {
-        known?.add(entry, at: entries.count, of: statement)
+        if case .doubtful(let day) = finding { doubts[entries.count] = day }
+        known?.add(entry, of: statement)
         entries.append(entry)
-        sum += entry.amount
+        (sum, lastBooked) = (sum + entry.amount, max(lastBooked, entry.date))
       }
     }
+    for (place, all) in parts where entries[place].parts.isEmpty { entries[place].parts = all }
     if !lacking.isEmpty { announced.append(lacking) }
-    if case let count = twins.count(where: { $0 != nil }), count > 0 {
+    if case let count = findings.count(where: \.isKnown), count > 0 {
+      omitted[.repeated, default: 0] += count
       notes.append(
         "\(statement.place): \(count) of its \(booked.count) entries are in other"
           + " statements too, and count once."
@@ -153,12 +182,34 @@ package struct StatementSeries {
     follow(statement, adding: sum - earlierSum, isAdding: entries.count > start)
   }
 
+  /// The last day of a statement. CSV does not show the quiet days at its end.
+  private func reach(of statement: ReadStatement) -> Day {
+    let through: Day = statement.through ?? .first
+    guard statement.format == .csv, through >= lastBooked, let days else { return through }
+    return max(through, days.upperBound)
+  }
+
+  /// By the balances, the sum of a further statement's entries that are known already.
+  private func sharedSum(with statement: ReadStatement) -> BankAmount? {
+    guard let closing, last?.closing != nil, let days, !statement.isInterim else { return nil }
+    guard reach(of: statement) >= days.upperBound else { return statement.bookedSum }
+    return statement.impliedOpening
+      .map { closing - $0 }
+  }
+
   /// Makes announced entries the parts of a batch that has their sum: those of one notification, or
   /// else all of a day.
   private mutating func takeAnnounced() {
     guard !announced.isEmpty else { return }
     var batches = Dictionary(grouping: entries.indices.filter { entries[$0].parts.isEmpty }) {
       DayAndSum(day: entries[$0].date, sum: entries[$0].amount)
+    }
+    // The parts that the statements list themselves.
+    var listed: [DayAndSum: Int] = [:]
+    for entry in entries {
+      for sum in entry.parts.compactMap(\.amount) {
+        listed[DayAndSum(day: entry.date, sum: sum), default: 0] += 1
+      }
     }
     func left(of list: [BankEntry]) -> [BankEntry] {
       var days = Groups<[Int], [BankEntry]>()
@@ -169,32 +220,39 @@ package struct StatementSeries {
       }
       return days.all.flatMap { _, parts -> [BankEntry] in
         let key = DayAndSum(day: parts[0].date, sum: parts.reduce(.zero) { $0 + $1.amount })
-        guard parts.count > 1, let batch = batches[key]?.popLast() else { return parts }
-        entries[batch].parts = parts.map { entry in
-          var part = entry.details
-          part.amount = entry.amount
-          return part
+        guard parts.count > 1, let batch = batches[key]?.popLast() else {
+          return parts.filter { part in
+            let own: DayAndSum = DayAndSum(day: part.date, sum: part.amount)
+            listed[own, default: 0] -= 1
+            if listed[own, default: 0] >= 0 { omitted[.repeated, default: 0] += 1 }
+            return listed[own, default: 0] < 0
+          }
         }
+        entries[batch].parts = parts.map(\.asPart)
+        omitted[.repeated, default: 0] += parts.count
         return []
       }
     }
-    guard let first = left(of: announced.flatMap { left(of: $0) }).map(\.date).min() else { return }
-    notes.append(
+    let rest: [BankEntry] = left(of: announced.flatMap { left(of: $0) })
+    guard let first = rest.map(\.date).min() else { return }
+    omitted[.announced] = rest.count
+    problems.append(
       "A notification has entries that the statement of \(first) lacks. They are not compared.")
   }
 
   /// Checks that a statement follows the earlier ones, and takes its days and balances.
   private mutating func follow(_ statement: ReadStatement, adding added: BankAmount, isAdding: Bool)
   {
-    let stated = statement.opening ?? statement.closing.map { $0 - statement.bookedSum }
+    let stated = statement.impliedOpening
     // The balance that it states before the entries which it adds.
     let before = stated.map { $0 + statement.bookedSum - added }
-    let (from, through) = (statement.from ?? .first, statement.through ?? .first)
+    let (from, through) = (statement.from ?? .first, reach(of: statement))
     if let last, let days,
       through < days.upperBound || through == days.upperBound && !isAdding && before != closing
     {
       if isAdding, !statement.isInterim, last.closing != nil {
         problems.append("\(statement.place): it has entries that \(last.place) lacks.")
+        areInConflict = true
       }
       if isAdding, from < days.lowerBound { opening = opening.map { $0 - added } }
       if isAdding, last.closing == nil { closing = closing.map { $0 + added } }
@@ -214,6 +272,7 @@ package struct StatementSeries {
   ) {
     let between = "between \(last.place) and \(next.place)"
     if let before, let closing, before != closing {
+      if next.from ?? .first <= (last.through ?? .first) + 1 { areInConflict = true }
       return problems.append(
         "There is a gap \(between): the balance goes from \(closing.text(in: next.currency)) to"
           + " \(before.text(in: next.currency)) without an entry.")
@@ -235,6 +294,8 @@ extension ReadStatement {
     format == .notification || closing == nil && [.report, .mt940].contains(format)
   }
 
+  fileprivate var impliedOpening: BankAmount? { opening ?? closing.map { $0 - bookedSum } }
+
   /// Its ``faults``, and that of its balances.
   fileprivate var problems: [String] {
     guard addsUp == false, let opening, let closing else { return faults }
@@ -247,6 +308,12 @@ extension ReadStatement {
 }
 
 extension BankEntry {
+  fileprivate var asPart: BankDetails {
+    var part: BankDetails = details
+    part.amount = amount
+    return part
+  }
+
   /// All that the bank says of it, besides its day and its amount.
   var identity: String { bankReference + "\n" + details.summary }
 }

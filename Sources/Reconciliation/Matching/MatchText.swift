@@ -25,6 +25,24 @@ struct MatchText {
     (byte | 0x20) &- 0x61 < 26 ? byte & 0xdf : byte.isDigit || byte >= 0x80 ? byte : nil
   }
 
+  /// Whether one text has all words of the other, or begins with it.
+  static func areAlike(_ one: String, _ other: String) -> Bool {
+    let texts: [MatchText] = [one, other].map(MatchText.init).sorted {
+      $0.bytes.count < $1.bytes.count
+    }
+    return texts[1].bytes.starts(with: texts[0].bytes)
+      || Set(texts[0].words).isSubset(of: texts[1].words)
+  }
+
+  private var words: [ArraySlice<UInt8>] { zip(bounds, bounds.dropFirst()).map { bytes[$0..<$1] } }
+
+  /// Its numbers of three digits or more, without leading zeros, other than years.
+  var numbers: [ArraySlice<UInt8>] {
+    words.flatMap { $0.split { !$0.isDigit } }.map { $0.drop { $0 == 0x30 } }.filter {
+      $0.count >= 3 && !($0.count == 4 && $0.starts(with: "20".utf8) && bounds.count > 2)
+    }
+  }
+
   /// The text from each word on.
   var tails: [ArraySlice<UInt8>] { bounds.dropLast().map { bytes[$0...] } }
 }

@@ -48,6 +48,13 @@ extension Matcher {
 
   var openWholes: [Int] { openProbes.filter { !probes[$0].isPart } }
 
+  /// The open entries at the bank, with their places among the probes.
+  var openAmounts: [Dated] {
+    openWholes.map {
+      Dated(place: $0, day: date(ofProbe: $0), amount: bank[probes[$0].item].amount)
+    }
+  }
+
   private mutating func matchAmounts(of open: [Int], through last: Day, rivals: MatchReason?) {
     var buckets = Groups<Int128, Bucket>()
     for probe in open {
@@ -103,17 +110,8 @@ extension Matcher {
   private func mayBeBatch(_ probe: Int, of entries: [Int]) -> Bool {
     if let count = partCount(probe) { return count == entries.count }
     let details = probes[probe].details
-    return details.endToEndID.isEmpty && details.party.isEmpty || isCalledBatch(probe)
+    return !details.namesOnePayment || details.isCalledBatch
       || entries.allSatisfy { ledger[$0].other == ledger[entries[0]].other }
-  }
-
-  private func isCalledBatch(_ probe: Int) -> Bool {
-    let words = [
-      "BATCH", "BULK", "SAMM", "COLLECTIV", "VERZAMEL", "REMISE", "REMESA", "SETTLEMENT", "PAYROLL",
-    ]
-    return MatchText(probes[probe].details.summary).tails.contains { tail in
-      words.contains { tail.starts(with: $0.utf8) }
-    }
   }
 
   /// Where few entries are open near a day, tries all their sums. Among many, some sum fits by
@@ -148,7 +146,8 @@ extension Matcher {
         let entries = near.indices.filter { mask >> $0 & 1 == 1 }.map { near[$0] }
         guard let first = entries.first else { continue }
         let isOfOneDay = entries.allSatisfy { ledger[$0].date == ledger[first].date }
-        let isLikely = count != nil || isOfOneDay || entries == near || isCalledBatch(probe)
+        let isLikely =
+          count != nil || isOfOneDay || entries == near || probes[probe].details.isCalledBatch
         found.append(
           (probe, entries, fitting.count == 1 && isLikely && mayBeBatch(probe, of: entries)))
         for entry in entries { claims[entry, default: 0] += 1 }
@@ -158,6 +157,26 @@ extension Matcher {
       link(
         [probe], entries,
         isCertain && entries.allSatisfy { claims[$0] == 1 } ? .batch : .possibleSum)
+    }
+  }
+}
+
+extension BankEntry {
+  var isBatch: Bool { !parts.isEmpty || partCount ?? 0 > 1 || details.isCalledBatch }
+}
+
+extension BankDetails {
+  var namesOnePayment: Bool { !endToEndID.isEmpty || !party.isEmpty }
+
+  fileprivate var isCalledBatch: Bool { MatchText(summary).namesBatch }
+}
+
+extension MatchText {
+  var namesBatch: Bool {
+    let words = [
+      "BATCH", "BULK", "SAMM", "COLLECTIV", "VERZAMEL", "REMISE", "REMESA", "SETTLEMENT", "PAYROLL",
+    ]
+    return tails.contains { tail in words.contains { tail.starts(with: $0.utf8) }
     }
   }
 }

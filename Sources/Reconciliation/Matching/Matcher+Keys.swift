@@ -29,7 +29,9 @@ extension Matcher {
   /// A shorter beginning of a reference says too little.
   private static let shortenedByteCountMin = (withDigit: 6, letters: 12)
   /// After so many days the same reference and amount may be the next month's.
-  private static let monthDayCount = 25
+  static let monthDayCount = 25
+  /// Most days between two entries that only their amounts may link.
+  static let transitDayCountMax: Int = 120
 
   /// The open entries whose key of a kind some open probe has, with that key.
   private func named(by kind: KeyKind) -> [(entry: Int, key: Int)] {

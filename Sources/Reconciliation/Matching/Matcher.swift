@@ -14,12 +14,16 @@ enum MatchReason: String, CaseIterable {
   case amount = "amount and date"
   case group = "sum of one operation"
   case batch = "sum of a batch"
+  case inTransit = "in transit: the opening balances differ by it"
+  case otherText = "day and amount fit a proposal, but the texts differ"
   case rivals = "several entries fit"
   case otherReference = "amount and date fit, but the references differ"
   case possibleSum = "may be the sum of a batch"
   case otherMonth = "reference and amount fit, but may be of another month"
 
-  var isUncertain: Bool { [.rivals, .otherReference, .possibleSum, .otherMonth].contains(self) }
+  var isUncertain: Bool {
+    [.rivals, .otherReference, .possibleSum, .otherMonth, .otherText].contains(self)
+  }
 }
 
 /// Links the bank's entries with the ledger's, the best evidence first. Each step sorts or hashes
@@ -128,6 +132,31 @@ struct Matcher {
     ledger[entry].date >= days.lowerBound || carried != 0
   }
 
+  /// Counts entries as the ledger's before the period.
+  mutating func carry(_ entries: [Int]) {
+    carried = carried.map { entries.reduce($0) { $0 + ledger[$1].amount } }
+  }
+
+  /// The earlier entries that are linked although the bank's opening balance includes them. The
+  /// bank then has a second payment with their reference.
+  var linkedTwice: [Int] {
+    guard let carried, carried != 0 else { return [] }
+    let earlier: [Int] = ledger.indices.filter { ledger[$0].date < days.lowerBound }
+    let linked: [Int] = earlier.filter {
+      links.reasons[bank.count + $0].map { !$0.isUncertain && $0 != .decided } ?? false
+    }
+    let open: Set<Int128> = Set(earlier.filter(isOpen).map { ledger[$0].amount })
+    guard !open.contains(carried) else { return [] }
+    if let found = linked.map({ ledger[$0].amount }).onlySubset(adding: -carried) {
+      return found.map { linked[$0] }
+    }
+    // One other entry may still be in transit. Among many, some amount fits by chance.
+    let single: [Int] = linked.filter { open.contains(carried + ledger[$0].amount) }
+    let isOther: Bool =
+      open.count > Self.summandCountMax || !open.sorted().subsets(adding: carried).isEmpty
+    return single.count == 1 && !isOther ? single : []
+  }
+
   mutating func setAside(entry: Int) { isTaken[entry] = true }
   mutating func setAside(item: Int) {
     for probe in firstProbes[item]..<firstProbes[item + 1] { probes[probe].isLinked = true }
@@ -206,7 +235,7 @@ struct Matcher {
 
   /// What speaks against two entries of one amount: `.endToEndID` if they have different ones, and
   /// `.otherReference` if the bank has one such as the ledger's, with another number.
-  private func objection(_ details: BankDetails, _ entry: Movement) -> MatchReason? {
+  func objection(_ details: BankDetails, _ entry: Movement) -> MatchReason? {
     let ids = [details.endToEndID, entry.endToEndID].map(MatchText.plain)
     if !ids[0].starts(with: ids[1]), !ids[1].starts(with: ids[0]) { return .endToEndID }
     let tails = details.searchedTexts.flatMap { MatchText($0).tails }
@@ -225,7 +254,15 @@ struct Matcher {
       }
       if !alike.isEmpty, !fits { return .otherReference }
     }
-    return nil
+    // Numbers of cheques and invoices have no letters in common, but their length.
+    let own: [ArraySlice<UInt8>] = MatchText(entry.reference).numbers
+    let others: [ArraySlice<UInt8>] = details.searchedTexts.flatMap { MatchText($0).numbers }
+    let fields: [ArraySlice<UInt8>] = details.references.flatMap { MatchText($0).numbers }
+    let isRival: Bool = own.contains { number in
+      others.contains { $0.count == number.count }
+        || fields.contains { abs($0.count - number.count) == 1 }
+    }
+    return isRival && !own.contains(where: others.contains) ? .otherReference : nil
   }
 }
 

@@ -1,79 +1,157 @@
 import LedgerRecords
+import PaymentFiles
 
 /// The ledger's entries that were booked from proposals.
 struct ProposedEntries {
   /// One proposed payment. A person may have changed its amount, or split it.
-  private struct Payment {
+  struct Payment {
+    /// The day at the bank. The ledger has a later one if that was closed.
     let day: Day
     let stem: String
     var entries: [Int] = []
+    var amount: Int128 = 0
   }
 
-  private var payments: [Payment]
-  /// The whole entries at the bank on the days of these, by stem.
-  private var probes: [String: [Int]]
+  /// Those that are not linked.
+  private(set) var payments: [Payment]
+  /// Those of the period's first day that the opening balance includes.
+  private var opened: [Payment] = []
+  /// The entries at the bank on the days of the payments, and their parts, by stem.
+  private var probes: [String: [Int]] = [:]
 
   /// Keeps the other steps from them.
   init(_ ids: ProposalID, _ matcher: inout Matcher) {
-    let (bank, ledger) = (matcher.bank, matcher.ledger)
+    let ledger: [Movement] = matcher.ledger
     var found = Groups<String, Payment>()
     for entry in matcher.openEntries {
       guard let (day, stem, number) = ProposalID.parts(of: ledger[entry].id) else { continue }
-      found.update(stem + number, from: Payment(day: day, stem: stem)) { $0.entries.append(entry) }
+      found.update(stem + number, from: Payment(day: day, stem: stem)) {
+        $0.entries.append(entry)
+        $0.amount += ledger[entry].amount
+      }
     }
     let days = Set(found.all.map(\.value.day))
-    let probes = Dictionary(grouping: bank.indices.filter { days.contains(bank[$0].date) }) {
-      ids.stem(day: bank[$0].date, amount: bank[$0].amount)
-    }.mapValues { [matcher] in $0.map(matcher.probe) }
-    self.probes = probes
-    // Others were proposed for another account.
-    payments = found.all.map(\.value).filter { payment in
-      let sum = payment.entries.reduce(0) { $0 + ledger[$1].amount }
-      return probes[payment.stem] != nil || payment.stem == ids.stem(day: payment.day, amount: sum)
+    for (place, probe) in matcher.probes.enumerated() where !days.isEmpty {
+      guard case let day = matcher.date(ofProbe: place), days.contains(day),
+        let amount = probe.amount
+      else { continue }
+      probes[ids.stem(day: day, amount: amount), default: []].append(place)
     }
-    for entry in payments.flatMap(\.entries) { matcher.setAside(entry: entry) }
+    // Others were proposed for another account.
+    payments = found.all.map(\.value).filter { [probes] in
+      probes[$0.stem] != nil || $0.stem == ids.stem(day: $0.day, amount: $0.amount)
+    }
+    for payment in payments {
+      for entry in payment.entries { matcher.setAside(entry: entry) }
+      matcher.carry(payment.entries.filter { Self.isPostdated($0, payment, matcher) })
+    }
+  }
+
+  /// Whether the bank has an entry before the period, and the ledger later.
+  private static func isPostdated(_ entry: Int, _ payment: Payment, _ matcher: Matcher) -> Bool {
+    payment.day < matcher.days.lowerBound && matcher.ledger[entry].date >= matcher.days.lowerBound
+  }
+
+  /// The entries of the period that were proposed from an earlier statement.
+  func bookedEarlier(_ matcher: Matcher) -> [Int] {
+    (opened + payments.filter { $0.day < matcher.days.lowerBound }).flatMap(\.entries)
+      .filter { matcher.days.contains(matcher.ledger[$0].date) }
   }
 
   /// Links them with open entries of their day and amount; first with those whose text they have.
-  /// Returns those of the period that were proposed from an earlier statement.
-  mutating func match(_ matcher: inout Matcher) -> [Int] {
-    for comparesTexts in [true, false] {
+  mutating func match(_ matcher: inout Matcher, _ bank: BankAccount) {
+    let days: Set<Day> = Set(payments.lazy.filter { [probes] in probes[$0.stem] != nil }.map(\.day))
+    for (comparesTexts, isPart) in [(true, false), (false, false), (false, true)] {
       var open: [[String]: [Int]] = [:]
       for (stem, all) in probes {
-        for probe in all.reversed() where !matcher.probes[probe].isLinked {
-          let text = comparesTexts ? matcher.bank[matcher.probes[probe].item].proposedReference : ""
-          open[[stem, text], default: []].append(probe)
+        for place in all.reversed() {
+          let probe: Matcher.Probe = matcher.probes[place]
+          guard !probe.isLinked, probe.isPart == isPart else { continue }
+          open[[stem, comparesTexts ? probe.details.proposedReference : ""], default: []]
+            .append(place)
         }
       }
       payments.removeAll { payment in
-        let text = comparesTexts ? matcher.ledger[payment.entries[0]].reference : ""
-        guard let probe = open[[payment.stem, text]]?.popLast() else { return false }
-        matcher.link([probe], payment.entries, .proposed)
+        let text: String = matcher.ledger[payment.entries[0]].reference
+        guard let probe = open[[payment.stem, comparesTexts ? text : ""]]?.popLast() else {
+          return false
+        }
+        // Two downloads may meet within a day, and have different entries of one amount.
+        let isSure: Bool =
+          comparesTexts || isPart || bank.hasWholeDay(payment.day) || bank.opening != nil
+          || days.count > 1 && bank.covers(payment.day)
+          || MatchText.areAlike(text, matcher.probes[probe].details.proposedReference)
+        matcher.link([probe], payment.entries, isSure ? .proposed : .otherText)
         return true
       }
+      if comparesTexts { setAsideOpened(&matcher) }
     }
-    let earlier = payments.filter { $0.day < matcher.days.lowerBound }.flatMap(\.entries)
-    return earlier.filter { matcher.days.contains(matcher.ledger[$0].date) }
   }
 
-  /// Links the rest by their amounts: another format may give an entry another day.
-  func matchRest(_ matcher: inout Matcher) {
-    var buckets = Groups<Int128, Matcher.Bucket>()
-    for (place, payment) in payments.enumerated() where matcher.days.contains(payment.day) {
-      let sum = payment.entries.reduce(0) { $0 + matcher.ledger[$1].amount }
-      buckets.update(sum, from: .init()) { $0.ledger.append(place) }
+  private mutating func setAsideOpened(_ matcher: inout Matcher) {
+    let first: [Payment] = payments.filter { $0.day == matcher.days.lowerBound }
+    guard first.reduce(0, { $0 - $1.amount }) == matcher.carried, matcher.carried != 0 else {
+      return
     }
-    for probe in matcher.openWholes {
-      buckets.update(matcher.bank[matcher.probes[probe].item].amount) { $0.probes.append(probe) }
+    (opened, matcher.carried) = (first, 0)
+    payments.removeAll { $0.day == matcher.days.lowerBound }
+  }
+
+  /// Links those that the statements should have and lack: the bank has given them another day, or
+  /// has joined or split them.
+  mutating func matchChanged(_ matcher: inout Matcher, _ bank: BankAccount) {
+    let lacking: [Dated] = dated { bank.covers($0.day) }
+    let reach: Int = max(matcher.window, Matcher.monthDayCount)
+    let pairs = DatedAmounts.pairs(
+      lacking, lacking.isEmpty ? [] : matcher.openAmounts, within: reach, sumsWithin: matcher.window
+    ).filter { own, others in
+      let text: String = matcher.ledger[payments[own[0].place].entries[0]].reference
+      return bank.hasWholeDay(own[0].day) || matcher.carried == 0
+        || MatchText.areAlike(text, matcher.probes[others[0].place].details.proposedReference)
     }
-    for (_, bucket) in buckets.all {
-      for (own, others) in matcher.neighbours(
-        bucket.probes, bucket.ledger, date: { payments[$0].day })
-      {
-        for (probe, place) in zip(own, others) {
-          matcher.link([probe], payments[place].entries, .proposed)
-        }
+    for (own, others) in pairs {
+      matcher.link(others.map(\.place), own.flatMap { payments[$0.place].entries }, .proposed)
+    }
+    remove(pairs.flatMap(\.left))
+  }
+
+  /// Links earlier entries of the ledger, proposed or not, with open ones of their amounts, if the
+  /// opening balances differ by just these.
+  mutating func matchInTransit(_ matcher: inout Matcher) {
+    guard let carried = matcher.carried, carried != 0 else { return }
+    let (first, count) = (matcher.days.lowerBound, payments.count)
+    let ledger: [Movement] = matcher.ledger
+    let earlier: [Dated] =
+      dated { $0.day < first }
+      + matcher.openEntries.filter { ledger[$0].date < first }
+      .map { Dated(place: count + $0, day: ledger[$0].date, amount: ledger[$0].amount) }
+    let pairs = DatedAmounts.pairs(
+      earlier.sorted { $0.day > $1.day }, matcher.openAmounts, within: Matcher.transitDayCountMax,
+      sumsWithin: matcher.window
+    ).filter { own, others in
+      own[0].place < count
+        || matcher.objection(matcher.probes[others[0].place].details, ledger[own[0].place - count])
+          == nil
+    }
+    let sums: [Int128] = pairs.map { $0.left.reduce(0) { $0 + $1.amount } }
+    let chosen = (sums.onlySubset(adding: carried) ?? []).map { pairs[$0] }
+    for (own, others) in chosen {
+      let entries = own.flatMap {
+        $0.place < count ? payments[$0.place].entries : [$0.place - count]
       }
+      matcher.link(others.map(\.place), entries, .inTransit)
+      matcher.carried = 0
     }
+    remove(chosen.flatMap(\.left))
+  }
+
+  private func dated(where isWanted: (Payment) -> Bool) -> [Dated] {
+    payments.indices.filter { isWanted(payments[$0]) }
+      .map { Dated(place: $0, day: payments[$0].day, amount: payments[$0].amount) }
+  }
+
+  private mutating func remove(_ linked: [Dated]) {
+    let places: Set<Int> = Set(linked.map(\.place))
+    payments = payments.indices.filter { !places.contains($0) }.map { payments[$0] }
   }
 }

@@ -14,7 +14,10 @@ extension Reconciliation {
   }
 
   /// What CSV has no place for.
-  package var remarks: [String] { [verdict] + problems + hints + bank.notes }
+  package var remarks: [String] {
+    [verdict] + problems + hints + bank.notes
+      + (withheld ?? []).map { "Withheld: \($0.id), \(money($0.amount)), because \($0.why)." }
+  }
 
   /// What all items of a status add to the bank's balance.
   func difference(_ status: Status) -> Int128 {
@@ -67,6 +70,16 @@ extension Reconciliation {
         json.member("ledger_closing", money(ledgerClosing))
       }
       json.member("items", list: items) { json, item in json.object { write(item, ids, to: &$0) } }
+      bank.omitted.write(to: &json)
+      guard let withheld else { return }
+      json.member("withheld", list: withheld) { json, one in
+        json.object { json in
+          json.member("id", one.id)
+          json.member("date", one.date.description)
+          json.member("amount", money(one.amount))
+          json.member("why", one.why)
+        }
+      }
     }
   }
 

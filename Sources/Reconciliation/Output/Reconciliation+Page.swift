@@ -46,7 +46,21 @@ extension Reconciliation {
     return StatementPage(
       title: "Reconciliation of \(mirror.name) in \(bank.currency.code),"
         + " \(bank.days.lowerBound) through \(bank.days.upperBound)",
-      sections: remarks + [balances] + lists + (bank.notes + [sign]).map { .init(heading: $0) })
+      sections: remarks + [balances] + withheldList + lists
+        + (bank.notes + [sign]).map { .init(heading: $0) })
+  }
+
+  private var withheldList: [StatementPage.Section] {
+    guard let withheld, !withheld.isEmpty else { return [] }
+    let rows: [[String]] = withheld.prefix(Self.rowCountMax.open).map {
+      ["\($0.date)", $0.id, money($0.amount), $0.why]
+    }
+    let more: String = rows.count < withheld.count ? " (JSON has all)" : ""
+    return [
+      .init(
+        heading: "Withheld from the proposal\(more):", titles: [">date", "id", ">amount", "why"],
+        rows: rows)
+    ]
   }
 
   private var balances: StatementPage.Section {

@@ -94,14 +94,16 @@ struct PayFile: Sendable {
   /// Reads a file. The cluster is asked for its currencies only if the file may need them.
   private func read(_ input: FileInput) async throws -> (PaymentFile, ReadingOptions) {
     var reading = reading
-    if input.isPipe { reading.currencies = await nodes.currencies() }
+    // Any word in the title of the amounts may be the code of a currency.
+    let isAsked: Bool = input.isPipe || reading.columns[.amount] != nil
+    if isAsked { reading.currencies = await nodes.currencies() }
     let first = Result { () throws(FileFault) in try PaymentFile(onHost: input, reading) }
     let mayLackCurrency =
       switch first {
       case .success(let file): file.survey.hasUnknownCurrency
       case .failure(let fault): fault.mayLackCurrency
       }
-    guard !input.isPipe, mayLackCurrency else { return (try first.get(), reading) }
+    guard !isAsked, mayLackCurrency else { return (try first.get(), reading) }
     reading.currencies = await nodes.currencies()
     return (
       reading.currencies.all.isEmpty ? try first.get() : try PaymentFile(onHost: input, reading),

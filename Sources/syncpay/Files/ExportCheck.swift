@@ -22,11 +22,7 @@ struct ExportCheck: Sendable {
 
   /// Whether payments may come from an export. A spreadsheet may have dropped its columns.
   static func concerns(_ payments: [ReadPayment]) -> Bool {
-    payments.indices.contains { place in
-      let id = payments[place].id
-      return payments[place].isExported
-        || id.last == UInt8(ascii: "0") && id.dropLast().last == UInt8(ascii: "/")
-    }
+    payments.contains { $0.isExported || origin($0) != nil }
   }
 
   /// The outcomes of the payments that must not be sent, by their places.

@@ -103,7 +103,7 @@ struct MirrorReader {
     }
   }
 
-  /// Renumbers the payments whose ids were rejected, and removes those that were paid with changes.
+  /// Renumbers the payments whose ids were rejected, and withholds those paid with changes.
   func avoidUsedIDs(in proposal: inout Proposal) async throws {
     var place = 0
     for _ in 0..<Self.lookupCountMax where place < proposal.payments.count {
@@ -111,10 +111,7 @@ struct MirrorReader {
       let answer = try await reader.answer("/v1/operations/\(id)", [consistency], or: [403, 404])
       switch answer.isSuccess ? answer.body?["status"]?.text : nil {
       case "rejected": proposal.renumber(place)
-      case "applied":
-        Terminal.note(
-          "\(id) is not proposed again: it was paid with another amount, date or account.")
-        proposal.remove(place)
+      case "applied": proposal.withholdPaid(place)
       default: place += 1
       }
     }

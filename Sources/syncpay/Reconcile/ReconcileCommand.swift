@@ -63,6 +63,17 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
   @Option(help: ArgumentHelp("Write what only the bank has as a payment file.", valueName: "file"))
   var propose: String?
 
+  @Option(
+    help: ArgumentHelp(
+      "Propose this withheld entry: you have checked that the ledger lacks it. Repeatable.",
+      valueName: "id"))
+  var proposeAnyway: [String] = []
+
+  @Option(
+    help: ArgumentHelp(
+      "With --show, write how a CSV file is read, for --layout.", valueName: "file"))
+  var writeLayout: String?
+
   @Option(help: ArgumentHelp("The other account of the proposed payments.", valueName: "name"))
   var against = "suspense"
 
@@ -82,12 +93,22 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
     guard (0...366).contains(window), (0...3660).contains(transit) else {
       throw ValidationError("--window must be 0 to 366, and --transit 0 to 3660.")
     }
+    guard writeLayout == nil || show && files.count == 1 else {
+      throw ValidationError("--write-layout needs --show and one file.")
+    }
+    if let writeLayout, writeLayout == "-" || Files.areSame(files[0], writeLayout) {
+      throw ValidationError("--write-layout needs a file of its own.")
+    }
+    guard propose != nil || proposeAnyway.isEmpty else {
+      throw ValidationError("--propose-anyway needs --propose.")
+    }
     guard let propose else { return }
+    let inputs: [String] = files + [matches, fileOptions.layout].compactMap(\.self)
     guard (try? NameText.accountName(Array(against.utf8))).map({ $0 != Array(name.utf8) }) == true
     else {
       throw ValidationError("--against must name another account.")
     }
-    guard propose != "-", !(files + [matches ?? ""]).contains(where: { Files.areSame($0, propose) })
+    guard propose != "-", !inputs.contains(where: { Files.areSame($0, propose) })
     else {
       throw ValidationError("--propose needs a file of its own.")
     }
@@ -97,7 +118,15 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
 
   func perform() async throws {
     let form = form ?? (reading.nodes.format == .json ? .json : .table)
-    let all = try fileOptions.statements(in: files)
+    let options: BankFileOptions = try fileOptions.options()
+    let read: StatementFiles = try StatementFiles(paths: files, options)
+    let all: [ReadStatement] = read.statements
+    if let writeLayout {
+      guard let layout = read.layouts.first else {
+        throw CommandFailure(.usage, "only a CSV file has a layout.")
+      }
+      try write(Array(layout.layoutText.utf8), to: writeLayout)
+    }
     guard !show else {
       let listing = StatementListing(all)
       Terminal.data(lines: listing.text(form))
@@ -107,12 +136,20 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
     let isExplained: Bool
     do {
       let statements = try BankAccount.choose(
-        among: all, numbers: bankAccount, name: name, currency: fileOptions.currency)
+        among: all, numbers: bankAccount, name: name, currency: options.currency)
+      let counts: [Int] = [all, statements].map { $0.reduce(0) { $0 + $1.entries.count } }
       isExplained = try await reading.nodes.read { reader in
         let ledger = MirrorReader(reader, account: name, consistency: reading.consistency)
-        let result = try await reconcile(statements, decided, ledger)
+        let currency: Currency = try await ledger.currency(
+          statements.lazy.compactMap(\.currency).first ?? options.currency)
+        let bank: BankAccount = try BankAccount(
+          statements, in: currency, from: from, through: through, otherCount: counts[0] - counts[1])
+        let isOwn: Bool = statements.allSatisfy { $0.isOwn && $0.account == name }
+        var result = try await reconcile(bank, sign ?? (isOwn ? .same : .mirror), decided, ledger)
         // A reader that closes the pipe ends the process.
-        if let propose { try await write(proposalOf: result, to: propose, ledger) }
+        if let propose {
+          result.withheld = try await write(proposalOf: result, to: propose, ledger)
+        }
         Terminal.data(lines: result.text(form))
         (form == .csv ? result.remarks : []).forEach(Terminal.note)
         return result.isExplained
@@ -122,16 +159,11 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
   }
 
   private func reconcile(
-    _ statements: [ReadStatement], _ decided: [DecidedMatch], _ ledger: MirrorReader
-  )
-    async throws -> Reconciliation
-  {
-    let currency = try await ledger.currency(
-      statements.lazy.compactMap(\.currency).first ?? fileOptions.currency)
+    _ bank: BankAccount, _ sign: Mirror.Sign, _ decided: [DecidedMatch], _ ledger: MirrorReader
+  ) async throws -> Reconciliation {
     try await ledger.waitForIndex()
-    let bank = try BankAccount(statements, in: currency, from: from, through: through)
-    let isOwn = statements.allSatisfy { $0.isOwn && $0.account == name }
-    var mirror = Mirror(name: name, sign: sign ?? (isOwn ? .same : .mirror))
+    let currency: Currency = bank.currency
+    var mirror = Mirror(name: name, sign: sign)
     let (first, last) = (
       bank.days.lowerBound, min(bank.days.upperBound + max(window, transit), .last)
     )
@@ -150,29 +182,37 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
     return Reconciliation(bank, mirror, window: window, decided: decided)
   }
 
-  private func write(proposalOf result: Reconciliation, to path: String, _ ledger: MirrorReader)
-    async throws
-  {
-    guard !result.isSignDoubtful else {
-      return Terminal.note("\(path) is not written, because the sign is in doubt.")
-    }
-    var proposal = Proposal(result)
-    try await ledger.avoidUsedIDs(in: &proposal)
-    do { try Files.replace(path, with: proposal.csv(other: against)) } catch {
+  private func write(_ bytes: [UInt8], to path: String) throws {
+    do { try Files.replace(path, with: bytes) } catch {
       throw CommandFailure(.usage, "\(path) cannot be written: \(Files.reason(of: error)).")
     }
+  }
+
+  /// Returns what is withheld.
+  private func write(proposalOf result: Reconciliation, to path: String, _ ledger: MirrorReader)
+    async throws -> [Proposal.Withheld]
+  {
+    var proposal = Proposal(result, checked: Set(proposeAnyway))
+    guard !result.isSignDoubtful else {
+      Terminal.note("\(path) is not written, because the sign is in doubt.")
+      return proposal.withheld
+    }
+    try await ledger.avoidUsedIDs(in: &proposal)
+    try write(proposal.csv(other: against), to: path)
     if let first = proposal.withheld.first {
       Terminal.note(
-        "Not proposed, because an open item of the ledger has the same amount: \(first)"
-          + (proposal.withheld.count > 1 ? " and \(proposal.withheld.count - 1) more" : "")
-          + ". Match the two in --matches, or give the ledger's a note there; --transit"
-          + " finds older ones."
+        "Not proposed, because \(first.why): \(first.id)"
+          + (proposal.withheld.count > 1
+            ? "; the report has \(proposal.withheld.count - 1) more" : "")
+          + ". Give a statement with balances for the whole period, decide with --matches, or say"
+          + " --propose-anyway ID if the ledger lacks the entry."
       )
     }
     let count = proposal.payments.count
     Terminal.note(
       "\(path): \(ReportText.count(count, "payment"))."
         + (count == 0 ? "" : " Check the accounts, then: syncpay pay --file \(path)"))
+    return proposal.withheld
   }
 }
 

@@ -27,37 +27,66 @@ struct StatementFileOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Do not read this column of CSV. Repeatable.", valueName: "column"))
   var ignoreColumn: [String] = []
 
-  func validate() throws { _ = try options() }
+  @Option(
+    help: ArgumentHelp(
+      "What a text in CSV means: debit, credit, booked or unbooked; or that its row is an entry or"
+        + " a balance, or is to skip. For example debit=Outgoing. Repeatable.",
+      valueName: "meaning=text"))
+  var word: [String] = []
 
-  private func options() throws -> BankFileOptions {
-    var options = BankFileOptions()
-    (options.currency, options.encoding, options.ignoredColumns) = (
-      currency, encoding, ignoreColumn
-    )
-    (options.decimalMark, options.dateOrder) = (decimalMark, dateOrder)
-    for text in column {
-      let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
-      guard parts.count == 2, let field = StatementField(rawValue: parts[0]),
-        options.columns.updateValue(parts[1], forKey: field) == nil
-      else {
-        throw ValidationError(
-          "--column '\(text)' must be FIELD=COLUMN, once for each of: "
-            + StatementField.allCases.map(\.rawValue).joined(separator: ", ") + ".")
-      }
-    }
+  @Option(
+    help: "What gives the directions in CSV: negative debits (amount), negative credits, or words.")
+  var signs: BankFileOptions.Signs?
+
+  @Option(help: "Whether the fees in CSV are to be taken off the amounts.")
+  var fees: BankFileOptions.Fees?
+
+  @Option(
+    help: ArgumentHelp(
+      "The sign of an ordinary debit, credit or fee in CSV: fee=negative. Repeatable.",
+      valueName: "kind=sign"))
+  var written: [String] = []
+
+  @Option(
+    help: ArgumentHelp(
+      "Read the options for the files from here; the command line overrides them.",
+      valueName: "file"))
+  var layout: String?
+
+  func validate() throws { _ = try options(over: BankFileOptions()) }
+
+  func options() throws -> BankFileOptions {
+    try options(
+      over: layout.map { try HostInput.reading($0, BankFileOptions.init(layout:)) }
+        ?? BankFileOptions())
+  }
+
+  private func options(over base: BankFileOptions) throws -> BankFileOptions {
+    var options: BankFileOptions = base
+    let given: KeyValuePairs<String, [String?]> = [
+      "currency": [currency], "encoding": [encoding], "decimal-mark": [decimalMark?.rawValue],
+      "date-order": [dateOrder?.rawValue], "signs": [signs?.rawValue], "fees": [fees?.rawValue],
+      "column": column, "ignore-column": ignoreColumn, "word": word, "written": written,
+    ]
+    let settings = given.flatMap { name, values in values.compactMap(\.self).map { (name, $0) } }
+    do { try options.set(settings) } catch { throw ValidationError("--" + error.message) }
     return options
   }
+}
 
-  func statements(in paths: [String]) throws -> [ReadStatement] {
-    var files = StatementFiles(try options())
+extension StatementFiles {
+  init(paths: [String], _ options: BankFileOptions) throws {
+    self.init(options)
     for path in paths {
       try HostInput.reading(path) { input throws(FileFault) in
-        try files.read(input, named: path == "-" ? "standard input" : path)
+        try read(input, named: path == "-" ? "standard input" : path)
       }
     }
-    return files.statements
   }
 }
+
+extension BankFileOptions.Signs: ExpressibleByArgument {}
+extension BankFileOptions.Fees: ExpressibleByArgument {}
 
 extension DateOrder: ExpressibleByArgument {}
 

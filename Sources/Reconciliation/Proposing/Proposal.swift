@@ -32,35 +32,61 @@ package struct Proposal {
     fileprivate let stem: String
     fileprivate var number = 0
     fileprivate let item: BankItem
+    /// Those of the entry, or of one of its parts.
+    fileprivate let amount: Int128
+    fileprivate let details: BankDetails
 
     package var id: String { stem + String(number) }
   }
 
+  /// Money at the bank that the ledger may lack, and that is not proposed.
+  package struct Withheld {
+    /// The bank's entry.
+    package let id: String
+    let date: Day
+    /// Minor units, with the bank's sign.
+    package let amount: Int128
+    package let why: String
+  }
+
   package private(set) var payments: [Payment] = []
-  /// The ids of the bank's entries that are left out, because an open one in the ledger has their
-  /// amount.
-  package private(set) var withheld: [String] = []
+  package private(set) var withheld: [Withheld] = []
   private let mirror: Mirror
   private let currency: Currency
   /// The ids in the ledger and in this proposal, and for each stem the last number that was tried.
   private var used: Set<String>
   private var numbers: [String: Int] = [:]
 
-  package init(_ reconciliation: Reconciliation) {
+  /// `checked`: the ids of the bank's entries that a person has found to be new.
+  package init(_ reconciliation: Reconciliation, checked: Set<String> = []) {
     (mirror, currency) = (reconciliation.mirror, reconciliation.bank.currency)
     used = Set(mirror.movements.map(\.id))
     let ids = ProposalID(account: mirror.name, currency: currency)
-    let inLedger = reconciliation.items.filter { $0.status == .onlyInLedger && !$0.isExplained }
-    let amounts = Set(inLedger.map(\.difference) + [reconciliation.remainder.earlier])
-    for open in reconciliation.items where open.status == .onlyAtBank && !open.isExplained {
-      let item = reconciliation.bank.items[open.bank[0]]
-      guard !amounts.contains(item.amount) else {
-        withheld.append(item.id)
+    var wanted: [(dated: Dated, details: BankDetails)] = []
+    for open in reconciliation.items where !open.isExplained && !open.bank.isEmpty {
+      let (place, item) = (open.bank[0], reconciliation.bank.items[open.bank[0]])
+      let parts: [(amount: Int128, details: BankDetails)] =
+        open.status == .onlyAtBank ? [(item.amount, item.entry.details)] : open.lackingParts
+      wanted += parts.map { (Dated(place: place, day: item.date, amount: $0), $1) }
+      guard parts.isEmpty, open.difference != 0 else { continue }
+      withhold(item, -open.difference, "it is \(open.status.rawValue): \(open.why)")
+    }
+    guard !wanted.isEmpty else { return }
+    let rule: Withholding = Withholding(reconciliation, wanted: wanted.map(\.dated))
+    for (one, details) in wanted {
+      let item: BankItem = reconciliation.bank.items[one.place]
+      if let why = rule.reason(for: one, isChecked: checked.contains(item.id)) {
+        withhold(item, one.amount, why)
         continue
       }
-      payments.append(Payment(stem: ids.stem(day: item.date, amount: item.amount), item: item))
+      let stem: String = ids.stem(day: one.day, amount: one.amount)
+      payments.append(Payment(stem: stem, item: item, amount: one.amount, details: details))
       renumber(payments.count - 1)
     }
+  }
+
+  private mutating func withhold(_ item: BankItem, _ amount: Int128, _ why: String) {
+    withheld.append(Withheld(id: item.id, date: item.date, amount: amount, why: why))
   }
 
   /// Gives a payment the next free id. That of a rejected one cannot be used again.
@@ -71,7 +97,12 @@ package struct Proposal {
     } while !used.insert(payments[place].id).inserted
   }
 
-  package mutating func remove(_ place: Int) { payments.remove(at: place) }
+  /// Withholds a payment whose id the ledger has for another one.
+  package mutating func withholdPaid(_ place: Int) {
+    let payment: Payment = payments.remove(at: place)
+    withhold(
+      payment.item, payment.amount, "\(payment.id) was paid with another amount, date or account")
+  }
 
   /// A payment file. `other`: the account on the other side of each payment.
   package func csv(other: String) -> [UInt8] {
@@ -80,12 +111,12 @@ package struct Proposal {
     for payment in payments {
       let item = payment.item
       let accounts =
-        item.amount * mirror.sign.factor < 0 ? [mirror.name, other] : [other, mirror.name]
+        payment.amount * mirror.sign.factor < 0 ? [mirror.name, other] : [other, mirror.name]
       let day = max(item.date, mirror.closedThrough.map { $0 + 1 } ?? .first)
-      let amount = Amount.text(minorUnits: abs(item.amount), currency: currency)
+      let amount = Amount.text(minorUnits: abs(payment.amount), currency: currency)
       let cells =
         [payment.id] + accounts + [
-          amount, currency.code, item.proposedReference, "\(day)", item.id,
+          amount, currency.code, payment.details.proposedReference, "\(day)", item.id,
         ]
       bytes += Escaping.csv(cells, guardsFormulas: false).utf8
       bytes += [0x0d, 0x0a]
@@ -94,12 +125,10 @@ package struct Proposal {
   }
 }
 
-extension BankItem {
+extension BankDetails {
   /// Its text as a reference that nodes take, and that no spreadsheet takes for a formula.
   var proposedReference: String {
-    let details = entry.details
-    let all = (details.texts + details.party + [details.endToEndID] + details.references).joined(
-      separator: " ")
+    let all = (texts + party + [endToEndID] + references).joined(separator: " ")
     let visible = all.unicodeScalars.filter {
       $0.isASCII || (try? NameText.reference(Array("a\($0)a".utf8))) != nil
     }

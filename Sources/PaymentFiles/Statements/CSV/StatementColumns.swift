@@ -155,6 +155,10 @@ struct StatementColumns {
       taken.insert(net)
     }
     texts = words.indices.filter { !taken.contains($0) && words[$0] != "valuta" }
+    // Under `Amount (EUR)`, another currency is that of a purchase abroad.
+    if unit(of: [.amount, .debit, .credit])?.code != nil, options.columns[.currency] == nil {
+      places[.currency] = nil
+    }
   }
 
   private var isComplete: Bool {
@@ -162,11 +166,60 @@ struct StatementColumns {
       && (places[.amount] != nil || places[.debit] != nil && places[.credit] != nil)
   }
 
-  /// The currency's code or symbol in the name of an amount.
-  var unit: AmountUnit? {
+  /// The currency's code or symbol in the title of the first of these fields that has one.
+  func unit(of fields: [StatementField]) -> AmountUnit? {
     guard !titles.isEmpty else { return nil }
-    return [.amount, .debit, .credit, .balance].compactMap { places[$0] }.lazy
-      .compactMap { AmountUnit(titles[$0]) }.first
+    return fields.compactMap { places[$0] }.lazy.compactMap { AmountUnit(titles[$0]) }.first
+  }
+
+  func word(_ place: Int) -> String { titles.isEmpty ? "" : Self.word(titles[place]) }
+
+  /// A column in a message.
+  func name(_ place: Int) -> String {
+    let title: String = titles.dropFirst(place).first ?? ""
+    return "column \(place + 1)" + (title.isEmpty ? "" : " (\(title.prefix(60)))")
+  }
+
+  /// A column in an option: its title, if that is unique.
+  func argument(_ place: Int) -> String {
+    let title: String = titles.dropFirst(place).first ?? ""
+    let isUnique: Bool = titles.count { $0.lowercased() == title.lowercased() } == 1
+    return isUnique && !title.isEmpty && Int(title) == nil ? title : "\(place + 1)"
+  }
+
+  func isType(_ place: Int) -> Bool { word(place).hasSuffix("type") }
+
+  /// Whether a title is absent, or is like `D/H`.
+  func isAbbreviation(_ place: Int) -> Bool {
+    titles.isEmpty || titles[place].isEmpty || titles[place].contains("/")
+  }
+
+  /// Whether a column is not the one that describes the entries.
+  func isBesideDescription(_ place: Int) -> Bool {
+    !["description", "text", "memo", "details", "category"].contains(word(place))
+      && (texts.count > 1 || places[.party] != nil)
+  }
+
+  var isNet: Bool { places[.amount].map { word($0).hasPrefix("net") } ?? false }
+
+  /// Whether the column of currencies stands beside a second amount, unless it follows the first.
+  var mayHaveForeignCurrency: Bool {
+    guard let place = places[.currency] else { return false }
+    let names: [String] = Self.names.first { $0.0 == .amount }?.1.filter { $0.count > 5 } ?? []
+    let hasOwn: Bool = texts.contains { word($0).hasSuffix("currency") }
+    return !hasOwn
+      && texts.contains { other in
+        (names + ["original", "foreign"]).contains { word(other).contains($0) }
+          && (abs(other - place) == 1 || places[.amount] != place - 1)
+      }
+  }
+
+  func state(in layout: inout BankFileOptions) {
+    layout.columns = places.mapValues(argument)
+    layout.ignoredColumns = (0..<count).filter {
+      !texts.contains($0) && !places.values.contains($0)
+    }
+    .map(argument)
   }
 
   /// A name in small letters of ASCII, without its currency.

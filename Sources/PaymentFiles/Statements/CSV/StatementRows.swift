@@ -4,55 +4,51 @@ import LedgerRecords
 /// statement's balances.
 struct StatementRows {
   var statement: ReadStatement
-  /// Of all entries.
-  private(set) var sum = BankAmount.zero
-  /// By entry.
-  private var balances: [BankAmount?] = []
-  private var fees: [BankAmount] = []
+  var sums: EntrySums = EntrySums()
+  /// For each booked entry, its place among the rows of the file.
+  private(set) var places: [Int] = []
+  private(set) var lastBalance: BankAmount?
+  private var rows: [RunningBalance.Row] = []
 
   init(line: Int) { statement = ReadStatement(.csv, line: line) }
 
-  mutating func add(_ entry: BankEntry, balance: BankAmount?, fee: BankAmount?) {
+  /// `gross`: its amount before the fee.
+  mutating func add(_ entry: BankEntry, at place: Int, gross: BankAmount, balance: BankAmount?) {
     statement.entries.append(entry)
-    balances.append(balance)
-    fees.append(fee?.magnitude ?? .zero)
-    sum += entry.amount
+    sums.add(gross, isBooked: entry.isBooked)
+    guard entry.isBooked else { return }
+    places.append(place)
+    rows.append((entry.line, entry.date, entry.amount, balance))
+    lastBalance = balance ?? lastBalance
+  }
+
+  /// Adds the balance between two entries.
+  mutating func add(balance: BankAmount?, line: Int, date: Day?) {
+    guard let balance else { return }
+    rows.append((line, date, .zero, balance))
+    lastBalance = balance
   }
 
   /// Takes a row with a balance alone as that of the entry above it. False if there is no balance.
   mutating func takeLast(balance: BankAmount?) -> Bool {
-    if let last = balances.indices.last, balances[last] == nil { balances[last] = balance }
+    if let last = rows.indices.last, rows[last].balance == nil { rows[last].balance = balance }
     return balance != nil
   }
 
-  /// With the oldest entry first, and with the fees taken off unless the balances say that they
-  /// are.
-  func ordered() -> ReadStatement {
-    let plain = Self.ordered(statement, balances)
-    guard fees.contains(where: { $0 != .zero }) else { return plain }
-    var net = statement
-    for place in fees.indices { net.entries[place].amount -= fees[place] }
-    net = Self.ordered(net, balances)
-    guard net.faults.isEmpty == plain.faults.isEmpty else {
-      return net.faults.isEmpty ? net : plain
-    }
-    net.notes.append(
-      "its fees are taken off its amounts. If these include them, say --ignore-column for the fees."
-    )
-    return net
-  }
-
-  private static func ordered(_ read: ReadStatement, _ balances: [BankAmount?]) -> ReadStatement {
+  /// The statement with the oldest entry first, and whether two balances enclose an entry.
+  func ordered() -> (statement: ReadStatement, isChecked: Bool) {
+    let (read, dates) = (statement, rows.compactMap(\.date))
     var statement = read
-    let rows = zip(read.entries, balances).filter(\.0.isBooked)
-      .map { (line: $0.line, date: $0.date, amount: $0.amount, balance: $1) }
     let (forward, backward) = (RunningBalance(rows), RunningBalance(rows.reversed()))
-    let (top, bottom) = (rows.first?.date ?? .first, rows.last?.date ?? .first)
+    let (top, bottom) = (dates.first ?? .first, dates.last ?? .first)
     let isTied = forward.breaks.count == backward.breaks.count
     let isNewestFirst = isTied ? top > bottom : forward.breaks.count > backward.breaks.count
     if isNewestFirst { statement.entries.reverse() }
     var running = isNewestFirst ? backward : forward
     if !running.breaks.isEmpty { running = RunningBalance(inAnyOrder: rows) ?? running }
+    // Balances that run against the dates would confirm the opposite signs.
+    let isChecked: Bool = running.isChecked && (top == bottom || isNewestFirst == (top > bottom))
+    let balanceCount: Int = [read.opening, read.closing, running.opening].count { $0 != nil }
     if let line = running.breaks.first {
       statement.faults.append("the balance in line \(line) does not follow from the one before.")
     } else if isTied, top == bottom, forward.breaks.isEmpty, forward.opening != backward.opening {
@@ -62,31 +58,55 @@ struct StatementRows {
     }
     statement.opening = read.opening ?? running.opening
     statement.closing = read.closing ?? running.closing
-    let last = rows.map(\.date).max() ?? .first
+    let last = dates.max() ?? .first
     for place in statement.entries.indices where statement.entries[place].date == .first {
       statement.entries[place].date = last
     }
-    return statement
+    return (statement, isChecked || balanceCount > 1)
+  }
+}
+
+/// What a row with a total may have: the sum of all entries, of the debits or of the credits.
+struct EntrySums {
+  private(set) var count: Int = 0
+  /// Of all entries, of those since the last total, and of the booked ones.
+  private var sums: [(debits: BankAmount, credits: BankAmount)] = Array(
+    repeating: (.zero, .zero), count: 3)
+
+  mutating func add(_ amount: BankAmount, isBooked: Bool) {
+    count += 1
+    for place in 0..<(isBooked ? 3 : 2) {
+      if amount.isNegative { sums[place].debits -= amount } else { sums[place].credits += amount }
+    }
+  }
+
+  mutating func beginSection() { sums[1] = (.zero, .zero) }
+
+  func include(_ total: BankAmount) -> Bool {
+    sums.contains { [$0, $1, $0 + $1, ($1 - $0).magnitude].contains(total.magnitude) }
   }
 }
 
 /// What the balances of rows say of those before and after them.
 private struct RunningBalance {
-  typealias Row = (line: Int, date: Day, amount: BankAmount, balance: BankAmount?)
+  typealias Row = (line: Int, date: Day?, amount: BankAmount, balance: BankAmount?)
 
   var opening: BankAmount?
   var closing: BankAmount?
   /// The lines whose balance is not the last one plus the amounts since.
   var breaks: [Int] = []
+  /// Whether there are two different balances.
+  var isChecked: Bool = false
 
   init(_ rows: [Row]) {
-    var sum = BankAmount.zero
+    var (sum, first) = (BankAmount.zero, BankAmount?.none)
     for row in rows {
       sum += row.amount
       closing = closing.map { $0 + row.amount }
       guard let balance = row.balance else { continue }
       if closing ?? balance != balance { breaks.append(row.line) }
       (opening, closing) = (opening ?? balance - sum, balance)
+      (first, isChecked) = (first ?? balance, isChecked || first ?? balance != balance)
     }
   }
 
@@ -102,5 +122,7 @@ private struct RunningBalance {
     let ends = counts.filter { $0.value != 0 }
     (opening, closing) = (ends.first { $0.value == -1 }?.key, ends.first { $0.value == 1 }?.key)
     guard ends.count == 2, opening != nil else { return nil }
+    // Fewer rows form some chain under other signs too.
+    isChecked = rows.count > 3
   }
 }

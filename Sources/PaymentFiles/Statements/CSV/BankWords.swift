@@ -1,0 +1,188 @@
+/// What a word in a bank's CSV file may be stated to mean.
+package enum WordMeaning: String, CaseIterable, Sendable {
+  /// In the column of directions.
+  case debit, credit
+  /// In the column of statuses.
+  case booked, unbooked
+  /// In any column: the row moves money, states a balance, or is not read.
+  case entry, balance, skip
+
+  /// A word has at most one of these meanings.
+  var alternatives: [WordMeaning] {
+    switch self {
+    case .debit, .credit: [.debit, .credit]
+    case .booked, .unbooked: [.booked, .unbooked]
+    case .entry, .balance, .skip: [.entry, .balance, .skip]
+    }
+  }
+}
+
+/// The words whose meaning is known or stated. Any other word is a question, and never a default.
+struct BankWords {
+  /// What the texts of a row suggest that it is.
+  enum Label: Equatable {
+    case plain, opening, closing
+    case stated(WordMeaning)
+    /// A text has such a word. `isAlone`: it has nothing else that could name a party.
+    case total(isAlone: Bool)
+    case balance(isAlone: Bool)
+  }
+
+  private static func set(_ text: String) -> Set<String> {
+    Set(text.split(separator: " ").map(String.init))
+  }
+
+  private static let debits: Set<String> = set(
+    "d dr db deb dbit debit débit debet debe s soll belastung af out outgoing withdrawal -")
+  private static let credits: Set<String> = set(
+    "c cr cre crdt credit crédit h haben haber gutschrift bij in incoming deposit +")
+  private static let booked: Set<String> = set(
+    """
+    booked book posted cleared completed complete settled executed processed reconciled paid done \
+    success successful succeeded ok gebucht umsatzgebucht abgeschlossen ausgeführt geboekt \
+    voltooid uitgevoerd comptabilisé exécuté terminé effectué completado contabilizado completata \
+    contabilizzato eseguito
+    """)
+  private static let unbooked: Set<String> = set(
+    """
+    pending vorgemerkt umsatzvorgemerkt ausstehend offen pendiente authorised authorized declined \
+    denied failed reverted cancelled canceled rejected void voided scheduled processing memo attente
+    """)
+  private static let openings: Set<String> = set(
+    """
+    openingbalance beginningbalance balancebroughtforward anfangssaldo anfangsbestand \
+    alterkontostand soldeinitial beginsaldo broughtforward saldoiniziale saldoinicial saldoanterior
+    """)
+  private static let closings: Set<String> = set(
+    """
+    closingbalance endingbalance balancecarriedforward endsaldo schlusssaldo neuerkontostand \
+    soldefinal eindsaldo carriedforward saldofinal saldofinale
+    """)
+  private static let totals: Set<String> = set("total totals totale totaal subtotal sum summe")
+  private static let balances: Set<String> = set(
+    "balance bal saldo solde kontostand forward vortrag saldovortrag übertrag")
+  /// Words that may stand beside these without naming anything.
+  private static let fillers: Set<String> = set(
+    "as of at on per am vom zum au al for the period grand amount debits credits eur usd gbp chf")
+
+  private let stated: [WordMeaning: Set<String>]
+
+  init(_ options: BankFileOptions) {
+    stated = options.words.reduce(into: [:]) { all, pair in
+      let isLabel: Bool = pair.key.alternatives.contains(.entry)
+      all[pair.key] = Set(pair.value.map { isLabel ? Self.label(Array($0.utf8)) : $0.lowercased() })
+    }
+  }
+
+  /// A cell as it is compared.
+  static func key(_ cell: [UInt8]) -> String { cell.bankText(byteCountMax: 100).lowercased() }
+
+  /// The runs of letters at the beginning of a cell, in lower case.
+  static func words(_ cell: [UInt8]) -> [String] {
+    cell.prefix(100).split { $0 < 0x80 && ($0 | 0x20) &- 0x61 >= 26 }.map { word in
+      let text: String = word.map { $0 < 0x80 ? $0 | 0x20 : $0 }.text
+      return word.contains { $0 >= 0x80 } ? text.lowercased() : text
+    }
+  }
+
+  /// A text without its numbers, which change from month to month; unless it has nothing else.
+  static func label(_ cell: [UInt8]) -> String {
+    let all: [String] = words(cell)
+    return all.isEmpty ? key(cell) : all.joined(separator: " ")
+  }
+
+  /// Whether the user has given a key this meaning, or one of its alternatives; otherwise nil.
+  func states(_ key: String, as meaning: WordMeaning) -> Bool? {
+    meaning.alternatives.first { stated[$0]?.contains(key) == true }.map { $0 == meaning }
+  }
+
+  static func isDebit(_ key: String) -> Bool? {
+    debits.contains(key) ? true : credits.contains(key) ? false : nil
+  }
+
+  func isDebit(_ key: String) -> Bool? { states(key, as: .debit) ?? Self.isDebit(key) }
+
+  func isBooked(_ key: String) -> Bool? {
+    let word: String = key.filter { $0 != " " }
+    return states(key, as: .booked)
+      ?? (Self.booked.contains(word) ? true : Self.unbooked.contains(word) ? false : nil)
+  }
+
+  static func mentionsUnbooked(_ cell: [UInt8]) -> Bool {
+    words(cell).prefix(4).contains(where: unbooked.contains)
+  }
+
+  /// The label of a row, and the column that has it. `hasAmount`: it could be an entry.
+  func label(of row: StatementTable.Row, hasAmount: Bool) -> (label: Label, place: Int?) {
+    var found: (label: Label, place: Int?) = (.plain, nil)
+    for (place, cell) in row.cells.enumerated() where !cell.isEmpty {
+      for meaning in WordMeaning.entry.alternatives where !stated.isEmpty {
+        if stated[meaning]?.contains(Self.label(cell)) == true { return (.stated(meaning), place) }
+      }
+      guard found.label != .opening, found.label != .closing, cell.contains(where: { $0 >= 0x41 }),
+        let label = Self.label(of: Self.words(cell), hasAmount: hasAmount)
+      else { continue }
+      found = (label, place)
+    }
+    return found
+  }
+
+  private static func label(of all: [String], hasAmount: Bool) -> Label? {
+    let words: [String] = all.filter { !fillers.contains($0) && !WrittenDate.isMonth($0) }
+    var phrase: String = ""
+    for (place, word) in words.prefix(3).enumerated() {
+      phrase += word
+      guard openings.contains(phrase) || closings.contains(phrase) else { continue }
+      guard place == words.count - 1 || !hasAmount else { return .balance(isAlone: false) }
+      return openings.contains(phrase) ? .opening : .closing
+    }
+    if words.prefix(3).contains(where: { balances.contains($0) || $0.hasSuffix("saldo") }) {
+      return .balance(isAlone: words.count == 1)
+    }
+    return words.contains(where: totals.contains) ? .total(isAlone: words.count == 1) : nil
+  }
+}
+
+/// The different words in one column of the entries.
+struct ColumnWords {
+  struct Word {
+    let key: String
+    let line: Int
+    let written: [UInt8]
+    /// How many of its rows have an amount with a minus sign, and how many without.
+    var negativeCount: Int = 0
+    var positiveCount: Int = 0
+  }
+
+  /// A column with more has free text.
+  private static let countMax: Int = 200
+
+  let place: Int
+  /// The first ones, in the order of the file.
+  private(set) var all: [Word] = []
+
+  init(_ place: Int, of lines: [TableLine]) {
+    self.place = place
+    var places: [[UInt8]: Int] = [:]
+    for line in lines where all.count < Self.countMax && line.mayBeEntry {
+      let cell: [UInt8] = line.row[place]
+      if places[cell] == nil {
+        let key: String = BankWords.key(cell)
+        places[cell] = all.firstIndex { $0.key == key } ?? all.count
+        if places[cell] == all.count {
+          all.append(Word(key: key, line: line.row.line, written: cell))
+        }
+      }
+      guard let own = places[cell] else { continue }
+      all[own].negativeCount += line.amount?.isNegative == true ? 1 : 0
+      all[own].positiveCount += line.amount?.isNegative == true ? 0 : 1
+    }
+  }
+
+  /// The number of rows whose words pass a test, by the signs of their amounts.
+  func counts(where isCounted: (String) -> Bool) -> (negative: Int, positive: Int, all: Int) {
+    all.filter { isCounted($0.key) }.reduce((0, 0, 0)) {
+      ($0.0 + $1.negativeCount, $0.1 + $1.positiveCount, $0.2 + $1.negativeCount + $1.positiveCount)
+    }
+  }
+}

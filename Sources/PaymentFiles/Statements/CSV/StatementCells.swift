@@ -1,0 +1,239 @@
+import LedgerRecords
+
+/// A row of a bank's CSV file, with its numbers as they are written.
+struct TableLine {
+  let row: StatementTable.Row
+  var date, valueDate: Day?
+  var amount, debit, credit, fee, balance: BankAmount?
+  /// Whether a word after ``amount``, such as CR, has given its sign.
+  var isMarked: Bool = false
+  /// Whether a word stands for its date or its balance, and says that it is not booked.
+  var isPending: Bool = false
+  var account, currency: String?
+  var label: BankWords.Label = .plain
+  var labelPlace: Int?
+
+  var labelText: String { BankWords.label(row[labelPlace]) }
+  var hasAmount: Bool { amount != nil || debit != nil || credit != nil }
+
+  var isBalanceOrSkipped: Bool {
+    switch label {
+    case .opening, .closing: true
+    case .stated(let meaning): meaning != .entry
+    case .plain, .total, .balance: false
+    }
+  }
+
+  /// Whether it shows how the file writes its entries.
+  var mayBeEntry: Bool { hasAmount && date != nil && !isBalanceOrSkipped }
+}
+
+/// Reads the amounts, currencies and dates of a bank's CSV file, all in the same way.
+struct StatementCells {
+  typealias Row = StatementTable.Row
+
+  /// What a symbol means if nothing names the currency.
+  private static let usualCurrencies = ["$": "USD", "US$": "USD", "€": "EUR", "£": "GBP"]
+
+  private let columns: StatementColumns
+  private var mark: DecimalMark?
+  /// The currency of rows that name none.
+  private(set) var currency: String?
+  /// Nil if the dates are the same in any order.
+  private var order: DateOrder?
+  private var days: [[UInt8]: Day] = [:]
+  private let words: BankWords
+  private let isReversed: Bool
+
+  init(_ all: [Row], _ columns: StatementColumns, _ options: BankFileOptions) throws(FileFault) {
+    (self.columns, mark, words) = (columns, options.decimalMark, BankWords(options))
+    isReversed = options.signs == .reversed
+    let places = columns.places
+    let unit: AmountUnit? = columns.unit(of: [.amount, .debit, .credit, .balance])
+    var (symbol, dates) = (unit?.symbol, [[UInt8]: Int]())
+    for row in all where hasAmount(row) {
+      let written = [.date, .valueDate].map { row[places[$0]] }.filter(WrittenDate.mayBeDay)
+      guard !written.isEmpty else { continue }
+      for date in written.map(WrittenDate.withoutTime) { dates[date] = dates[date] ?? row.line }
+      for field in [StatementField.amount, .debit, .credit, .balance] {
+        guard let (text, _) = Self.amount(row[places[field]]) else { continue }
+        mark = mark ?? text.mark
+        if symbol == nil, !text.symbol.isEmpty { symbol = text.symbol }
+      }
+    }
+    order = if let given = options.dateOrder { given } else { try Self.order(of: dates) }
+    currency = unit?.code ?? Self.currency(of: symbol, given: options.currency)
+    if let code = unit?.unknownCode, !CurrencySymbols.isSymbol(code, of: currency ?? "") {
+      currency = code
+    }
+    if let symbol = unit?.symbol, currency != nil || AmountUnit.isScale(symbol) {
+      try AmountUnit.require(symbol, of: currency ?? "the account's currency")
+    }
+  }
+
+  func state(in layout: inout BankFileOptions) {
+    (layout.decimalMark, layout.dateOrder) = (mark, order)
+  }
+
+  mutating func line(_ row: Row) throws(FileFault) -> TableLine {
+    var line: TableLine = TableLine(row: row)
+    let hasAmount: Bool = hasAmount(row)
+    (line.label, line.labelPlace) = words.label(of: row, hasAmount: hasAmount)
+    let dates: [[UInt8]?] = [.date, .valueDate].map { row[columns.places[$0]] }
+      .map { WrittenDate.mayBeDay($0) ? $0 : nil }
+    guard line.label != .stated(.skip),
+      dates != [nil, nil] || hasAmount || line.isBalanceOrSkipped
+    else { return line }
+    line.isPending = [.date, .balance].contains {
+      BankWords.mentionsUnbooked(row[columns.places[$0]])
+    }
+    let account: String = row[columns.places[.account]].bankText()
+    (line.account, line.currency) = (account.isEmpty ? nil : account, try currency(row))
+    line.debit = try number(.debit, line)?.value
+    line.credit = try number(.credit, line)?.value
+    if line.debit ?? line.credit == nil, let (value, isMarked) = try number(.amount, line) {
+      (line.amount, line.isMarked) = (value, isMarked)
+    }
+    line.fee = try number(.fee, line)?.value
+    if !line.hasAmount, line.fee ?? .zero != .zero { line.amount = .zero }
+    if row[columns.places[.balance]].contains(where: \.isDigit),
+      let (value, isMarked) = try number(.balance, line)
+    {
+      line.balance = isReversed && !isMarked ? -value : value
+    }
+    guard line.hasAmount else { return line }
+    // A row with an id, or with an amount and another balance, is an entry whatever it is called.
+    let amounts: [BankAmount] = [line.amount, line.debit, line.credit].compactMap { $0?.magnitude }
+    let isMoving: Bool = line.balance.map { !amounts.contains($0.magnitude) } ?? false
+    let hasID: Bool = row[columns.places[.id]].contains(where: \.isDigit)
+    switch line.label {
+    case .opening, .closing: if isMoving, dates != [nil, nil] { line.label = .plain }
+    case .balance: if isMoving || hasID, dates != [nil, nil] { line.label = .plain }
+    case .total: if hasID { line.label = .plain }
+    case .plain, .stated: break
+    }
+    guard line.label != .opening, line.label != .closing else { return line }
+    if let text = dates[1] { line.valueDate = try day(text, line: row.line) }
+    if let text = dates[0] ?? dates[1] { line.date = try day(text, line: row.line) }
+    return line
+  }
+
+  /// A row as an entry, without its amount.
+  func entry(_ line: TableLine) -> BankEntry {
+    let row: Row = line.row
+    var entry: BankEntry = BankEntry(line: row.line)
+    (entry.date, entry.valueDate) = (line.date ?? .first, line.valueDate)
+    entry.bankReference = BankDetails.id(row[columns.places[.id]]) ?? ""
+    entry.details.add(reference: row[columns.places[.reference]])
+    entry.details.add(party: row[columns.places[.party]])
+    // Short numbers count rows, and differ between two downloads.
+    for text in columns.texts.map({ row[$0] }) where text.count > 4 || text.wholeNumber == nil {
+      entry.details.add(text: text)
+    }
+    return entry
+  }
+
+  private static func currency(of symbol: String?, given: String?) -> String? {
+    guard let symbol else { return given }
+    if let given, CurrencySymbols.isSymbol(symbol, of: given) { return given }
+    if (try? Currency(iso4217: symbol.uppercased())) != nil { return symbol.uppercased() }
+    return usualCurrencies[symbol] ?? given
+  }
+
+  /// The only order of day and month under which all are dates. `dates`: with their first lines.
+  private static func order(of dates: [[UInt8]: Int]) throws(FileFault) -> DateOrder? {
+    let sorted = dates.sorted { ($0.value, $0.key.text) < ($1.value, $1.key.text) }
+    let readings = DateOrder.allCases.map { order in
+      (
+        order: order,
+        days: sorted.map { order.isUsual(for: $0.key) ? WrittenDate.day($0.key, order) : nil }
+      )
+    }
+    var whole = readings.filter { !$0.days.contains(nil) }
+    // A short year may also come first, unless that scatters the entries over many years. Before
+    // points that is so rare that the other reading must scatter them.
+    let yearFirst: [Day?] = sorted.map { WrittenDate.day($0.key, .ymd) }
+    if let usual = whole.first, !yearFirst.contains(nil), whole.last?.order != .ymd {
+      let spans: [Int] = [usual.days, yearFirst].map { $0.compactMap { $0?.number } }
+        .map { ($0.max() ?? 0) - ($0.min() ?? 0) }
+      let hasPoints: Bool = sorted.contains { $0.key.contains(UInt8(ascii: ".")) }
+      if hasPoints ? spans[0] > spans[1] + 300 : spans[1] < spans[0] + 300 {
+        whole.append((.ymd, yearFirst))
+      }
+    }
+    guard let first = whole.first else {
+      // The reader of the rows names the date that does not fit.
+      return readings.min { $0.days.count { $0 == nil } < $1.days.count { $0 == nil } }?.order
+        ?? .dmy
+    }
+    guard let other = whole.first(where: { $0.days != first.days }),
+      let place = sorted.indices.first(where: { first.days[$0] != other.days[$0] })
+    else { return whole.count == 1 ? first.order : nil }
+    let cures = [first, other].map {
+      "--date-order \($0.order.rawValue) reads \($0.days[place] ?? .first)"
+    }
+    throw FileFault(
+      line: sorted[place].value,
+      "the date \(sorted[place].key.shown) is ambiguous, and no other decides:"
+        + " \(cures.joined(separator: ", and ")).")
+  }
+
+  private mutating func day(_ text: [UInt8], line: Int) throws(FileFault) -> Day {
+    let date = WrittenDate.withoutTime(text)
+    if let known = days[date] { return known }
+    guard let day = WrittenDate.day(date, order ?? .dmy) else {
+      throw FileFault(
+        line: line, "\(text.shown) is no date in the order of the others: write it like 2026-11-30."
+      )
+    }
+    days[date] = day
+    return day
+  }
+
+  private func hasAmount(_ row: Row) -> Bool {
+    [.amount, .debit, .credit].contains { row[columns.places[$0]].contains(where: \.isDigit) }
+  }
+
+  private func currency(_ row: Row) throws(FileFault) -> String? {
+    let cell = row[columns.places[.currency]]
+    guard !cell.isEmpty, !WrittenDate.mayBeDay(cell) else { return currency }
+    let text = cell.text.uppercased()
+    if let currency, CurrencySymbols.isSymbol(text, of: currency) { return currency }
+    guard Self.usualCurrencies[text] != nil || Currency(code: text.utf8, exponent: 0) != nil else {
+      throw FileFault(
+        line: row.line, "\(cell.shown) is no currency: write its code, or give --currency.")
+    }
+    return Self.usualCurrencies[text] ?? text
+  }
+
+  /// An amount, and what a word after it, such as DR, says.
+  private static func amount(_ cell: [UInt8]) -> (AmountText, isDebit: Bool?)? {
+    guard !cell.isEmpty else { return nil }
+    let word = Array(cell.reversed().prefix { ($0 | 0x20) &- 0x61 < 26 }.reversed())
+    let isDebit: Bool? = word.isEmpty ? nil : BankWords.isDebit(BankWords.key(word))
+    return AmountText(Array(cell.dropLast(isDebit == nil ? 0 : word.count))).map { ($0, isDebit) }
+  }
+
+  /// Nil for a cell that is empty, or has a dash.
+  private func number(_ field: StatementField, _ line: TableLine) throws(FileFault)
+    -> (value: BankAmount, isMarked: Bool)?
+  {
+    let (row, code) = (line.row, line.currency)
+    let cell: [UInt8] = AmountText.text(row[columns.places[field]], without: code ?? "")
+    // The label of a total may stand in any column.
+    if cell.isEmpty || columns.places[field] == line.labelPlace && AmountText(cell) == nil {
+      return nil
+    }
+    if cell.count <= 3, ["", "-", "--", "–", "—"].contains(cell.text) { return nil }
+    guard let (text, isDebit) = Self.amount(cell) else {
+      throw FileFault(line: row.line, "\(cell.shown) is no amount: write it like 1250.50.")
+    }
+    let number: [UInt8]
+    do { number = try text.number(in: code ?? "an unnamed currency", mark: mark) } catch {
+      throw FileFault(line: row.line, error.message)
+    }
+    let amount = try BankAmount(number, line: row.line)
+    guard let isDebit, field != .debit, field != .credit else { return (amount, false) }
+    return (isDebit ? -amount.magnitude : amount.magnitude, true)
+  }
+}

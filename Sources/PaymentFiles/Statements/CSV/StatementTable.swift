@@ -1,0 +1,115 @@
+import LedgerRecords
+
+/// Reads a bank's CSV file. How it writes amounts and dates is decided by all of its rows.
+struct StatementTable {
+  struct Row {
+    let line: Int
+    let cells: [[UInt8]]
+
+    subscript(place: Int?) -> [UInt8] { place.flatMap { $0 < cells.count ? cells[$0] : nil } ?? [] }
+  }
+
+  private let columns: StatementColumns
+  private var rows: [Row] = []
+  /// Each header, with the number of rows above it, because files may have been joined.
+  private var headers: [(line: Int, place: Int)] = []
+
+  static func read(_ text: inout TextSource, into files: inout StatementFiles) throws(FileFault) {
+    var (separators, titles) = (CSVHeader.separators, [CSVHeader.Text]())
+    while text.line <= CSVHeader.lineCountMax, case let line = text.line,
+      var whole = try text.nextLine()
+    {
+      if whole.count == 5, whole.text.lowercased().hasPrefix("sep=") { separators = [whole[4]] }
+      // A spreadsheet quotes a title that it has wrapped.
+      while whole.count(where: { $0 == 0x22 }) % 2 == 1, text.line < line + 4,
+        separators.contains(where: { CSVRecord(whole, separator: $0).isOpen }),
+        let more = try text.nextLine()
+      {
+        whole += [0x0a] + more
+      }
+      if let columns = StatementColumns.named(by: whole, separators: separators, files.options) {
+        var table = Self(columns: columns)
+        try table.readRows(&text, first: (line, whole), &files)
+        try table.requireNoEntry(in: titles)
+        let read = try TableReader(table.rows, headers: table.headers, columns, files.options)
+          .read()
+        for statement in read.statements { try files.add(statement) }
+        return files.layouts.append(read.layout)
+      }
+      if !whole.allSatisfy(\.isBlank) { titles.append((line, whole)) }
+    }
+    guard let first = titles.first?.text else { return }
+    throw FileFault(
+      "\(first.shown) begins no camt, MT940, BAI2 or OFX, and no line names the columns of a date"
+        + " and an amount. Name them like --column date=Day --column amount=Sum, or by numbers.")
+  }
+
+  private mutating func readRows(
+    _ text: inout TextSource, first: (line: Int, text: [UInt8]), _ files: inout StatementFiles
+  ) throws(FileFault) {
+    let missing = StatementField.allCases.first {
+      files.options.columns[$0] != nil && columns.places[$0] == nil && $0 != .amount
+    }
+    if let missing {
+      throw FileFault(
+        line: first.line,
+        "none of the columns is the one that --column names for \(missing.rawValue).")
+    }
+    headers = [(first.line, 0)]
+    var pending = columns.titles.isEmpty ? first.text : nil
+    let header = CSVRecord(first.text, separator: columns.separator).cells.map(\.bytes.bankValue)
+    while case let line = pending == nil ? text.line : first.line,
+      var whole = pending == nil ? try text.nextLine() : exchange(&pending, with: nil)
+    {
+      let record = try CSVRecord(&whole, separator: columns.separator, line: line, rest: &text)
+      let row = Row(line: line, cells: record.cells.map(\.bytes.bankValue))
+      guard row.cells.contains(where: { !$0.isEmpty }) else { continue }
+      if row.cells == header, !columns.titles.isEmpty {
+        headers.append((line, rows.count))
+        continue
+      }
+      guard !record.isMalformed else {
+        throw FileFault(line: line, "text follows the closing quotation mark in \(whole.shown).")
+      }
+      // A comma in an amount may push a cell below an empty title.
+      let last =
+        columns.separator == UInt8(ascii: ",") ? columns.titles.lastIndex { !$0.isEmpty } : nil
+      let named = last.map { $0 + 1 } ?? columns.count
+      let isDated = (row[columns.places[.date]] + row[columns.places[.valueDate]]).contains(
+        where: \.isDigit)
+      if !isDated,
+        StatementColumns.named(by: whole, separators: CSVHeader.separators, files.options)
+          != nil, !columns.titles.isEmpty,
+        files.options.columns.values.allSatisfy({ Int($0) == nil })
+      {
+        throw FileFault(
+          line: line, "this is a second header, with other columns. Give the files one by one.")
+      }
+      let isShort =
+        row.cells.count < (columns.titles.lastIndex { !$0.isEmpty }.map { $0 + 1 } ?? named)
+        && isDated && !text.wasLineEnded
+      guard !isShort, row.cells.dropFirst(named).allSatisfy(\.isEmpty) else {
+        throw FileFault(
+          line: line,
+          "\(whole.shown) has \(row.cells.count) fields, and there are \(named) columns. "
+            + (isShort ? "Is it cut off?" : "A cell with a separator needs quotation marks."))
+      }
+      try files.count(line: line)
+      rows.append(row)
+    }
+  }
+
+  /// The lines above the header are not read. Sorting in a spreadsheet can move entries there.
+  private func requireNoEntry(in titles: [CSVHeader.Text]) throws(FileFault) {
+    for (line, text) in titles {
+      let cells: [Cell] = CSVRecord(text, separator: columns.separator).cells
+      let row: Row = Row(line: line, cells: cells.map(\.bytes.bankValue))
+      guard cells.count == columns.count, WrittenDate.earliest(row[columns.places[.date]]) != nil,
+        [.amount, .debit, .credit].contains(where: { AmountText(row[columns.places[$0]]) != nil })
+      else { continue }
+      throw FileFault(
+        line: line, "\(text.shown) looks like an entry, but stands above the header. Move it below."
+      )
+    }
+  }
+}

@@ -1,0 +1,100 @@
+/// Tells the entries of a bank's CSV file from its balances, and the booked ones from the others.
+struct TableRoles {
+  private let columns: StatementColumns
+  private let words: BankWords
+  private var statusPlace: Int?
+  private var isBooked: [[UInt8]: Questions.Answer] = [:]
+  /// By the text of rows that mention a balance.
+  private var isBalance: [String: Questions.Answer] = [:]
+
+  init(
+    _ lines: [TableLine], _ columns: StatementColumns, _ options: BankFileOptions,
+    _ questions: inout Questions
+  ) {
+    (self.columns, words) = (columns, BankWords(options))
+    askBalances(lines, &questions)
+    let candidates: [Int] = [columns.places[.status]].compactMap(\.self) + columns.texts
+    let column: ColumnWords? = candidates.lazy.map { ColumnWords($0, of: lines) }.first { [self] in
+      options.columns[.status] != nil || hasStatuses($0)
+    }
+    guard let column else { return }
+    statusPlace = column.place
+    let marksBooked: Bool = column.counts { words.isBooked($0) == true }.all > 0
+    for line in lines where line.hasAmount && isBooked[line.row[statusPlace]] == nil {
+      let cell: [UInt8] = line.row[statusPlace]
+      let key: String = BankWords.key(cell)
+      var known: Bool? = words.isBooked(key) ?? (BankWords.mentionsUnbooked(cell) ? false : nil)
+      // PayPal's "Balance Impact" has the direction of what is booked.
+      if key.count > 3 && BankWords.isDebit(key) != nil || ["", "-"].contains(key) && !marksBooked {
+        known = known ?? true
+      }
+      guard known != nil || line.date != nil && (!key.isEmpty || line.label == .plain) else {
+        continue
+      }
+      isBooked[cell] = questions.ask(
+        stated: known, line: line.row.line,
+        "\(columns.name(column.place)) has \(cell.shown), which does not show whether money has"
+          + " moved. Say --word 'booked=\(key)' or --word 'unbooked=\(key)', or --ignore-column"
+          + " \(column.place + 1).")
+    }
+  }
+
+  private func hasStatuses(_ column: ColumnWords) -> Bool {
+    let title: String = columns.word(column.place)
+    // A part of an address.
+    if title == "state", column.all.allSatisfy({ $0.key.count <= 2 }) { return false }
+    if column.place == columns.places[.status] || title.contains("statu") { return true }
+    let knownCount: Int = column.counts { words.isBooked($0) != nil }.all
+    let filledCount: Int = column.counts { !$0.isEmpty }.all
+    return knownCount > 0
+      && (knownCount == filledCount
+        || 2 * knownCount >= filledCount && columns.isBesideDescription(column.place))
+  }
+
+  /// "New Balance" is also a shop. Among the entries it is taken for one, but not at their ends.
+  private mutating func askBalances(_ lines: [TableLine], _ questions: inout Questions) {
+    let dated: [Int] = lines.indices.filter { lines[$0].hasAmount && lines[$0].date != nil }
+    let mentions: [Int] = dated.filter {
+      if case .balance = lines[$0].label { true } else { false }
+    }
+    let byText: [String: [Int]] = Dictionary(grouping: mentions) { lines[$0].labelText }
+    for (text, places) in byText.sorted(by: { $0.value[0] < $1.value[0] }) {
+      let line: TableLine = lines[places[0]]
+      let isAtEnd: Bool = places.first == dated.first || places.last == dated.last
+      let isLikely: Bool = isAtEnd || line.label == .balance(isAlone: true)
+      isBalance[text] = questions.ask(
+        stated: nil, usual: isLikely && places.count < max(dated.count, 2) ? nil : false,
+        line: line.row.line, refusal(line, "may be a balance"))
+    }
+  }
+
+  /// The message for a row that may be no entry.
+  func refusal(_ line: TableLine, _ doubt: String) -> String {
+    let cells: [[UInt8]] = line.row.cells
+    let texts: [Int] = [columns.places[.party]].compactMap(\.self) + columns.texts + cells.indices
+    let place: Int =
+      line.labelPlace ?? texts.first { !BankWords.words(line.row[$0]).isEmpty }
+      ?? cells.lastIndex { !$0.isEmpty } ?? 0
+    let meanings: [WordMeaning] = (line.date == nil ? [] : [.entry]) + [.balance, .skip]
+    return "the row with \(cells[place].shown) in \(columns.name(place)) \(doubt). Say "
+      + meanings.map { "--word '\($0.rawValue)=\(BankWords.label(cells[place]))'" }
+      .joined(separator: " or ") + "."
+  }
+
+  func isBalance(_ line: TableLine, _ answers: Questions.Answers) -> Bool {
+    guard case .balance = line.label else { return line.label == .stated(.balance) }
+    return isBalance[line.labelText]?(answers) == true
+  }
+
+  func isBooked(_ line: TableLine) -> Questions.Answer {
+    line.isPending ? .known(false) : isBooked[line.row[statusPlace]] ?? .known(true)
+  }
+
+  func state(_ answers: Questions.Answers, in layout: inout BankFileOptions) {
+    for (text, answer) in isBalance where answer(answers) { layout.state(text, as: .balance) }
+    if statusPlace != columns.places[.status] { layout.columns[.status] = nil }
+    for (cell, answer) in isBooked where !cell.isEmpty {
+      layout.state(BankWords.key(cell), as: answer(answers) ? .booked : .unbooked)
+    }
+  }
+}

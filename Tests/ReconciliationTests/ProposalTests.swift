@@ -1,0 +1,111 @@
+import Foundation
+import LedgerRecords
+import Reconciliation
+import Testing
+
+/// Paying the proposals brings the account to the bank's balance.
+@Suite struct ProposalTests {
+  /// `SYNCPAY_BANK_SEEDS=1000-1199` tries others.
+  private static let seeds = (ProcessInfo.processInfo.environment["SYNCPAY_BANK_SEEDS"] ?? "0-19")
+    .split(separator: "-").compactMap { UInt64($0) }
+
+  @Test(arguments: [true, false])
+  func `no series of downloads books an entry twice`(isStable: Bool) throws {
+    var counts = (proposed: 0, withheld: 0, atEnd: 0)
+    for seed in Self.seeds[0]...Self.seeds[1] {
+      var bank = SeededBank(seed: seed, isStable: isStable)
+      var (paid, files, today, isLast) = ([Movement](), [String](), 0, false)
+      while !isLast {
+        isLast = today == SeededBank.lastDay
+        let from = isLast ? -20 : today + 1 - bank.draw((isStable ? 6 : 0)...10)
+        today = min(today + bank.draw(1...10), SeededBank.lastDay)
+        let format = SeededBank.Format.allCases[bank.draw(0...(isLast ? 2 : isStable ? 3 : 5))]
+        guard let file = bank.download(format, from...today) else { continue }
+        files.append(file)
+        let own = bank.entries.filter { $0.issued ?? .max <= today }.map {
+          booked("own-\($0.number)", $0.issued ?? 0, $0.amounts[0])
+        }
+        let given = files.suffix(isLast ? 1 : max(bank.draw(0...3), 1)).shuffled(
+          using: &bank.chance)
+        let scene = try Scene(files: given, ledger: own + paid)
+        let (new, withheld) = (try scene.proposed(), Proposal(scene.result).withheld)
+        paid += new
+        var context: Comment { "seed \(seed), day \(today):\n\(scene.text(.table))" }
+        let surplus = bank.known(on: today).surplus(in: own + paid)
+        #expect(surplus == [], context)
+        #expect(!isStable || withheld.isEmpty, "\(context): \(withheld.map(\.why))")
+        if !surplus.isEmpty { break }
+        counts.proposed += new.count
+        counts.withheld += withheld.count
+        counts.atEnd += isLast ? withheld.count : 0
+        guard isStable || format.hasBalances && given.count == 1 else { continue }
+        let report =
+          try JSONSerialization.jsonObject(with: Data(scene.result.text(.json))) as! [String: Any]
+        let end = Day(text: (report["through"] as! String).utf8)!
+        let listed = (report["balances"] as! [String: Any]).mapValues {
+          Int(($0 as? String ?? "0.00").dropLast(3))!
+        }
+        let inTransit =
+          listed["only_in_ledger"]! + listed["booked_later"]! + listed["before_period"]!
+        let balance = (own + paid).filter { $0.date <= end }.reduce(0) { $0 - Int($1.amount) / 100 }
+        let difference = balance - bank.balance(through: today, asOf: today)
+        #expect(difference == withheld.reduce(inTransit) { $0 - Int($1.amount) / 100 }, context)
+        #expect(!isStable || difference == 0, context)
+      }
+    }
+    print("stable: \(isStable), \(counts)")
+    #expect(counts.withheld * 2 < counts.proposed)
+  }
+
+  private func csv(_ rows: String...) -> String {
+    "Date,Amount,Text\n" + rows.map { "2026-\($0)\n" }.joined()
+  }
+
+  @Test func `cheques in transit are matched if the balances show it, and else withheld`() throws {
+    let ledger = [booked("a", -11, -340), booked("b", -9, -125), booked("c", -3, -60)]
+    let entries = [(10, -340, "cheque"), (12, -125, "cheque"), (20, -4, "fee")]
+    let both = try Scene(statement(opening: -60, entries), ledger: ledger)
+    #expect(try both.proposed().map(\.amount) == [400] && Proposal(both.result).withheld.isEmpty)
+    for file in [statement(entries), csv("01-10,-340,x", "01-12,-125,x", "01-20,-4,x")] {
+      let scene = try Scene(file, ledger: ledger)
+      let withheld = Proposal(scene.result).withheld
+      #expect(try scene.proposed().map(\.amount) == [400] && withheld.count == 2)
+      #expect(Proposal(scene.result, checked: [withheld[0].id]).payments.count == 2)
+    }
+  }
+
+  @Test func `the same fee is proposed in each month, also without balances`() throws {
+    let paid = try Scene(csv("01-31,-4,fee"), ledger: []).proposed()
+    #expect(try Scene(csv("02-28,-4,fee"), ledger: paid).proposed().count == 1)
+  }
+
+  @Test func `nothing is proposed from statements that contradict their balances`() throws {
+    let first = statement(days: 1...10, [(2, 5, "x")])
+    for files in [
+      [statement(closing: 9, [(2, 5, "x")])], [first, statement(days: 11...20, opening: 7, [])],
+    ] {
+      let proposal = Proposal(try Scene(files: files, ledger: []).result)
+      #expect(proposal.payments.isEmpty && proposal.withheld.map(\.amount) == [500])
+    }
+  }
+
+  @Test func `different entries of one amount are neither merged nor matched`() throws {
+    let files = [csv("01-03,1,A", "01-15,25,Club B"), csv("01-15,25,Club C")]
+    let paid = try Scene(files[0], ledger: []).proposed()
+    for given in [files, [files[1]]] {
+      let scene = try Scene(files: given, ledger: paid)
+      #expect(
+        Proposal(scene.result).withheld.map(\.amount) == [2500]
+          || scene.items[0].hasPrefix("uncertain"))
+      #expect(!scene.result.isExplained)
+    }
+    let next = try Scene("Date,Amount,Text,Balance\n2026-01-15,25,Club C,51\n", ledger: paid)
+    #expect(try next.proposed().map(\.amount) == [-2500])
+    let cheque = try Scene(csv("01-09,-9,CHECK 500177"), ledger: [booked("a", 9, -9, "No. 500104")])
+    #expect(cheque.items[0].hasPrefix("uncertain"))
+    let twice = try Scene(
+      statement(opening: -9, [(2, -9, "INV-20417")]), ledger: [booked("a", -2, -9, "INV-20417")])
+    #expect(
+      twice.items == ["only_at_bank (may be paid twice: the opening balance includes a) -9 ="])
+  }
+}
