@@ -37,7 +37,7 @@ package struct StoreFiles {
 
   /// The database goes first, because without its log it could pass for a whole one.
   package func remove() {
-    for ending in ["", "-wal", "-shm", "-checkpoint"] { unlink(path + ending) }
+    for ending in ["", "-wal", "-shm", "-sums", "-checkpoint"] { unlink(path + ending) }
   }
 
   /// Throws if somebody has removed, replaced or shortened a file since the last call.

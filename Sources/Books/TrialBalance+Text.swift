@@ -59,19 +59,21 @@ extension TrialBalance {
       func side(_ units: Int128) -> String {
         money(abs(units)) + (units < 0 ? " Dr" : units > 0 ? " Cr" : "")
       }
-      func cells(_ name: String, _ row: Row) -> [String] {
+      func cells(_ name: String, _ row: Row, isSum: Bool) -> [String] {
         let sums: PeriodSums = row.sums
         return [
           name, side(sums.opening), money(sums.sent), money(sums.received), side(sums.closing),
         ]
-          + [row.closingDebit, row.closingCredit].map { $0.map(money) ?? "" }
+          + [row.closingDebit, row.closingCredit].map { isSum ? $0.map(money) ?? "" : "" }
       }
       return StatementPage.Section(
         titles: [
           "account in \(currency.code)", ">opening", ">debit", ">credit", ">closing",
           ">debit balances", ">credit balances",
         ],
-        rows: (byCurrency[currency] ?? []).map { cells($0.key.text, $0) } + [cells("Total", total)],
+        rows: (byCurrency[currency] ?? []).map { cells($0.key.text, $0, isSum: depth != nil) } + [
+          cells("Total", total, isSum: true)
+        ],
         endsWithTotal: true)
     }
     let state =

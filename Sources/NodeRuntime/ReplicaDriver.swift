@@ -100,6 +100,12 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
     step(.submit(submissions))
   }
 
+  /// Writes a beacon, unless this node has just stamped an event. A clock that has never been
+  /// synchronized writes no reports, so nothing else moves the time of its idle log.
+  package mutating func advanceLogTime() {
+    if replica.raft.leader != nil, reports.allowsBeacon(tick: tickCount) { step(.beacon) }
+  }
+
   /// Handles an operator's request. `token` identifies it in the answer.
   package mutating func administer(_ request: OperatorRequest, token: UInt64) {
     step(.administer(request, token: token))

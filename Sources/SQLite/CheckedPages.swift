@@ -15,13 +15,34 @@ final class CheckedPages: Sendable {
   fileprivate let logged: Mutex<[Int64: UInt64]> = Mutex([:])
   /// The files do not grow if that would leave less free space on the disk.
   let freeByteCountMin: Atomic<UInt64> = Atomic(0)
+  /// The file that repeats the checksum of each page of the database; zero where it is not known.
+  /// A page whose last write was lost has a valid checksum of its own, but not this one.
+  fileprivate let sums: Int32
+
+  private init(_ path: String) { sums = open(path + "-sums", O_RDWR | O_CREAT | O_CLOEXEC, 0o666) }
+
+  deinit { if sums >= 0 { close(sums) } }
+
+  /// Whether a page is the one that was written last. The first is exempt: after a crash, SQLite
+  /// reads it before it has found the newer one in its log.
+  fileprivate func isCurrent(_ sum: UInt64, at offset: Int64) -> Bool {
+    var known: UInt64 = 0
+    return offset == 0 || pread(sums, &known, 8, Self.place(offset)) != 8 || known == 0
+      || known == sum
+  }
+
+  fileprivate func record(_ sum: UInt64, at offset: Int64) -> Bool {
+    withUnsafeBytes(of: sum) { pwrite(sums, $0.baseAddress, 8, Self.place(offset)) == 8 }
+  }
+
+  private static func place(_ offset: Int64) -> Int { Int(offset) / Int(pageByteCount) * 8 }
 
   /// That of the database which is at this path now.
   static func at(_ path: String) -> CheckedPages {
     var status: stat = stat()
-    guard stat(path, &status) == 0 else { return CheckedPages() }
+    guard stat(path, &status) == 0 else { return CheckedPages(path) }
     return byInode.withLock { all in
-      let pages: CheckedPages = all[[status.st_dev, status.st_ino]]?.pages ?? CheckedPages()
+      let pages: CheckedPages = all[[status.st_dev, status.st_ino]]?.pages ?? CheckedPages(path)
       all = all.filter { $0.value.pages != nil }
       all[[status.st_dev, status.st_ino]] = Known(pages: pages)
       return pages
@@ -43,12 +64,14 @@ final class CheckedFile {
   private typealias Open =
     @convention(c) (Words, UnsafePointer<CChar>?, File, Int32, UnsafeMutableRawPointer?) -> Int32
   private typealias Close = @convention(c) (File) -> Int32
+  private typealias Sync = @convention(c) (File, Int32) -> Int32
   private typealias Transfer = @convention(c) (File, UnsafeMutableRawPointer, Int32, Int64) -> Int32
 
   /// The sizes of version 3 of `sqlite3_vfs` and `sqlite3_io_methods`. Our copies have one more
   /// word, which points to the original file system, and to this object.
   private static let (systemWordCount, methodWordCount) = (21, 19)
   private static let (namePlace, openPlace, closePlace, readPlace, writePlace) = (3, 5, 1, 2, 3)
+  private static let syncPlace: Int = 5
   private static let (corrupt, full, shortRead): (Int32, Int32, Int32) = (11, 13, 522)
   /// The free space is checked whenever a file has grown by so much.
   private static let growthByteCount: Int64 = 64 << 10
@@ -92,7 +115,14 @@ final class CheckedFile {
       file.pointee = CheckedFile.of(file).takeRetainedValue().original
       return (CheckedFile.word(CheckedFile.closePlace, of: file.pointee) as Close)(file)
     }
+    let sync: Sync = { file, flags in
+      let own: CheckedFile = CheckedFile.of(file).takeUnretainedValue()
+      // If this fails, a checksum will not fit after a power cut, which counts as damage.
+      if !own.isLog { fdatasync(own.pages.sums) }
+      return (CheckedFile.word(CheckedFile.syncPlace, of: own.original) as Sync)(file, flags)
+    }
     methods.initialize(from: original, count: Self.methodWordCount)
+    Self.setWord(Self.syncPlace, of: methods, to: sync)
     Self.setWord(Self.readPlace, of: methods, to: read)
     Self.setWord(Self.writePlace, of: methods, to: write)
     Self.setWord(Self.closePlace, of: methods, to: close)
@@ -142,7 +172,7 @@ final class CheckedFile {
     let sum: UInt64 = Self.checksum(bytes + skipped, at: start)
     guard isLog else {
       let stored = bytes.loadUnaligned(fromByteOffset: Self.contentByteCount, as: UInt64.self)
-      return stored == sum ? 0 : Self.corrupt
+      return stored == sum && pages.isCurrent(sum, at: start) ? 0 : Self.corrupt
     }
     return pages.logged.withLock { known in
       // A recovery reads whole frames, and checks them itself.
@@ -165,6 +195,7 @@ final class CheckedFile {
       if isLog {
         pages.logged.withLock { $0[offset] = sum }
       } else {
+        guard pages.record(sum, at: offset) else { return Self.full }
         bytes.storeBytes(of: sum, toByteOffset: Self.contentByteCount, as: UInt64.self)
       }
     }

@@ -90,6 +90,13 @@ struct ExportCommand: ParsableCommand {
   }
 
   private func warn(of written: Written) {
+    if to == .hledger, let earlier = earlierManifest?["signs"]?.text, earlier != signs.rawValue {
+      Terminal.complain(
+        "warning: the earlier export has --signs \(earlier), so the two journals do not add up.")
+    }
+    if to != .hledger, zone.isGiven, written.zone != zone.name {
+      Terminal.complain("warning: the times are in UTC, but the dates are in \(written.zone).")
+    }
     if to == .hledger, let manifest = earlierManifest, manifest["format"] == "hledger",
       manifest["zone"]?.text ?? "UTC" != written.zone
     {
@@ -222,6 +229,7 @@ struct ExportCommand: ParsableCommand {
       "last_index": end.checkpoint.index.rawValue,
       "last_sequence": end.checkpoint.lastSequence.rawValue, "checkpoint": end.note.description,
       "last_time": written.time, "events_left_out": leftOut, "zone": written.zone,
+      "signs": signs.rawValue,
       "asserted_through": written.asserts ? written.lastDay : assertedThrough,
     ]
     try Interruption.deferred {

@@ -299,7 +299,7 @@ def test_a_statement_and_an_export_say_where_their_log_ends(start, tmp_path):
         "--from=2020-01-01",
         f"--to={datetime.datetime.now(datetime.UTC).isoformat()}",
     )
-    assert "those so far" not in run(f"{BIN}/syncpay", "statement", node, *period)
+    eventually(lambda: "those so far" not in run(f"{BIN}/syncpay", "statement", node, *period))
     said = run(audit, "statement", backup, *period)
     assert "those so far" in said and "the log ends at 20" in said
     unused = "statement", "--account=unused", *past

@@ -298,3 +298,10 @@ def test_a_command_waits_for_the_index(start):
 
     with serving(forward) as address:
         run(f"{BIN}/syncpay", "trial-balance", "--timeout=60", f"--node=http://{address}")
+
+
+def test_a_statement_of_an_idle_node_without_time_sources_becomes_complete(start):
+    http = start(1).http()
+    operate(http, [payment("a", "b", "1")])
+    query = {"from": "2020-01-01", "to": f"{time.time():.6f}"}
+    eventually(lambda: http.get("/v1/accounts/b/statement", params=query).json()["complete"])

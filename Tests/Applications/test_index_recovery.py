@@ -60,13 +60,33 @@ def test_flipped_bits_in_any_file_of_a_running_node(start):
             data = file.read()
             # Most of a file is zeros and outdated pages.
             used = [place for place in range(max(0, len(data) - 60000), len(data)) if data[place]]
-            for place in rng.sample(rng.choice([used, used, range(100)]), rng.choice([1, 5])):
+            head = range(min(100, len(data)))
+            for place in rng.sample(rng.choice([used, used, head]), rng.choice([1, 5])):
                 file.seek(place)
                 file.write(bytes([data[place] ^ 1 << rng.randrange(8)]))
         if number := rng.choice([None, None, signal.SIGTERM, signal.SIGKILL]):
             books.restart(number)
         books.check()
-    assert hit == {"books.sqlite", "books.sqlite-wal"} and "made again" in books.cluster.said()
+    assert hit == {"books.sqlite", "books.sqlite-wal", "books.sqlite-sums"}
+    assert "made again" in books.cluster.said()
+
+
+def test_a_page_that_has_its_earlier_content_is_noticed(start):
+    books = Books(start(1))
+    path = books.folder / "books.sqlite"
+    for page in 1, 2, 4:
+        copies = []
+        for _ in range(2):
+            books.pay()
+            books.check()
+            books.cluster.processes[0].end(signal.SIGTERM)
+            copies.append(path.read_bytes()[page * 4096 :][:4096])
+            with open(path, "r+b") as file:
+                file.seek(page * 4096)
+                file.write(copies[0])
+            books.cluster.restart()
+        assert copies[0] != copies[1]
+        books.check()
 
 
 def test_lost_and_emptied_files(start):

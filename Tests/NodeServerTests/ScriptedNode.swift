@@ -99,6 +99,7 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
 
   func access() -> AccessState { AccessState() }
 
+  func advanceLogTime() {}
   func freshStatus() async -> NodeStatus {
     var status = status()
     status.transactionCount = 43

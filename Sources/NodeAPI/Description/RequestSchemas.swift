@@ -251,7 +251,11 @@ extension APISchema {
     case QueryText.pairParameter:
       string("Only those with this pair of metadata; write its key in the place of KEY")
     case "original": id.described("Only what names this operation as its hold or its payment")
-    case "includes": string("Only these types, and groups that have one; with commas between them")
+    case "includes":
+      string("Only these types, and groups that have one; with commas between them")
+        .with(
+          "pattern",
+          "^T(,T)*$".replacing("T", with: "(\(SearchTerm.includedNames.joined(separator: "|")))"))
     case "value_date_from": day.described("Only what was given this value date or a later one")
     case "value_date_through":
       day.described("Only what was given this value date or an earlier one")

@@ -61,7 +61,7 @@ extension Endpoint {
       return (dated.count, { () async throws(HTTPProblem) in try await dated.statement(node) })
     }
     // Before the entries, so that they include all that was logged by this time.
-    let logTime: Int64 = node.status.status().ledgerTime.wallNanoseconds
+    let logTime: Int64 = await Self.logTime(past: period.upperBound, node)
     let (numbers, opening) = try await node.budget.run(in: .page) { () async throws(HTTPProblem) in
       try await Self.numbers(of: key, near: period, node)
     }
@@ -72,6 +72,17 @@ extension Endpoint {
       return statement
     }
     return (numbers.count, read)
+  }
+
+  /// The log's time. If only an idle log has not passed the cut-off yet, this moves it there.
+  private static func logTime(past boundary: Int64, _ node: NodeResources) async -> Int64 {
+    var time: Int64 { node.status.status().ledgerTime.wallNanoseconds }
+    guard Statement.isPast(boundary, atLogTime: node.wallNanoseconds()) else { return time }
+    for _ in 0..<20 where !Statement.isPast(boundary, atLogTime: time) {
+      node.status.advanceLogTime()
+      try? await Task.sleep(for: .milliseconds(50))
+    }
+    return time
   }
 
   /// The entries of the period, and those around it whose stamps reach into it.

@@ -182,6 +182,9 @@ package protocol StatusResource: Sendable {
   /// The rules for all nodes, as of the last published state. Cheap, and never waits.
   func publishedPolicy() -> ClusterPolicy
 
+  /// Asks for an event that moves the time of an idle log forward. Never waits.
+  func advanceLogTime()
+
   /// Converts an obstacle into the reason that clients receive.
   func explain(_ obstacle: PaymentObstacle) -> Unavailability
 }

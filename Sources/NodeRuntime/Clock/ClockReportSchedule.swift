@@ -38,6 +38,13 @@ struct ClockReportSchedule {
     return true
   }
 
+  /// Whether a beacon may be sent on request. If so, it counts as sent.
+  mutating func allowsBeacon(tick: Int) -> Bool {
+    guard tick - stampedTick >= timing.beaconTicks else { return false }
+    stampedTick = tick
+    return true
+  }
+
   /// Whether a beacon is due. If so, it counts as sent. One is due when other nodes' payments
   /// continue (`appliedCount` is the total so far) and this node has stamped no event for a while.
   /// The beacon states that no earlier event of this node is pending, so a merge of the nodes'

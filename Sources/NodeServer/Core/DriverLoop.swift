@@ -97,6 +97,13 @@ final class DriverLoop: @unchecked Sendable {
     }
   }
 
+  func advanceLogTime() {
+    loop.execute {
+      self.driver.advanceLogTime()
+      self.schedulePump()
+    }
+  }
+
   /// Makes a new evidence key for this node, and returns the request that lets the log name it; nil
   /// if the key cannot be stored.
   func keyRotation() async -> OperatorRequest? {

@@ -253,6 +253,8 @@ extension NodeGateway: AdministrationResource {
 }
 
 extension NodeGateway: StatusResource {
+  func advanceLogTime() { core.advanceLogTime() }
+
   func status() -> NodeStatus { status(of: environment.currentSnapshot()) }
 
   func publishedPolicy() -> ClusterPolicy { environment.currentSnapshot().policy }
