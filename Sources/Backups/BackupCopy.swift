@@ -13,6 +13,8 @@ struct BackupCopy<Files: LogFileSystem> {
   private let names: [String]
   /// The trust policy whose signatures count.
   let policyPath: String
+  /// Whether a file of an interrupted restore has all bytes of the backup's file.
+  var isCopy: (_ target: String, _ source: String) -> Bool = { _, _ in false }
 
   private var log: String { "\(partial)/\(BackupLayout.logName)" }
   private var checkpointPath: String { "\(backup)/\(BackupLayout.checkpointName)" }
@@ -45,7 +47,14 @@ struct BackupCopy<Files: LogFileSystem> {
   private func copy(allowsDamage: Bool) throws(FileError) -> FileError? {
     let folders = [BackupLayout.logName, OtherVersion.originalsName]
     let copied = names.filter { name in folders.contains { name.hasPrefix($0 + "/") } }
-    for name in folders + [LeftOut.fileName] { files.removeTree("\(partial)/\(name)") }
+    let isLink: Bool = (try? files.linkTarget(log)) != nil
+    let kept: Set<String> = Set(
+      copied.filter { !isLink && isCopy("\(partial)/\($0)", "\(backup)/\($0)") })
+    let present: [String] =
+      kept.isEmpty ? [folders[0]] : try files.list(log).map { "\(folders[0])/\($0)" }
+    for name in present + [folders[1], LeftOut.fileName] where !kept.contains(name) {
+      files.removeTree("\(partial)/\(name)")
+    }
     let parents = Set(copied.map(LogSource.parent) + [BackupLayout.logName]).sorted()
     for parent in parents { try files.createDirectory("\(partial)/\(parent)") }
     let sizes = copied.map { (try? files.open("\(backup)/\($0)", .read).size()) ?? 0 }
@@ -56,6 +65,8 @@ struct BackupCopy<Files: LogFileSystem> {
       damage = damage ?? error
     }
     for (name, size) in zip(copied, sizes) {
+      defer { meter.advance(by: size) }
+      guard !kept.contains(name) else { continue }
       let (source, target) = ("\(backup)/\(name)", "\(partial)/\(name)")
       do throws(FileError) {
         let file = try files.open(source, .read)
@@ -65,7 +76,6 @@ struct BackupCopy<Files: LogFileSystem> {
         try passes(error)
         try copyBeginning(of: source, to: target)
       }
-      meter.advance(by: size)
     }
     for parent in parents { try files.syncDirectory("\(partial)/\(parent)") }
     return damage

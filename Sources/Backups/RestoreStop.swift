@@ -62,9 +62,17 @@ package struct RestoreStop {
           + " 2026-01-02T03:04:05Z.")
     }
     if last == end.checkpoint.index { return end.note }
-    let note: SignedNote?
+    var note: SignedNote?
     if let search {
-      do { note = try search(last) } catch { throw .notReached("\(error)") }
+      do {
+        note = try search(last)
+        // A fork of the log may have written manifests here, before it noticed this one.
+        while let found = try note.map({ try LogCheckpoint($0) }), found.index > .zero,
+          log.hash(at: found.index) ?? found.hash != found.hash
+        {
+          note = try search(found.index.previous)
+        }
+      } catch { throw .notReached("\(error)") }
     } else {
       note = try EarlierBackup.checkpoints(of: backup, in: log.files)
         .last { $0.checkpoint.index <= last }?.note

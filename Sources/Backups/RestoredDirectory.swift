@@ -26,9 +26,11 @@ package struct RestoredDirectory: Sendable {
   ///   the node creates a new key, which a running cluster refuses.
   /// - `newDirectoryID`: the id of the data directory if the log does not name one.
   /// - `stop`: where the log is to end; nil for the backup's end.
+  /// - `isCopy`: whether a file of an interrupted restore has all bytes of one of the backup.
   package init(
     _ backup: String, at path: String, number: UInt16, policyPath: String?, keyPath: String? = nil,
     newDirectoryID: UInt64, stop: RestoreStop? = nil, isBucket: Bool = false,
+    isCopy: @escaping (String, String) -> Bool = { _, _ in false },
     in files: some LogFileSystem, meter: ProgressMeter
   ) throws(BackupProblem) {
     let making = try PartialDirectory(path, in: files)
@@ -37,9 +39,10 @@ package struct RestoredDirectory: Sendable {
     }
     let backup = LogSource.withoutTrailingSlashes(backup)
     if let version = OtherVersion(of: backup, in: files) { throw .audit(.otherVersion(version)) }
-    let copy = try BackupCopy(
+    var copy = try BackupCopy(
       of: backup, isBucket: isBucket, isWhole: stop == nil, to: making.partial,
       policyPath: policyPath, files, meter)
+    copy.isCopy = isCopy
     do throws(BackupProblem) {
       (log, leftOut) = if let stop { try copy.until(stop) } else { (try copy.whole(), nil) }
       try Self.complete(

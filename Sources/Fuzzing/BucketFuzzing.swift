@@ -21,6 +21,7 @@ enum BucketFuzzing {
       """,
       "segments/\(first)1\(end)", "s3://bucket/a/b",
       "<ListBucketResult><Contents><Key>a&amp;b</Key></Contents></ListBucketResult>",
+      #"{"Version":1,"AccessKeyId":"a","SecretAccessKey":"b","Expiration":"2026-01-02T03:04:05Z"}"#,
       "[profile a]\r\nregion = b # c\ns3 =\n  addressing_style=path\n",
     ].map { Array($0.utf8) }
   }
@@ -29,6 +30,7 @@ enum BucketFuzzing {
     let text = String(decoding: input, as: UTF8.self)
     _ = StoreDocument(input)
     _ = ProfileFile(input)
+    _ = Credentials(printed: input)
     if let url = try? BucketURL(text) {
       precondition((try? BucketURL(url.description)) == url, "a URL can be read as it is shown")
     }

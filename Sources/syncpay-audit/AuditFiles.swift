@@ -29,8 +29,11 @@ let givenFiles = BucketFiles(GivenFiles(localFiles), with: backups)
 /// `allowsDamage`, an older manifest stands in for a damaged one.
 @discardableResult
 func attach(_ path: String, allowsDamage: Bool = false) throws -> BucketHistory? {
-  guard BucketURL.isMeant(by: path) else { return nil }
-  do { return try backups.attach(path, allowsDamage: allowsDamage) } catch {
+  do throws(BucketError) {
+    if BucketURL.isMeant(by: path) { return try backups.attach(path, allowsDamage: allowsDamage) }
+    try BucketHistory.requireNoDownload(at: path)
+    return nil
+  } catch {
     throw complain(of: error, isVerdict: allowsDamage)
   }
 }

@@ -55,6 +55,7 @@ class Store:
     def start(self):
         variables = {"MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_DOMAIN": HOST}
         variables |= {"MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "HOME": str(self.directory)}
+        variables["MINIO_KMS_SECRET_KEY"] = "books:" + "A" * 43 + "="
         with open(self.directory / "log", "a") as log:
             self.process = subprocess.Popen(
                 self.command(), env=variables, cwd=self.directory, stdout=log, stderr=log

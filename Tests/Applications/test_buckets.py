@@ -174,7 +174,7 @@ def test_a_changed_missing_or_older_object_is_named(site):
             else:
                 assert key in s.verify("--policy=policy", status=1)
         if "/history-" not in key:
-            assert key in s.restore(status=1)
+            assert "/trust/" in key or key in s.restore(status=1)
             assert key in s.run("syncpay-audit", "ledger", s.url, status=2)
         s.bucket[key] = content
     s.verify()
@@ -268,14 +268,17 @@ def test_after_a_restore_both_histories_stay(site):
         assert f"give {s.bucket.url}." in s.back_up(status=64)
 
 
-def test_a_new_ledger_with_the_same_name_gets_a_history_of_its_own(site):
+def test_a_new_ledger_with_the_same_name_needs_a_flag(site):
     s = site()
     s.cluster.fill(3)
     s.back_up()
     follower = s.follow()
     eventually(follower.sequence)
     s.cluster.replace(restores=False)
-    eventually(lambda: len(s.histories()) == 2)
+    eventually(lambda: "--new-ledger" in follower.said())
+    assert "has another ledger" in s.back_up(status=1) and s.restore()["events"] > s.sequence()
+    s.back_up("--new-ledger")
+    assert "several ledgers" in s.restore(status=64) and len(s.histories()) == 2
     for one in s.histories():
         s.verify(url=one["history"])
 

@@ -34,6 +34,7 @@ def test_compose_publishes_on_loopback_and_shares_no_key():
     ("release", "values"),
     [
         ("a", "bucket.url=s3://books/a,bucket.env.AWS_MAX_ATTEMPTS=3"),
+        ("a", "bucket.url=s3://books/a,bucket.restoring=true,bucket.serviceAccountName=role"),
         ("a", "replicas=3"),
         ("l" * 53, "replicas=6,founders=5,shareHosts=true,storage.className=fast"),
         ("b", "archive.enabled=true,backup.open=true,numbers.1=7,paused={0},mayFound=false"),
@@ -60,6 +61,19 @@ def test_settings_of_the_chart_reach_the_node_as_written(tmp_path):
     assert given["SYNCPAY_SEGMENT_BYTES_MAX"] == "134217728"
     assert (given["SYNCPAY_TIME_KERNEL"], given["SYNCPAY_HTTP_AUTHENTICATION"]) == ("false", "off")
     assert "founders" in run("helm", "template", CHART, "--set=founders=2", status=1)
+
+
+def test_the_uploader_is_scraped_and_stops_for_a_restore():
+    for is_restoring in False, True:
+        values = f"--set=bucket.url=s3://books,bucket.restoring={str(is_restoring).lower()}"
+        operator = "--api-versions=monitoring.coreos.com/v1"
+        made = objects(run("helm", "template", "syncpay", CHART, values, operator))
+        kinds = "Deployment", "Service", "ServiceMonitor"
+        uploader, service, monitor = (made[kind, "syncpay-bucket"] for kind in kinds)
+        assert uploader["spec"]["replicas"] == (0 if is_restoring else 1)
+        assert ("AWS_" in str(made["StatefulSet", "syncpay"])) == is_restoring
+        assert service["spec"]["selector"] == uploader["spec"]["template"]["metadata"]["labels"]
+        assert monitor["spec"]["selector"]["matchLabels"] == service["metadata"]["labels"]
 
 
 def test_the_unit_gives_flags_to_one_start(tmp_path):

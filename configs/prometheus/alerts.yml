@@ -1,32 +1,38 @@
-# Alerts for Prometheus. Give each cluster a job of its own with "syncpay" in its name.
+# Alerts for Prometheus. Give each cluster a job of its own with "syncpay" in its name, and its
+# uploaders one with "bucket" in its name.
 # Sources/Manual/Troubleshoot.md says what to do about each.
 groups:
   - name: syncpay
     rules:
       - alert: SyncpayNoLeader
-        expr: max by (job) (syncpay_raft_is_leader) == 0 or max by (job) (up{job=~".*syncpay.*"}) == 0
+        expr: max by (job) (syncpay_raft_is_leader) == 0 or max by (job) (up{job=~".*syncpay.*",job!~".*bucket.*"}) == 0
         for: 30s
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.job }} has no leader, and takes no payments."}
       - alert: SyncpayNoTargets
         expr: >-
-          max by (job) (last_over_time(syncpay_raft_is_leader[1d])) unless on (job) (up{job=~".*syncpay.*"} or syncpay_raft_is_leader)
-          or absent(up{job=~".*syncpay.*"} or last_over_time(syncpay_raft_is_leader[1d]))
+          max by (job) (last_over_time(syncpay_raft_is_leader[1d])) unless on (job) (up{job=~".*syncpay.*",job!~".*bucket.*"} or syncpay_raft_is_leader)
+          or absent(up{job=~".*syncpay.*",job!~".*bucket.*"} or last_over_time(syncpay_raft_is_leader[1d]))
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "Prometheus knows no node any more."}
+      - alert: SyncpayNoMetrics
+        expr: up{job=~".*syncpay.*",job!~".*bucket.*"} == 1 unless on (job, instance) syncpay_raft_is_leader
+        for: 10m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} answers without a node's metrics."}
       - alert: SyncpayTwoLedgers
         expr: count by (job) (count by (job, ledger) (syncpay_ledger_info)) > 1 or sum by (job) (syncpay_raft_is_leader) > 1
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.job }} has two ledgers, and may pay one id twice."}
       - alert: SyncpayNodeDown
-        expr: up{job=~".*syncpay.*"} == 0 or (up == 0 and on (job, instance) last_over_time(syncpay_node_info[1d]))
+        expr: up{job=~".*syncpay.*",job!~".*bucket.*"} == 0 or (up == 0 and on (job, instance) last_over_time(syncpay_node_info[1d]))
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} does not answer."}
       - alert: SyncpayRestarts
-        expr: max by (job, instance) (changes(process_start_time_seconds[15m]) > 2 and on (job, instance) last_over_time(syncpay_raft_is_leader[15m]) or resets(syncpay_uptime_seconds[15m]) > 2 or changes(up{job=~".*syncpay.*"}[15m]) > 5)
+        expr: max by (job, instance) (changes(process_start_time_seconds[15m]) > 2 and on (job, instance) last_over_time(syncpay_raft_is_leader[15m]) or resets(syncpay_uptime_seconds[15m]) > 2 or changes(up{job=~".*syncpay.*",job!~".*bucket.*"}[15m]) > 5)
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} restarts again and again."}
       - alert: SyncpayPeerLost
@@ -94,7 +100,7 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "The balances of {{ $labels.instance }} do not add up to 0."}
       - alert: SyncpayCheckpointOld
-        expr: syncpay_checkpoint_age_seconds > 30
+        expr: syncpay_checkpoint_age_seconds > 30 or syncpay_uptime_seconds > 30 unless syncpay_checkpoint_age_seconds
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has no recent signed checkpoint."}
@@ -132,7 +138,7 @@ groups:
       - alert: SyncpayBucketBehind
         expr: >-
           min by (job) (syncpay_bucket_lag_seconds) > 60
-          or max by (job) (last_over_time(syncpay_bucket_lag_seconds[1d])) unless on (job) syncpay_bucket_lag_seconds
+          or max by (job) (last_over_time(syncpay_bucket_lag_seconds[27h]) or up{job=~".*bucket.*"}) unless on (job) syncpay_bucket_lag_seconds
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "The bucket of {{ $labels.job }} may lack more than a minute of payments."}

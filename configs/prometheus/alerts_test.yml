@@ -454,3 +454,26 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations: {summary: "Prometheus knows no node any more."}
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="syncpay-bucket",instance="a"}', values: 0x30}
+      - {series: 'up{job="syncpay",instance="b"}', values: 1x30}
+      - {series: 'syncpay_uptime_seconds{job="syncpay",instance="c"}', values: 0+60x30}
+    alert_rule_test:
+      - {alertname: SyncpayNoLeader, eval_time: 20m}
+      - {alertname: SyncpayNoMetrics, eval_time: 5m}
+      - alertname: SyncpayBucketBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay-bucket}
+            exp_annotations: {summary: "The bucket of syncpay-bucket may lack more than a minute of payments."}
+      - alertname: SyncpayNoMetrics
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: syncpay, instance: b}
+            exp_annotations: {summary: "b answers without a node's metrics."}
+      - alertname: SyncpayCheckpointOld
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: c}
+            exp_annotations: {summary: "c has no recent signed checkpoint."}

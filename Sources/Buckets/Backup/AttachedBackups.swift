@@ -13,12 +13,22 @@ package final class AttachedBackups: Sendable {
     let history: BucketHistory
     let texts: [String: [UInt8]]
     let segments: [String: FetchedFile]
+    let pieces: [SegmentID: [LogPiece]]
   }
 
   private let backups = Mutex<[String: Backup]>([:])
   private let room = FetchedFiles(in: PosixFileSystem()) { end("\($0).") }
 
-  package init() {}
+  /// The objects of the log that were found to be damaged.
+  private let damaged: Mutex<Set<StoredObject>> = Mutex([])
+  private let patience: Duration
+  private let salvages: Bool
+  private let hasResumed: Atomic<Bool> = Atomic(false)
+
+  /// With `salvages`, a backup is read without the damaged objects that its log does not need.
+  package init(patience: Duration = BucketClient.usualPatience, salvages: Bool = false) {
+    (self.patience, self.salvages) = (patience, salvages)
+  }
 
   /// Reads the manifests of the backup at a URL. With `allowsDamage`, an older manifest stands in
   /// for a damaged one.
@@ -27,7 +37,7 @@ package final class AttachedBackups: Sendable {
   {
     let url = try BucketURL(text)
     if let known = backups.withLock({ $0[url.description] }) { return known.history }
-    let (history, earlier) = try BucketHistory.one(at: url)
+    let (history, earlier) = try BucketHistory.one(at: url, patience: patience, salvages: salvages)
     if let damage = history.damage, !allowsDamage { throw damage }
     if let before = earlier.last {
       Terminal.complain(
@@ -35,23 +45,63 @@ package final class AttachedBackups: Sendable {
           + " \(history.url). For older"
           + " signers or an earlier point, give \(before.url), or see 'syncpay backup --list'.")
     }
-    var texts = [BackupLayout.policyName: Array(history.policy.utf8)]
+    for loss in history.losses { Terminal.complain("warning: \(loss) The log is read without it.") }
+    try add(history, at: url.description)
+    return history
+  }
+
+  /// Replaces the objects that reads have found to be damaged. False if the bucket has no others.
+  package func avoidDamage() throws(BucketError) -> Bool {
+    guard let (url, backup) = backups.withLock({ $0.first }) else { return false }
+    var history: BucketHistory = backup.history
+    guard try history.avoid(damaged.withLock { $0 }) else { return false }
+    try add(history, at: url)
+    return true
+  }
+
+  /// Whether a file has all bytes of a backup's segment.
+  package func isCopy(_ copy: String, of path: String) -> Bool {
+    guard let (backup, rest) = find(path), let id = rest.last.flatMap({ SegmentID(fileName: $0) }),
+      let pieces = backup.pieces[id], let file = try? PosixFileSystem().open(copy, .read),
+      (try? Int(file.size())) == pieces.last?.range.upperBound
+    else { return false }
+    guard pieces.allSatisfy({ (try? Self.has($0, in: file)) == true }), (try? file.sync()) != nil
+    else { return false }
+    if !hasResumed.exchange(true, ordering: .relaxed) {
+      Terminal.complain("note: the segments of an interrupted restore are not downloaded again.")
+    }
+    return true
+  }
+
+  private static func has(_ piece: LogPiece, in file: some LogFile) throws(FileError) -> Bool {
+    var hasher = Digest256Hasher()
+    for start in stride(from: piece.range.lowerBound, to: piece.range.upperBound, by: 1 << 18) {
+      let count = min(1 << 18, piece.range.upperBound - start)
+      let bytes = try file.read(at: UInt64(start), count: count)
+      hasher.update(bytes.span.bytes)
+    }
+    return hasher.finalize() == piece.object.digest
+  }
+
+  private func add(_ history: BucketHistory, at url: String) throws(BucketError) {
+    var texts: [String: [UInt8]] = [:]
+    if !history.policy.isEmpty { texts[BackupLayout.policyName] = Array(history.policy.utf8) }
     texts[BackupLayout.checkpointName] = history.newest.map { Array($0.note.description.utf8) }
     texts[BackupLayout.successionName] = history.succession.map { Array($0.utf8) }
     var segments: [String: FetchedFile] = [:]
-    for (id, pieces) in Dictionary(grouping: history.pieces, by: \.segment) {
+    let bySegment: [SegmentID: [LogPiece]] = Dictionary(grouping: history.pieces, by: \.segment)
+    for (id, pieces) in bySegment {
       do {
         segments[id.fileName] = try FetchedFile(
           id.fileName, byteCount: pieces.last?.range.upperBound ?? 0,
-          from: Self.origin(pieces, in: history.folder), in: room)
+          from: origin(pieces, in: history.folder), in: room)
       } catch {
         throw .refused("\(error).")
       }
     }
     backups.withLock {
-      $0[url.description] = Backup(history: history, texts: texts, segments: segments)
+      $0[url] = Backup(history: history, texts: texts, segments: segments, pieces: bySegment)
     }
-    return history
   }
 
   /// The backup that has a path, and the rest of the path.
@@ -84,8 +134,12 @@ package final class AttachedBackups: Sendable {
     throw FileError(operation: .open, path: path, errno: ENOENT)
   }
 
-  private static func origin(_ pieces: [LogPiece], in folder: ClusterFolder) -> FetchedFile.Origin {
+  private func origin(_ pieces: [LogPiece], in folder: ClusterFolder) -> FetchedFile.Origin {
     let size = BucketClient.partByteCount / 2
+    let failure: @Sendable (BucketError, LogPiece) -> FileError = { [weak self] error, piece in
+      _ = self?.damaged.withLock { $0.insert(piece.object) }
+      return fileError(error, in: piece.segment)
+    }
     return FetchedFile.Origin { range, sink throws(FileError) in
       let parts = pieces.filter { $0.range.overlaps(range) }.flatMap { piece in
         let own = piece.range.clamped(to: range)
@@ -100,20 +154,14 @@ package final class AttachedBackups: Sendable {
         do throws(BucketError) {
           bytes = try folder.read(piece.object, offset..<offset + count)
         } catch {
-          throw fileError(error, in: piece.segment)
+          throw failure(error, piece)
         }
         try sink(bytes, start)
       }
     } check: { copy throws(FileError) in
       for piece in pieces {
-        var hasher = Digest256Hasher()
-        for start in stride(from: piece.range.lowerBound, to: piece.range.upperBound, by: 1 << 18) {
-          let count = min(1 << 18, piece.range.upperBound - start)
-          let bytes = try copy.read(at: UInt64(start), count: count)
-          hasher.update(bytes.span.bytes)
-        }
-        guard hasher.finalize() == piece.object.digest else {
-          throw fileError(folder.change(of: piece.object), in: piece.segment)
+        guard try Self.has(piece, in: copy) else {
+          throw failure(folder.change(of: piece.object), piece)
         }
       }
     }

@@ -1,9 +1,12 @@
+import Bytes
+import HostFiles
+import HybridTime
 import SegmentLog
 
 extension BucketHistory {
   /// What a URL has: a prefix of backups, a cluster's folder, a history or one manifest. A history
   /// without any intact manifest is an error in the list.
-  package static func all(at url: BucketURL, patience: Duration = .seconds(30)) throws(BucketError)
+  package static func all(at url: BucketURL, patience: Duration, salvages: Bool) throws(BucketError)
     -> [Result<
       BucketHistory, BucketError
     >]
@@ -32,7 +35,9 @@ extension BucketHistory {
     }
     var found: [Result<BucketHistory, BucketError>] = []
     for (folder, number) in wanted {
-      do { found += try newest(number, in: folder).map { [.success($0)] } ?? [] } catch {
+      do {
+        found += try newest(number, in: folder, salvages: salvages).map { [.success($0)] } ?? []
+      } catch {
         guard case .damaged = error else { throw error }
         found.append(.failure(error))
       }
@@ -41,16 +46,27 @@ extension BucketHistory {
     return found
   }
 
-  /// The history at a URL, and the earlier ones there. Of several it is the one that began last.
-  package static func one(at url: BucketURL) throws(BucketError) -> (
+  /// The history at a URL, and the earlier ones there. Of several it is the one that began last,
+  /// if all are of one ledger.
+  static func one(at url: BucketURL, patience: Duration, salvages: Bool) throws(BucketError) -> (
     history: BucketHistory, earlier: [BucketHistory]
   ) {
-    var found = try all(at: url)
+    var found = try all(at: url, patience: patience, salvages: salvages)
     let last = try found.removeLast().get()
     let earlier = found.compactMap { try? $0.get() }
     let advice = "Give a URL from 'syncpay backup --list \(url)'."
     guard earlier.allSatisfy({ $0.folder.url == last.folder.url }) else {
       throw .settings("\(url) has backups of several clusters. \(advice)")
+    }
+    var isOneLedger: Bool = true
+    if found.count > earlier.count { isOneLedger = try last.folder.ledgers().count < 2 }
+    for other in earlier where isOneLedger { isOneLedger = try last.isOfLedger(of: other) }
+    guard isOneLedger else {
+      let all: [String] = (earlier + [last]).map {
+        "\($0.url) has \($0.newest?.checkpoint.lastSequence.rawValue ?? 0) events up to "
+          + TimeText.text(nanoseconds: $0.newest?.timeNanoseconds ?? 0, decimals: 0)
+      }
+      throw .settings("\(url) has several ledgers: \(all.joined(separator: "; ")). \(advice)")
     }
     // Its cluster has gone on, or a clock was wrong.
     let time = last.newest?.timeNanoseconds ?? 0
@@ -58,6 +74,33 @@ extension BucketHistory {
       throw .settings("\(last.url) began last, but \(other.url) has later events. \(advice)")
     }
     return (last, earlier)
+  }
+
+  private func isOfLedger(of other: BucketHistory) throws(BucketError) -> Bool {
+    guard Set(pieces).isDisjoint(with: other.pieces) else { return true }
+    guard let own = try folder.ledger(of: pieces[0].object) else { return false }
+    guard let theirs = try folder.ledger(of: other.pieces[0].object) else {
+      return !policy.isEmpty && policy == other.policy
+    }
+    return own == theirs
+  }
+
+  /// Throws if a directory has a copy of a bucket's objects, at any level of their keys.
+  package static func requireNoDownload(at path: String) throws(BucketError) {
+    func hasObjects(_ path: String, depth: Int) -> Bool {
+      let names: [String] = (try? PosixFileSystem().list(path)) ?? []
+      if names.contains("pieces"),
+        names.contains(where: { ClusterFolder.history(named: $0) != nil })
+      {
+        return true
+      }
+      return depth > 0 && names.count <= 8 && !names.contains("log")
+        && names.contains { hasObjects("\(path)/\($0)", depth: depth - 1) }
+    }
+    guard hasObjects(path, depth: 3) || hasObjects(path + "/..", depth: 0) else { return }
+    throw .refused(
+      "\(path) has the objects of a bucket, and is no backup directory. Copy them into a store with"
+        + " the same keys (aws s3 sync; a local MinIO will do), and give s3://BUCKET/PREFIX.")
   }
 
   /// Reads up to `count` manifests from the newest on, and the objects that only they need.

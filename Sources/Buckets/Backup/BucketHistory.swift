@@ -25,6 +25,8 @@ package struct BucketHistory: Sendable {
   package private(set) var succession: String?
   /// Why a newer manifest cannot be read; nil if there is none.
   package private(set) var damage: BucketError?
+  /// The damaged objects without which it has been read.
+  package private(set) var losses: [BucketError] = []
   /// Whether the manifests name an object that ``pieces`` no longer has.
   package private(set) var isRepaired = false
   /// The newest manifest and its bases, the oldest first.
@@ -47,7 +49,10 @@ package struct BucketHistory: Sendable {
   // MARK: Reading
 
   /// Reads the newest manifest whose bases are intact. Nil if there is no manifest at all.
-  package static func newest(_ number: Int, in folder: ClusterFolder) throws(BucketError)
+  /// With `salvages`, only that manifest and the log's objects are needed. Such a history is for
+  /// reading only.
+  package static func newest(_ number: Int, in folder: ClusterFolder, salvages: Bool = false)
+    throws(BucketError)
     -> BucketHistory?
   {
     var (start, damage) = (String?.none, BucketError?.none)
@@ -55,7 +60,7 @@ package struct BucketHistory: Sendable {
       guard let object = try folder.firstManifest(of: number, after: start) else { break }
       var (history, reached) = (BucketHistory(number, in: folder), object)
       do throws(BucketError) {
-        try history.read(&reached)
+        try history.read(&reached, salvages: salvages)
         history.damage = damage
         return history
       } catch {
@@ -69,33 +74,88 @@ package struct BucketHistory: Sendable {
   }
 
   /// Reads a manifest with its bases. `reached` ends as the last one that was asked for.
-  mutating func read(_ reached: inout StoredObject) throws(BucketError) {
+  mutating func read(_ reached: inout StoredObject, salvages: Bool = false) throws(BucketError) {
     let (object, newest) = (reached, try folder.manifest(reached))
     chain = [(object, newest)]
-    policy = String(decoding: try folder.content(of: newest.policy), as: UTF8.self)
-    succession = try newest.succession.map(folder.content).map {
-      String(decoding: $0, as: UTF8.self)
+    func text(_ object: StoredObject?) throws(BucketError) -> String? {
+      do { return try object.map(folder.content).map { String(decoding: $0, as: UTF8.self) } } catch
+      {
+        guard salvages, case .damaged = error else { throw error }
+        losses.append(error)
+        return nil
+      }
     }
-    while let base = chain[0].manifest.base, chain.count < Self.chainCountMax {
+    (policy, succession) = (try text(newest.policy) ?? "", try text(newest.succession))
+    while let base = chain[0].manifest.base, chain.count < Self.chainCountMax, pieces.isEmpty {
       reached = base
-      chain.insert((base, try folder.manifest(base)), at: 0)
+      do { chain.insert((base, try folder.manifest(base)), at: 0) } catch {
+        var later: [LogPiece] = []
+        later.add(chain.flatMap(\.manifest.pieces))
+        guard salvages, case .damaged = error, let first = later.first,
+          let found = try folder.pieces(
+            before: (first.segment, first.range.lowerBound), hash: try folder.hash(before: first))
+        else { throw error }
+        pieces = found + later
+        losses.append(error)
+      }
     }
     reached = object
-    pieces.add(chain.flatMap(\.manifest.pieces))
+    let hasBeginning: Bool = !pieces.isEmpty || chain[0].manifest.base == nil
+    if pieces.isEmpty { pieces.add(chain.flatMap(\.manifest.pieces)) }
     let isWhole = zip(pieces, pieces.dropFirst()).allSatisfy { one, next in
       one.segment == next.segment
         ? one.range.upperBound == next.range.lowerBound
         : one.segment < next.segment && next.range.lowerBound == 0
     }
-    guard isWhole, pieces.first?.range.lowerBound == 0, chain[0].manifest.base == nil else {
+    guard isWhole, pieces.first?.range.lowerBound == 0, hasBeginning else {
       throw folder.damage(of: object, "the manifest's objects do not form a log")
     }
   }
 
-  /// The checkpoint of the last manifest at or before a batch.
+  /// Looks for other objects with the batches of damaged ones, such as those of a second writer.
+  /// False if there are none.
+  mutating func avoid(_ damaged: Set<StoredObject>) throws(BucketError) -> Bool {
+    guard let place = pieces.lastIndex(where: { damaged.contains($0.object) }) else { return false }
+    let (own, next) = (pieces[place], pieces.dropFirst(place + 1).first)
+    guard
+      let found = try folder.pieces(
+        before: next.map { ($0.segment, $0.range.lowerBound) } ?? (
+          own.segment, own.range.upperBound
+        ),
+        hash: try next.map(folder.hash(before:)) ?? newest?.checkpoint.hash,
+        known: Array(pieces.prefix { !damaged.contains($0.object) }), avoiding: damaged)
+    else { return false }
+    pieces.replaceSubrange(...place, with: found)
+    return true
+  }
+
+  /// The checkpoint of the last intact manifest at or before a batch.
   package func checkpoint(through index: LogIndex) throws(BucketError) -> SignedNote? {
-    let start = "\(ClusterFolder.name(ofHistory: number))/\(BucketManifest.position(of: index))"
-    return try folder.firstManifest(of: number, after: start).map(folder.manifest)?.note
+    var start = "\(ClusterFolder.name(ofHistory: number))/\(BucketManifest.position(of: index))"
+    while let object = try folder.firstManifest(of: number, after: start) {
+      let manifest = try unlessDamaged { () throws(BucketError) in try folder.manifest(object) }
+      if let manifest { return manifest.note }
+      start = object.key
+    }
+    return nil
+  }
+
+  /// The checkpoint that a reader finds now. Another writer may have added it.
+  package func storedCheckpoint() throws(BucketError) -> LogCheckpoint? {
+    guard let object = try folder.firstManifest(of: number) else { return nil }
+    if object == chain.last?.object { return newest?.checkpoint }
+    return try unlessDamaged { () throws(BucketError) in try folder.manifest(object).checkpoint }
+  }
+
+  /// An object that continues the log beyond the newest manifest.
+  package func continuation() throws(BucketError) -> BucketURL? {
+    guard let last = pieces.last else { return nil }
+    let next: String = StoredObject.stem(of: last.segment, offset: last.range.upperBound)
+    let sealed: [StoredObject] =
+      number == 1 ? try folder.objects(startingWith: StoredObject.stem(of: last.segment)) : []
+    return (try folder.objects(startingWith: next) + sealed).first.map {
+      folder.url.appending($0.key)
+    }
   }
 
   /// The objects that a reader needs, without the pieces that an earlier state of it has.

@@ -86,11 +86,7 @@ package struct ClusterFolder: Sendable {
 
   /// Whether an object is there and unchanged.
   package func isIntact(_ object: StoredObject) throws(BucketError) -> Bool {
-    do { try check(object) } catch {
-      guard case .damaged = error else { throw error }
-      return false
-    }
-    return true
+    try unlessDamaged { () throws(BucketError) in try check(object) } != nil
   }
 
   /// The checked content of a manifest, a policy or a succession.
@@ -165,29 +161,55 @@ package struct ClusterFolder: Sendable {
     }
   }
 
-  private func object(_ key: String) -> StoredObject? {
-    StoredObject(key: String(decoding: key.utf8.dropFirst(url.prefix.utf8.count), as: UTF8.self))
+  /// The objects whose keys begin so, and that have the length which their keys state.
+  func objects(startingWith start: String, after key: String? = nil) throws(BucketError)
+    -> [StoredObject]
+  {
+    var found: [StoredObject] = []
+    try client.list(url.prefix + start, after: key.map { url.prefix + $0 }) { page in
+      found += page.filter(isWhole).compactMap(object)
+      return found.count < 10_000_000
+    }
+    return found
   }
 
-  /// Those of some objects that the store does not list. A request covers up to 1,000 adjacent
-  /// keys.
-  package func missing(among objects: some Sequence<StoredObject>) throws(BucketError) -> Set<
-    StoredObject
-  > {
+  private func isWhole(_ listed: ListedObject) -> Bool {
+    listed.byteCount == nil || listed.byteCount == object(listed)?.byteCount
+  }
+
+  private func object(_ listed: ListedObject) -> StoredObject? {
+    StoredObject(
+      key: String(decoding: listed.key.utf8.dropFirst(url.prefix.utf8.count), as: UTF8.self))
+  }
+
+  /// Those of some objects that the store does not list with their length, and one that it cannot
+  /// read because it is in cold storage. A request covers up to 1,000 adjacent keys.
+  package func survey(_ objects: some Sequence<StoredObject>) throws(BucketError)
+    -> (missing: Set<StoredObject>, cold: StoredObject?)
+  {
+    var cold: [StoredObject] = []
     var (left, missing) = (Set(objects).sorted { $0.key < $1.key }[...], Set<StoredObject>())
     while let first = left.first {
       let folder = BucketURL.parts(of: first.key.utf8)[0] + "/"
-      var listed: [StoredObject] = []
+      var (listed, page) = ([StoredObject](), [ListedObject]())
       try client.list(url.prefix + folder, after: url.prefix + first.key.dropLast()) { keys in
-        listed = keys.compactMap(object)
+        (listed, page) = (keys.compactMap(object), keys)
         return listed.last.map { $0.key < first.key } ?? true
       }
-      let (found, end) = (Set(listed), max(listed.last?.key ?? "", first.key))
+      let found: Set<StoredObject> = Set(page.filter(isWhole).compactMap(object))
+      let end: String = max(listed.last?.key ?? "", first.key)
       let covered = left.prefix { $0.key <= end }
+      cold += covered.filter(Set(page.filter(\.isCold).compactMap(object)).contains)
       missing.formUnion(covered.filter { !found.contains($0) })
       left.removeFirst(covered.count)
     }
-    return missing
+    // A thawed object keeps its class.
+    for one in cold where !missing.contains(one) {
+      if try unlessDamaged({ () throws(BucketError) in try read(one, 0..<1) }) == nil {
+        return (missing, one)
+      }
+    }
+    return (missing, nil)
   }
 
   /// The newest manifest of a history, or the next one after a key.

@@ -25,8 +25,10 @@ package struct StoredObject: Hashable, Sendable {
 
   /// The stem of bytes of a segment that is not sealed.
   package static func stem(of segment: SegmentID, offset: Int) -> String {
-    "pieces/\(digits(segment))/\(String(offset).padded(to: 10))"
+    folder(of: segment) + String(offset).padded(to: 10)
   }
+
+  static func folder(of segment: SegmentID) -> String { "pieces/\(digits(segment))/" }
 
   private static func digits(_ segment: SegmentID) -> String {
     NumberedFileName.text(segment.firstIndex, suffix: "")

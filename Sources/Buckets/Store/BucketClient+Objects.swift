@@ -4,6 +4,14 @@ import HostFiles
 import SegmentLog
 import Synchronization
 
+/// An object or a folder, as the store lists it.
+struct ListedObject {
+  let key: String
+  var byteCount: Int?
+  /// Whether its storage class must be thawed before it is read.
+  var isCold: Bool = false
+}
+
 extension BucketClient {
   /// Most bytes of one request. S3 demands at least 5 MiB of all parts but the last.
   static let partByteCount = 8 << 20
@@ -12,7 +20,7 @@ extension BucketClient {
   /// `isShallow`, it gets only the folders directly below the prefix.
   func list(
     _ prefix: String, after start: String? = nil, isShallow: Bool = false, pageCount: Int = 1000,
-    _ body: ([String]) throws(BucketError) -> Bool
+    _ body: ([ListedObject]) throws(BucketError) -> Bool
   ) throws(BucketError) {
     var request = StoreRequest(
       query: ["list-type": "2", "prefix": prefix, "max-keys": "\(pageCount)"],
@@ -20,8 +28,14 @@ extension BucketClient {
     (request.query["start-after"], request.query["delimiter"]) = (start, isShallow ? "/" : nil)
     while true {
       let page = try document("ListBucketResult", request)
-      let names = page[isShallow ? "CommonPrefixes/Prefix" : "Contents/Key"]
-      guard try body(names.filter { $0.utf8.starts(with: prefix.utf8) }),
+      let objects: [ListedObject] = page.contents.map {
+        ListedObject(
+          key: $0["Key"] ?? "", byteCount: $0["Size"].flatMap { Int($0) },
+          isCold: $0["StorageClass"].map { $0 == "GLACIER" || $0.uppercased().contains("ARCHIVE") }
+            ?? false)
+      }
+      let all = isShallow ? page["CommonPrefixes/Prefix"].map { ListedObject(key: $0) } : objects
+      guard try body(all.filter { $0.key.utf8.starts(with: prefix.utf8) }),
         page["IsTruncated"] == ["true"]
       else { return }
       guard let token = page["NextContinuationToken"].first,
@@ -34,7 +48,7 @@ extension BucketClient {
   func folders(in folder: BucketURL) throws(BucketError) -> [String] {
     var names: [String] = []
     try list(folder.prefix, isShallow: true) { page in
-      names += page.compactMap { BucketURL.parts(of: $0.utf8).dropLast().last }
+      names += page.compactMap { BucketURL.parts(of: $0.key.utf8).dropLast().last }
       return names.count < 100_000
     }
     return names
@@ -69,23 +83,30 @@ extension BucketClient {
     throws(BucketError) -> Bool
   {
     let (size, isConditional) = (Self.partByteCount, !lacksConditions.load(ordering: .relaxed))
+    if loss(of: key) != nil { return false }
     if !isConditional, try get(key, 0..<1) != nil { return false }
     // This only saves an upload. Some rights make S3 answer 403 for a key without an object.
     if isConditional, bytes.byteCount > 1 << 20, (try? get(key, 0..<1)) != nil { return false }
     let condition = isConditional ? ["if-none-match": "*"] : [:]
-    do {
+    do throws(BucketError) {
       guard bytes.byteCount > size else {
-        _ = try put(key, bytes, 0..<bytes.byteCount, fields: condition)
+        let fields: [String: String] = condition.merging(creationFields) { $1 }
+        let isConfirmed: Bool = try put(key, bytes, 0..<bytes.byteCount, fields: fields).isConfirmed
+        if !isConfirmed, try get(key, 0..<1)?.wholeCount != bytes.byteCount {
+          throw BucketError.unreachable("the store has accepted \(url(of: key)), and lacks it.")
+        }
         sent(bytes.byteCount)
         return true
       }
-      let begin = StoreRequest(method: "POST", key: key, query: ["uploads": ""], body: [])
+      let begin = StoreRequest(
+        method: "POST", key: key, query: ["uploads": ""], fields: creationFields, body: [])
       let id = try document("InitiateMultipartUploadResult", begin)["UploadId"].first ?? ""
       let parts = try inParallel((bytes.byteCount + size - 1) / size, threadCount: 2) {
         number throws(BucketError) in
         let range = number * size..<min((number + 1) * size, bytes.byteCount)
         let tag = try self.put(
-          key, bytes, range, query: ["partNumber": "\(number + 1)", "uploadId": id])
+          key, bytes, range, query: ["partNumber": "\(number + 1)", "uploadId": id]
+        ).tag
         sent(range.count)
         let escaped = tag.replacing("&", with: "&amp;").replacing("<", with: "&lt;")
         return "<Part><PartNumber>\(number + 1)</PartNumber><ETag>\(escaped)</ETag></Part>"
@@ -108,16 +129,20 @@ extension BucketClient {
     }
   }
 
-  /// Returns the entity tag. A bucket with Object Lock demands `Content-MD5`.
+  /// Returns the entity tag, and whether that shows that the store has these bytes. A bucket with
+  /// Object Lock demands `Content-MD5`.
   private func put(
     _ key: String, _ bytes: MappedBytes, _ range: Range<Int>, query: [String: String] = [:],
     fields: [String: String] = [:]
-  ) throws(BucketError) -> String {
+  ) throws(BucketError) -> (tag: String, isConfirmed: Bool) {
     let body = bytes.withBytes { $0.extracting(range).withUnsafeBytes { Array($0) } }
     bytes.putAside()
     var request = StoreRequest(method: "PUT", key: key, query: query, fields: fields, body: body)
-    request.fields["content-md5"] = Array(Insecure.MD5.hash(data: body)).base64
-    return try send(request).fields["etag"] ?? ""
+    let sum: [UInt8] = Array(Insecure.MD5.hash(data: body))
+    request.fields["content-md5"] = sum.base64
+    // With a KMS key, the tag is not the MD5.
+    let tag: String = try send(request).fields["etag"] ?? ""
+    return (tag, tag.lowercased().contains(sum.hexadecimal))
   }
 
   private func document(_ root: String, _ request: StoreRequest) throws(BucketError)

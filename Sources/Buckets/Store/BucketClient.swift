@@ -19,11 +19,28 @@ package final class BucketClient: Sendable {
     "IncompleteBody", "XAmzContentSHA256Mismatch", "InternalError",
   ]
 
+  /// How long a store that has served a request may then be away.
+  package static let usualPatience: Duration = .seconds(45)
+  /// After so many tries, a store that has never served is given up.
+  private static let shortAttemptCount: Int = 8
+
+  /// What the store has been able to read.
+  private struct Reads {
+    var lastKey: String?
+    var lost: [String: (error: BucketError, until: ContinuousClock.Instant)] = [:]
+  }
+
   let bucket: String
+  /// The header fields with which objects are created.
+  let creationFields: [String: String]
   private let settings: BucketSettings
   private let http: NodeClient
+  /// For long bodies. While buffers on the way drain into a slow link, the store seems silent.
+  private let uploads: NodeClient
   private let patience: Duration
-  private let credentials: Mutex<Credentials>
+  private let credentials: CredentialSource
+  private let hasServed: Atomic<Bool> = Atomic(false)
+  private let reads: Mutex<Reads> = Mutex(Reads())
   /// The store's clock minus this host's, seconds. S3 refuses a difference of 15 minutes.
   private let clockOffset = Atomic<Int64>(0)
   private let sentCount = Atomic(0)
@@ -32,7 +49,9 @@ package final class BucketClient: Sendable {
 
   /// A client for the URL's bucket, by the variables of this process. `patience`: how long a
   /// request is tried again after its first failure.
-  package init(for url: BucketURL, patience: Duration = .seconds(30)) throws(BucketError) {
+  package init(
+    for url: BucketURL, patience: Duration = usualPatience, encryption: ServerEncryption? = nil
+  ) throws(BucketError) {
     let variable: BucketSettings.Variables = { name in
       getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
     }
@@ -41,18 +60,18 @@ package final class BucketClient: Sendable {
     }
     (bucket, self.patience) = (url.bucket, patience)
     settings = try BucketSettings(bucket: bucket, variable)
-    credentials = Mutex(try settings.credentials())
-    do {
-      http = try NodeClient(
-        tls: ClientTLSFiles(authorities: settings.authorities),
-        proxy: try HTTPProxy.named(for: settings.server, by: variable),
-        silence: min(patience, .seconds(10)))
-    } catch {
-      throw .settings("\(error)")
+    (credentials, creationFields) = (CredentialSource(settings), encryption?.fields ?? [:])
+    do { _ = try credentials.current(at: Int64(time(nil))) } catch {
+      guard case .unreachable = error else { throw error }
     }
+    http = try settings.client(for: settings.server, silence: min(patience, .seconds(10)))
+    uploads = try settings.client(for: settings.server, silence: nil)
   }
 
-  deinit { http.closeBlocking() }
+  deinit { for client in [http, uploads] { client.closeBlocking() } }
+
+  /// The store's time, seconds since 1970.
+  private var now: Int64 { Int64(time(nil)) + clockOffset.load(ordering: .relaxed) }
 
   /// Number of requests so far, with the repeated ones.
   package var requestCount: Int { sentCount.load(ordering: .relaxed) }
@@ -61,59 +80,102 @@ package final class BucketClient: Sendable {
 
   /// Sends a request until it succeeds, is refused, or has had all its tries.
   func send(_ request: StoreRequest) throws(BucketError) -> Answer {
+    if request.isObjectRead, let error = loss(of: request.key) { throw error }
     // One more try is for a clock or for credentials that have been corrected.
     var (attempt, mayCorrect, end) = (0, true, ContinuousClock.Instant?.none)
     while true {
-      let signer = currentCredentials()
-      let failure: BucketError
-      var (pause, isCorrected) = (Duration.milliseconds(100 << min(attempt, 5)), false)
-      do throws(NoAnswer) {
-        let answer = try sendOnce(request, signer)
-        guard let found = self.failure(in: answer, to: request, signer) else { return answer }
-        failure = found
-        if [400, 401, 403].contains(answer.status) {
-          isCorrected = adoptClock(of: answer) || currentCredentials() != signer
+      var pause: Duration = .milliseconds(100 << min(attempt, 5))
+      do throws(BucketError) {
+        let signer: Credentials = try credentials.current(at: now)
+        let answer: Answer = try sendOnce(request, signer, attempt: attempt)
+        guard let failure = failure(in: answer, to: request, signer) else { return answer }
+        if [400, 401, 403].contains(answer.status), exchange(&mayCorrect, with: false) {
+          if adoptClock(of: answer) { continue }
+          if try credentials.current(at: now, replacing: signer) != signer { continue }
         }
         if let seconds = answer.fields["retry-after"].flatMap({ UInt16($0) }) {
           pause = max(pause, .seconds(min(seconds, 10)))
         }
+        throw failure
       } catch {
-        // A connection that is closed during the handshake looks like a server without TLS.
-        let reason =
-          error.reason.hasSuffix("write http://")
-          ? "the TLS handshake has failed" : error.reason.replacing("--ca", with: "AWS_CA_BUNDLE")
-        failure = .unreachable(
-          "\(settings.server.url): \(reason.replacing("the node", with: "it")).")
-        if reason.contains("certificate") { throw failure }
+        attempt += 1
+        end = end ?? .now + patience
+        let isLast: Bool = !mayRetry(error, request, after: attempt, until: end ?? .now)
+        let isBusy: Bool = ["(SlowDown:", "(SlowDown)", " 429 "].contains {
+          error.description.contains($0)
+        }
+        if !isBusy, isLast || .now + patience / 2 > end ?? .now {
+          if let answer = try retryIfOthersAreRead(request, after: error) { return answer }
+        }
+        if isLast { throw error }
       }
-      if isCorrected, exchange(&mayCorrect, with: false) { continue }
-      attempt += 1
-      end = end ?? .now + patience
-      guard case .unreachable = failure, attempt < settings.attemptCountMax,
-        end.map({ .now < $0 }) == true
-      else { throw failure }
       usleep(UInt32(pause / .microseconds(1) * Double.random(in: 0.5...1)))
     }
   }
 
-  private func sendOnce(_ request: StoreRequest, _ signer: Credentials) throws(NoAnswer) -> Answer {
-    let now = Int64(time(nil)) + clockOffset.load(ordering: .relaxed)
-    // Enough for 50 kB a second. A store may take long to join parts.
-    let byteCount = (request.body?.count ?? 0) + request.answerByteCountMax
-    let limit = Duration.seconds((request.method == "POST" ? 120 : 10) + byteCount / 50_000)
-    sentCount.add(1, ordering: .relaxed)
-    let (status, fields, body) = try http.sendBlocking(
-      request.signed(by: signer, settings, at: now), to: settings.server, within: limit,
-      byteCountMax: max(request.answerByteCountMax, 64 << 10))
-    return Answer(status: status, fields: fields, body: body)
+  private func mayRetry(
+    _ error: BucketError, _ request: StoreRequest, after count: Int,
+    until end: ContinuousClock.Instant
+  ) -> Bool {
+    guard case .unreachable(let reason) = error, !reason.contains("certificate") else {
+      return false
+    }
+    let usual: Int = hasServed.load(ordering: .relaxed) ? .max : Self.shortAttemptCount
+    return count < settings.attemptCountMax ?? usual && (.now < end || request.isLong && count < 4)
   }
 
-  /// While their file is being written, the last ones stay.
-  private func currentCredentials() -> Credentials {
-    let read = try? settings.credentials()
-    return credentials.withLock {
-      $0 = read ?? $0
-      return $0
+  /// Tells one unreadable object from an outage, and throws damage for it.
+  private func retryIfOthersAreRead(_ request: StoreRequest, after error: BucketError)
+    throws(BucketError) -> Answer?
+  {
+    let known: String? = reads.withLock { $0.lastKey == request.key ? nil : $0.lastKey }
+    if case .refused(_, let code) = error {
+      guard code == "InvalidObjectState" || code == "AccessDenied" && known != nil else {
+        return nil
+      }
+    }
+    guard request.isObjectRead, let signer = try? credentials.current(at: now) else { return nil }
+    let probe: StoreRequest = StoreRequest(
+      key: known ?? request.key + ".absent", fields: ["range": "bytes=0-0"])
+    guard let other = try? sendOnce(probe, signer),
+      failure(in: other, to: probe, signer)?.has(code: "NoSuchKey") != false
+    else { return nil }
+    if let again = try? sendOnce(request, signer), failure(in: again, to: request, signer) == nil {
+      return again
+    }
+    let damage: BucketError = .damaged(
+      url: url(of: request.key),
+      reason: "the store cannot read this object: "
+        + error.description.replacing(" " + url(of: request.key), with: "").dropLast())
+    reads.withLock { $0.lost[request.key] = (damage, .now + .seconds(30)) }
+    throw damage
+  }
+
+  /// Why the store could not read an object a moment ago.
+  func loss(of key: String) -> BucketError? {
+    reads.withLock { $0.lost[key].flatMap { .now < $0.until ? $0.error : nil } }
+  }
+
+  private func sendOnce(_ request: StoreRequest, _ signer: Credentials, attempt: Int = 0)
+    throws(BucketError) -> Answer
+  {
+    // An upload has time for 50 kB a second, and each further try twice as much. A download ends
+    // when it stalls. A store may take long to join parts.
+    let seconds: Int =
+      ((request.body?.count ?? 0) << min(attempt, 3)) / 50_000 + request.answerByteCountMax / 1000
+    let limit: Duration = .seconds((request.method == "POST" ? 120 : 10) + seconds)
+    sentCount.add(1, ordering: .relaxed)
+    do throws(NoAnswer) {
+      let (status, fields, body) = try (request.isLong ? uploads : http).sendBlocking(
+        request.signed(by: signer, settings, at: now), to: settings.server, within: limit,
+        byteCountMax: max(request.answerByteCountMax, 64 << 10))
+      return Answer(status: status, fields: fields, body: body)
+    } catch {
+      // A connection that is closed during the handshake looks like a server without TLS.
+      let reason =
+        error.reason.hasSuffix("write http://")
+        ? "the TLS handshake has failed" : error.reason.replacing("--ca", with: "AWS_CA_BUNDLE")
+      throw .unreachable("\(settings.server.url): \(reason.replacing("the node", with: "it")).")
     }
   }
 
@@ -133,10 +195,12 @@ package final class BucketClient: Sendable {
     -> BucketError?
   {
     let isSuccess = answer.status / 100 == 2
-    if isSuccess, request.root == nil { return nil }
+    if isSuccess, request.isSatisfied(by: answer) {
+      hasServed.store(true, ordering: .relaxed)
+      if request.isObjectRead { reads.withLock { $0.lastKey = request.key } }
+      return nil
+    }
     let document = StoreDocument(answer.body)
-    // S3 may send the status before it has the result.
-    if isSuccess, document.root == request.root { return nil }
     let byStatus = [412: "PreconditionFailed", 416: "InvalidRange", 501: "NotImplemented"]
     let code = byStatus[answer.status] ?? document["Code"].first ?? ""
     var said = ([code] + document["Message"].prefix(1)).filter { !$0.isEmpty }.joined(
@@ -158,7 +222,8 @@ package final class BucketClient: Sendable {
       sentence += " Redirects are not followed: check AWS_ENDPOINT_URL."
     }
     let isPassing =
-      isSuccess && code.isEmpty || answer.status >= 500 && answer.status != 501
+      isSuccess && ["", "ServiceUnavailable"].contains(code)
+      || answer.status >= 500 && answer.status != 501
       || [408, 429].contains(answer.status)
       || Self.passingCodes.contains(code)
     return isPassing ? .unreachable(sentence) : .refused(sentence, code: code)

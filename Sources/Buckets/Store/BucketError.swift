@@ -31,3 +31,11 @@ package enum BucketError: Error, Equatable, Sendable, CustomStringConvertible {
     }
   }
 }
+
+/// Nil if an object is missing, changed or unreadable. Other errors are thrown.
+func unlessDamaged<Value>(_ body: () throws(BucketError) -> Value) throws(BucketError) -> Value? {
+  do { return try body() } catch {
+    guard case .damaged = error else { throw error }
+    return nil
+  }
+}

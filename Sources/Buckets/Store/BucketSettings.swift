@@ -1,14 +1,5 @@
 import CommandKit
 import HostFiles
-import LedgerRecords
-
-/// Who signs the requests. It has no description, so that no message can show it.
-struct Credentials: Equatable, Sendable {
-  let keyID: String
-  let secret: String
-  /// Of temporary credentials.
-  let token: String?
-}
 
 /// Where a store is and how to ask it, from the variables and files of AWS's tools.
 struct BucketSettings: Sendable {
@@ -21,9 +12,9 @@ struct BucketSettings: Sendable {
   let root: String
   /// A file with the authorities of the store's certificate; nil for the system's.
   let authorities: String?
-  /// How often a request is sent at most.
-  let attemptCountMax: Int
-  private let variable: Variables
+  /// How often a request is sent at most; nil if only the time limits that.
+  let attemptCountMax: Int?
+  let variable: Variables
 
   init(bucket: String, _ variable: @escaping Variables) throws(BucketError) {
     self.variable = variable
@@ -45,9 +36,10 @@ struct BucketSettings: Sendable {
     guard region.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) })
     else { throw .settings("AWS_REGION must be the name of a region, such as eu-central-1.") }
     authorities = variable("AWS_CA_BUNDLE") ?? profile["ca_bundle"]
-    guard let count = Int(variable("AWS_MAX_ATTEMPTS") ?? profile["max_attempts"] ?? "8"), count > 0
-    else { throw .settings("AWS_MAX_ATTEMPTS must be a number from 1 on.") }
-    attemptCountMax = count
+    attemptCountMax = (variable("AWS_MAX_ATTEMPTS") ?? profile["max_attempts"]).map { Int($0) ?? 0 }
+    guard attemptCountMax ?? 1 > 0 else {
+      throw .settings("AWS_MAX_ATTEMPTS must be a number from 1 on.")
+    }
 
     let own =
       variable("AWS_ENDPOINT_URL_S3") ?? variable("AWS_ENDPOINT_URL") ?? profile["s3.endpoint_url"]
@@ -56,13 +48,7 @@ struct BucketSettings: Sendable {
     guard own != nil || profile["services"] == nil else {
       throw .settings("the profile's 'services' have no endpoint_url for s3: set AWS_ENDPOINT_URL.")
     }
-    let endpoint =
-      own ?? "https://s3.\(region).amazonaws.com\(region.hasPrefix("cn-") ? ".cn" : "")"
-    guard endpoint.hasPrefix("http"), endpoint.contains("://"),
-      let address = NodeAddress(typed: endpoint)
-    else {
-      throw .settings("AWS_ENDPOINT_URL must be https://HOST:PORT, without a login and a path.")
-    }
+    let address: NodeAddress = try Self.address(own, of: "s3", in: region)
     let style = variable("AWS_S3_ADDRESSING_STYLE") ?? profile["s3.addressing_style"] ?? "auto"
     guard ["auto", "path", "virtual"].contains(style) else {
       throw .settings("AWS_S3_ADDRESSING_STYLE must be auto, path or virtual.")
@@ -82,27 +68,47 @@ struct BucketSettings: Sendable {
     return String(server.authority.dropLast(server.authority.hasSuffix(usual) ? usual.count : 0))
   }
 
-  /// Reads them now, because temporary ones are replaced in their file.
-  func credentials() throws(BucketError) -> Credentials {
-    let names = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"]
-    var values = names.map { variable($0.uppercased()) }
-    if values[0] == nil && values[1] == nil {
-      let profile = Self.profile(variable)
-      values = names.map { profile?[$0] }
+  private static func address(_ own: String?, of service: String, in region: String)
+    throws(BucketError) -> NodeAddress
+  {
+    let endpoint: String =
+      own ?? "https://\(service).\(region).amazonaws.com\(region.hasPrefix("cn-") ? ".cn" : "")"
+    guard endpoint.hasPrefix("http"), endpoint.contains("://"),
+      let address = NodeAddress(typed: endpoint)
+    else {
+      throw .settings("AWS_ENDPOINT_URL must be https://HOST:PORT, without a login and a path.")
     }
-    // A value from a file may end with a line break.
-    values = values.map { $0.map(NameText.trimmed) }
-    guard let keyID = values[0], let secret = values[1] else {
-      throw .settings(
-        "there are no credentials for the bucket. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,"
-          + " or put both into the profile '\(Self.profileName(variable))' of"
-          + " \(Self.path(of: "credentials", variable)). No role is assumed, and no metadata"
-          + " service is asked.")
+    return address
+  }
+
+  /// The server that exchanges a web identity token for credentials.
+  func tokenServer() throws(BucketError) -> NodeAddress {
+    let own: String? =
+      variable("AWS_ENDPOINT_URL_STS") ?? variable("AWS_ENDPOINT_URL")
+      ?? profile["sts.endpoint_url"] ?? profile["endpoint_url"]
+    // The token for another store must not go to AWS.
+    guard own != nil || host.contains(".amazonaws.com") else {
+      throw .settings("a web identity token for this store needs AWS_ENDPOINT_URL_STS.")
     }
-    guard (keyID + (values[2] ?? "")).utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
-      throw .settings("the access key's id or the session token has characters outside ASCII.")
+    return try Self.address(own, of: "sts", in: region)
+  }
+
+  /// A client that must be closed. `silence`: a request ends after so long without a byte.
+  func client(for server: NodeAddress, silence: Duration?) throws(BucketError) -> NodeClient {
+    do {
+      return try NodeClient(
+        tls: ClientTLSFiles(authorities: authorities),
+        proxy: try HTTPProxy.named(for: server, by: variable), silence: silence)
+    } catch {
+      throw .settings("\(error)")
     }
-    return Credentials(keyID: keyID, secret: secret, token: values[2])
+  }
+
+  /// The profile as its files have it now.
+  var profile: [String: String] { Self.profile(variable) ?? [:] }
+
+  var profilePlace: String {
+    "the profile '\(Self.profileName(variable))' of \(Self.path(of: "credentials", variable))"
   }
 
   private static func profileName(_ variable: Variables) -> String {

@@ -7,6 +7,8 @@ package struct StoreDocument: Sendable {
   /// The name of the outermost element; empty if the bytes are no XML.
   package private(set) var root = ""
   private var texts: [String: [String]] = [:]
+  /// The values of each `Contents` of a list.
+  private(set) var contents: [[String: String]] = []
 
   package init(_ bytes: [UInt8]) {
     guard !bytes.isEmpty else { return }
@@ -19,8 +21,12 @@ package struct StoreDocument: Sendable {
         case .start(_, let name, _):
           guard path.count < Self.depthMax else { throw FileFault("it is nested too deeply.") }
           (path, text, root) = (path + [name], [], path.first ?? name)
+          if path.count == 2, name == "Contents" { contents.append([:]) }
         case .text(let more): text += more
         case .end:
+          if path.count == 3, path[1] == "Contents" {
+            contents[contents.count - 1][path[2]] = String(decoding: text, as: UTF8.self)
+          }
           texts[path.dropFirst().joined(separator: "/"), default: []]
             .append(String(decoding: exchange(&text, with: []), as: UTF8.self))
           path.removeLast()
@@ -28,7 +34,7 @@ package struct StoreDocument: Sendable {
       }
       self.root = root
     } catch {
-      texts = [:]
+      (texts, contents) = ([:], [])
     }
   }
 

@@ -3,6 +3,25 @@ import CommandKit
 import Crypto
 import HybridTime
 
+/// How the store is to encrypt the objects that it gets.
+package struct ServerEncryption: Sendable {
+  let fields: [String: String]
+
+  /// Nil if neither is given. A key alone means `aws:kms`.
+  package init?(algorithm: String?, key: String?) throws(BucketError) {
+    guard let name = algorithm ?? key.map({ _ in "aws:kms" }) else { return nil }
+    guard ["aws:kms", "aws:kms:dsse"].contains(name) || name == "AES256" && key == nil,
+      key != "", (key ?? "").utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F })
+    else {
+      throw .settings(
+        "--sse is AES256, aws:kms or aws:kms:dsse. The last two take a key's id or ARN in"
+          + " --sse-kms-key-id.")
+    }
+    let field: String = "x-amz-server-side-encryption"
+    fields = [field: name, field + "-aws-kms-key-id": key].compactMapValues(\.self)
+  }
+}
+
 /// A request to a store.
 struct StoreRequest: Sendable {
   var method = "GET"
@@ -16,6 +35,18 @@ struct StoreRequest: Sendable {
   var answerByteCountMax = 0
   /// The outermost element of a success, if that is XML.
   var root: String?
+
+  var isObjectRead: Bool { method == "GET" && !key.isEmpty }
+  var isLong: Bool { body?.count ?? 0 > 64 << 10 || query["uploadId"] != nil }
+
+  /// Whether a response with a status of success is the store's result. S3 may send the status
+  /// before an error, and a gateway may send a page of its own.
+  func isSatisfied(by answer: BucketClient.Answer) -> Bool {
+    if let root { return StoreDocument(answer.body).root == root }
+    if method == "PUT" { return answer.body.isEmpty && answer.fields["etag"] != nil }
+    return answer.status == 206
+      || answer.fields["etag"] != nil && answer.fields["content-type"]?.contains("html") != true
+  }
 
   /// With a signature of version 4 in its header, for a time in seconds since 1970.
   func signed(by credentials: Credentials, _ settings: BucketSettings, at seconds: Int64)

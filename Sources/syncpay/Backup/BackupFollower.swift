@@ -2,6 +2,7 @@ import Bytes
 import Buckets
 import CommandKit
 import FoundationEssentials
+import Glibc
 import HybridTime
 import SegmentLog
 import Synchronization
@@ -18,6 +19,9 @@ final class BackupFollower: Sendable {
     var completeAsOf = 0.0
     var sequence: UInt64?
     var failureCount = 0
+    var isStopping: Bool = false
+    /// The wait between two runs.
+    var pause: Task<Void, any Error>?
   }
 
   private let state = Mutex(State())
@@ -33,6 +37,7 @@ final class BackupFollower: Sendable {
     var sources: [BackupSource] = []
     var (shown, line, announced) = (BucketURL?.none, ContinuousClock.now, ContinuousClock.now)
     var complaint: String?
+    _ = Interruption.onEnd { [limit = nodes.timeoutDuration] in self.awaitLastRun(within: limit) }
     while true {
       let (start, time) = (ContinuousClock.now, Date.now.timeIntervalSince1970)
       do {
@@ -46,10 +51,7 @@ final class BackupFollower: Sendable {
           if !found.isEmpty { sources = found }
           guard !sources.isEmpty else { throw CommandFailure.silent(view) }
         }
-        let history: BucketHistory
-        (history, sources) = try await sources.withFirstThatServes {
-          (try await backup.run(from: $0), $0)
-        }
+        let history: BucketHistory = try await backup.run(from: &sources)
         let sequence = history.newest?.checkpoint.lastSequence.rawValue
         state.withLock { ($0.completeAsOf, $0.sequence) = (time, sequence) }
         let hasRecovered = complaint.take() != nil
@@ -61,12 +63,14 @@ final class BackupFollower: Sendable {
           announced = .now + Self.intervals.announcement
           Task { [all = sources.map(\.node)] in await BackupCommand.announce(to: all, http) }
         }
-        try await Task.sleep(until: start + interval)
+        await wait(until: start + interval)
       } catch {
         guard let failure = error as? CommandFailure ?? (error as? BucketError)?.failure,
-          failure.reason == .unreachable || shown != nil && failure.reason != .newerVersion
+          failure.reason == .unreachable || backup.hasUploaded && failure.reason != .newerVersion
         else { throw error }
-        state.withLock { $0.failureCount += 1 }
+        state.withLock { [sequence = backup.lastSequence] in
+          ($0.failureCount, $0.sequence) = ($0.failureCount + 1, sequence ?? $0.sequence)
+        }
         if complaint == nil || line <= .now {
           Terminal.complain("\(failure.message) It is tried again.\(lagSentence)")
           line = .now + Self.intervals.line
@@ -74,6 +78,29 @@ final class BackupFollower: Sendable {
         complaint = failure.message
         try await Task.sleep(for: .seconds(1))
       }
+    }
+  }
+
+  private func wait(until end: ContinuousClock.Instant) async {
+    let pause: Task<Void, any Error> = Task { try await Task.sleep(until: end) }
+    let isStopping: Bool = state.withLock {
+      $0.pause = pause
+      return $0.isStopping
+    }
+    if isStopping { pause.cancel() }
+    try? await pause.value
+  }
+
+  /// Delays the end of the process until all that was acknowledged so far is in the bucket.
+  private func awaitLastRun(within limit: Duration) {
+    let (time, end) = (Date.now.timeIntervalSince1970, ContinuousClock.now + limit)
+    state.withLock { $0.isStopping = true }
+    state.withLock { $0.pause }?.cancel()
+    while state.withLock({ $0.completeAsOf }) < time {
+      guard .now < end else {
+        return Terminal.complain("warning: it stops without a last upload.\(lagSentence)")
+      }
+      usleep(10_000)
     }
   }
 

@@ -11,12 +11,16 @@ import SegmentLog
 /// What `syncpay backup --list` shows.
 enum BackupList {
   static func show(_ path: String, as format: OutputFormat, patience: Duration) throws {
-    guard BucketURL.isMeant(by: path) else { return try showCheckpoints(of: path, as: format) }
+    guard BucketURL.isMeant(by: path) else {
+      try BucketHistory.requireNoDownload(at: path)
+      return try showCheckpoints(of: path, as: format)
+    }
     var table = TextTable([.init("history"), .init("events", .right), .init("last event")])
     var damage: [BucketError] = []
-    for found in try BucketHistory.all(at: BucketURL(path), patience: patience) {
+    for found in try BucketHistory.all(at: BucketURL(path), patience: patience, salvages: true) {
       do { damage += [try found.get().damage].compactMap(\.self) } catch { damage.append(error) }
       guard let history = try? found.get(), let newest = history.newest else { continue }
+      damage += history.losses
       table.add([
         "\(history.url)", "\(newest.checkpoint.lastSequence.rawValue)",
         TimeText.text(nanoseconds: newest.timeNanoseconds, decimals: 0),

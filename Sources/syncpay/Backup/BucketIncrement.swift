@@ -44,6 +44,19 @@ struct BucketIncrement {
     return true
   }
 
+  /// Whether the bucket's newest manifest is this history's, or a later one of the same log. If a
+  /// fork has written it, readers do not find what is added here.
+  func isFoundByReaders() async throws -> Bool {
+    guard let own = history.newest?.checkpoint, let last = history.pieces.last,
+      let stored = try history.storedCheckpoint()
+    else { return false }
+    guard stored.index > own.index else { return stored.hash == own.hash }
+    let start: (Link, Int) = (Link(index: own.index, hash: own.hash), last.range.upperBound)
+    return
+      (try? await FetchedPiece(
+        of: last.segment, after: start, through: stored, marking: nil, from: sources[0])) != nil
+  }
+
   /// Copies the segment that has the history's last batch again, and all after it.
   private mutating func addSegments(after known: Link?) async throws -> Bool {
     var listed = try await sealedSegments()

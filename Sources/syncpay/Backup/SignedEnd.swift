@@ -10,9 +10,11 @@ struct SignedEnd {
   let policy: String
   let succession: String?
 
-  /// `trusted`: whose signatures count; nil for what the node says.
-  init(from source: BackupSource, trusted: String?) async throws(SourceLost) {
-    (note, checkpoint) = try await source.newest()
+  /// `trusted`: whose signatures count; nil for what the node says. Unless `isCurrent`, it is the
+  /// last one that the node has, for which no majority is needed.
+  init(from source: BackupSource, trusted: String?, isCurrent: Bool) async throws(SourceLost) {
+    (note, checkpoint) =
+      if isCurrent { try await source.newest() } else { try await source.checkpoint() }
     policy = if let trusted { trusted } else { try await source.policy() }
     succession = try await source.succession()
     guard let rejection = rejection(by: policy) else { return }

@@ -36,8 +36,9 @@ struct BackupCommand: OperatorCommand {
       To s3://BUCKET/PREFIX it uploads what is new, verified by hashes and signatures, and then a \
       manifest. Nothing there is overwritten or deleted. With --follow it goes on, also through \
       failures of nodes and of the store. It reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, \
-      AWS_SESSION_TOKEN, AWS_REGION, AWS_ENDPOINT_URL, AWS_CA_BUNDLE, AWS_PROFILE and the files in \
-      ~/.aws.
+      AWS_SESSION_TOKEN, AWS_REGION, AWS_ENDPOINT_URL, AWS_CA_BUNDLE, AWS_PROFILE, \
+      AWS_WEB_IDENTITY_TOKEN_FILE, AWS_ROLE_ARN and the files in ~/.aws. When it is stopped, it \
+      first uploads what was acknowledged, for at most --timeout.
 
       Exit codes: 0 the backup is complete; 1 it does not match what was signed, or cannot be \
       written; 2 the node or the store could not be reached; 9 a newer version wrote the log; 64 \
@@ -82,8 +83,23 @@ struct BackupCommand: OperatorCommand {
   @Flag(help: "Show a bucket's histories, or a directory's checkpoints, and ask no node.")
   var list = false
 
+  @Flag(help: "Upload although the bucket has another ledger with this cluster's name.")
+  var newLedger: Bool = false
+
+  @Option(
+    help: ArgumentHelp(
+      "Have the store encrypt the objects: AES256, aws:kms or aws:kms:dsse.", valueName: "algorithm"
+    ))
+  var sse: String?
+
+  @Option(help: ArgumentHelp("The KMS key for --sse; default: the store's own.", valueName: "id"))
+  var sseKmsKeyId: String?
+
   func validate() throws {
     let isBucket = BucketURL.isMeant(by: path)
+    guard isBucket && !list || !newLedger && sse ?? sseKmsKeyId == nil else {
+      throw ValidationError("--new-ledger and --sse are for uploads to s3://BUCKET/PREFIX.")
+    }
     guard isBucket || !path.contains(/^\w+:\/\//) else {
       throw ValidationError("A bucket is s3://BUCKET/PREFIX; AWS_ENDPOINT_URL names its store.")
     }
@@ -112,13 +128,19 @@ struct BackupCommand: OperatorCommand {
   }
 
   private func upload() async throws {
-    let backup = try BucketBackup(
-      path, trusted: try policy.map(Self.policy), checksAll: checkAll,
-      patience: nodes.timeoutDuration)
+    // A follower tries again by itself, and reports each failure. A short --timeout is meant.
+    let isBrief: Bool = follow || nodes.timeout < 10
+    let url: BucketURL = try BucketURL(path)
+    let store: BucketClient = try BucketClient(
+      for: url, patience: max(nodes.timeoutDuration, isBrief ? .zero : BucketClient.usualPatience),
+      encryption: ServerEncryption(algorithm: sse, key: sseKmsKeyId))
+    let backup = BucketBackup(
+      url, store, trusted: try policy.map(Self.policy), checksAll: checkAll,
+      allowsNewLedger: newLedger)
     try await nodes.withClient { client in
       guard follow else {
-        let (time, sources) = (Date.now.timeIntervalSince1970, try await sources(client))
-        let history = try await sources.withFirstThatServes(backup.run)
+        var (time, sources) = (Date.now.timeIntervalSince1970, try await sources(client))
+        let history = try await backup.run(from: &sources)
         await Self.announce(to: sources.map(\.node), client)
         return history.show(completeAsOf: time, as: nodes.format)
       }

@@ -7,6 +7,7 @@ import Audit
 import Backups
 import Bytes
 import CommandKit
+import Glibc
 import HostFiles
 import SegmentLog
 
@@ -18,7 +19,8 @@ struct RestoreCommand: OperatorCommand {
     discussion: """
       Checks every file of the backup, copies it, verifies every byte and hash of the copy, \
       replays the ledger, and compares it with the signed checkpoint. Only then does the data \
-      directory get its final name. Until then it is DATA.partial.
+      directory get its final name. Until then it is DATA.partial. An interrupted restore from a \
+      bucket keeps the segments that it has.
 
       --policy states whose signatures count: use your own copy of the nodes' keys. Without it the \
       keys in the backup count, and whoever created or changed the backup may have chosen them. \
@@ -73,6 +75,9 @@ struct RestoreCommand: OperatorCommand {
   @Flag(help: "With --until: let the restore leave out closings.")
   var reopenPeriods = false
 
+  @Option(help: ArgumentHelp("How long the store may be away.", valueName: "seconds"))
+  var timeout: UInt16 = UInt16(BucketClient.usualPatience.components.seconds)
+
   @Option(help: "Output format: table or json.")
   var format: OutputFormat = .table
 
@@ -84,6 +89,7 @@ struct RestoreCommand: OperatorCommand {
   }
 
   func validate() throws {
+    guard timeout > 0 else { throw ValidationError("--timeout must be at least 1.") }
     guard until != nil || !reopenPeriods else {
       throw ValidationError("--reopen-periods needs --until.")
     }
@@ -98,22 +104,39 @@ struct RestoreCommand: OperatorCommand {
 
   func perform() async throws {
     HostMemory.keepFreed()
-    let attached = AttachedBackups()
+    let attached = AttachedBackups(patience: .seconds(timeout), salvages: true)
     let history =
-      BucketURL.isMeant(by: backup) ? try attached.attach(backup, allowsDamage: until != nil) : nil
+      BucketURL.isMeant(by: backup) ? try attached.attach(backup, allowsDamage: true) : nil
+    if history == nil { try BucketHistory.requireNoDownload(at: backup) }
+    if let damage = history?.damage, let end = history?.newest?.checkpoint, until == nil {
+      throw CommandFailure(
+        .refused,
+        "\(damage) To restore what is before it, say --until \(end.lastSequence.rawValue)"
+          + " --reopen-periods.")
+    }
     if let history, try BucketURL(backup) == history.fixedURL {
       throw CommandFailure(.usage, "give \(history.url), and its end with --until.")
     }
     var random = SystemRandomNumberGenerator()
-    do throws(BackupProblem) {
-      show(
-        try RestoredDirectory(
-          backup, at: data, number: number, policyPath: policy, keyPath: key,
-          newDirectoryID: UInt64.random(in: 1 ... .max, using: &random), stop: stop(in: history),
-          isBucket: history != nil, in: BucketFiles(GivenFiles(), with: attached),
-          meter: Terminal.meter("verified")))
-    } catch {
-      throw CommandFailure(error.isOfNewerVersion ? .newerVersion : .refused, error.sentence)
+    if until == nil, let later = try history?.continuation() {
+      Terminal.complain(
+        "warning: \(later) has later batches, which no manifest signs. An upload is running or was"
+          + " interrupted, or the newest manifest is lost.")
+    }
+    while true {
+      do throws(BackupProblem) {
+        return show(
+          try RestoredDirectory(
+            backup, at: data, number: number, policyPath: policy, keyPath: key,
+            newDirectoryID: UInt64.random(in: 1 ... .max, using: &random), stop: stop(in: history),
+            isBucket: history != nil, isCopy: attached.isCopy,
+            in: BucketFiles(GivenFiles(), with: attached), meter: Terminal.meter("verified")))
+      } catch {
+        guard try attached.avoidDamage() else {
+          throw CommandFailure(error.isOfNewerVersion ? .newerVersion : .refused, error.sentence)
+        }
+        Terminal.complain("warning: \(error.sentence) Other objects have the same batches.")
+      }
     }
   }
 
@@ -124,14 +147,31 @@ struct RestoreCommand: OperatorCommand {
       search: history?.checkpoint(through:))
   }
 
+  private static func span(_ seconds: Int64) -> String {
+    let units: [(Int64, String)] = [(86_400, "day"), (3600, "hour"), (60, "minute")]
+    let (length, name) = units.first { seconds >= 2 * $0.0 } ?? (1, "second")
+    return ReportText.count((seconds + length / 2) / length, name)
+  }
+
   private func show(_ restored: RestoredDirectory) {
     let signers = restored.log.confirmed.last?.signers.joined(separator: ", ") ?? "–"
     let file = "\(restored.path)/\(LeftOut.fileName)"
+    let last: Int64 = restored.log.times?.upperBound ?? 0
+    let lastText: String = TimeText.text(nanoseconds: last, decimals: format == .json ? 9 : 0)
+    let age: Int64 = Int64(time(nil)) - last / 1_000_000_000
+    defer {
+      if case .time(let wanted) = until, restored.leftOut == nil, wanted > last {
+        Terminal.complain(
+          "warning: the backup ends at \(lastText), \(Self.span((wanted - last) / 1_000_000_000))"
+            + " before --until. Any payments in between are not restored.")
+      }
+    }
     guard format == .table else {
       let result: JSONDocument = [
         "directory": .string(data), "events": .number("\(restored.log.eventCount)"),
         "last_index": .number("\(restored.log.lastIndex.rawValue)"),
         "signed_by": .string(signers), "left_out": restored.leftOut?.json(file: file) ?? .null,
+        "last_time": .string(lastText), "age_seconds": .number("\(age)"),
       ]
       return Terminal.data(result.description)
     }
@@ -140,6 +180,9 @@ struct RestoreCommand: OperatorCommand {
         + " replayed to the checkpoint that"
         + " \(signers.isEmpty ? "earlier members" : signers) signed."
     )
+    Terminal.line(
+      "The last event is of \(lastText), \(Self.span(abs(age)))"
+        + (age < 0 ? " ahead of this host's clock." : " ago."))
     for line in restored.leftOut?.lines(file: file) ?? [] { Terminal.line(line) }
     if policy == nil {
       Terminal.note(

@@ -41,6 +41,7 @@ struct UpgradeCommand: OperatorCommand {
 
   func perform() async throws {
     HostMemory.keepFreed()
+    let before: [String: gid_t] = Self.groups(in: directory)
     let result: DirectoryUpgrade
     do throws(UpgradeProblem) {
       result = try DirectoryUpgrade(
@@ -64,6 +65,27 @@ struct UpgradeCommand: OperatorCommand {
         "The new files belong to you, and \(directory) to user \(owner): give them to "
           + "that user (chown -R), also those in an archive.")
     }
+    let after: [String: gid_t] = result == .unneeded ? [:] : Self.groups(in: directory)
+    guard let lost = before.filter({ after[$0] ?? $1 != $1 }).min(by: { $0.key < $1.key }) else {
+      return
+    }
+    Terminal.complain(
+      "warning: \(lost.key) belonged to group \(lost.value), of which you are no member. That group"
+        + " cannot read the converted files until root gives them back to it: chgrp -RL"
+        + " \(lost.value), and chmod g+s for the directories that had it.")
+  }
+
+  /// The group of each file and directory, also of segments in an archive.
+  private static func groups(in directory: String, depth: Int = 2) -> [String: gid_t] {
+    var found: [String: gid_t] = [:]
+    for name in depth == 0 ? [] : (try? PosixFileSystem().list(directory)) ?? [] {
+      var status: stat = stat()
+      if stat("\(directory)/\(name)", &status) == 0 {
+        found["\(directory)/\(name)"] = status.st_gid
+      }
+      found.merge(groups(in: "\(directory)/\(name)", depth: depth - 1)) { $1 }
+    }
+    return found
   }
 
   private func text(_ result: DirectoryUpgrade) -> String {

@@ -113,8 +113,8 @@ def test_production_in_ten_minutes_works_as_written(lab, packages, tmp_path):
     run("cp", *packages.glob("*.deb"), tmp_path / "syncpay.deb")
     page = (ROOT / "Sources/Manual/Deploy.md").read_text().split("## The image")[0]
     blocks = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
-    loss = " rm -r /var/lib/syncpay/payments"
-    blocks.insert(-1, f"for h in $hosts; do ssh root@$h 'systemctl stop syncpayd;{loss}'; done\n")
+    loss = "apt-get purge -y syncpay; rm -rf /var/lib/syncpay /etc/syncpay /etc/default/syncpay-*"
+    blocks.insert(-1, f"for h in $hosts; do ssh root@$h '{loss}'; done\n")
     after = """SYNCPAY_API_KEY=$(cat shop.key) syncpay pay --from shop/1 --to bank --amount 1
         ssh root@pay2.example.net 'systemctl restart syncpayd'
         until [ $(syncpay backup --list $bucket --format json | wc -l) -ge 2 ]; do sleep 1; done

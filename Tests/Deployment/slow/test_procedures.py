@@ -154,3 +154,18 @@ def test_a_lost_volume_is_replaced_and_all_nodes_are_restored(lab, image, tmp_pa
     sh(restore)
     eventually(are_ready)
     assert "12.34" in sh(client, "syncpay balance b")
+
+    login = lab.store("books")
+    secret = "[default]\n" + "".join(f"{name}={value}\n" for name, value in login.items())
+    for pod in *pods, f"{NAME}-backup":
+        (cluster.volume(pod, "bucket") / "credentials").write_text(secret)
+    values = f"bucket.url=s3://books,bucket.env.AWS_ENDPOINT_URL={login['AWS_ENDPOINT_URL']}"
+    cluster.helm("upgrade", "--reuse-values", "--set", values)
+    sh(client, "syncpay pay --from a --to b --amount 1")
+    uploader = cluster.made["Deployment"]["spec"]["template"]["spec"]["containers"][0]
+    once = [word for word in uploader["command"] if not word.startswith(("--follow", "--metrics"))]
+    run(*cluster.inside(f"{NAME}-backup", uploader, SYNCPAY_API_KEY=key), *once)
+    sh(*(f"kubectl delete pvc/data-{pod} pod/{pod}" for pod in pods))
+    sh(restore)
+    eventually(are_ready)
+    assert "13.34" in sh(client, "syncpay balance b")

@@ -57,5 +57,13 @@ bucket:
   secretName: ""
   # Such as AWS_REGION and AWS_ENDPOINT_URL. The secret's entries are files in /bucket.
   env: {}
+  # A service account that gets a web identity token, as on EKS. The secret is then optional.
+  serviceAccountName: ""
+  # Further options of syncpay backup, such as --sse=aws:kms.
+  flags: []
+  # Stops the uploader, and gives the bucket's credentials to the nodes' pods that start meanwhile.
+  restoring: false
+  # Labels by which your Prometheus Operator selects a ServiceMonitor.
+  monitorLabels: {}
   resources:
     requests: {cpu: 100m, memory: 128Mi}

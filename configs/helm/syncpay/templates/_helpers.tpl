@@ -98,3 +98,18 @@ volumes:
   - name: backups
     persistentVolumeClaim: {claimName: {{ include "syncpay.name" $root }}-backup}
 {{- end -}}
+
+{{/* What a container needs to reach the bucket: variables, a volume, and perhaps an identity. */}}
+{{- define "syncpay.bucketEnv" -}}
+- {name: AWS_SHARED_CREDENTIALS_FILE, value: /bucket/credentials}
+{{- range $key, $value := .Values.bucket.env }}
+- {name: {{ $key | quote }}, value: {{ $value | quote }}}
+{{- end }}
+{{- end -}}
+
+{{- define "syncpay.bucketVolume" -}}
+- name: bucket
+  secret:
+    secretName: {{ .Values.bucket.secretName | default (printf "%s-bucket" (include "syncpay.name" .)) }}
+    optional: {{ not (empty .Values.bucket.serviceAccountName) }}
+{{- end -}}

@@ -7,14 +7,18 @@ metadata:
   name: {{ $name }}-bucket
   labels: {{- $labels | nindent 4 }}
 spec:
-  replicas: 1
+  replicas: {{ if .Values.bucket.restoring }}0{{ else }}1{{ end }}
   selector:
     matchLabels: {{- $labels | nindent 6 }}
   template:
     metadata:
       labels: {{- $labels | nindent 8 }}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9465"}
     spec:
       {{- include "syncpay.pod" . | nindent 6 }}
+      {{- with .Values.bucket.serviceAccountName }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
       containers:
         - name: bucket
           {{- include "syncpay.container" . | nindent 10 }}
@@ -28,16 +32,16 @@ spec:
             {{- range until (int .Values.replicas) }}
             - --node=https://{{ $name }}-{{ . }}.{{ include "syncpay.domain" $ }}:5001
             {{- end }}
+            {{- range .Values.bucket.flags }}
+            - {{ . | quote }}
+            {{- end }}
           env:
             - name: SYNCPAY_API_KEY
               valueFrom:
                 secretKeyRef:
                   name: {{ .Values.backup.secretName | default (printf "%s-backup" $name) }}
                   key: key
-            - {name: AWS_SHARED_CREDENTIALS_FILE, value: /bucket/credentials}
-            {{- range $key, $value := .Values.bucket.env }}
-            - {name: {{ $key | quote }}, value: {{ $value | quote }}}
-            {{- end }}
+            {{- include "syncpay.bucketEnv" . | nindent 12 }}
           ports: [{name: metrics, containerPort: 9465}]
           resources: {{ toJson (.Values.bucket.resources | default dict) }}
           volumeMounts:
@@ -46,11 +50,32 @@ spec:
             - {name: secret, mountPath: /secret, readOnly: true}
       volumes:
         - {name: temporary, emptyDir: {}}
-        - name: bucket
-          secret:
-            secretName: {{ .Values.bucket.secretName | default (printf "%s-bucket" $name) }}
+        {{- include "syncpay.bucketVolume" . | nindent 8 }}
         - name: secret
           secret:
             secretName: {{ include "syncpay.tlsSecret" . }}
             items: [{key: client-ca.crt, path: client-ca.crt}]
+---
+# For Prometheus. An uploader that fails at its start stays a target, so that the alert fires.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-bucket
+  labels: {{- $labels | nindent 4 }}
+spec:
+  publishNotReadyAddresses: true
+  selector: {{- $labels | nindent 4 }}
+  ports: [{name: metrics, port: 9465}]
+{{- if .Capabilities.APIVersions.Has "monitoring.coreos.com/v1" }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ $name }}-bucket
+  labels: {{ merge (fromYaml $labels) (.Values.bucket.monitorLabels | default dict) | toJson }}
+spec:
+  selector:
+    matchLabels: {{- $labels | nindent 6 }}
+  endpoints: [{port: metrics}]
+{{- end }}
 {{- end }}

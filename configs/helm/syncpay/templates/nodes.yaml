@@ -1,5 +1,6 @@
 {{- $name := include "syncpay.name" . }}
 {{- $domain := include "syncpay.domain" . }}
+{{- $restoring := and (.Values.bucket).url (.Values.bucket).restoring }}
 {{- $founders := list }}
 {{- range until (int .Values.founders) }}
 {{- $founders = append $founders (printf "%d=%s-%d.%s:6001" (add1 .) $name . $domain) }}
@@ -59,6 +60,9 @@ spec:
         checksum/tls: {{ toJson .Values.tls.files | sha256sum | quote }}
     spec:
       {{- include "syncpay.pod" . | nindent 6 }}
+      {{- if and $restoring .Values.bucket.serviceAccountName }}
+      serviceAccountName: {{ .Values.bucket.serviceAccountName | quote }}
+      {{- end }}
       terminationGracePeriodSeconds: 90
       {{- if not .Values.shareHosts }}
       affinity:
@@ -105,6 +109,10 @@ spec:
                 --set cluster.members=$members --set cluster.join=$join $once
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- if $restoring }}
+            - {name: BUCKET, value: {{ .Values.bucket.url | quote }}}
+            {{- include "syncpay.bucketEnv" . | nindent 12 }}
+            {{- end }}
             {{- $tls := "/etc/syncpay/tls/" }}
             {{- $settings := dict "cluster.name" .Values.clusterName "cluster.bind_host" "0.0.0.0" "http.authentication" "required" }}
             {{- range $key, $file := dict "peer.certificate" "node.crt" "peer.key" "node.key" "peer.ca" "peer-ca.crt" "http.certificate" "node-http.crt" "http.key" "node-http.key" }}
@@ -141,7 +149,13 @@ spec:
             {{- end }}
             - {name: pods, mountPath: /pods, readOnly: true}
             - {name: tls, mountPath: /etc/syncpay/tls, readOnly: true}
+            {{- if $restoring }}
+            - {name: bucket, mountPath: /bucket, readOnly: true}
+            {{- end }}
       volumes:
+        {{- if $restoring }}
+        {{- include "syncpay.bucketVolume" . | nindent 8 }}
+        {{- end }}
         - name: pods
           configMap: {name: {{ $name }}-pods}
         - name: secret
