@@ -46,7 +46,9 @@ struct CellReader {
         let day = date.isBlank ? "" : try WrittenDate.day(date.trimmed, today: options.today)
         row.date = Cell(bytes: Array(day.utf8))
       }
-      if let symbol = row.symbol { try AmountUnit.require(symbol, of: row.code) }
+      if let symbol = row.symbol, !row.isSymbolMereWord || row.currency == nil {
+        try AmountUnit.require(symbol, of: row.code)
+      }
       if row.amount.map({ AmountText.isPlain($0.bytes, mark: mark) }) != true {
         row.amount = try amount(row.amount, in: row.code)
       }

@@ -49,6 +49,7 @@ import Testing
     ("Date,Amount,Fee,Net;@,9,1,8", "8"), ("Date,Amount,State;@,9,NY", "9"),
     ("Date,Amount (EUR),Currency;@,9,EUR;@,2,USD", "9 2"),
     ("Date,Amount,Currency;@,9,EUR;@,2,USD", "9 | 2"),
+    ("Date,Text,Amount;@,Interest on balance,9;@,Low balance fee,-2", "9 -2"),
     ("Date,Amount;13/11/25,9;14/11/25,2", "9 2"),
   ])
   func `a file with one reading, or with balances that confirm one, is read`(
@@ -79,6 +80,10 @@ import Testing
     ("Date,Text,Amount;@,a,9;@,Total,9", "word entry=total", "9 9"),
     ("Date,Text,Amount;@,a,9;,Total Oil,-4", "word skip=total oil", "9"),
     ("Date,Amount,Original amount,Currency;@,9,9,EUR;@,2,3,USD", "ignore-column 4", "9 2"),
+    ("Date,Amount,Receipt status;@,9,Complete;@,-2,Pending", "word booked=pending", "9 -2"),
+    ("Date,Amount,Type;@,9,Sale;@,-2,Pending", "word unbooked=pending", "9"),
+    ("Date,Amount,Type;@,9,Sent", "word debit=sent", "-9"),
+    ("Date,Payee,Memo,Amount;@,Visa,Closing balance,-2", "word entry=closing balance", "-2"),
     ("Date,Amount;25/11/03,9;25/11/14,2", "date-order ymd", "9 2"),
   ])
   func `any other is refused with the option that decides`(
@@ -106,6 +111,13 @@ import Testing
   ])
   func `a wrong layout is refused`(layout: String) {
     #expect(throws: FileFault.self) { try read("Date,Amount;@,1", layout) }
+  }
+
+  @Test func `a card's debits stay debits, whatever its balances say`() throws {
+    #expect(amounts(try read("Date,Debit,Credit,Balance;@,9,,9;@,,2,7;@,1,,8")) == "-9 2 -1")
+    #expect(amounts(try read("Date,Amount,Type,Balance;@,9,Debit,9;@,2,Debit,11")) == "-9 -2")
+    let layout = try read("Date,Amount;@,9 CR;@,2").layouts[0].layoutText
+    #expect(amounts(try read("Date,Amount;@,3", layout)) == "-3")
   }
 
   @Test func `nothing with money in it is passed over`() throws {

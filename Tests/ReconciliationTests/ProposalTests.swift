@@ -74,6 +74,17 @@ import Testing
     }
   }
 
+  @Test func `a slow batch is withheld, and a second fee that the balances show is not`() throws {
+    let ledger = [booked("a", 3, 10), booked("b", 4, 20)]
+    #expect(try Scene(statement([(11, 30, "x")]), ledger: ledger).proposed().isEmpty)
+    var paid: [Movement] = []
+    for opening in [0, -5, -5] {
+      paid += try Scene(statement(days: 9...9, opening: opening, [(9, -5, "fee")]), ledger: paid)
+        .proposed()
+    }
+    #expect(paid.count == 2)
+  }
+
   @Test func `the same fee is proposed in each month, also without balances`() throws {
     let paid = try Scene(csv("01-31,-4,fee"), ledger: []).proposed()
     #expect(try Scene(csv("02-28,-4,fee"), ledger: paid).proposed().count == 1)

@@ -37,6 +37,8 @@ struct FileRow: Sendable {
   var others: [[UInt8]] = []
   /// The currency's symbol in the name of the amount's column.
   var symbol: String?
+  /// Whether it counts only if nothing else states the currency.
+  var isSymbolMereWord: Bool = false
   /// The number of its cells in CSV that are not blank.
   var filledCount = 0
   /// In an export, the event of a row whose id the export has made.
@@ -86,7 +88,7 @@ struct FileRow: Sendable {
   /// Takes what the name of the amount's column says of the currency.
   mutating func take(_ unit: AmountUnit?) throws(FileFault) {
     guard let unit else { return }
-    symbol = unit.symbol ?? unit.unknownCode
+    (symbol, isSymbolMereWord) = (unit.symbol ?? unit.unknownCode, unit.isMereWord)
     guard let code = unit.code else { return }
     guard let given = currency, !given.isBlank, given.trimmed.text.uppercased() != code else {
       return currency = Cell(bytes: Array(code.utf8))

@@ -6,7 +6,10 @@ struct AmountUnit {
   private static let words = [
     "all", "bob", "cup", "gel", "mad", "mop", "pen", "rub", "sos", "top", "try",
   ]
-  private static let scales = ["cent", "cents", "pence", "thousands", "millions", "minor"]
+  private static let scales = [
+    "cent", "cents", "pence", "thousands", "millions", "minor", "000", "000s", "sats", "satoshi",
+    "wei", "gwei",
+  ]
   /// Words that may stand where a unit does, and are none.
   private static let qualifiers: Set<Substring> = Set(
     """
@@ -20,6 +23,8 @@ struct AmountUnit {
   let symbol: String?
   /// A word that stands where a currency does, and is no known one; in capitals.
   private(set) var unknownCode: String?
+  /// Whether that is not in capitals, and may as well describe the amounts: `Amount (salary)`.
+  private(set) var isMereWord: Bool = false
 
   /// Nil if the name says nothing of it. `currencies`: those that the ledger defines.
   init?(_ name: String, currencies: CurrencyList = CurrencyList()) {
@@ -30,7 +35,7 @@ struct AmountUnit {
       $0.lowercased().contains("amount") ? Self.tokens($0) : [$0]
     }
     let defined: String? = parts.last { part in
-      currencies[code: part.uppercased().utf8] != nil && parts.count > 1
+      currencies[code: part.uppercased().utf8] != nil
         && (try? Currency(iso4217: part.uppercased())) == nil
     }
     let hasLowercase: Bool = name.contains(where: \.isLowercase)
@@ -40,7 +45,7 @@ struct AmountUnit {
       return word.count > 1 && word.first?.isLetter == true && word.allSatisfy(\.isASCII)
         && !Self.qualifiers.contains(word.lowercased()[...])
         && (isInCapitals && !word.dropLast().allSatisfy(\.isLowercase) || bracketed == [word]
-          || place == parts.count - 1 && before == "in")
+          || place == parts.count - 1 && (before == "in" || before == "amount" && word.count <= 4))
     }.map { parts[$0] }
     let standard: String? = tokens.first { token in
       let standsAlone =
@@ -56,7 +61,7 @@ struct AmountUnit {
       ?? tokens.first { $0.contains(where: \.isCurrencySymbol) }
     guard code == nil, symbol == nil else { return }
     guard let other else { return nil }
-    unknownCode = other.uppercased()
+    (unknownCode, isMereWord) = (other.uppercased(), other.last?.isLowercase == true)
   }
 
   private static func tokens(_ name: some StringProtocol) -> [String] {

@@ -62,6 +62,7 @@ struct ProposedEntries {
   mutating func match(_ matcher: inout Matcher, _ bank: BankAccount) {
     let days: Set<Day> = Set(payments.lazy.filter { [probes] in probes[$0.stem] != nil }.map(\.day))
     for (comparesTexts, isPart) in [(true, false), (false, false), (false, true)] {
+      setAsideOpened(&matcher)
       var open: [[String]: [Int]] = [:]
       for (stem, all) in probes {
         for place in all.reversed() {
@@ -84,17 +85,18 @@ struct ProposedEntries {
         matcher.link([probe], payment.entries, isSure ? .proposed : .otherText)
         return true
       }
-      if comparesTexts { setAsideOpened(&matcher) }
     }
   }
 
   private mutating func setAsideOpened(_ matcher: inout Matcher) {
-    let first: [Payment] = payments.filter { $0.day == matcher.days.lowerBound }
-    guard first.reduce(0, { $0 - $1.amount }) == matcher.carried, matcher.carried != 0 else {
-      return
+    guard var rest = matcher.carried, rest != 0 else { return }
+    let first: [Dated] = dated { [day = matcher.days.lowerBound] in $0.day == day }
+    for (place, one) in first.enumerated() {
+      rest += one.amount
+      guard rest == 0 else { continue }
+      (opened, matcher.carried) = (first[...place].map { payments[$0.place] }, 0)
+      return remove(Array(first[...place]))
     }
-    (opened, matcher.carried) = (first, 0)
-    payments.removeAll { $0.day == matcher.days.lowerBound }
   }
 
   /// Links those that the statements should have and lack: the bank has given them another day, or

@@ -74,8 +74,9 @@ struct Withholding {
       proposed.parts(of: one, within: window)?[0],
       open.parts(of: one, within: mayBeBatch ? month : window)?[0],
       earlier.parts(of: one, within: mayBeBatch ? month : window)?[0],
-      mayBeBatch ? open.possiblePart(of: one, within: isBatch ? month : window) : nil,
-      isBatch ? earlier.possiblePart(of: one, within: month) : nil,
+      mayBeBatch ? open.possiblePart(of: one, within: month) : nil,
+      isBatch || mayBeBatch && result.remainder.earlier.signum() == one.amount.signum()
+        ? earlier.possiblePart(of: one, within: month) : nil,
     ].lazy.compactMap(\.self).first
     return related.map {
       "the ledger's \(result.ledger[$0.place].id) is not matched, and one may include the other"

@@ -65,6 +65,9 @@ struct BankWords {
   private static let fillers: Set<String> = set(
     "as of at on per am vom zum au al for the period grand amount debits credits eur usd gbp chf")
 
+  private static let moments: Set<String> = set(
+    "previous prior last old start starting end current daily day running available statement")
+
   private let stated: [WordMeaning: Set<String>]
 
   init(_ options: BankFileOptions) {
@@ -136,9 +139,15 @@ struct BankWords {
       guard place == words.count - 1 || !hasAmount else { return .balance(isAlone: false) }
       return openings.contains(phrase) ? .opening : .closing
     }
-    if words.prefix(3).contains(where: { balances.contains($0) || $0.hasSuffix("saldo") }) {
-      return .balance(isAlone: words.count == 1)
+    let named: [String] = words.filter { !moments.contains($0) }
+    if let place = named.prefix(3).firstIndex(where: {
+      balances.contains($0) || $0.hasSuffix("saldo")
+    }) {
+      // "Low balance fee" and "Interest on balance" name something else.
+      let isInside: Bool = place > 0 && (place < named.count - 1 || all.dropLast().last == "on")
+      if !isInside { return .balance(isAlone: named.count == 1) }
     }
+    if phrase == "bf" || phrase == "cf" { return .balance(isAlone: true) }
     return words.contains(where: totals.contains) ? .total(isAlone: words.count == 1) : nil
   }
 }

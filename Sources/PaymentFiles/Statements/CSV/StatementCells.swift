@@ -63,7 +63,9 @@ struct StatementCells {
     }
     order = if let given = options.dateOrder { given } else { try Self.order(of: dates) }
     currency = unit?.code ?? Self.currency(of: symbol, given: options.currency)
-    if let code = unit?.unknownCode, !CurrencySymbols.isSymbol(code, of: currency ?? "") {
+    if let code = unit?.unknownCode, unit?.isMereWord == false,
+      !CurrencySymbols.isSymbol(code, of: currency ?? "")
+    {
       currency = code
     }
     if let symbol = unit?.symbol, currency != nil || AmountUnit.isScale(symbol) {
@@ -107,7 +109,12 @@ struct StatementCells {
     let isMoving: Bool = line.balance.map { !amounts.contains($0.magnitude) } ?? false
     let hasID: Bool = row[columns.places[.id]].contains(where: \.isDigit)
     switch line.label {
-    case .opening, .closing: if isMoving, dates != [nil, nil] { line.label = .plain }
+    case .opening, .closing:
+      let party: Int? = columns.places[.party]
+      if hasID || party != line.labelPlace && !row[party].isEmpty, dates != [nil, nil] {
+        line.label = .balance(isAlone: true)
+      }
+      if isMoving, dates != [nil, nil] { line.label = .plain }
     case .balance: if isMoving || hasID, dates != [nil, nil] { line.label = .plain }
     case .total: if hasID { line.label = .plain }
     case .plain, .stated: break

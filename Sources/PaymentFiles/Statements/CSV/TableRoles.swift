@@ -13,7 +13,7 @@ struct TableRoles {
   ) {
     (self.columns, words) = (columns, BankWords(options))
     askBalances(lines, &questions)
-    let candidates: [Int] = [columns.places[.status]].compactMap(\.self) + columns.texts
+    let candidates: [Int] = [.status, .sign].compactMap { columns.places[$0] } + columns.texts
     let column: ColumnWords? = candidates.lazy.map { ColumnWords($0, of: lines) }.first { [self] in
       options.columns[.status] != nil || hasStatuses($0)
     }
@@ -28,6 +28,11 @@ struct TableRoles {
       if key.count > 3 && BankWords.isDebit(key) != nil || ["", "-"].contains(key) && !marksBooked {
         known = known ?? true
       }
+      // Another column may have the status of a receipt, or of an order.
+      if column.place != columns.places[.status], key != "umsatz vorgemerkt" {
+        let isUsual: Bool = known ?? (!marksBooked && !isTitled(column))
+        known = words.states(key, as: .booked) ?? (isUsual ? true : nil)
+      }
       guard known != nil || line.date != nil && (!key.isEmpty || line.label == .plain) else {
         continue
       }
@@ -39,11 +44,22 @@ struct TableRoles {
     }
   }
 
+  private func isTitled(_ column: ColumnWords) -> Bool {
+    let title: String = columns.word(column.place)
+    return title.contains("statu") || title.hasSuffix("pending")
+  }
+
   private func hasStatuses(_ column: ColumnWords) -> Bool {
     let title: String = columns.word(column.place)
     // A part of an address.
     if title == "state", column.all.allSatisfy({ $0.key.count <= 2 }) { return false }
-    if column.place == columns.places[.status] || title.contains("statu") { return true }
+    if column.place == columns.places[.status] || isTitled(column) { return true }
+    let isUnbooked: Bool = column.all.contains { words.isBooked($0.key) == false }
+    if isUnbooked,
+      column.place == columns.places[.sign] || columns.isBesideDescription(column.place)
+    {
+      return true
+    }
     let knownCount: Int = column.counts { words.isBooked($0) != nil }.all
     let filledCount: Int = column.counts { !$0.isEmpty }.all
     return knownCount > 0
@@ -94,6 +110,7 @@ struct TableRoles {
     for (text, answer) in isBalance where answer(answers) { layout.state(text, as: .balance) }
     if statusPlace != columns.places[.status] { layout.columns[.status] = nil }
     for (cell, answer) in isBooked where !cell.isEmpty {
+      if statusPlace != columns.places[.status], case .known = answer { continue }
       layout.state(BankWords.key(cell), as: answer(answers) ? .booked : .unbooked)
     }
   }

@@ -33,7 +33,10 @@ struct TableSigns {
     guard lines.contains(where: { $0.mayBeEntry && $0.debit ?? $0.credit == nil }),
       options.signs ?? .column == .column
     else { return }
-    areUnmarkedDebits = !isSigned && lines.contains { $0.mayBeEntry && $0.isMarked }
+    areUnmarkedDebits =
+      !isSigned && lines.contains { $0.mayBeEntry && $0.isMarked }
+      || options.columns[.sign] == nil && options.signs == nil && words.isDebit("") == true
+        && columns.places[.sign].map(columns.isType) != false
     let named: [Int] = [columns.places[.sign]].compactMap(\.self)
     let candidates: [ColumnWords] = (named + (options.columns[.sign] == nil ? columns.texts : []))
       .map { ColumnWords($0, of: lines) }.filter(mayGiveDirections)
@@ -59,7 +62,8 @@ struct TableSigns {
     let isClear: Bool =
       field != .fee && (2 * negative.count < own.count || 4 * negative.count >= 3 * own.count)
     isNegated[field] = questions.ask(
-      stated: options.areNegative[field],
+      // A card's balance is what is owed, so balances cannot overrule a column's title.
+      stated: options.areNegative[field] ?? (isOneSided && field != .fee ? !negative.isEmpty : nil),
       usual: isOneSided || isClear ? 2 * negative.count > own.count : nil, line: row.line,
       "\(columns.name(place)) has \(row[place].shown), and positive amounts too. Say how an"
         + " ordinary \(field.rawValue) is written: --written \(field.rawValue)=negative or"
@@ -91,10 +95,13 @@ struct TableSigns {
     if keys.isEmpty || keys == ["-"] && !hasDashes {
       return keys.count == 1 && column.all.count > 1
     }
-    if isForDirections || debits.all > 0 || isNamed(column) && keys.count > 1 { return true }
+    if isNamed(column) || debits.all > 0 { return true }
     if isUnderstood(column) { return column.all.count > 1 && !keys.contains("-") }
     // Two words that alternate beside a description look like directions, in any language.
-    return column.all.count == 2 && keys.count == 2 && column.counts { _ in true }.all > 2
+    let isLikely: Bool =
+      column.counts { _ in true }.all > 2 || credits.all > 0
+      || column.place - 1 == columns.places[.amount] && columns.texts.first != column.place
+    return column.all.count == 2 && keys.count == 2 && isLikely
       && columns.isBesideDescription(column.place)
       && keys.allSatisfy { $0.allSatisfy(\.isLetter) && words.isBooked($0) == nil }
   }
@@ -115,7 +122,8 @@ struct TableSigns {
     (place, isColumnUsed) = (
       column.place,
       questions.ask(
-        stated: isStated ? true : nil, usual: isClear ? true : nil, line: example.line,
+        stated: isStated || isClear && isUnderstood(column) ? true : nil,
+        usual: isClear ? true : nil, line: example.line,
         "\(columns.name(column.place)) has \(example.written.shown). If it gives the directions,"
           + " say --column sign=\(column.place + 1); if the amounts do, say --signs amount.")
     )
@@ -139,7 +147,7 @@ struct TableSigns {
     let sides: Set<Bool?> =
       key.isEmpty ? Set(column.all.filter { !$0.key.isEmpty }.map { words.isDebit($0.key) }) : []
     isDebit[key] = questions.ask(
-      stated: words.isDebit(key), usual: sides == [true] ? false : sides == [false] ? true : nil,
+      stated: words.isDebit(key) ?? (sides == [true] ? false : sides == [false] ? true : nil),
       line: row.line,
       "\(columns.name(column.place)) has \(row[place].shown), which may mean a debit or a credit."
         + " Say --word 'debit=\(key)' or --word 'credit=\(key)', name another --column sign=NAME,"
@@ -181,7 +189,8 @@ struct TableSigns {
     for (field, answer) in isNegated { layout.areNegative[field] = answer(answers) }
     if isNegated[.fee] != nil { layout.fees = areFeesSeparate(answers) ? .separate : .included }
     guard let place, isColumnUsed(answers) else {
-      if isSigned { layout.signs = layout.signs ?? .amount }
+      if areUnmarkedDebits { layout.state("", as: .debit) }
+      if isSigned, !areUnmarkedDebits { layout.signs = layout.signs ?? .amount }
       if layout.signs == nil { layout.columns[.sign] = options.columns[.sign] }
       return
     }
