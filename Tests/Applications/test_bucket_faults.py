@@ -82,6 +82,16 @@ def test_a_restore_says_how_old_it_is_and_knows_a_downloaded_bucket(site):
     assert all("of a bucket" in said for said in (s.restore(status=1), s.verify(status=2)))
 
 
+def test_a_first_upload_must_be_readable_and_needs_no_manifest_to_be_protected(site, store):
+    s, denied = site(), refusal(403, "AccessDenied")
+    with proxy(store, lambda one, go: denied if "Range" in one.headers else go()) as seen:
+        s.back_up(status=1, AWS_ENDPOINT_URL=seen.url)
+    del s.bucket[s.bucket.names("/history-")[0]]
+    s.cluster.replace(restores=False)
+    eventually(lambda: s.cluster.ask("/v1/checkpoint").is_success)
+    assert "--new-ledger" in s.back_up(status=1)
+
+
 def test_only_the_stores_own_response_counts_as_stored(site, store):
     s = site()
     page = {"ETag": '"1"', "Content-Type": "text/html"}
@@ -120,16 +130,17 @@ def test_a_short_cold_or_unreadable_object_is_repaired(site, store, failure):
 
 def test_a_restore_resumes_after_an_outage(site, store):
     s = site()
-    s.cluster.fill(5)
+    s.cluster.fill(9)
     s.back_up()
-    first, second, *_, last = s.bucket.names("/segments/")
+    # The headers at both ends are read first, for their version.
+    _, first, second, *_, last, _ = s.bucket.names("/segments/")
 
     def change(_, forward):
         return None if any(last in one.path for one in seen.requests) else forward()
 
     with proxy(store, change) as seen:
         s.restore("--timeout=1", status=2, AWS_ENDPOINT_URL=seen.url)
-    changed = sorted(s.cluster.directory.glob("drill.partial/log/*"))[1]
+    changed = sorted(s.cluster.directory.glob("drill.partial/log/*"))[2]
     changed.write_bytes(changed.read_bytes()[::-1])
     with proxy(store) as seen:
         assert s.restore(AWS_ENDPOINT_URL=seen.url)["events"] == s.sequence()
@@ -146,7 +157,9 @@ def test_a_slow_upload_and_many_failures_are_outlasted(site, store):
             time.sleep(2)  # The link is slower than --timeout.
         if request.command == "GET" and "/pieces/" in request.path and len(tries) < 9:
             tries.append(request.path)
-            return refusal(503, "SlowDown")
+            return (
+                refusal(503, "SlowDown") if tries[1:] else refusal(400, "KMS.ThrottlingException")
+            )
         return forward()
 
     with proxy(store, change) as seen:

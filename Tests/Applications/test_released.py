@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import tarfile
+import tempfile
 from pathlib import Path
 from urllib.parse import quote
 
@@ -236,3 +237,14 @@ def test_the_bucket_of_a_release_verifies_and_restores(store, tmp_path):
     command("syncpay-audit", "verify", bucket.url, policy)
     command("syncpay", "restore", bucket.url, "--data=restored", "--number=1", policy)
     assert balances("restored") == balances("n1") != []
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to be another user")
+def test_an_upgrade_says_when_it_cannot_keep_the_group():
+    with tempfile.TemporaryDirectory() as directory:
+        run("tar", "-C", directory, "-xf", ROOT / "data/released/c65e216.tar.gz")
+        program = shutil.copy(f"{BIN}/syncpay", directory)
+        run("chown", "-R", "65534:65533", directory)
+        owner = {"user": 65534, "group": 65534, "extra_groups": []}
+        node = next(Path(directory).rglob("hardstate")).parent
+        assert "belonged to group 65533" in run(program, "upgrade", node, **owner)

@@ -41,9 +41,9 @@ package final class AttachedBackups: Sendable {
     if let damage = history.damage, !allowsDamage { throw damage }
     if let before = earlier.last {
       Terminal.complain(
-        "note: \(url) has \(earlier.count + 1) histories. The latest is read:"
-          + " \(history.url). For older"
-          + " signers or an earlier point, give \(before.url), or see 'syncpay backup --list'.")
+        "note: \(url) has \(earlier.count + 1) histories. The latest is read: \(history.summary)."
+          + " But \(before.summary), and perhaps other payments. For these, or for older signers,"
+          + " give \(before.url), or see 'syncpay backup --list'.")
     }
     for loss in history.losses { Terminal.complain("warning: \(loss) The log is read without it.") }
     try add(history, at: url.description)

@@ -62,10 +62,7 @@ extension BucketHistory {
     if found.count > earlier.count { isOneLedger = try last.folder.ledgers().count < 2 }
     for other in earlier where isOneLedger { isOneLedger = try last.isOfLedger(of: other) }
     guard isOneLedger else {
-      let all: [String] = (earlier + [last]).map {
-        "\($0.url) has \($0.newest?.checkpoint.lastSequence.rawValue ?? 0) events up to "
-          + TimeText.text(nanoseconds: $0.newest?.timeNanoseconds ?? 0, decimals: 0)
-      }
+      let all: [String] = (earlier + [last]).map(\.summary)
       throw .settings("\(url) has several ledgers: \(all.joined(separator: "; ")). \(advice)")
     }
     // Its cluster has gone on, or a clock was wrong.
@@ -74,6 +71,11 @@ extension BucketHistory {
       throw .settings("\(last.url) began last, but \(other.url) has later events. \(advice)")
     }
     return (last, earlier)
+  }
+
+  var summary: String {
+    "\(url) has \(newest?.checkpoint.lastSequence.rawValue ?? 0) events up to "
+      + TimeText.text(nanoseconds: newest?.timeNanoseconds ?? 0, decimals: 0)
   }
 
   private func isOfLedger(of other: BucketHistory) throws(BucketError) -> Bool {

@@ -225,7 +225,7 @@ package final class BucketClient: Sendable {
       isSuccess && ["", "ServiceUnavailable"].contains(code)
       || answer.status >= 500 && answer.status != 501
       || [408, 429].contains(answer.status)
-      || Self.passingCodes.contains(code)
+      || Self.passingCodes.contains(code) || code.contains("Throttl")
     return isPassing ? .unreachable(sentence) : .refused(sentence, code: code)
   }
 }

@@ -68,7 +68,12 @@ final class CredentialSource: Sendable {
         return new
       } catch {
         // While their file is being written, or their service is away, the last ones stay.
-        guard let known = last?.credentials, now < known.expiry ?? .max else { throw error }
+        guard let known = last?.credentials else { throw error }
+        guard now < known.expiry ?? .max, known != refused else {
+          last?.credentials.expiry = .min
+          last?.due = .min
+          throw .unreachable("the credentials cannot be renewed: \(error)")
+        }
         last?.due = known.expiry.map { min($0, now + 10) } ?? .min
         return known
       }

@@ -127,7 +127,7 @@ final class BucketBackup {
       if let added = try await add(to: history, end, sources) { return added }
     }
     let shared = try await sharedSegments(of: histories.first, with: sources[0])
-    if shared.isEmpty, !numbers.isEmpty, !allowsNewLedger {
+    if shared.isEmpty, !allowsNewLedger {
       try await requireKnownLedger(end, histories, in: folder, sources[0])
     }
     // A node that is cut off has an old checkpoint, which looks like that of a restored log.
@@ -158,7 +158,8 @@ final class BucketBackup {
     }
     let stored: Set<Digest256> = try folder.ledgers()
     // If the bucket has lost its beginning, the signers must tell.
-    let isSigned: Bool = histories.contains { end.rejection(by: $0.policy) == nil }
+    let isSigned: Bool =
+      histories.isEmpty || histories.contains { end.rejection(by: $0.policy) == nil }
     guard !stored.contains(own), !stored.isEmpty || !isSigned else { return }
     throw BucketError.refused(
       "\(folder.url) has another ledger with this cluster's name, so nothing is uploaded. If these"
@@ -188,6 +189,11 @@ final class BucketBackup {
       let (missing, cold) = try history.folder.survey(checksAll ? [] : pieces.map(\.object))
       try await increment.repair(
         checksAll ? damaged(pieces, of: history) : pieces.filter { missing.contains($0.object) })
+      // The credentials, or their KMS key, may allow writing and not reading.
+      let old: Set<LogPiece> = Set(history.pieces)
+      if let new = increment.history.pieces.first(where: { !old.contains($0) }) {
+        _ = try history.folder.read(new.object, 0..<1)
+      }
       known = Known(history: increment.history, seen: (history, .now), cold: cold)
     }
     if increment.history.newest != history.newest, try await !increment.isFoundByReaders() {

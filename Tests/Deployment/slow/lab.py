@@ -102,7 +102,8 @@ class Lab:
             text = self.sh(f"curl -gfs --noproxy '*' '127.0.0.1:9090/api/v1/{path}' || true")
             return json.loads(text)["data"] if text else {}
 
-        query = "query?query=sum(up)==3%20and%20sum(syncpay_raft_is_leader)==1"
+        nodes = "count(syncpay_raft_is_leader)==3%20and%20sum(syncpay_raft_is_leader)==1"
+        query = f"query?query=min(up)==1%20and%20{nodes}"
         eventually(lambda: ask(query).get("result"))
         assert "SyncpayNoLeader" in str(ask("rules"))
 

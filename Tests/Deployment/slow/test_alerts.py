@@ -83,7 +83,8 @@ def test_every_alert_fires(start, tmp_path_factory):
             "SyncpayNoBackup"
         }
         with stuck_follower() as url:
-            discover(home, {**jobs, "bucket": [url]})
+            discover(home, {**jobs, "bucket": [url], "mistaken-syncpay": [url]})
+            fire("NoMetrics", "mistaken-syncpay")
             fire("BucketBehind", "bucket")
         lone.start(0)
         try:
