@@ -55,6 +55,260 @@ func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
 /// The files of the console that are no Swift.
 let web = ["Web", "eslintrc.json", "tsconfig.json"]
 
+// The folders of Sources. Each may use only those before it.
+
+let base: [Target] = [
+  .systemLibrary(name: "CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
+  .systemLibrary(name: "CHost"),
+  .systemLibrary(name: "CCacheLine"),
+  .target(name: "CSHA256"),
+  .target(name: "CSipHash"),
+  .plugin(name: "CommitPlugin", capability: .buildTool()),
+  .plugin(name: "ConsolePlugin", capability: .buildTool()),
+  .target(name: "BuildInfo", swiftSettings: house, plugins: ["CommitPlugin"]),
+  library("Bytes", ["CSHA256", "CSipHash"]),
+  library("HybridTime", ["Bytes"]),
+  library("PlainText", ["CHost", "Bytes"]),
+  library("HostLibraries"),
+]
+
+let core: [Target] = [
+  library("Evidence", ["Bytes", crypto]),
+  library("SegmentLog", ["CLZ4", "Bytes", "HybridTime", "Evidence"]),
+  library("Raft", ["Bytes"]),
+  library("ClockSync", ["Bytes", "HybridTime"]),
+  library("LedgerRecords", ["CCacheLine", "Bytes", "HybridTime", "PlainText"]),
+  library(
+    "Ledger", ["CCacheLine", "Bytes", "HybridTime", "PlainText", "Evidence", "LedgerRecords"]),
+  library(
+    "Replica",
+    ["Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "Ledger", deque]),
+  library("Trust", ["Bytes", "Evidence", "SegmentLog", "LedgerRecords", "Ledger"]),
+  library("OldPayments", ["Bytes", "SegmentLog", "Ledger"]),
+  library("FormatOne", ["Bytes", "HybridTime", "Evidence", "SegmentLog", "Ledger"]),
+]
+
+let host: [Target] = [
+  library("HostFiles", ["CHost", "SegmentLog"]),
+  library("Certificates", ["Bytes", crypto, cryptoExtras, x509, asn1]),
+]
+
+let accounting: [Target] = [
+  library("Books", ["Bytes", "HybridTime", "PlainText", "Ledger"]),
+  library(
+    "PaymentFiles",
+    ["Bytes", "HybridTime", "PlainText", "HostLibraries", "SegmentLog", "LedgerRecords"]),
+  library("Reconciliation", ["Bytes", "PlainText", "LedgerRecords", "Books", "PaymentFiles"]),
+]
+
+let audit: [Target] = [
+  library("Reports", ["Bytes", "HybridTime", "PlainText", "LedgerRecords"]),
+  library(
+    "Audit",
+    [
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Ledger", "Trust",
+      "OldPayments", "FormatOne", "Books", "Reports",
+    ]),
+  library(
+    "ClockAudit",
+    [
+      "Bytes", "HybridTime", "PlainText", "SegmentLog", "ClockSync", "Ledger", "Books", "Reports",
+      "Audit", heap,
+    ]),
+  library(
+    "Backups",
+    [
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
+      "Trust", "FormatOne", "Reports", "Audit",
+    ]),
+]
+
+let node: [Target] = [
+  library("Telemetry", ["PlainText"]),
+  .target(name: "Console", exclude: web, swiftSettings: house, plugins: ["ConsolePlugin"]),
+  library(
+    "NodeRuntime",
+    [
+      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica",
+      "Trust", "OldPayments",
+    ]),
+  library(
+    "NodeAPI",
+    [
+      "Bytes", "HybridTime", "PlainText", "HostLibraries", "Evidence", "SegmentLog", "Raft",
+      "ClockSync", "Ledger", "Replica", "Trust", "HostFiles", "Certificates", "Books", "Telemetry",
+      "Console", "NodeRuntime", jwt, logging, nioCore, nioPosix, lifecycle,
+    ]),
+  library(
+    "NodeServer",
+    [
+      "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
+      "Ledger", "Replica", "Trust", "OldPayments", "HostFiles", "Certificates", "Telemetry",
+      "NodeRuntime", "NodeAPI", nioCore, nioPosix, nioHTTP1, nioSSL, x509, httpClient, lifecycle,
+      logging, configuration,
+    ]),
+]
+
+let client: [Target] = [
+  library(
+    "SyncpayKit",
+    ["Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Ledger", "HostFiles", "Audit"]),
+  library(
+    "SyncpayClient",
+    [
+      "Bytes", "HybridTime", "PlainText", "LedgerRecords", "SyncpayKit", httpClient, nioCore,
+      nioHTTP1, nioSSL,
+    ]),
+]
+
+let commands: [Target] = [
+  library(
+    "TerminalKit",
+    ["BuildInfo", "Bytes", "PlainText", "SegmentLog", "LedgerRecords", "HostFiles", arguments]),
+  library(
+    "CommandKit",
+    [
+      "HybridTime", "PlainText", "SegmentLog", "LedgerRecords", "HostFiles", "Books", "Reports",
+      "Audit", "SyncpayClient", "TerminalKit", arguments, subprocess, systemPackage,
+    ]),
+  library("ClusterKit", ["PlainText", "HostFiles", "CommandKit", histogram]),
+  library(
+    "Buckets",
+    [
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "HostFiles",
+      "PaymentFiles", "Audit", "CommandKit", crypto,
+    ]),
+  library(
+    "NodeCommand",
+    [
+      "BuildInfo", "Bytes", "HybridTime", "PlainText", "HostFiles", "NodeServer", "TerminalKit",
+      arguments, logging, lifecycle, unixSignals,
+    ]),
+  command("syncpayd", ["TerminalKit", "NodeCommand", arguments]),
+  command(
+    "syncpay",
+    [
+      "CHost", "BuildInfo", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog",
+      "ClockSync", "LedgerRecords", "Trust", "HostFiles", "Certificates", "Books", "PaymentFiles",
+      "Reconciliation", "Audit", "Backups", "Telemetry", "CommandKit", "ClusterKit", "Buckets",
+      x509, arguments, crypto, nioCore, nioPosix, nioHTTP1,
+    ]),
+  command(
+    "syncpay-audit",
+    [
+      "Bytes", "HybridTime", "PlainText", "HostLibraries", "Evidence", "SegmentLog",
+      "LedgerRecords", "HostFiles", "Books", "Reports", "Audit", "ClockAudit", "Backups",
+      "CommandKit", "Buckets", arguments,
+    ]),
+]
+
+let development: [Target] = [
+  library("LedgerModel", ["Bytes", "HybridTime", "Ledger"]),
+  library(
+    "Simulation",
+    [
+      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica",
+      "Trust", "Books", "Audit", "NodeRuntime", "LedgerModel",
+    ]),
+  library(
+    "Fuzzing",
+    [
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
+      "LedgerRecords", "Ledger", "Replica", "FormatOne", "Books", "PaymentFiles", "Reconciliation",
+      "NodeAPI", "NodeServer", "Buckets",
+    ]),
+  command("syncpayd-wrong-clock", ["NodeServer", "NodeCommand", arguments]),
+  command(
+    "syncpay-sim",
+    [
+      "Bytes", "PlainText", "HostFiles", "Reports", "Audit", "ClockAudit", "CommandKit",
+      "Simulation", arguments,
+    ]),
+  command(
+    "syncpay-bench",
+    [
+      "CLZ4", "BuildInfo", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog",
+      "LedgerRecords", "Ledger", "HostFiles", "Certificates", "Audit", "ClockAudit", "CommandKit",
+      "ClusterKit", arguments, histogram, nioCore, nioPosix, nioSSL,
+    ]),
+]
+
+let testTargets: [Target] = [
+  tests("BytesTests", ["CSHA256", "Bytes", crypto]),
+  tests("HybridTimeTests", ["Bytes", "HybridTime"]),
+  tests("EvidenceTests", ["Bytes", "Evidence"]),
+  tests("JSONTextTests", ["Bytes", "PlainText"]),
+  tests("TelemetryTests", ["Telemetry"]),
+  tests("ClockSyncTests", ["Bytes", "HybridTime", "ClockSync"]),
+  tests("RaftTests", ["Bytes", "Raft"]),
+  tests(
+    "LedgerTests",
+    ["Bytes", "HybridTime", "PlainText", "Evidence", "LedgerRecords", "Ledger", "LedgerModel"]),
+  tests("SegmentLogTests", ["Bytes", "HybridTime", "Evidence", "SegmentLog", "HostFiles"]),
+  tests("PaymentFilesTests", ["SegmentLog", "Ledger", "HostFiles", "PaymentFiles"]),
+  tests("ReconciliationTests", ["Bytes", "LedgerRecords", "PaymentFiles", "Reconciliation"]),
+  tests("CertificatesTests", ["Bytes", "Certificates", x509]),
+  tests("TimelineTests", ["Bytes", "HybridTime", "ClockAudit"]),
+  tests(
+    "ReplicaTests",
+    [
+      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica",
+      "OldPayments", "HostFiles",
+    ]),
+  tests(
+    "NodeRuntimeTests",
+    [
+      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica",
+      "Trust", "OldPayments", "HostFiles", "NodeRuntime",
+    ]),
+  tests(
+    "AuditTests",
+    [
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Ledger", "OldPayments",
+      "FormatOne", "HostFiles", "Books", "Reports", "Audit", "ClockAudit", "Backups", "LedgerModel",
+    ]),
+  tests(
+    "SimulationTests",
+    [
+      "Bytes", "HybridTime", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica", "NodeRuntime",
+      "Simulation",
+    ]),
+  tests(
+    "NodeServerTests",
+    [
+      "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
+      "Ledger", "Replica", "Trust", "HostFiles", "Certificates", "Books", "Audit", "Telemetry",
+      "NodeRuntime", "NodeAPI", "NodeServer", "CommandKit", nioCore, nioPosix, x509, crypto,
+      lifecycle, logging,
+    ]),
+  tests("FuzzingTests", ["Bytes", "Fuzzing"]),
+  tests("SyncpayKitTests", ["SyncpayKit", "SyncpayClient"]),
+  tests("SyncpayClientTests", ["SyncpayClient"]),
+  tests("PlainTextTests", ["Bytes", "PlainText", "Telemetry"]),
+  tests("BucketsTests", ["CommandKit", "Buckets"]),
+  tests("ClusterKitTests", ["ClusterKit"]),
+  tests("CommandKitTests", ["PlainText", "Audit", "CommandKit", arguments]),
+  tests(
+    "syncpayCommandTests",
+    [
+      "PlainText", "ClockSync", "Ledger", "Telemetry", "SyncpayClient", "CommandKit", "ClusterKit",
+      "syncpay", arguments,
+    ]),
+  tests(
+    "BenchTests",
+    ["Bytes", "PlainText", "CommandKit", "syncpay-bench", arguments, nioCore, nioPosix]),
+  tests("EndToEndTests", ["Bytes", "SyncpayKit", "SyncpayClient", "CommandKit"]),
+  tests("SourceTests", []),
+]
+
+let folders: KeyValuePairs<String, [Target]> = [
+  "Base": base, "Core": core, "Host": host, "Accounting": accounting, "Audit": audit, "Node": node,
+  "Client": client, "Commands": commands, "Development": development,
+]
+for (folder, targets) in folders {
+  for target in targets { target.path = "Sources/\(folder)/\(target.name)" }
+}
+
 let package = Package(
   name: "syncpay",
   platforms: [.macOS(.v26)],
@@ -85,241 +339,7 @@ let package = Package(
     .package(url: "https://github.com/swiftlang/swift-subprocess", from: "1.0.2"),
     .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0"),
   ],
-  targets: [
-    .systemLibrary(name: "CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
-    .systemLibrary(name: "CHost"),
-    .systemLibrary(name: "CCacheLine"),
-    .target(name: "CSHA256"),
-    .target(name: "CSipHash"),
-    .plugin(name: "CommitPlugin", capability: .buildTool(), path: "Sources/CommitPlugin"),
-    .target(name: "BuildInfo", swiftSettings: house, plugins: ["CommitPlugin"]),
-    library("Bytes", ["CSHA256", "CSipHash"]),
-    library("HybridTime", ["Bytes"]),
-    library("Evidence", ["Bytes", crypto]),
-    library("JSONText", ["Bytes"]),
-    library("ArrowStream", ["Bytes"]),
-    library("PlainText", ["CHost", "JSONText"]),
-    library("Diagnosis", ["JSONText"]),
-    .plugin(name: "ConsolePlugin", capability: .buildTool(), path: "Sources/ConsolePlugin"),
-    .target(name: "Console", exclude: web, swiftSettings: house, plugins: ["ConsolePlugin"]),
-    library("ClockSync", ["Bytes", "HybridTime"]),
-    library("Raft", ["Bytes"]),
-    library("Telemetry"),
-    library("LedgerRecords", ["Bytes", "CCacheLine", "HybridTime", "JSONText", "PlainText"]),
-    library(
-      "Ledger", ["CCacheLine", "Bytes", "Evidence", "HybridTime", "LedgerRecords", "PlainText"]),
-    library("SegmentLog", ["Bytes", "Evidence", "HybridTime", "CLZ4"]),
-    library("SharedLibrary"),
-    library("SQLite", ["SharedLibrary"]),
-    library(
-      "PaymentFiles",
-      [
-        "Bytes", "HybridTime", "JSONText", "PlainText", "SegmentLog", "SharedLibrary",
-        "LedgerRecords",
-      ]),
-    library("Books", ["Bytes", "HybridTime", "JSONText", "PlainText", "Ledger"]),
-    library(
-      "Reconciliation",
-      ["Books", "Bytes", "JSONText", "LedgerRecords", "PaymentFiles", "PlainText"]),
-    library("BookStore", ["Books", "Bytes", "Ledger", "SQLite", "HostFiles", "SegmentLog"]),
-    library("LedgerModel", ["Bytes", "HybridTime", "Ledger"]),
-    library("OldPayments", ["Bytes", "Ledger", "SegmentLog"]),
-    library("FormatOne", ["Bytes", "Evidence", "HybridTime", "Ledger", "SegmentLog"]),
-    library("Trust", ["Bytes", "Evidence", "Ledger", "LedgerRecords", "SegmentLog"]),
-    library("Certificates", ["Bytes", crypto, cryptoExtras, x509, asn1]),
-    library("Timeline", ["Bytes", "HybridTime", heap]),
-    library(
-      "Replica",
-      ["Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog", deque]),
-    library("HostFiles", ["CHost", "SegmentLog"]),
-    library(
-      "NodeRuntime",
-      [
-        "Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
-        "OldPayments", "Trust", "Replica",
-      ]),
-    library("Reports", ["Bytes", "HybridTime", "JSONText", "PlainText", "LedgerRecords"]),
-    library(
-      "Audit",
-      [
-        "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "Ledger", "SegmentLog",
-        "OldPayments", "FormatOne", "Trust", "Books", "ArrowStream", "Reports",
-      ]),
-    library(
-      "Backups",
-      [
-        "Audit", "Bytes", "Evidence", "FormatOne", "JSONText", "PlainText", "Reports", "SegmentLog",
-        "Trust", "Ledger", "LedgerRecords", "HybridTime",
-      ]),
-    library(
-      "ClockAudit",
-      [
-        "ArrowStream", "Audit", "Bytes", "ClockSync", "HybridTime", "JSONText", "Ledger",
-        "PlainText", "Reports", "SegmentLog", "Timeline", "Books",
-      ]),
-    library(
-      "SyncpayKit",
-      [
-        "Bytes", "Audit", "Evidence", "HostFiles", "HybridTime", "Ledger", "PlainText",
-        "SegmentLog",
-      ]),
-    library(
-      "SyncpayClient",
-      [
-        "Bytes", "JSONText", "PlainText", "HybridTime", "LedgerRecords", "SyncpayKit", httpClient,
-        nioCore,
-        nioHTTP1, nioSSL,
-      ]),
-    library(
-      "CommandKit",
-      [
-        "Bytes", "PlainText", "Audit", "HostFiles", "BuildInfo", "SegmentLog", "SyncpayClient",
-        "Books", "HybridTime", "Reports", "LedgerRecords", arguments, subprocess, systemPackage,
-      ]),
-    library(
-      "Buckets",
-      [
-        "Audit", "Bytes", "CommandKit", "Evidence", "HostFiles", "HybridTime", "LedgerRecords",
-        "PaymentFiles", "PlainText", "SegmentLog", crypto,
-      ]),
-    library("ClusterKit", ["CommandKit", "HostFiles", "JSONText", "PlainText", histogram]),
-    library(
-      "NodeAPI",
-      [
-        "BookStore", "Books", "Bytes", "Certificates", "ClockSync", "Console", "Diagnosis",
-        "Evidence",
-        "HostFiles", "HybridTime", "JSONText", "Ledger", "NodeRuntime", "PlainText", "Raft",
-        "Replica", "SegmentLog", "Telemetry", "Trust", jwt, logging, nioCore, nioPosix, lifecycle,
-      ]),
-    library(
-      "NodeServer",
-      [
-        "CHost", "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger",
-        "SegmentLog", "Trust", "Telemetry", "Certificates", "PlainText", "Diagnosis", "HostFiles",
-        "OldPayments", "Replica", "NodeRuntime", "NodeAPI", nioCore, nioPosix, nioHTTP1, nioSSL,
-        x509, httpClient, lifecycle, logging, configuration,
-      ]),
-    library(
-      "Simulation",
-      [
-        "Books", "Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
-        "Trust",
-        "LedgerModel", "Replica", "NodeRuntime", "Audit",
-      ]),
-    library(
-      "Fuzzing",
-      [
-        "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
-        "FormatOne", "PaymentFiles", "Replica", "NodeServer", "NodeAPI", "Books", "Reconciliation",
-        "LedgerRecords", "Buckets",
-      ]),
-    library(
-      "NodeCommand",
-      [
-        "Bytes", "HybridTime", "JSONText", "PlainText", "HostFiles", "NodeServer", "CommandKit",
-        "BuildInfo", arguments, logging, lifecycle, unixSignals,
-      ]),
-    command("syncpayd", ["CommandKit", "NodeCommand", arguments]),
-    command("syncpayd-wrong-clock", ["NodeCommand", "NodeServer", arguments]),
-    command(
-      "syncpay",
-      [
-        "CHost", "Bytes", "JSONText", "PlainText", "HybridTime", "ClockSync", "Evidence",
-        "SegmentLog", "PaymentFiles", "Audit", "HostFiles", "Certificates", "CommandKit",
-        "Diagnosis", "Books", "Trust", "ClusterKit", "Telemetry", "Backups", "LedgerRecords",
-        "Reconciliation", "Buckets", "BuildInfo", x509,
-        arguments, crypto, nioCore, nioPosix, nioHTTP1,
-      ]),
-    command(
-      "syncpay-audit",
-      [
-        "Bytes", "HybridTime", "JSONText", "Audit", "HostFiles", "CommandKit", "Books", "Evidence",
-        "SegmentLog", "SQLite", "Reports", "Backups", "ClockAudit", "LedgerRecords", "Buckets",
-        arguments,
-      ]),
-    command(
-      "syncpay-bench",
-      [
-        "CLZ4", "Bytes", "JSONText", "PlainText", "CommandKit", "Evidence", "HybridTime", "Ledger",
-        "SegmentLog", "HostFiles", "Timeline", "Certificates", "Audit", "ClusterKit", "ClockAudit",
-        "LedgerRecords", "BuildInfo", arguments, histogram, nioCore, nioPosix, nioSSL,
-      ]),
-    command(
-      "syncpay-sim",
-      [
-        "Bytes", "PlainText", "Audit", "HostFiles", "Simulation", "CommandKit", "Reports",
-        "ClockAudit", arguments,
-      ]),
-    tests("BytesTests", ["Bytes", "CSHA256", crypto]),
-    tests("HybridTimeTests", ["Bytes", "HybridTime"]),
-    tests("EvidenceTests", ["Bytes", "Evidence"]),
-    tests("JSONTextTests", ["Bytes", "JSONText"]),
-    tests("TelemetryTests", ["Telemetry"]),
-    tests("ClockSyncTests", ["Bytes", "HybridTime", "ClockSync"]),
-    tests("RaftTests", ["Bytes", "Raft"]),
-    tests(
-      "LedgerTests",
-      ["Bytes", "Evidence", "HybridTime", "JSONText", "Ledger", "LedgerModel", "LedgerRecords"]),
-    tests("SegmentLogTests", ["Bytes", "Evidence", "HybridTime", "SegmentLog", "HostFiles"]),
-    tests(
-      "PaymentFilesTests",
-      ["HostFiles", "Ledger", "PaymentFiles", "SegmentLog"]),
-    tests("ReconciliationTests", ["Bytes", "LedgerRecords", "PaymentFiles", "Reconciliation"]),
-    tests("CertificatesTests", ["Certificates", "Bytes", x509]),
-    tests("TimelineTests", ["Bytes", "HybridTime", "Timeline"]),
-    tests(
-      "ReplicaTests",
-      [
-        "Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog", "HostFiles",
-        "OldPayments", "Replica",
-      ]),
-    tests(
-      "NodeRuntimeTests",
-      [
-        "Bytes", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog", "Trust",
-        "HostFiles", "Replica", "OldPayments", "NodeRuntime",
-      ]),
-    tests(
-      "AuditTests",
-      [
-        "Bytes", "JSONText", "PlainText", "Evidence", "HybridTime", "Ledger", "SegmentLog",
-        "OldPayments", "FormatOne", "HostFiles", "Timeline", "Audit", "Reports", "Backups",
-        "ClockAudit", "LedgerModel", "Books",
-      ]),
-    tests(
-      "SimulationTests",
-      [
-        "Bytes", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog", "Replica",
-        "NodeRuntime", "Simulation",
-      ]),
-    tests(
-      "NodeServerTests",
-      [
-        "Bytes", "JSONText", "Evidence", "HybridTime", "ClockSync", "Raft", "Ledger", "SegmentLog",
-        "Trust", "Telemetry", "Certificates", "HostFiles", "Replica", "NodeRuntime", "NodeServer",
-        "Audit", "CommandKit", "CHost", "NodeAPI", "BookStore", "Books", nioCore, nioPosix, x509,
-        crypto, lifecycle,
-        logging,
-      ]),
-    tests("FuzzingTests", ["Bytes", "Fuzzing"]),
-    tests("SyncpayKitTests", ["SyncpayKit", "SyncpayClient"]),
-    tests("SyncpayClientTests", ["SyncpayClient"]),
-    tests("PlainTextTests", ["Bytes", "JSONText", "PlainText", "Telemetry"]),
-    tests("BucketsTests", ["Buckets", "CommandKit"]),
-    tests("ClusterKitTests", ["ClusterKit"]),
-    tests("CommandKitTests", ["Audit", "CommandKit", "JSONText", "PlainText", arguments]),
-    tests(
-      "syncpayCommandTests",
-      [
-        "syncpay", "CommandKit", "Diagnosis", "SyncpayClient", "PlainText", "Ledger", "ClockSync",
-        "ClusterKit", arguments,
-      ]),
-    tests(
-      "BenchTests",
-      ["syncpay-bench", "CommandKit", "JSONText", "Bytes", arguments, nioCore, nioPosix]),
-    tests("EndToEndTests", ["Bytes", "CommandKit", "SyncpayClient", "SyncpayKit"]),
-    tests("SourceTests", []),
-  ]
+  targets: folders.flatMap(\.value) + testTargets
 )
 
 // `tools/test.sh --only` names test targets here. SwiftPM links all others into the same program,

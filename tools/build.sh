@@ -14,10 +14,10 @@ kind=release programs=()
 for word in "$@"; do
   if [ "$word" = --quick ]; then
     kind=quick
-  elif [[ $word == syncpay* && -d Sources/$word ]]; then
+  elif [[ $word == syncpay* && (-d Sources/Commands/$word || -d Sources/Development/$word) ]]; then
     programs+=("$word")
   else
-    say "build: $word is neither --quick nor one of: $(cd Sources && echo syncpay*)" && exit 64
+    say "build: $word is neither --quick nor one of: $(basename -a Sources/*/syncpay* | xargs)" && exit 64
   fi
 done
 build_programs "$kind" "${programs[@]}"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Renders the manual (Sources/Manual) and the pages beside the code (Sources/*/*.docc) as one static
+# Renders the manual (Sources/Manual) and the pages beside the code (Sources/*/*/*.docc) as one static
 # site, and checks their links:
 #   tools/docs.sh [DIRECTORY]   default: .build/docs
 # To read the site, run 'python3 -m http.server --directory .build/docs' and open
@@ -62,6 +62,7 @@ site_link() {
     Sources/*.docc/*.md | Sources/Manual/*.md)
       name=$(basename "$file" .md)
       file=${file#Sources/}
+      [[ $file == Manual/* ]] || file=${file#*/}
       file=/documentation/${file%%/*}/$name
       printf '%s%s' "${file,,}" "${anchor:+#$anchor}"
       ;;
@@ -90,7 +91,7 @@ rewrite_links() {
 
 # declared: prints the names of all modules and of everything that their code declares.
 declared() {
-  ls Sources
+  basename -a Sources/*/*/
   grep -rhoE --include='*.swift' \
     '\b(actor|class|enum|func|let|protocol|struct|typealias|var) +`?[A-Za-z_]\w*' Sources | sed 's/.*[ `]//'
   grep -rhE --include='*.swift' '^ *(indirect )?case [a-z]' Sources | grep -oE '[A-Za-z_]\w*'
@@ -134,7 +135,7 @@ convert() {
   done <"$work/log"
 }
 
-catalogs=(Sources/Manual Sources/*/*.docc)
+catalogs=(Sources/Manual Sources/*/*/*.docc)
 mapfile -t pages < <(find "${catalogs[@]}" -name '*.md' | sort)
 for catalog in "${catalogs[@]}"; do
   mkdir -p "$work/$(dirname "$catalog")"

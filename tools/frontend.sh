@@ -17,11 +17,16 @@ for argument in "$@"; do
   previous=$argument
 done
 
+is_ours() {
+  local found=("$SYNCPAY_SOURCES"/*/"${module//_/-}")
+  [ -d "${found[0]}" ]
+}
+
 is_optimized() {
   if [ "$is_quick" = yes ]; then
     # Those that save the tests and the simulator more time than their optimization takes.
     case $module in
-      Bytes | HybridTime | JSONText | Evidence | SegmentLog | LedgerRecords | Ledger | Raft | \
+      Bytes | HybridTime | PlainText | Evidence | SegmentLog | LedgerRecords | Ledger | Raft | \
         ClockSync | Replica | NodeRuntime | Simulation | LedgerModel | Books | \
         NIOCore | NIOPosix | NIOConcurrencyHelpers | _NIODataStructures) return 0 ;;
       *) return 1 ;;
@@ -43,7 +48,7 @@ if [[ $module == *Tests ]]; then
   for argument in "$@"; do
     [ "$argument" = -use-static-resource-dir ] || options+=("${argument/%swift_static/swift}")
   done
-elif [ -n "$module" ] && [ -d "$SYNCPAY_SOURCES/${module//_/-}" ]; then
+elif [ -n "$module" ] && is_ours; then
   # The tests use the same modules as the programs.
   options+=(-enable-testing)
   if [ "$is_quick" = yes ]; then options+=(-assert-config Debug); fi

@@ -29,10 +29,10 @@ if [ ${#typed[@]} -gt 0 ]; then
   "$environment/bin/mypy" --config-file .ci/mypy.ini --strict --follow-imports silent \
     --cache-dir "$environment/cache" "${typed[@]}" || status=1
 fi
-tsc -p Sources/Console || status=1
+tsc -p Sources/Node/Console || status=1
 # Debian's eslint needs the path if node is not Debian's.
-NODE_PATH=/usr/share/nodejs eslint --format unix --no-eslintrc -c Sources/Console/eslintrc.json \
-  Sources/Console/Web || status=1
+NODE_PATH=/usr/share/nodejs eslint --format unix --no-eslintrc -c Sources/Node/Console/eslintrc.json \
+  Sources/Node/Console/Web || status=1
 tsc -p tools/typescript --noEmit || status=1
 biome ci --colors=off --config-path=.ci/biome.json tools/typescript/src/*.ts Tests/Applications/drivers/*.mjs \
   >.build/biome.log 2>&1 || { cat .build/biome.log >&2 && status=1; }

@@ -96,7 +96,7 @@ def swift_program(source, directory):
     built = sorted({path.removeprefix(BIN + "/").split("/")[0] for path in objects})
     maps = [f"{BIN}/{name}/module.modulemap" for name in built]
     maps = [path for path in maps if os.path.exists(path)]
-    maps += ROOT.glob("Sources/C*/**/module.modulemap")
+    maps += ROOT.glob("Sources/Base/C*/**/module.modulemap")
     for name in (name.removesuffix(".build") for name in built):
         maps += Path(BIN).parents[1].glob(f"checkouts/*/Sources/{name}/include/module.modulemap")
     options = [word for path in maps for word in ("-Xcc", f"-fmodule-map-file={path}")]

@@ -50,7 +50,7 @@ def test_all_clients_know_the_same_errors_of_earlier_nodes():
     for path in "go/classifier.go", "typescript/src/classifier.ts":
         listed = re.search("`(.*?)`", (ROOT / "tools" / path).read_text(), re.DOTALL)[1]
         assert set(listed.split()) == UNMARKED_CODES
-    swift = (ROOT / "Sources/SyncpayClient/Transport/OutcomeClassifier.swift").read_text()
+    swift = (ROOT / "Sources/Client/SyncpayClient/Transport/OutcomeClassifier.swift").read_text()
     assert set(re.findall(r'"(\w+)",', swift)) >= UNMARKED_CODES
 
 

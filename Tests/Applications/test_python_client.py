@@ -90,11 +90,11 @@ def test_a_receipt_proves_the_outcome_and_cannot_hide_a_rejection(start):
 
 
 def test_the_client_and_the_console_know_the_ledgers_codes():
-    source = (ROOT / "Sources/LedgerRecords/Operations/OutcomeCode.swift").read_text()
+    source = (ROOT / "Sources/Core/LedgerRecords/Operations/OutcomeCode.swift").read_text()
     names = dict(re.findall(r'case \.(\w+): "(\w+)"', source))
     numbers = re.findall(r"case (\w+) = (\d+)", source)
     assert CODES == {int(number): names[case] for case, number in numbers if case != "noted"}
-    script = (ROOT / "Sources/Console/Web/evidence.js").read_text()
+    script = (ROOT / "Sources/Node/Console/Web/evidence.js").read_text()
     listed = re.search("rejections = `(.*?)`", script, re.DOTALL)[1].split()
     assert listed == [name for number, name in CODES.items() if number >= 16]
 

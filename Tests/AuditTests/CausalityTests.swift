@@ -4,7 +4,6 @@ import HybridTime
 import Ledger
 import SegmentLog
 import Testing
-import Timeline
 
 @testable import Audit
 @testable import ClockAudit

@@ -1,13 +1,12 @@
 import Audit
 import Bytes
-import ClockAudit
 import HostFiles
 import HybridTime
 import Ledger
 import Reports
 import SegmentLog
 import Testing
-import Timeline
+import ClockAudit
 
 /// Calls `body` with each record's stamp.
 func forEachStamp(_ batch: Batch, _ body: (Stamp) -> Void) {

@@ -1,5 +1,4 @@
 import Foundation
-import JSONText
 import Ledger
 import PlainText
 import Testing

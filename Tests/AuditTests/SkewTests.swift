@@ -1,12 +1,10 @@
 import Bytes
 import HostFiles
 import HybridTime
-import JSONText
 import Ledger
 import PlainText
 import SegmentLog
 import Testing
-import Timeline
 
 @testable import Audit
 @testable import ClockAudit

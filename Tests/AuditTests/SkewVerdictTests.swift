@@ -5,7 +5,6 @@ import HybridTime
 import Ledger
 import SegmentLog
 import Testing
-import Timeline
 
 @testable import Audit
 @testable import ClockAudit

@@ -1,7 +1,7 @@
 import Bytes
 import HostFiles
 import HybridTime
-import JSONText
+import PlainText
 import Ledger
 import SegmentLog
 import Testing

@@ -1,6 +1,6 @@
 import Bytes
 import CommandKit
-import JSONText
+import PlainText
 import NIOCore
 import Testing
 

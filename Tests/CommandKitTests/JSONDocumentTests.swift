@@ -1,5 +1,5 @@
 import CommandKit
-import JSONText
+import PlainText
 import Testing
 
 @Suite struct `JSON documents` {

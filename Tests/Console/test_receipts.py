@@ -13,7 +13,7 @@ OFFLINE = ROOT / "tools/verify_receipt.html"
 
 
 def test_the_offline_verifier_has_the_consoles_code():
-    code = (ROOT / "Sources/Console/Web/evidence.js").read_text()
+    code = (ROOT / "Sources/Node/Console/Web/evidence.js").read_text()
     head, _, tail = re.split(r"(?<=evidence.js\n)|(?=// End of)", OFFLINE.read_text(), maxsplit=2)
     if os.environ.get("SYNCPAY_WRITE_DOCS"):
         OFFLINE.write_text(head + code + tail)

@@ -1,5 +1,5 @@
 import Foundation
-import JSONText
+import PlainText
 import Testing
 
 /// JSON that is written through `Codable`.

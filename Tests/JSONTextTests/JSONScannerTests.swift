@@ -1,5 +1,5 @@
 import Bytes
-import JSONText
+import PlainText
 import Testing
 
 /// The error for a text; nil if it is valid JSON.

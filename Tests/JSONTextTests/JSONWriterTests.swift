@@ -1,5 +1,5 @@
 import Bytes
-import JSONText
+import PlainText
 import Testing
 
 private func written(_ body: (inout JSONWriter) -> Void) -> String {

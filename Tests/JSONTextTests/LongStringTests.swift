@@ -1,4 +1,4 @@
-import JSONText
+import PlainText
 import Testing
 
 /// Strings are read and written several bytes at a time.

@@ -207,10 +207,10 @@ import Testing
     var pair = try pair()
     let rows = try #require(Self.stories[story])
     let all = try operations(rows.map(\.0), from: 2)
-    let rehearsed = try pair.ledger.rehearse(all)
+    let tried = try pair.ledger.dryRun(all)
     try pair.apply(try bytes(rows.map(\.0), from: 2))
     #expect(pair.model.events.dropFirst(2).map(\.code) == rows.map(\.1))
-    for (step, event) in zip(rehearsed, pair.model.events.dropFirst(2)) {
+    for (step, event) in zip(tried, pair.model.events.dropFirst(2)) {
       #expect(step.known == .new && step.entries.map { ModelLedger.Line($0.entry) } == event.lines)
       let decision = Rejection(event.code, of: event.faulty, member: event.member)
       #expect(step.rejection ?? Rejection(.applied) == decision)

@@ -6,12 +6,12 @@ import Testing
 
 extension LedgerState {
   /// The outcomes of a dry run.
-  func rehearse(_ operations: [ClientOperation]) throws -> [RehearsedOutcome] {
-    var plan = RehearsalPlan(operations)
+  func dryRun(_ operations: [ClientOperation]) throws -> [DryRunOutcome] {
+    var plan = DryRunPlan(operations)
     let fits = try plan.take(originalSearch(for: plan.references))
     try #require(fits)
-    var rehearsal = try Rehearsal(plan, plan.excerpt(of: self))
-    return operations.map { _ in rehearsal.next() }
+    var trial = try DryRunLedger(plan, plan.excerpt(of: self))
+    return operations.map { _ in trial.next() }
   }
 }
 
@@ -51,10 +51,10 @@ extension LedgerState {
     #expect(throws: LedgerError.mustReadFiles) {
       try pair.ledger.prepare(batch, records: records.span.bytes, stepsLeft: 4095)
     }
-    let rehearsed = try pair.ledger.rehearse([undo])
+    let tried = try pair.ledger.dryRun([undo])
     try pair.apply(records)
     let lines = try #require(pair.model.events.last).lines
-    #expect(lines.count == 2 * 4096 && rehearsed[0].entries.map { .init($0.entry) } == lines)
+    #expect(lines.count == 2 * 4096 && tried[0].entries.map { .init($0.entry) } == lines)
     try pair.compare()
   }
 
@@ -84,9 +84,9 @@ extension LedgerState {
         guard let client = try ClientRecord(record, in: records.span.bytes) else { continue }
         operations.append(client.operation(in: records.span.bytes))
       }
-      let rehearsed = try pair.ledger.rehearse(operations)
+      let tried = try pair.ledger.dryRun(operations)
       try pair.apply(bytes(operations), startsSegment: number.isMultiple(of: 3))
-      for (outcome, event) in zip(rehearsed, pair.model.events.suffix(operations.count)) {
+      for (outcome, event) in zip(tried, pair.model.events.suffix(operations.count)) {
         guard outcome.known == .new, !outcome.isRepetition else {
           #expect([.duplicate, .idReused].contains(event.code), "seed \(seed)")
           continue

@@ -1,6 +1,6 @@
 import Bytes
 import HybridTime
-import JSONText
+import PlainText
 import Ledger
 import LedgerModel
 import Testing
@@ -129,11 +129,11 @@ func operation(
     #expect(difference?.contains("aboveCeiling") == true)
   }
 
-  @Test func `a rehearsal says what will happen, and changes nothing`() throws {
+  @Test func `a trial says what will happen, and changes nothing`() throws {
     var ledger = LedgerState(seed: 1)
     let requests = [Self.open("a", ",'floor':-1"), Self.pay("ab", "1"), Self.pay("ab", "1")]
     let operations = try requests.enumerated().map { try operation($1, id: "\($0)") }
-    let balances = try ledger.rehearse(operations).map {
+    let balances = try ledger.dryRun(operations).map {
       $0.rejection == nil ? $0.entries.map(\.entry.sums.balance) : nil
     }
     #expect(balances == [[], [-100, 100], nil])

@@ -4,7 +4,7 @@ import FoundationEssentials
 import Ledger
 import Testing
 
-@testable import BookStore
+@testable import NodeAPI
 
 @Suite final class SearchStoreTests {
   private let directory = FileManager.default.temporaryDirectory.path + "/store-\(UUID())"

@@ -1,6 +1,6 @@
 import Bytes
 import Foundation
-import JSONText
+import PlainText
 import Ledger
 import Raft
 import Replica
@@ -209,7 +209,7 @@ import Testing
 
   @Test func `every declared setting is in the list of all settings`() throws {
     let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .appending(path: "../../Sources/NodeServer/Settings/SettingKey.swift").standardized
+      .appending(path: "../../Sources/Node/NodeServer/Settings/SettingKey.swift").standardized
     let declared =
       try String(contentsOf: file, encoding: .utf8)
       .components(separatedBy: " = SettingKey(").count - 1

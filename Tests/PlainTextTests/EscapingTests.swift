@@ -1,5 +1,4 @@
 import Bytes
-import JSONText
 import PlainText
 import Telemetry
 import Testing

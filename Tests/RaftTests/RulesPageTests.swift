@@ -15,7 +15,8 @@ import Testing
   }
 
   @Test func `every test named in Rules.md exists`() throws {
-    let page = Self.folder.appending(path: "../../Sources/Raft/Raft.docc/Rules.md").standardized
+    let page = Self.folder.appending(path: "../../Sources/Core/Raft/Raft.docc/Rules.md")
+      .standardized
     let names = Self.named(in: try String(contentsOf: page, encoding: .utf8))
     #expect(names.count > 60)
     let files = try FileManager.default.contentsOfDirectory(atPath: Self.folder.path)

@@ -77,28 +77,4 @@ enum GuidePage {
     }
     return blocks
   }
-
-  // MARK: - Diagram
-
-  /// The targets by level, each with arrows to the targets that it uses. An arrow is left out if
-  /// other arrows lead to the same target.
-  static func diagram(_ dependencies: [String: Set<String>], levels: [String: Int]) -> String {
-    let arrows = dependencies.mapValues { $0.filter { levels[$0] != nil } }
-    var reached = arrows
-    // Each round follows at least one more arrow.
-    for _ in levels {
-      reached = reached.mapValues { $0.reduce(into: $0) { $0.formUnion(reached[$1] ?? []) } }
-    }
-    let width = levels.keys.map(\.count).max() ?? 0
-    return Set(levels.values).sorted(by: >).map { level in
-      levels.keys.filter { levels[$0] == level }.sorted().enumerated().map { position, target in
-        let own = arrows[target] ?? []
-        let shown = own.filter { to in !own.contains { reached[$0]?.contains(to) ?? false } }
-        let name = (position == 0 ? "\(level)  " : "   ") + target
-        guard !shown.isEmpty else { return name }
-        let space = String(repeating: " ", count: width - target.count)
-        return name + space + " ─▶ " + shown.sorted().joined(separator: ", ")
-      }.joined(separator: "\n")
-    }.joined(separator: "\n\n")
-  }
 }

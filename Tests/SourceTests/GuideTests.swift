@@ -25,19 +25,10 @@ import Testing
     #expect(counts.allSatisfy { $0 > 80 }, "\(counts)")
   }
 
-  /// To regenerate the diagram, set SYNCPAY_WRITE_DOCS=1 in the environment.
-  @Test func `the diagram has the targets and arrows of Package.swift`() throws {
-    let diagram = GuidePage.diagram(
-      Manifest(SourceTree.text("Package.swift")).dependencies, levels: Rules.levels)
-    var text = SourceTree.text(Self.architecture)
-    if ProcessInfo.processInfo.environment["SYNCPAY_WRITE_DOCS"] != nil {
-      let start = try #require(text.range(of: "```text\n")?.upperBound)
-      let end = try #require(text[start...].range(of: "\n```")?.lowerBound)
-      text.replaceSubrange(start..<end, with: diagram)
-      try text.write(
-        toFile: SourceTree.root + "/" + Self.architecture, atomically: true, encoding: .utf8)
-    }
-    #expect(text.contains("```text\n" + diagram + "\n```"))
+  @Test func `the picture has a box for each folder`() {
+    let picture = SourceTree.text(Self.architecture).components(separatedBy: "```")[1]
+    let boxes = picture.matches(of: #/│ ([A-Z]\w+)  /#).map { String($0.1) }
+    #expect(boxes.sorted() == Rules.folderOrder.sorted())
   }
 }
 
@@ -74,12 +65,5 @@ import Testing
       problems("a\n\n`Sources/A/A.swift`: `stop`") == [
         "P.md:3: Sources/A/A.swift does not contain stop"
       ])
-  }
-
-  @Test func `the diagram omits arrows that others imply`() {
-    let arrows: [String: Set<String>] = ["C": ["A", "B", "NIOCore"], "B": ["A"], "A": []]
-    #expect(
-      GuidePage.diagram(arrows, levels: ["A": 0, "B": 1, "C": 2])
-        == "2  C ─▶ B\n\n1  B ─▶ A\n\n0  A")
   }
 }

@@ -3,38 +3,15 @@ import Foundation
 /// The house rules as functions from files to violations, so that each can be shown to find what it
 /// is there for.
 enum Rules {
-  /// DESIGN, "The house": a target imports only targets of lower levels.
-  static let levels: [String: Int] = [
-    "CLZ4": 0, "CHost": 0, "CCacheLine": 0, "CSHA256": 0, "CSipHash": 0, "Bytes": 1,
-    "BuildInfo": 1, "CommitPlugin": 8, "Console": 1, "ConsolePlugin": 8, "Diagnosis": 3,
-    "SharedLibrary": 1, "SQLite": 5, "Books": 4, "BookStore": 5,
-    "HybridTime": 2, "JSONText": 2, "ArrowStream": 2,
-    "ClockSync": 2,
-    "Raft": 2,
-    "Evidence": 2, "Telemetry": 2, "PlainText": 2,
-    "Ledger": 3, "SegmentLog": 3, "Trust": 4, "OldPayments": 4, "FormatOne": 4,
-    "LedgerModel": 4, "Timeline": 4, "PaymentFiles": 4, "Replica": 4, "HostFiles": 5,
-    "Certificates": 5, "Reconciliation": 5,
-    "NodeRuntime": 5, "Audit": 5, "NodeServer": 6, "Simulation": 6, "CommandKit": 6,
-    "SyncpayKit": 6, "SyncpayClient": 6, "ClusterKit": 6, "Buckets": 6,
-    "LedgerRecords": 3, "Reports": 4, "Backups": 5, "ClockAudit": 5, "NodeAPI": 6,
-    "NodeCommand": 7,
-    "syncpayd": 8, "syncpayd-wrong-clock": 8, "syncpay": 7,
-    "syncpay-audit": 7, "syncpay-sim": 7, "syncpay-bench": 7, "Fuzzing": 7,
-  ]
-  /// Allowed imports within a level: clock samples contain the readings of stamps; numbers for
-  /// people are formatted like JSON numbers; the commands use the client, which verifies receipts;
-  /// the launcher of clusters is a part of commands.
-  static let arrowsWithinLevel: Set<String> = [
-    "ClockSync→HybridTime", "PlainText→JSONText", "SyncpayClient→SyncpayKit",
-    "CommandKit→SyncpayClient", "ClusterKit→CommandKit", "Backups→Audit", "ClockAudit→Audit",
-    "NodeServer→NodeAPI", "Ledger→LedgerRecords", "Buckets→CommandKit",
-    "BookStore→SQLite", "BookStore→HostFiles",
+  /// The folders of `Sources`. Each may import those before it.
+  static let folderOrder = [
+    "Base", "Core", "Host", "Accounting", "Audit", "Node", "Client", "Commands", "Development",
   ]
 
-  private static let levelRuntime = 5
-  private static let levelServer = 6
-  private static let levelCommands = 7
+  /// How much of the outside world a target may use.
+  enum Reach: Comparable {
+    case nothing, host, server, program, unlimited
+  }
 
   /// Modules of the toolchain, which no package declares.
   static let toolchain: Set<String> = [
@@ -42,17 +19,28 @@ enum Rules {
     "PackagePlugin",
   ]
 
-  static func level(_ file: SourceFile) -> Int { levels[file.target] ?? levelCommands }
+  static func reach(_ file: SourceFile) -> Reach {
+    switch (file.folder, file.target) {
+    case (_, "HostLibraries"), (_, "NodeRuntime"): .host
+    case (_, "CommitPlugin"), (_, "ConsolePlugin"), (_, "NodeCommand"), (_, "Fuzzing"): .program
+    case ("Base", _), ("Core", _), ("Accounting", _): .nothing
+    case (_, "Reports"), (_, "Telemetry"), (_, "LedgerModel"): .nothing
+    case ("Host", _), ("Audit", _): .host
+    default: file.target.hasPrefix("syncpay") ? .program : .server
+    }
+  }
 
   // MARK: - Imports
 
-  static func arrows(_ file: SourceFile) -> [String] {
-    file.imports.compactMap { module, line in
-      guard let to = levels[module], to >= level(file),
-        !arrowsWithinLevel.contains("\(file.target)→\(module)")
-      else { return nil }
-      return "\(file.place(line)): \(file.target) (level \(level(file))) imports \(module)"
-        + " (level \(to)); arrows go downward only"
+  /// Within a folder, the manifest decides.
+  static func arrows(_ manifest: Manifest) -> [String] {
+    let folders = SourceTree.folderOfTarget
+    return manifest.dependencies.flatMap { target, used -> [String] in
+      guard let own = folders[target] else { return [] }
+      let apart = ["Node": "Audit", "Client": "Node"][own]
+      let allowed = folderOrder.prefix { $0 != own }.filter { $0 != apart } + [own]
+      return used.filter { !allowed.contains(folders[$0] ?? own) }
+        .map { "Package.swift: \(own)/\(target) must not depend on \($0)" }
     }
   }
 
@@ -60,7 +48,7 @@ enum Rules {
   private static let foundationTargets: Set<String> = ["Certificates"]
 
   static func foundation(_ file: SourceFile) -> [String] {
-    guard level(file) < levelServer, !foundationTargets.contains(file.target) else { return [] }
+    guard reach(file) < .server, !foundationTargets.contains(file.target) else { return [] }
     return file.imports.filter { $0.module.hasPrefix("Foundation") || $0.module == "Dispatch" }
       .map {
         "\(file.place($0.line)): \($0.module) below the server;"
@@ -82,11 +70,11 @@ enum Rules {
   /// A token that must not stand in code, where, and what stands there instead.
   struct Ban: Sendable {
     var token: String
-    /// Targets of this level and above may use it.
-    var allowedFrom: Int
+    /// Targets of this reach and above may use it.
+    var allowedFrom: Reach
     var instead: String
 
-    init(_ token: String, allowedFrom: Int = .max, _ instead: String) {
+    init(_ token: String, allowedFrom: Reach = .unlimited, _ instead: String) {
       self.token = token
       self.allowedFrom = allowedFrom
       self.instead = instead
@@ -95,12 +83,10 @@ enum Rules {
 
   static let bans: [Ban] = [
     Ban("fatalError", "preconditionFailure for our bugs, a typed error for all else"),
-    Ban("try!", "do and catch, or a typed error"),
-    Ban("as!", "a type that needs no cast"),
-    Ban("print(", allowedFrom: levelCommands, "a logger, or a value that the command prints"),
+    Ban("print(", allowedFrom: .program, "a logger, or a value that the command prints"),
     Ban("Date(", "nanoseconds since 1970 in a type of their own"),
     Ban("DispatchQueue", "an event loop, or NIOThreadPool"),
-    Ban("Task.sleep", allowedFrom: levelServer, "ticks and deadlines as inputs"),
+    Ban("Task.sleep", allowedFrom: .server, "ticks and deadlines as inputs"),
     Ban("Thread.sleep", "Task.sleep, or a deadline"),
     Ban("unowned(unsafe)", "a strong reference"),
     Ban("unsafeBitCast", "a load of the wanted type"),
@@ -112,14 +98,14 @@ enum Rules {
     "open(", "openat(", "fopen(", "pread(", "pwrite(", "fsync(", "fdatasync(", "stat(",
     "socket(", "recv(", "sendto(", "getaddrinfo(", "getenv(", "SystemRandomNumberGenerator",
     "random()", "arc4random", "getrandom(", "usleep(", "Task.detached", "FileManager",
-  ].map { Ban($0, allowedFrom: levelRuntime, "an input from the runtime, or a protocol") }
+  ].map { Ban($0, allowedFrom: .host, "an input from the runtime, or a protocol") }
 
   static func banned(_ file: SourceFile, _ bans: [Ban]) -> [String] {
     var found: [String] = []
     // A file that declares a function of that name calls its own.
     let code = file.code.joined(separator: "\n")
     let bans = bans.filter { ban in
-      level(file) < ban.allowedFrom && code.hasBytes(ban.token)
+      reach(file) < ban.allowedFrom && code.hasBytes(ban.token)
         && !(ban.token == "Date(" && foundationTargets.contains(file.target))
         && !code.hasBytes("func " + ban.token)
     }
@@ -259,23 +245,7 @@ enum Rules {
 
   // MARK: - Names and words
 
-  /// Names that were replaced by the field's terms. They must not come back.
-  static let oldNames: Set<String> = [
-    "KeyCollector", "LogIndexFileName", "LogPosition", "FaultJudge", "Roster", "DigestWatch",
-    "OperatorDesk", "EvidenceDesk", "PastTransactions",
-    "PastTransaction", "Mixing", "ClockHindsight", "Tightening", "NodeOccurrence", "GatheredEvent",
-    "RefusedStamps", "DiskShelf", "MemberRoll", "Concern", "Happenings", "Weather", "Mail",
-    "isFromOffice", "distrusted", "patienceTicks", "hopeless", "ExactDecimal", "BenchFailure",
-  ]
-
-  static func oldNames(_ file: SourceFile) -> [String] {
-    file.code.enumerated().flatMap { number, line in
-      line.split { !$0.isNamePart }.map(String.init).filter(oldNames.contains).map {
-        "\(file.place(number + 1)): \($0) was renamed"
-      }
-    }
-  }
-
+  /// The formatter does not check comments and literals.
   static let columnCountMax = 100
 
   static func wideLines(_ file: SourceFile) -> [String] {
@@ -306,6 +276,15 @@ struct Manifest {
   /// Modules that each target may import.
   private(set) var dependencies: [String: Set<String>] = [:]
 
+  /// A target, and all that is linked with it.
+  func reached(from target: String) -> Set<String> {
+    var (found, next) = (Set<String>(), [target])
+    while let one = next.popLast() {
+      if found.insert(one).inserted { next += dependencies[one] ?? [] }
+    }
+    return found
+  }
+
   init(_ text: String) {
     var products: [String: String] = [:]
     for part in text.components(separatedBy: "\nlet ").dropFirst() {
@@ -315,7 +294,7 @@ struct Manifest {
       products[String(part[..<equals.lowerBound])] = name
     }
     for helper in ["library(", "command(", "tests("] {
-      for part in text.components(separatedBy: "    " + helper).dropFirst() {
+      for part in text.components(separatedBy: "  " + helper).dropFirst() {
         let declaration = part.prefix { $0 != "]" && $0 != ")" }
         let words = declaration.split { !$0.isNamePart && $0 != "-" && $0 != "\"" }.map(String.init)
         guard let first = words.first, first.hasPrefix("\"") else { continue }

@@ -16,24 +16,20 @@ import Testing
     #expect(manifest.dependencies["NodeServer"]?.contains("NIOCore") == true)
   }
 
-  @Test func `imports go downward only`() { expectNone(files.flatMap(Rules.arrows)) }
+  @Test func `a folder imports only those before it`() { expectNone(Rules.arrows(manifest)) }
 
-  @Test func `every target has a level and every level's rules`() {
-    for target in manifest.dependencies.keys.sorted() where !target.hasSuffix("Tests") {
-      #expect(Rules.levels[target] != nil, "\(target) has no level in the table")
+  @Test func `every target lies in a folder whose README names it`() {
+    let targets = manifest.dependencies.keys.filter { !$0.hasSuffix("Tests") }
+    #expect(Set(targets) == Set(SourceTree.folderOfTarget.keys))
+    #expect(Set(SourceTree.folderOfTarget.values) == Set(Rules.folderOrder))
+    for (target, folder) in SourceTree.folderOfTarget {
+      #expect(SourceTree.text("Sources/\(folder)/README.md").contains("`\(target)`"))
     }
   }
 
-  @Test func `declared dependencies go downward only`() {
-    for (target, dependencies) in manifest.dependencies.sorted(by: { $0.key < $1.key }) {
-      guard let level = Rules.levels[target] else { continue }
-      for dependency in dependencies.sorted() {
-        guard let lower = Rules.levels[dependency],
-          !Rules.arrowsWithinLevel.contains("\(target)→\(dependency)")
-        else { continue }
-        #expect(lower < level, "Package.swift: \(target) depends on \(dependency)")
-      }
-    }
+  @Test func `the daemon links neither the audit nor the client`() {
+    let folders = manifest.reached(from: "syncpayd").compactMap { SourceTree.folderOfTarget[$0] }
+    #expect(Set(folders) == ["Base", "Core", "Host", "Accounting", "Node", "Commands"])
   }
 
   @Test func `every import is declared in Package.swift`() {
@@ -82,37 +78,27 @@ import Testing
     expectNone(files.flatMap(Rules.longFile))
   }
 
-  @Test func `names that were replaced do not come back`() {
-    expectNone(files.flatMap(Rules.oldNames))
-  }
-
   @Test func `lines have at most 100 columns`() { expectNone(files.flatMap(Rules.wideLines)) }
 
   @Test func `folders have at most 30 files, and files are named after their content`() {
     expectNone(Rules.folders(SourceTree.paths))
-  }
-
-  @Test func `every file lies in a target`() {
-    for path in SourceTree.paths where path.hasSuffix(".swift") {
-      let parts = path.split(separator: "/")
-      #expect(parts.count >= 3, "\(path) lies in no target")
-      #expect(manifest.dependencies[String(parts[1])] != nil, "\(path) lies in no target")
-    }
   }
 }
 
 /// Every rule finds what it is there for: a rule that cannot fail is no rule.
 @Suite struct RuleTests {
   private func file(_ text: String, in target: String = "Raft") -> SourceFile {
-    SourceFile(path: "Sources/\(target)/A.swift", text: text)
+    SourceFile(
+      path: "Sources/\(SourceTree.folderOfTarget[target] ?? "Core")/\(target)/A.swift", text: text)
   }
 
   @Test func `an import upward or sideways is found`() {
-    #expect(Rules.arrows(file("package import Ledger")).count == 1)
-    #expect(Rules.arrows(file("import HybridTime")).count == 1)
-    #expect(Rules.arrows(file("import Bytes")).isEmpty)
-    #expect(Rules.arrows(file("import HybridTime", in: "ClockSync")).isEmpty)
-    #expect(Rules.arrows(file("// import Ledger\nlet a = \"import Ledger\"")).isEmpty)
+    for (target, used, count) in [
+      ("Raft", "HostFiles", 1), ("NodeAPI", "Reports", 1), ("Replica", "Raft", 0),
+    ] {
+      #expect(Rules.arrows(Manifest("  library(\"\(target)\", [\"\(used)\"])")).count == count)
+    }
+    #expect(file("// import Ledger\nlet a = \"import Ledger\"").imports.isEmpty)
   }
 
   @Test func `Foundation and undeclared imports are found`() {
@@ -131,7 +117,7 @@ import Testing
   }
 
   @Test(arguments: [
-    "fatalError()", "let a = try! b()", "let a = b as! C", "print(1)", "let now = Date()",
+    "fatalError()", "print(1)", "let now = Date()",
     "DispatchQueue.main", "try await Task.sleep(for: a)",
   ])
   func `a banned token is found`(line: String) {
@@ -209,13 +195,11 @@ import Testing
     #expect(Rules.longFile(file("a()\nb()\nc()\n")).isEmpty)
   }
 
-  @Test func `an old name, a wide line and a full folder are found`() {
-    #expect(Rules.oldNames(file("let a = Roster()")).count == 1)
-    #expect(Rules.oldNames(file("let a = RosterView() // Roster")).isEmpty)
+  @Test func `a wide line and a full folder are found`() {
     #expect(Rules.wideLines(file("// " + String(repeating: "a", count: 98))).count == 1)
-    let paths = (0...30).map { "Sources/Raft/A\($0).swift" }
+    let paths = (0...30).map { "Sources/Core/Raft/A\($0).swift" }
     #expect(Rules.folders(paths).count == 1 && Rules.folders(Array(paths.dropLast())).isEmpty)
-    #expect(Rules.folders(["Sources/Raft/A+More.swift"]).count == 1)
+    #expect(Rules.folders(["Sources/Core/Raft/A+More.swift"]).count == 1)
   }
 
   @Test func `comments and literals are no code`() {

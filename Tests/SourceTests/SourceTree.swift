@@ -2,7 +2,7 @@ import Foundation
 
 /// One Swift file: its lines as they are, and its lines without comments and literals.
 struct SourceFile: Sendable {
-  /// From the root of the package: `Sources/Raft/RaftNode.swift`.
+  /// From the root of the package: `Sources/Core/Raft/RaftNode.swift`.
   let path: String
   let lines: [String]
   /// As long as `lines`; comments and the insides of string literals are blanks.
@@ -14,8 +14,9 @@ struct SourceFile: Sendable {
     code = Blanker.blanked(text)
   }
 
-  /// The target the file lies in.
-  var target: String { String(path.split(separator: "/").dropFirst().first ?? "") }
+  /// The folder of `Sources`, and the target, that the file lies in.
+  var folder: String { String(path.split(separator: "/")[1]) }
+  var target: String { String(path.split(separator: "/")[2]) }
 
   /// The modules the file imports, and on which line.
   var imports: [(module: String, line: Int)] {
@@ -178,6 +179,12 @@ enum SourceTree {
     let all = FileManager.default.enumerator(atPath: base)?.compactMap { $0 as? String } ?? []
     return all.sorted().map { "Sources/" + $0 }
   }()
+
+  /// The folder of each target.
+  static let folderOfTarget: [String: String] = paths.reduce(into: [:]) { found, path in
+    let parts = path.split(separator: "/").map(String.init)
+    if parts.count > 3, parts[1] != "Manual" { found[parts[2]] = parts[1] }
+  }
 
   /// Every Swift file under `Sources`.
   static let files: [SourceFile] = paths.filter { $0.hasSuffix(".swift") }.map {

@@ -11,7 +11,8 @@ func runCompiler(_ command: [String]) throws {
   // The client's dependencies have modules in C, whose maps are theirs or made by the build.
   let build = modules.deletingLastPathComponent().path
   let patterns = [
-    "\(repository.path)/Sources/C*", "\(repository.path)/Sources/C*/include", "\(build)/C*.build",
+    "\(repository.path)/Sources/Base/C*", "\(repository.path)/Sources/Base/C*/include",
+    "\(build)/C*.build",
     "\(build)/../../checkouts/*/Sources/*/include",
   ]
   let maps = patterns.flatMap { paths(matching: $0 + "/module.modulemap") }.flatMap {

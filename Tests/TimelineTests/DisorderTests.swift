@@ -1,6 +1,6 @@
 import Bytes
 import Testing
-import Timeline
+import ClockAudit
 
 /// A direct implementation of the definition that compares every pair.
 private func bruteForce(_ times: [Int64], reference: [Int64]) -> (pairs: UInt64, affected: Set<Int>)

@@ -1,6 +1,6 @@
 import Bytes
 import Testing
-import Timeline
+import ClockAudit
 
 /// Pushes the sources' events in a random interleaving. Reads all available events after each step.
 private func merge(

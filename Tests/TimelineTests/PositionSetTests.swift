@@ -1,7 +1,7 @@
 import BuildInfo
 import Bytes
 import Testing
-import Timeline
+import ClockAudit
 
 @Test(arguments: Array(stride(from: UInt64(0), to: 40, by: BuildMode.current == .release ? 1 : 3)))
 func `a set of positions counts its members as a list does`(seed: UInt64) {

@@ -1,6 +1,6 @@
 import Bytes
 import Testing
-import Timeline
+import ClockAudit
 
 @Test(arguments: 0..<50 as Range<UInt64>)
 func `events out of order within the window are returned sorted`(seed: UInt64) {

@@ -1,6 +1,6 @@
 import Bytes
 import HybridTime
-import Timeline
+import ClockAudit
 
 typealias Entry = TimelineEntry<UInt32>
 

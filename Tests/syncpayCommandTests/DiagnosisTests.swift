@@ -1,4 +1,4 @@
-import Diagnosis
+import Telemetry
 import Testing
 
 @Suite struct DiagnosisTests {

@@ -12,9 +12,9 @@ install_system_packages arm || {
 }
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-clang --target=aarch64-linux-gnu -fuse-ld=lld -O2 -static -I Sources/CSHA256/include \
-  -I Sources/CSipHash/include -I Sources/CCacheLine \
-  tools/checks/test_arm.c Sources/CSHA256/*.c Sources/CSipHash/*.c -o "$scratch/test"
+clang --target=aarch64-linux-gnu -fuse-ld=lld -O2 -static -I Sources/Base/CSHA256/include \
+  -I Sources/Base/CSipHash/include -I Sources/Base/CCacheLine \
+  tools/checks/test_arm.c Sources/Base/CSHA256/*.c Sources/Base/CSipHash/*.c -o "$scratch/test"
 qemu-aarch64 -cpu max "$scratch/test" >"$scratch/hashes"
 python3 - "$scratch/hashes" <<'PYTHON'
 import hashlib, sys

@@ -1,0 +1,106 @@
+package import Bytes
+import HybridTime
+package import PlainText
+package import Ledger
+
+/// Says to which day an operation belongs. It follows from the log alone.
+package struct BookCalendar: Hashable, Sendable {
+  /// An applied `close_period`.
+  package struct Closing: Hashable, Sendable {
+    package let through: Day
+    package let sequence: EventSequence
+    package let id: String
+    /// Its corrected time, nanoseconds since 1970.
+    package let time: Int64
+    /// With the offsets of the days that it closed.
+    let zone: BookZone
+  }
+
+  /// The zone of the open days, as the last closing or change of the rule has stated it.
+  package var zone = BookZone.utc
+  /// Ascending by day and by event.
+  package private(set) var closings: [Closing] = []
+
+  package init() {}
+
+  /// Takes an applied operation. All but closings change nothing.
+  package mutating func take(_ operation: ClientOperation, at sequence: EventSequence, time: Int64)
+  {
+    guard let closing = operation.content.closing else { return }
+    let days = firstOpen(after: closings.count)...closing.through
+    closings.append(
+      Closing(
+        through: closing.through, sequence: sequence, id: operation.id.text, time: time,
+        zone: closing.zone.limited(to: days)))
+    zone = closing.zone
+  }
+
+  /// Takes any event. All but applied closings and changes of the zone change nothing.
+  package mutating func take(_ event: AppliedEvent, in records: borrowing RawSpan) {
+    if event.record.kind == .zone, let change = try? ZoneChange(event.record.body, in: records) {
+      zone = change.zone
+    } else if event.record.kind == .closePeriod, event.outcome.code == .applied,
+      let closing = event.operation(in: records)
+    {
+      take(closing, at: event.sequence, time: event.stamp(in: records).correctedNanoseconds)
+    }
+  }
+
+  private func firstOpen(after count: Int) -> Day {
+    count == 0 ? .first : closings[count - 1].through + 1
+  }
+
+  /// The date of an event without a value date. `time`: its corrected time.
+  ///
+  /// The first later closing whose offsets put it into one of its days decides, for good. No later
+  /// closing or zone moves an event into a closed day.
+  package func day(of sequence: EventSequence, time: Int64) -> Day {
+    for place in partition(closings.count, { closings[$0].sequence < sequence })..<closings.count {
+      let day = closings[place].zone.day(at: time)
+      if day <= closings[place].through { return max(day, firstOpen(after: place)) }
+    }
+    return max(zone.day(at: time), firstOpen(after: closings.count))
+  }
+
+  /// The closing that made a day final, if that was not after an event.
+  package func closing(of day: Day, by sequence: EventSequence = EventSequence(.max)) -> Closing? {
+    closings.dropFirst(partition(closings.count) { closings[$0].through < day }).first
+      .flatMap { $0.sequence <= sequence ? $0 : nil }
+  }
+
+  package func encode(into writer: inout ByteWriter) {
+    zone.encode(into: &writer)
+    for closing in closings {
+      writer.varint(UInt64(closing.through.number))
+      writer.varint(closing.sequence.rawValue)
+      writer.varint(UInt64(closing.id.utf8.count))
+      writer.append(contentsOf: closing.id.utf8)
+      writer.integer(closing.time)
+      closing.zone.encode(into: &writer)
+    }
+  }
+
+  /// Reads what ``encode(into:)`` wrote, up to the reader's end.
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    zone = try BookZone(from: &reader, in: bytes)
+    while !reader.isAtEnd {
+      let (day, sequence) = (try reader.varint(in: bytes), try reader.varint(in: bytes))
+      let id = try reader.array(Int(clamping: try reader.varint(in: bytes)), in: bytes)
+      closings.append(
+        Closing(
+          through: Day(Int(clamping: day)), sequence: EventSequence(sequence),
+          id: String(decoding: id, as: UTF8.self),
+          time: try reader.integer(Int64.self, in: bytes),
+          zone: try BookZone(from: &reader, in: bytes)))
+    }
+  }
+}
+
+extension BookCalendar.Closing: JSONObject {
+  package var json: JSONMembers {
+    [
+      "through": through, "zone": zone.name, "transaction_id": id, "sequence": sequence.rawValue,
+      "time": TimeText.text(nanoseconds: time, decimals: 6),
+    ]
+  }
+}

@@ -1,0 +1,92 @@
+import Ledger
+import PlainText
+
+extension TrialBalance {
+  /// The text. For people it has accountants' columns: debit is what an account sent, and credit
+  /// what it received. CSV and JSON have the fields of the API.
+  package func text(_ format: Format, guardsFormulas: Bool = true) -> [UInt8] {
+    switch format {
+    case .table: return Array(page.text.utf8)
+    case .html: return Array(page.html.utf8)
+    case .json: return json.bytes + [0x0a]
+    case .csv: return csv(guardsFormulas: guardsFormulas)
+    }
+  }
+
+  /// Every row says what it is part of, because a line before the header would confuse readers.
+  private func csv(guardsFormulas: Bool) -> [UInt8] {
+    let header: String =
+      "name,currency,opening,received,sent,closing,closing_debit,closing_credit,"
+      + "ledger,from,through,zone,filter,final\r\n"
+    var (bytes, end) = (Array(header.utf8), [UInt8]())
+    let days: [String] = ["\(period.lowerBound)", "\(period.upperBound)"]
+    for cell in [ledger ?? ""] + days + [zone ?? "", filterText, "\(closedBy != nil)"] {
+      end.append(UInt8(ascii: ","))
+      Escaping.appendCSV(cell, guardsFormula: guardsFormulas, to: &end)
+    }
+    for row in rows {
+      let amounts: [Int128?] = [
+        row.sums.opening, row.sums.received, row.sums.sent, row.sums.closing, row.closingDebit,
+        row.closingCredit,
+      ]
+      let cells: [String] =
+        ["", row.key.currency.code] + amounts.map { $0.map(row.key.money) ?? "" }
+      Escaping.appendCSV(row.key.text, guardsFormula: guardsFormulas, to: &bytes)
+      bytes += cells.joined(separator: ",").utf8
+      bytes += end + [0x0d, 0x0a]
+    }
+    return bytes
+  }
+
+  private var filterText: String {
+    let accounts: String =
+      switch prefixes {
+      case []: "no accounts"
+      case [""]: "all accounts"
+      default: "accounts that begin with " + prefixes.joined(separator: " or ")
+      }
+    return accounts + (currency.map { " in \($0)" } ?? "") + (depth.map { " at depth \($0)" } ?? "")
+  }
+
+  private var page: StatementPage {
+    let byCurrency = Dictionary(grouping: rows, by: \.key.currency)
+    let tables = totals.map { total in
+      let currency = total.key.currency
+      func money(_ units: Int128) -> String {
+        ReportText.grouped(units, decimals: currency.exponent)
+      }
+      func side(_ units: Int128) -> String {
+        money(abs(units)) + (units < 0 ? " Dr" : units > 0 ? " Cr" : "")
+      }
+      func cells(_ name: String, _ row: Row, isSum: Bool) -> [String] {
+        let sums: PeriodSums = row.sums
+        return [
+          name, side(sums.opening), money(sums.sent), money(sums.received), side(sums.closing),
+        ]
+          + [row.closingDebit, row.closingCredit].map { isSum ? $0.map(money) ?? "" : "" }
+      }
+      return StatementPage.Section(
+        titles: [
+          "account in \(currency.code)", ">opening", ">debit", ">credit", ">closing",
+          ">debit balances", ">credit balances",
+        ],
+        rows: (byCurrency[currency] ?? []).map { cells($0.key.text, $0, isSum: depth != nil) } + [
+          cells("Total", total, isSum: true)
+        ],
+        endsWithTotal: true)
+    }
+    let state =
+      closedBy.map { "Final: closed by \($0.id), event \($0.sequence)." }
+      ?? "Not closed: these are the figures as of event \(sequence)."
+    let note =
+      totals.isEmpty
+      ? "No money has moved." : "Debit is what an account sent, and credit what it received."
+    let start = period.lowerBound == .first ? "" : " from \(period.lowerBound)"
+    let scope: String =
+      "It covers \(filterText)" + (ledger.map { " of the ledger \($0)" } ?? "")
+      + (zone.map { ", by the days of \($0)." } ?? ".")
+    return StatementPage(
+      title: "Trial balance\(start) through \(period.upperBound)",
+      sections: [.init(heading: scope), .init(heading: state)] + tables + [.init(heading: note)])
+  }
+}

@@ -1,0 +1,159 @@
+package import Bytes
+package import PlainText
+package import Ledger
+
+/// What an account had before a period, and what it received and sent in it. Minor units.
+package struct PeriodSums: Hashable, Sendable {
+  package var opening: Int128 = 0
+  package var received: Int128 = 0
+  package var sent: Int128 = 0
+  /// All that it received or sent up to the period's end.
+  private var turnover: UInt128 = 0
+
+  package init() {}
+
+  package var closing: Int128 { opening + received - sent }
+  package var hasMoved: Bool { turnover != 0 }
+
+  /// Adds the money of a day. Negative amounts take it back.
+  package mutating func add(
+    received: Int128, sent: Int128, on day: Day, in period: ClosedRange<Day>
+  ) {
+    guard day <= period.upperBound else { return }
+    turnover &+= UInt128(truncatingIfNeeded: received) &+ UInt128(truncatingIfNeeded: sent)
+    guard day >= period.lowerBound else { return opening += received - sent }
+    (self.received, self.sent) = (self.received + received, self.sent + sent)
+  }
+
+  package mutating func add(_ other: PeriodSums) {
+    (opening, turnover) = (opening + other.opening, turnover &+ other.turnover)
+    (received, sent) = (received + other.received, sent + other.sent)
+  }
+}
+
+/// The sums of accounts in a period, by date. The node, the audit and the command share it.
+package struct TrialBalance: Sendable {
+  /// The forms in which it is written.
+  package enum Format: String, CaseIterable, Sendable {
+    case table, csv, json, html
+  }
+
+  /// An account, or all that begin with a name. A total has an empty name.
+  package struct Row: Hashable, Sendable {
+    package let key: AccountKey
+    package var sums: PeriodSums = PeriodSums()
+    /// The sum of its accounts' negative closing balances, as a positive number. Nil if it was
+    /// read from a node before 1.4.0.
+    var closingDebit: Int128?
+
+    /// The sum of its accounts' positive closing balances.
+    var closingCredit: Int128? { closingDebit.map { $0 + sums.closing } }
+  }
+
+  /// Both ends belong to it.
+  package let period: ClosedRange<Day>
+  /// By name, then by currency.
+  package var rows: [Row] = []
+  /// By currency.
+  package var totals: [Row] = []
+  /// The last event that it includes.
+  package var sequence: UInt64 = 0
+  /// The closing that has made it final.
+  package var closedBy: (id: String, sequence: UInt64)?
+  /// The ledger's id, and the zone of the last day. A node before 1.4.0 gives neither.
+  package var ledger: String?, zone: String?
+  /// It has the accounts with these prefixes, which follow from the filter and the permissions.
+  package var prefixes: [String] = [""]
+  package var depth: Int?
+  package var currency: String?
+
+  package init(of period: ClosedRange<Day>) { self.period = period }
+
+  /// Sets its last event, its closing and its zone. A later zone does not change a final one.
+  package mutating func describe(at last: EventSequence, by calendar: BookCalendar) {
+    let closing: BookCalendar.Closing? = calendar.closing(of: period.upperBound, by: last)
+    (sequence, zone) = (last.rawValue, (closing?.zone ?? calendar.zone).name)
+    closedBy = closing.map { ($0.id, $0.sequence.rawValue) }
+  }
+
+  /// Its members in JSON.
+  package var json: JSONMembers {
+    let closing = closedBy.map {
+      ["transaction_id": $0.id, "sequence": $0.sequence] as JSONMembers
+    }
+    return [
+      "from": period.lowerBound, "through": period.upperBound, "rows": rows, "totals": totals,
+      "final": closedBy != nil, "closed_by": closing, "sequence": sequence, "ledger": ledger,
+      "zone": zone,
+      "filter": ["prefixes": prefixes, "depth": depth, "currency": currency] as JSONMembers,
+    ]
+  }
+}
+
+extension TrialBalance.Row: JSONRepresentable {
+  package func write(to json: inout JSONWriter) {
+    let decimals = key.currency.exponent
+    json.object {
+      $0.member("name", utf8: key.name.isEmpty ? nil : key.name)
+      $0.member("currency", key.currency.code)
+      $0.quoted(sums.opening, decimals: decimals, key: "opening")
+      $0.quoted(sums.received, decimals: decimals, key: "received")
+      $0.quoted(sums.sent, decimals: decimals, key: "sent")
+      $0.quoted(sums.closing, decimals: decimals, key: "closing")
+      guard let closingDebit, let closingCredit else { return }
+      $0.quoted(closingDebit, decimals: decimals, key: "closing_debit")
+      $0.quoted(closingCredit, decimals: decimals, key: "closing_credit")
+    }
+  }
+
+  /// Reads that object. `cell` returns a member's text.
+  package init?(_ cell: (String) -> String?) {
+    let decimals = cell("sent")?.drop { $0 != "." }.dropFirst().count ?? 0
+    let units = ["opening", "received", "sent"].compactMap { BookSums.units(cell($0)) }
+    guard units.count == 3,
+      let currency = Currency(code: (cell("currency") ?? "").utf8, exponent: decimals)
+    else { return nil }
+    key = AccountKey(name: Array((cell("name") ?? "").utf8), currency: currency)
+    closingDebit = BookSums.units(cell("closing_debit"))
+    (sums.opening, sums.received, sums.sent) = (units[0], units[1], units[2])
+  }
+}
+
+/// Adds up accounts, which it takes in the order of their names, into rows.
+package struct RowCollector {
+  /// Accounts are added up by so many parts of their names; nil for none.
+  private let depth: Int?
+  private var name: [UInt8] = []
+  private var open: [Currency: (sums: PeriodSums, debit: Int128)] = [:]
+  /// The rows that no later account can change.
+  package private(set) var rows: [TrialBalance.Row] = []
+
+  /// With a `depth` of 0 the rows are the totals.
+  package init(depth: Int?) { self.depth = depth }
+
+  package mutating func take(_ account: AccountKey, _ sums: PeriodSums) {
+    guard sums.hasMoved else { return }
+    var (left, end) = (depth ?? .max, 0)
+    while left > 0, end < account.name.count {
+      if account.name[end] == UInt8(ascii: "/") { left -= 1 }
+      end += 1
+    }
+    if !name.elementsEqual(account.name[..<end]) {
+      finish()
+      name = Array(account.name[..<end])
+    }
+    var row: (sums: PeriodSums, debit: Int128) = open[account.currency] ?? (PeriodSums(), 0)
+    row.sums.add(sums)
+    open[account.currency] = (row.sums, row.debit + max(-sums.closing, 0))
+  }
+
+  /// Ends the present name.
+  package mutating func finish() {
+    rows += open.sorted { $0.key < $1.key }.map {
+      TrialBalance.Row(
+        key: AccountKey(name: name, currency: $0.key), sums: $0.value.sums,
+        closingDebit: $0.value.debit)
+    }
+    open.removeAll(keepingCapacity: true)
+  }
+}

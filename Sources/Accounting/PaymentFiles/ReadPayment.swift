@@ -1,0 +1,121 @@
+package import LedgerRecords
+import PlainText
+
+/// A payment of a file, in the form that nodes take. They may still refuse it.
+package struct ReadPayment: Sendable {
+  var row: FileRow
+  /// The number in the id that a prefix gives it; nil if it has an id of its own.
+  package var idNumber: Int?
+  /// Those of ``ReadingOptions``.
+  var currencies = CurrencyList()
+
+  /// The line on which it begins, from 1.
+  package var line: Int { row.line }
+
+  /// The text of a field; empty if it is absent.
+  package subscript(field: PaymentField) -> String { row[field]?.bytes.text ?? "" }
+
+  /// Its id; empty if it has none.
+  package var id: [UInt8] { row.id?.bytes ?? [] }
+
+  /// Whether it is a row of an export.
+  package var isExported: Bool { row.isExported }
+
+  /// In an export, the event of a row whose id has a `~`.
+  package var sequence: UInt64? { row.sequence }
+
+  /// What a pain.001 says of it besides its fields.
+  package var transfer: CreditTransfer? { row.transfer }
+
+  /// The same payment with another id.
+  package func with(id: [UInt8]) -> ReadPayment {
+    var other = self
+    other.row.id = Cell(bytes: id)
+    return other
+  }
+
+  /// The payment as 1.2.0 read it from a pain.001.
+  package var earlier: ReadPayment {
+    var other = self
+    for (field, text) in transfer?.earlier ?? [] {
+      other.row[field] = text.isEmpty ? nil : Cell(bytes: text)
+    }
+    return other
+  }
+
+  /// The request, a JSON object in one line.
+  package var body: [UInt8] { request { _ in } }
+
+  /// The same for `POST /v1/operations`. `hasMetadata`: with that of its ``transfer``.
+  package func operation(hasMetadata: Bool) -> [UInt8] {
+    request { json in
+      json.member("type", "payment")
+      guard hasMetadata, let transfer else { return }
+      json.key("metadata")
+      json.beginObject()
+      for (key, value) in transfer.metadata {
+        json.key(key)
+        json.string(utf8: value)
+      }
+      json.endObject()
+    }
+  }
+
+  /// As 2026-01-02; empty if it has none.
+  package var valueDate: String { row.date?.bytes.text ?? "" }
+
+  private func request(_ more: (inout JSONWriter) -> Void) -> [UInt8] {
+    var json = JSONWriter(capacity: 256)
+    json.beginObject()
+    func add(_ key: StaticString, _ cell: Cell?) {
+      guard let cell else { return }
+      json.key(key)
+      if cell.isText { json.string(utf8: cell.bytes) } else { json.verbatim(cell.bytes) }
+    }
+    add("transaction_id", row.id)
+    add("sender", row.sender)
+    add("receiver", row.receiver)
+    add("amount", row.amount)
+    add("currency", row.currency)
+    add("reference", row.reference)
+    if let date = row.date {
+      add("value_date", date.isBlank ? Cell(bytes: Array("null".utf8), kind: .other) : date)
+    }
+    more(&json)
+    json.endObject()
+    return json.bytes
+  }
+
+  /// The ``body`` with the other members that its object had.
+  package var json: String {
+    var bytes = body
+    bytes.insert(contentsOf: row.others.flatMap { [UInt8(ascii: ",")] + $0 }, at: bytes.count - 1)
+    return bytes.text
+  }
+
+  /// The payment as a line of CSV with ``PaymentFile/columns``, and its date if dates are read.
+  /// Formulas are guarded.
+  package var csv: String {
+    PaymentFile.fields.map { Escaping.csv([self[$0]], guardsFormulas: $0 != .amount) }
+      .joined(separator: ",") + (row.date.map { "," + $0.bytes.text } ?? "")
+  }
+
+  /// The payment as a node would record it. Throws if every node refuses it, whatever its settings.
+  package func draft() throws(PaymentProblem) -> PaymentDraft {
+    if row.id?.isText == false { throw .notText(.transactionID) }
+    if row.sender?.isText == false { throw .notText(.sender) }
+    if row.receiver?.isText == false { throw .notText(.receiver) }
+    if row.amount?.kind == .other { throw .amountNotANumber }
+    if row.currency?.isText == false { throw .notText(.currency) }
+    if row.reference?.isText == false { throw .notText(.reference) }
+    let request = PaymentRequest(
+      amount: row.amount?.bytes, sender: row.sender?.bytes, receiver: row.receiver?.bytes,
+      currency: row.currency?.bytes, transactionID: row.id?.bytes,
+      reference: row.reference?.bytes)
+    var rules = PaymentRules.widest
+    rules.definedCurrencies = currencies
+    return try PaymentDraft(validating: request, rules: rules) {
+      TransactionID(high: 0, low: 0)
+    }
+  }
+}

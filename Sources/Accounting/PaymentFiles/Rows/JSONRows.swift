@@ -1,0 +1,167 @@
+import PlainText
+import LedgerRecords
+
+/// The payments of a file with JSON objects: in an array, one in each line, or indented.
+struct JSONRows: RowSource {
+  private static let limits = JSONLimits(
+    depthMax: JSONLimits.depthCeiling, stringByteCountMax: TextSource.rowByteCountMax,
+    numberByteCountMax: TextSource.rowByteCountMax)
+
+  private struct Key {
+    let column: ColumnName
+    let nearFields: [PaymentField]
+    let isExact: Bool
+  }
+
+  private(set) var text: TextSource
+  private let options: ReadingOptions
+  /// The line on which the open array begins.
+  private var arrayLine: Int?
+  /// The keys of recent objects.
+  private var keys: [[UInt8]: Key] = [:]
+
+  init(_ source: TextSource, _ options: ReadingOptions) { (text, self.options) = (source, options) }
+
+  var isJSON: Bool { true }
+  var dialect: String { "JSON" }
+  var remarks: Remarks { Remarks() }
+
+  mutating func next() throws(FileFault) -> FileRow? {
+    while let byte = try text.peek() {
+      let line = text.line
+      switch Unicode.Scalar(byte) {
+      case "{": return try row(try object(), line: line)
+      case "[" where arrayLine == nil: arrayLine = line
+      case "]" where arrayLine != nil: arrayLine = nil
+      case ",": break
+      case _ where byte.isBlank: break
+      default:
+        // Files that were joined have a byte order mark each.
+        guard byte == 0xef, try text.peek(1) == 0xbb, try text.peek(2) == 0xbf else {
+          let rest = (try? text.nextLine()) ?? [byte]
+          throw FileFault(line: line, "\(rest.shown) is not a JSON object: correct or remove it.")
+        }
+        for _ in 0..<2 { _ = try text.next() }
+      }
+      _ = try text.next()
+    }
+    guard let arrayLine else { return nil }
+    throw FileFault(line: arrayLine, "this array has no end. Is the file cut off?")
+  }
+
+  /// Removes the bytes up to the brace that closes the next one.
+  private mutating func object() throws(FileFault) -> [UInt8] {
+    let line = text.line
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(256)
+    var (depth, isInString, isEscaped) = (0, false, false)
+    while let byte = try text.next() {
+      bytes.append(byte)
+      switch Unicode.Scalar(byte) {
+      // The scanner says what is wrong.
+      case "\n" where isInString: return bytes
+      case _ where isEscaped: isEscaped = false
+      case "\\": isEscaped = isInString
+      case "\"": isInString.toggle()
+      case "{" where !isInString: depth += 1
+      case "}" where !isInString: depth -= 1
+      default: break
+      }
+      if depth == 0 { break }
+      guard bytes.count <= TextSource.rowByteCountMax else {
+        throw FileFault(line: line, "the object is too long for a payment. Is a brace missing?")
+      }
+    }
+    return bytes
+  }
+
+  private typealias Member = (key: [UInt8], cell: Cell, range: Range<Int>)
+
+  private static func members(_ object: [UInt8]) throws(JSONError) -> [Member] {
+    let span = object.span.bytes
+    var scanner = JSONScanner(span, limits: limits)
+    var members: [Member] = []
+    _ = try scanner.value(in: span)
+    while let key = try scanner.member(in: span) {
+      let start = scanner.offset
+      let value = try scanner.value(in: span)
+      try scanner.skipRest(of: value, in: span)
+      let cell =
+        switch value {
+        case .string(let string): Cell(bytes: string.utf8(in: span))
+        case .number(let number): Cell(bytes: number.text(in: span), kind: .number)
+        case .null: Cell(bytes: [])
+        case .object, .array, .boolean:
+          Cell(bytes: oneLine(object[start..<scanner.offset]), kind: .other)
+        }
+      members.append((key.utf8(in: span), cell, key.range.lowerBound - 1..<scanner.offset))
+    }
+    try scanner.finish(in: span)
+    return members
+  }
+
+  private static func oneLine(_ json: ArraySlice<UInt8>) -> [UInt8] { json.filter { $0 != 0x0a } }
+
+  private mutating func key(_ name: [UInt8]) -> Key {
+    if let known = keys[name] { return known }
+    if keys.count >= 256 { keys.removeAll() }
+    let column = ColumnName(name.text, options)
+    let isExact = column.fields.contains { (options.columns[$0] ?? $0.rawValue) == column.name }
+    let key = Key(column: column, nearFields: column.nearFields, isExact: isExact)
+    keys[name] = key
+    return key
+  }
+
+  private mutating func row(_ object: [UInt8], line: Int) throws(FileFault) -> FileRow {
+    let members: [Member]
+    do { members = try Self.members(object) } catch {
+      let line = line + object.prefix(error.offset).count { $0 == 0x0a }
+      guard error.reason != .invalidUTF8 else { throw text.invalid(line: line) }
+      throw FileFault(line: line, "\(object.shown) is not JSON. \(error.explanation).")
+    }
+    var row = FileRow(line: line)
+    let keys = members.map { key($0.key) }
+    for (member, key) in zip(members, keys) {
+      try key.column.requireNoEffect(of: member.cell, line: line)
+      if key.column.isValueDate {
+        guard row.date == nil else {
+          throw FileFault(line: line, "the value date is given twice: remove one.")
+        }
+        row.date = member.cell
+      } else if key.column.isUnknown || key.column.isAdded {
+        row.others.append(Self.oneLine(object[member.range]))
+      }
+      for field in key.column.fields
+      where key.isExact || !keys.contains(where: { $0.isExact && $0.column.fields.contains(field) })
+      {
+        guard row[field] == nil else {
+          throw FileFault(line: line, "the \(field.rawValue) is given twice: remove one.")
+        }
+        row[field] = member.cell
+      }
+    }
+    row.isExported = keys.count(where: \.column.isAdded) >= PaymentFile.addedColumns.count
+    for (member, key) in zip(members, keys) {
+      try row.take(key.column.unit)
+      if key.column.isSequence { row.take(sequence: member.cell) }
+    }
+    for key in keys {
+      guard let field = key.nearFields.first(where: { row[$0] == nil }) else { continue }
+      throw key.column.fault(near: field, line: line)
+    }
+    for field in PaymentFile.fields where row[field] == nil && field != .reference {
+      guard let name = options.columns[field] else { continue }
+      throw FileFault(line: line, "the object has no key '\(name)', which --column names.")
+    }
+    if row.date == nil, let name = options.dateColumn {
+      throw FileFault(line: line, "the object has no key '\(name)', which --column names.")
+    }
+    guard row[.amount] != nil || row[.sender] != nil || row[.receiver] != nil else {
+      throw FileFault(
+        line: line,
+        "\(object.shown) has no sender, receiver or amount. Each object must be one payment; give"
+          + " other keys like --column receiver=payee.")
+    }
+    return row
+  }
+}

@@ -1,0 +1,224 @@
+import Reports
+import Bytes
+import HybridTime
+import PlainText
+import Ledger
+import SegmentLog
+
+/// The tables that `syncpay-audit segment` writes. `Outputs.md` describes their columns.
+package enum SegmentTable: String, CaseIterable, Sendable {
+  case operations, entries, accounts, steps, ids, clocks, summary
+
+  private static let moment: [(String, ArrowType)] = [
+    ("time", .time), ("corrected", .integer), ("bound", .integer), ("earliest", .integer),
+    ("latest", .integer),
+  ]
+  private static let chained: [(String, ArrowType)] = [
+    ("hash", .integer), ("key", .bytes), ("opening", .bytes), ("closing", .bytes),
+  ]
+
+  /// A table without rows.
+  var empty: ArrowTable {
+    func columns(_ names: String, _ type: ArrowType) -> [(String, ArrowType)] {
+      names.split(separator: " ").map { (String($0), type) }
+    }
+    func exact(_ names: String) -> [(String, ArrowType)] {
+      columns(names, .wholeDecimal).map { ($0.0 + "_minor", $0.1) }
+    }
+    let parts: [[(String, ArrowType)]]
+    switch self {
+    case .operations:
+      parts = [
+        columns("sequence index", .integer), columns("transaction_id type status code", .text),
+        [("original_sequence", .integer)], columns("sender receiver", .text),
+        [("amount", .decimal)], columns("currency reference principal request", .text),
+        [("node", .integer)], columns("clock_status clock_reference", .text), Self.moment,
+        [("decimals", .integer)], exact("amount"), [("value_date", .day)],
+      ]
+    case .entries:
+      parts = [
+        columns("account currency", .text), columns("number sequence member", .integer),
+        columns("transaction_id type other_account", .text),
+        columns("amount balance held_in held_out", .decimal), [("reference", .text)], Self.moment,
+        [("decimals", .integer)], exact("amount balance held_in held_out"), [("value_date", .day)],
+      ]
+    case .accounts:
+      parts = [
+        columns("account currency", .text), columns("decimals sequence", .integer),
+        [("time", .time), ("state", .text), ("entries", .integer)],
+        columns("opening_balance balance held_in held_out floor ceiling", .decimal), Self.chained,
+        exact("opening_balance balance held_in held_out floor ceiling"),
+      ]
+    case .steps: parts = [[("sequence", .integer)], Self.chained]
+    case .ids: parts = [IDRow.columns.map { ($0, .integer) }]
+    case .clocks:
+      parts = [[("node", .integer), ("figure", .text), ("value", .integer), ("stamps", .integer)]]
+    case .summary: parts = [[("json", .text)]]
+    }
+    return ArrowTable(rawValue, parts.flatMap(\.self))
+  }
+}
+
+extension ArrowTable {
+  private static let tenthOfLimit = Amount.turnoverLimit.magnitude / 10
+
+  /// Adds an amount with four decimals; null if it needs more, or has too many digits.
+  fileprivate func money(_ minorUnits: Int128?, _ currency: Currency?) {
+    guard var units = minorUnits, let exponent = currency?.exponent else { return decimal(nil) }
+    for _ in min(exponent, 4)..<4 {
+      guard units.magnitude < Self.tenthOfLimit else { return decimal(nil) }
+      units &*= 10
+    }
+    for _ in 4..<max(exponent, 4) {
+      guard units.isMultiple(of: 10) else { return decimal(nil) }
+      units /= 10
+    }
+    decimal(units)
+  }
+
+  fileprivate func number(_ value: UInt64?) { integer(value.map { Int64(bitPattern: $0) }) }
+
+  fileprivate func time(_ nanoseconds: Int64) {
+    integer(nanoseconds / 1000 - (nanoseconds % 1000 < 0 ? 1 : 0))
+  }
+
+  fileprivate func moment(_ stamp: Stamp, _ header: BatchHeader) {
+    let moment = PaymentMoment(stamp, batchStamp: header.stamp)
+    time(stamp.correctedNanoseconds)
+    integer(stamp.correctedNanoseconds)
+    integer(stamp.reading.boundNanoseconds)
+    integer(moment.earliest)
+    integer(moment.latest)
+  }
+
+  fileprivate func add(_ fact: ChainedFact) {
+    number(fact.hash)
+    bytes(fact.key)
+    bytes(fact.opening)
+    bytes(fact.closing)
+  }
+
+  /// Adds a row of `steps`.
+  func add(_ fact: ChainedFact, of event: EventSequence) {
+    number(event.rawValue)
+    add(fact)
+  }
+
+  /// Adds a row of `accounts`, as of the batch `last`.
+  func add(
+    _ fact: ChainedFact, _ key: AccountKey, _ opening: AccountState?, _ closing: AccountState?,
+    after last: BatchHeader
+  ) {
+    bytes(key.name)
+    text(key.currency.code)
+    integer(Int64(key.currency.exponent))
+    number(last.lastSequence.rawValue)
+    time(last.stamp.correctedNanoseconds)
+    text(closing?.terms.status.name)
+    number(closing?.sums.entryCount)
+    let amounts = [
+      opening?.sums.balance, closing?.sums.balance, closing?.sums.heldIn, closing?.sums.heldOut,
+      closing?.terms.floor.minorUnits, closing?.terms.ceiling,
+    ]
+    for amount in amounts { money(amount, key.currency) }
+    add(fact)
+    for amount in amounts { decimal(amount) }
+  }
+}
+
+/// Adds the events of batches to the tables `operations` and `entries`.
+struct EventRows {
+  let operations: ArrowTable?
+  let entries: ArrowTable?
+
+  /// Takes the batch that `ledger` has just applied, with its entries listed.
+  func take(
+    _ header: BatchHeader, _ records: borrowing RawSpan, _ outcomes: [Outcome],
+    _ ledger: borrowing LedgerState
+  ) {
+    var events = AppliedEvents(records, outcomes)
+    while let applied = events.next(in: records, of: ledger) {
+      guard applied.record.isFromClient || applied.hasEntries else { continue }
+      let (operation, named) = (applied.operation(in: records), ledger.entries(of: applied))
+      let event = Event(
+        header: header, sequence: applied.sequence.rawValue, stamp: applied.stamp(in: records),
+        id: operation?.id.bytes, operation: operation, isPlain: applied.record.kind == .payment)
+      if let operations { Self.add(event, applied.outcome, named, to: operations) }
+      if let entries { for entry in named { Self.add(entry, of: event, to: entries) } }
+    }
+  }
+
+  private struct Event {
+    let header: BatchHeader
+    let sequence: UInt64
+    let stamp: Stamp
+    let id: [UInt8]?
+    /// Nil for an expiry.
+    let operation: ClientOperation?
+    let isPlain: Bool
+  }
+
+  private static func add(
+    _ event: Event, _ outcome: Outcome, _ made: [NamedEntry], to table: ArrowTable
+  ) {
+    let (operation, code) = (event.operation, outcome.code)
+    table.number(event.sequence)
+    table.number(event.header.index.rawValue)
+    table.bytes(event.id)
+    table.text(operation?.typeName ?? StepType.expiry.name)
+    table.text(code.isRejection ? "rejected" : code.name)
+    table.text(code.isRejection ? code.name : nil)
+    table.number(outcome.original > .zero ? outcome.original.rawValue : nil)
+    // What it did if that is one step, or else what a payment asked for.
+    let asked = made.isEmpty ? operation?.content.asPayment : nil
+    let step = made.count == 2 ? made.first : nil
+    let sender = step?.sender ?? asked?.sender
+    table.bytes(sender?.name)
+    table.bytes((step?.receiver ?? asked?.receiver)?.name)
+    let amount = step?.entry.statedUnits ?? asked?.minorUnits
+    table.money(amount, sender?.currency)
+    table.text(sender?.currency.code)
+    table.bytes(operation?.content.reference)
+    table.text(operation?.principal)
+    table.bytes(event.isPlain ? nil : operation.map(request))
+    table.integer(Int64(event.stamp.node.rawValue))
+    table.text(event.stamp.reading.status.name)
+    table.text(event.stamp.reading.reference.name)
+    table.moment(event.stamp, event.header)
+    table.integer(sender.map { Int64($0.currency.exponent) })
+    table.decimal(amount)
+    table.day(operation?.valueDate?.number)
+  }
+
+  private static func request(_ operation: ClientOperation) -> [UInt8] {
+    var json = JSONWriter(capacity: 256)
+    json.beginObject()
+    operation.content.write(to: &json, ShownFields(.text))
+    json.endObject()
+    return json.bytes
+  }
+
+  private static func add(_ named: NamedEntry, of event: Event, to table: ArrowTable) {
+    let (entry, currency) = (named.entry, named.account.currency)
+    table.bytes(named.account.name)
+    table.text(currency.code)
+    table.number(entry.number)
+    table.number(event.sequence)
+    table.integer(entry.step?.member.map { Int64($0) })
+    table.bytes(event.id)
+    table.text(entry.type.name)
+    table.bytes(named.otherAccount.name)
+    table.money(entry.change, currency)
+    table.money(entry.sums.balance, currency)
+    table.money(entry.sums.heldIn, currency)
+    table.money(entry.sums.heldOut, currency)
+    table.bytes(event.operation?.reference(member: entry.step?.member))
+    table.moment(event.stamp, event.header)
+    table.integer(Int64(currency.exponent))
+    table.decimal(entry.change)
+    table.decimal(entry.sums.balance)
+    table.decimal(entry.sums.heldIn)
+    table.decimal(entry.sums.heldOut)
+    table.day(event.operation?.valueDate?.number)
+  }
+}

@@ -1,0 +1,300 @@
+package import Audit
+package import Bytes
+package import HybridTime
+package import Ledger
+import SegmentLog
+
+/// How far time determines the order of neighbouring payments in the log.
+package struct PairCertainty: Hashable, Sendable {
+  /// The first was certainly earlier: the intervals do not touch.
+  package var ordered = 0
+  /// The second was certainly earlier: the log has the opposite order.
+  package var reversed = 0
+  /// Neither, but both are from one node, whose hybrid clock orders them.
+  package var causal = 0
+  /// The intervals touch, or refer to different clocks.
+  package var undecidable = 0
+
+  /// All counts are zero.
+  package init() {}
+}
+
+/// A payment that belongs to a pair in the wrong order.
+package struct AffectedPayment: Hashable, Sendable {
+  /// The event's sequence number.
+  package let sequence: EventSequence
+  /// The transaction id.
+  package let id: String
+  /// The complete stamp.
+  package let stamp: Stamp
+}
+
+/// What the stamps of a log say about the nodes' clocks.
+package struct SkewReport: Sendable {
+  /// One entry per node, ordered by node number.
+  package let nodes: [NodeSkew]
+  /// Number of payments in the log, including the other operations (``SkewSubject``).
+  package let paymentCount: Int
+  /// Numbers of events by outcome, in the ledger rebuilt from the log.
+  package let outcomes: LedgerCounts
+  /// Number of operations that are no payments outside groups.
+  package let otherOperationCount: UInt64
+  /// Order of payments by raw clocks, compared with the log's order.
+  package let rawAgainstLog: Disorder
+  /// Order of payments by corrected time, compared with the log's order.
+  package let correctedAgainstLog: Disorder
+  /// Order of payments by hybrid time, compared with the log's order.
+  package let hybridAgainstLog: Disorder
+  /// Order of payments by raw clocks, compared with the order by corrected time.
+  package let rawAgainstCorrected: Disorder
+  /// Certainty of the order of neighbouring payments.
+  package let pairs: PairCertainty
+  /// Certainty of the order of all pairs of payments.
+  package let allPairs: AllPairs
+  /// What cause and effect say about the clocks, using the journals.
+  package let causality: CausalityReport
+  /// Steps, pauses, gaps and every other change of the nodes' synchronization.
+  package let syncLog: SyncLog
+  /// Bounds of the payments as stamped, and narrowed in retrospect; nil without payments.
+  package let bounds: PaymentBounds?
+  /// Number of answers of time servers in the journals, used for the narrowing.
+  package let answerCount: Int
+  /// The unreadable parts of the journals, one sentence each.
+  package let unreadJournals: [String]
+  /// How the stamps compare with the clocks of outside witnesses.
+  let witnesses: [WitnessClocks.Witness]
+  /// The given checkpoints that have no witness's cosignature of this log.
+  package let unusedCheckpoints: [String]
+  /// The software and files that the report was made from.
+  package let provenance: Provenance
+  /// Nodes whose bound is contradicted by time servers' answers in their journals, with the largest
+  /// excess in nanoseconds.
+  let contradictedAnswers: [(node: NodeID, beyond: Int64)]
+  /// Comparison of the payments' bounds with a tolerance; nil if none was requested.
+  package let tolerance: ToleranceReport?
+  /// The effect of injected clock errors; nil if none were requested.
+  package let whatIf: WhatIfReport?
+  /// The effect of another order on the ledger; nil if not requested.
+  package let effects: OrderEffects?
+  /// How far the log is committed, and what follows.
+  let statement: CommittedStatement
+  /// The corrected times at which the parts of the log's time begin, nanoseconds since 1970.
+  let partStarts: [Int64]
+  /// What each node's stamps say, ordered by node number.
+  let clocks: [NodeClock]
+  /// The corrected times of the earliest and the latest payment; nil without payments.
+  let times: ClosedRange<Int64>?
+  /// For plots: late payments by their place in the log.
+  let late: [LateCounts]
+  /// For plots: the time of the first batch of each term, and its leader.
+  let leaders: [(time: Int64, node: NodeID)]
+  /// For plots.
+  let outages: [Outage]
+  /// For plots: some payments, and how many others time cannot order relative to them.
+  let overlaps: [(time: Int64, count: Int)]
+  /// For plots: payments where most intervals touch, ordered by time; empty if none do.
+  let densest: [SkewSample]
+  /// The first payments in the log that the raw clocks put in another order.
+  package let affected: [AffectedPayment]
+  /// The report on plain payments, if it was made. It is an array because the type is recursive.
+  fileprivate var secondPass: [SkewReport] = []
+
+  /// The report on plain payments alone. It needs ``SkewOptions/measuresPlainPayments``.
+  var plainPayments: SkewReport { secondPass.first ?? self }
+
+  /// What the text calls the counted events.
+  var subject: SkewSubject { otherOperationCount > 0 ? .operation : .payment }
+}
+
+extension AgreedLog {
+  /// Measures the clocks from the log's stamps. Stamps that do not fit into memory are kept in
+  /// temporary files, 64 bytes for each event and as many again while they are sorted.
+  package func skew(_ options: SkewOptions) throws(AuditError) -> SkewReport {
+    var report: SkewReport = try skew(of: .operation, options)
+    if options.measuresPlainPayments, report.otherOperationCount > 0 {
+      report.secondPass = [try skew(of: .payment, options)]
+    }
+    return report
+  }
+
+  private func skew(
+    of subject: SkewSubject, _ options: SkewOptions
+  ) throws(AuditError) -> SkewReport {
+    try requireBeginning()
+    try requireEnd()
+    let limit = options.includesUncommitted ? lastIndex : committed
+    let starts = try partStarts(through: limit, count: options.bucketCount)
+    let journals = readJournals(byteCountMax: options.heldByteCountMax)
+    let reader = StampReader(
+      subject, CausalityPass(journals, partStarts: starts, listed: options.affectedLimit),
+      in: files)
+    let heldByteCount = journals.reduce(0) { $0 + $1.byteCount }
+    var outside: WitnessClocks = try witnessClocks(options)
+    let (outcomes, otherCount) = try count(subject, through: limit, besides: heldByteCount) {
+      header, records throws(AuditError) in
+      try reader.take(header, records)
+      outside.compare(header, records)
+      return .proceed
+    }
+    var stamps = try reader.finish()
+    var causality = stamps.causality
+    let known = Dictionary(
+      uniqueKeysWithValues: journals.map { ($0.node, $0.knownMoments(options.limits)) })
+    meter.begin(total: stamps.sortedByteCount, isEstimated: true, verb: "the log is read; sorted")
+    let clocks = try nodeClocks(&stamps, known.mapValues(\.moments), starts, options)
+    for skew in options.whatIf where !clocks.contains(where: { $0.node == skew.node }) {
+      throw .unknownNode(skew.node, known: clocks.map(\.node))
+    }
+    let payments = PaymentOrders(clocks: clocks, files: TemporaryFiles(files, meter: meter))
+    let applied = try clocks.map { clock throws(AuditError) -> KnownPayments? in
+      guard let journal = journals.first(where: { $0.node == clock.node }) else { return nil }
+      return try KnownPayments(journal, first: base.firstIndex, batchCounts: stamps.paymentCounts)
+    }
+    let found = try OrderFindings(stamps, payments, applied, options.affectedLimit, in: files)
+    let tolerance = options.tolerance.map { tolerance in
+      clocks.reduce(into: ToleranceReport(tolerance)) { report, clock in
+        if let own = clock.tolerance { report.add(own) }
+      }
+    }
+    let start: Int64 = stamps.times?.lowerBound ?? 0
+    return SkewReport(
+      nodes: clocks.map(\.skew), paymentCount: stamps.paymentCount, outcomes: outcomes,
+      otherOperationCount: otherCount,
+      rawAgainstLog: found.raw.disorder, correctedAgainstLog: found.corrected.disorder,
+      hybridAgainstLog: found.hybrid.disorder, rawAgainstCorrected: found.rawAgainstCorrected,
+      pairs: stamps.pairs, allPairs: found.pairs, causality: causality.finish(),
+      syncLog: SyncLog(clocks.map(\.syncLog)), bounds: found.bounds,
+      answerCount: known.values.reduce(0) { $0 + $1.count },
+      unreadJournals: unreadJournals, witnesses: outside.witnesses,
+      unusedCheckpoints: options.checkpointPaths.filter { !outside.usedPaths.contains($0) },
+      provenance: provenance(through: limit),
+      contradictedAnswers: contradictions(known.mapValues(\.moments)), tolerance: tolerance,
+      whatIf: options.whatIf.isEmpty
+        ? nil : try WhatIfReport(options.whatIf, payments, start: start, seed: options.seed),
+      effects: subject == .operation ? try effects(options, through: limit, start: start) : nil,
+      statement: statement(isPendingShown: options.includesUncommitted), partStarts: starts,
+      clocks: clocks, times: stamps.times, late: stamps.late + [stamps.lateCounts],
+      leaders: stamps.leaders,
+      outages: Outage.all(clocks, journals, isWhole: unreadJournals.isEmpty),
+      overlaps: found.overlaps, densest: found.densest,
+      affected: try self.payments(found.affected, stamps.paymentCounts, subject))
+  }
+
+  /// Reads the log, and returns the outcomes of payments and the number of other operations. The
+  /// pass over plain payments needs neither, so it rebuilds no ledger.
+  private func count(
+    _ subject: SkewSubject, through limit: LogIndex, besides byteCount: Int,
+    _ visit: (BatchHeader, borrowing RawSpan) throws(AuditError) -> VisitAction
+  ) throws(AuditError) -> (LedgerCounts, UInt64) {
+    guard subject == .operation else {
+      try forEachBatch(through: limit, visit)
+      return (LedgerCounts(), 0)
+    }
+    let ledger = try replay(through: limit, besides: byteCount) {
+      header, records, _ throws(AuditError) in try visit(header, records)
+    }
+    let outcomes = ledger.state.counts
+    let operationCount = ledger.state.operationsByOutcome.reduce(0) { $0 + $1.2 }
+    return (outcomes, operationCount - min(operationCount, outcomes.events - outcomes.noted))
+  }
+
+  private func witnessClocks(_ options: SkewOptions) throws(AuditError) -> WitnessClocks {
+    // A given file that is no checkpoint is an error.
+    for path in options.checkpointPaths {
+      _ = try SignedCheckpoints.read(path, under: nil, in: files)
+    }
+    let directories: [String] = surveys.map(\.source.data)
+    let checkpoints: SignedCheckpoints = try SignedCheckpoints(
+      beside: directories, and: options.checkpointPaths, policyPath: options.policyPath, in: files)
+    return WitnessClocks(
+      checkpoints, beside: directories, allowance: options.witnessAllowance, in: files
+    ) { base.place($0)?.hash }
+  }
+
+  /// The corrected times at which `count` equal parts of the log's time begin, nanoseconds since
+  /// 1970; not empty. Earlier stamps belong to the first part.
+  private func partStarts(through limit: LogIndex, count: Int) throws(AuditError) -> [Int64] {
+    guard limit >= base.firstIndex else { return [0] }
+    let start = try withBatch(base.firstIndex) { header, _ in header.correctedMin }
+    let end = try withBatch(limit) { header, _ in header.correctedMax }
+    let count = Int64(max(1, count))
+    let width = max(1, max(0, end &- start) / count + 1)
+    return (0..<count).map { start &+ $0 &* width }
+  }
+
+  /// Summarizes the stamps of each node, beside each other.
+  private func nodeClocks(
+    _ stamps: inout StampPass, _ known: [NodeID: [KnownMoment]], _ starts: [Int64],
+    _ options: SkewOptions
+  ) throws(AuditError) -> [NodeClock] {
+    let temporary = TemporaryFiles(files, meter: meter)
+    var passes: [NodeClockPass] = []
+    for number in 0...Int(NodeID.countMax) {
+      guard let own = try stamps.stamps(of: number, in: temporary) else { continue }
+      let (moments, drift) = (known[NodeID(UInt16(number))] ?? [], stamps.drifts[number])
+      passes.append(
+        NodeClockPass(
+          own, known: moments, starts: starts, reportedDrift: drift, options, temporary))
+    }
+    return try together(passes, in: files) { $0.result() }.compactMap(\.self)
+  }
+
+  /// Reads payments by their places among the payments of the log, ascending. `counts`: for each
+  /// batch from the first on, the number of payments up to its end.
+  private func payments(
+    _ places: [Int], _ counts: SpilledArray<Int>, _ subject: SkewSubject
+  ) throws(AuditError) -> [AffectedPayment] {
+    var found: [AffectedPayment] = []
+    var reader = counts.reader()
+    var (index, first) = (base.firstIndex, 0)
+    while found.count < places.count, let end = try reader.next() {
+      defer { (index, first) = (index.next, end) }
+      guard places[found.count] < end else { continue }
+      try withBatch(index) { header, records throws(AuditError) in
+        try decoding(index) { () throws(DecodeError) in
+          var cursor = RecordCursor(records)
+          var sequence = header.firstSequence
+          var place = first
+          while let record = try cursor.next(in: records), found.count < places.count {
+            defer { sequence = sequence.next }
+            guard subject.includes(record) else { continue }
+            if place == places[found.count], let view = try ClientRecord(record, in: records) {
+              found.append(
+                AffectedPayment(
+                  sequence: sequence, id: view.id(in: records).text, stamp: view.stamp))
+            }
+            place += 1
+          }
+        }
+      }
+    }
+    return found
+  }
+}
+
+/// Nodes with a known moment outside of the bound they had then, ordered by node number.
+private func contradictions(
+  _ known: [NodeID: [KnownMoment]]
+) -> [(node: NodeID, beyond: Int64)] {
+  known.compactMap { node, moments in
+    let beyond = moments.lazy.map(\.beyondBound).max() ?? 0
+    return beyond > 0 ? (node, beyond) : nil
+  }.sorted { $0.node < $1.node }
+}
+
+extension StampPass {
+  /// About how many bytes the report writes to temporary files and reads from them after this pass.
+  /// It is not known in advance how many readings the medians need.
+  fileprivate var sortedByteCount: UInt64 {
+    // Each step reads the stamps of 64 bytes. It writes what it sorts, and reads that again.
+    func step(sorting byteCount: Int = 0) -> Int { MemoryLayout<SkewSample>.stride + 2 * byteCount }
+    let clocks = 4 * step()
+    let bounds = 2 * step(sorting: 4)
+    let pairs = step(sorting: 48)
+    let rawAgainstCorrected = step(sorting: 40)
+    let againstLog =
+      (raw.isInOrder ? 0 : step(sorting: 16)) + (corrected.isInOrder ? 0 : step(sorting: 16))
+      + (hybrid.isInOrder ? 0 : step(sorting: 24))
+    return UInt64(paymentCount * (clocks + bounds + pairs + rawAgainstCorrected + againstLog))
+  }
+}

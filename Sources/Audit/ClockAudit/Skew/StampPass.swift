@@ -1,0 +1,212 @@
+import Audit
+import Bytes
+import HybridTime
+import Ledger
+import SegmentLog
+import Synchronization
+
+/// How many payments up to a place in the log have a payment with a later time before them.
+struct LateCounts: Sendable {
+  var paymentCount: Int
+  var raw: Int
+  var corrected: Int
+  var hybrid: Int
+}
+
+/// The stamps of some batches.
+private struct StampGroup: Sendable {
+  struct Batch: Sendable {
+    let header: BatchHeader
+    let change: MembershipChange?
+    /// Where its stamps end in `samples`.
+    let end: Int
+  }
+
+  var batches: [Batch] = []
+  var samples: [SkewSample] = []
+}
+
+/// Reads the stamps of a log. Another thread evaluates them meanwhile.
+final class StampReader {
+  /// Number of stamps that are evaluated together.
+  private static var groupCount: Int { 1 << 14 }
+
+  /// The pass, which one thread at a time uses.
+  private final class SharedPass: Sendable {
+    let pass: Mutex<StampPass>
+
+    init(_ pass: StampPass) { self.pass = Mutex(pass) }
+  }
+
+  private let subject: SkewSubject
+  private let shared: SharedPass
+  private let groups: HandledBehind<StampGroup>
+  private var group = StampGroup()
+  private var eras = ContinuousHybridTime()
+  private var paymentCount = 0
+  private var drifts = [Int64?](repeating: nil, count: Int(NodeID.countMax) + 1)
+
+  init(_ subject: SkewSubject, _ causality: CausalityPass, in files: some LogFileSystem) {
+    self.subject = subject
+    let shared = SharedPass(StampPass(causality, TemporaryFiles(files)))
+    self.shared = shared
+    groups = HandledBehind(in: files) { group in shared.pass.withLock { $0.take(group) } }
+  }
+
+  /// Reads the next batch.
+  func take(_ header: BatchHeader, _ records: borrowing RawSpan) throws(AuditError) {
+    try decoding(header.index) { () throws(DecodeError) in
+      var cursor = RecordCursor(records)
+      var sequence = header.firstSequence
+      while let record = try cursor.next(in: records) {
+        let stamp = try record.stamp(in: records)
+        let isPayment = subject.includes(record)
+        group.samples.append(
+          SkewSample(
+            stamp, sequence: sequence, place: paymentCount, hybrid: eras.position(stamp.hybrid),
+            isPayment: isPayment))
+        if isPayment {
+          paymentCount += 1
+        } else if record.kind == .clockReport {
+          drifts[Int(stamp.node.rawValue)] =
+            try ClockReport(record.body, in: records).driftPartsPerBillion
+        }
+        sequence = sequence.next
+      }
+    }
+    group.batches.append(
+      StampGroup.Batch(
+        header: header, change: MembershipChange(firstOf: records), end: group.samples.count))
+    if group.samples.count >= Self.groupCount { handOver() }
+  }
+
+  private func handOver() {
+    groups.add(group)
+    group = StampGroup()
+    group.samples.reserveCapacity(Self.groupCount + Self.groupCount / 8)
+  }
+
+  /// The evaluated stamps, after the last batch.
+  func finish() throws(AuditError) -> StampPass {
+    handOver()
+    groups.finish()
+    var pass = shared.pass.withLock { $0 }
+    if let failure = pass.failure { throw failure }
+    pass.drifts = drifts
+    return pass
+  }
+}
+
+/// Evaluates the stamps of a log in the log's order.
+struct StampPass: Sendable {
+  private static let shownCountMax = 1600
+
+  private let files: TemporaryFiles
+  private var last: SkewSample?
+  /// Every so many payments, `late` gets an entry.
+  private var stride = 1
+
+  /// The stamps of each node, by its number.
+  private var nodes = [SortedRuns<SkewSample>?](repeating: nil, count: Int(NodeID.countMax) + 1)
+  /// The rate in each node's last clock report, parts per billion.
+  fileprivate(set) var drifts: [Int64?] = []
+  /// Why not all stamps were evaluated.
+  fileprivate var failure: AuditError?
+  /// For each batch from the first on, the number of payments up to its end.
+  private(set) var paymentCounts: SpilledArray<Int>
+  private(set) var paymentCount = 0
+  /// The corrected times of the earliest and the latest payment, nanoseconds since 1970.
+  private(set) var times: ClosedRange<Int64>?
+  private(set) var raw = DisorderMeter()
+  private(set) var corrected = DisorderMeter()
+  private(set) var hybrid = DisorderMeter()
+  /// Certainty of the order of neighbouring payments.
+  private(set) var pairs = PairCertainty()
+  /// At about equal distances in the log, for plots.
+  private(set) var late: [LateCounts] = []
+  private(set) var causality: CausalityPass
+  /// The time of the first batch of each term, and its leader.
+  private(set) var leaders: [(time: Int64, node: NodeID)] = []
+  private var term: Term = .zero
+
+  fileprivate init(_ causality: CausalityPass, _ files: TemporaryFiles) {
+    self.causality = causality
+    self.files = files
+    paymentCounts = SpilledArray(files)
+  }
+
+  fileprivate mutating func take(_ group: StampGroup) {
+    guard failure == nil else { return }
+    do throws(AuditError) { try evaluate(group) } catch { failure = error }
+  }
+
+  private mutating func evaluate(_ group: StampGroup) throws(AuditError) {
+    var start = 0
+    for batch in group.batches {
+      for sample in group.samples[start..<batch.end] where sample.isPayment { take(sample) }
+      try paymentCounts.append(paymentCount)
+      causality.take(batch.header, batch.change, group.samples[start..<batch.end])
+      start = batch.end
+      guard batch.header.term > term else { continue }
+      term = batch.header.term
+      leaders.append((batch.header.stamp.correctedNanoseconds, batch.header.stamp.node))
+    }
+    try keep(group.samples)
+  }
+
+  private mutating func keep(_ samples: [SkewSample]) throws(AuditError) {
+    for sample in samples {
+      let node = Int(sample.node)
+      if nodes[node] == nil { nodes[node] = SortedRuns(files, holding: 1 << 15) }
+      try nodes[node]?.add(sample)
+    }
+  }
+
+  private mutating func take(_ payment: SkewSample) {
+    paymentCount += 1
+    let corrected = payment.corrected
+    let known = times ?? corrected...corrected
+    times = min(known.lowerBound, corrected)...max(known.upperBound, corrected)
+    raw.read(payment.raw)
+    self.corrected.read(corrected)
+    hybrid.read(payment.hybrid, tie: Int64(payment.hybridLogical))
+    if let last { pairs.take(last, payment) }
+    last = payment
+    guard paymentCount % stride == 0 else { return }
+    late.append(lateCounts)
+    guard late.count == Self.shownCountMax else { return }
+    stride *= 2
+    late = late.filter { $0.paymentCount % stride == 0 }
+  }
+
+  /// The counts up to the last payment.
+  var lateCounts: LateCounts {
+    LateCounts(
+      paymentCount: paymentCount, raw: raw.lateCount, corrected: corrected.lateCount,
+      hybrid: hybrid.lateCount)
+  }
+
+  /// The stamps of one node in the order in which the node made them; nil if there are none.
+  mutating func stamps(
+    of number: Int, in files: TemporaryFiles
+  ) throws(AuditError) -> SpilledArray<SkewSample>? {
+    defer { nodes[number] = nil }
+    return try nodes[number]?.sortedArray(files)
+  }
+}
+
+extension PairCertainty {
+  /// Counts two neighbouring payments.
+  fileprivate mutating func take(_ first: SkewSample, _ second: SkewSample) {
+    let isComparable = first.moment.isComparable(with: second.moment)
+    if isComparable && first.moment.latest < second.moment.earliest {
+      ordered += 1
+    } else if isComparable && second.moment.latest < first.moment.earliest {
+      reversed += 1
+    } else if first.node == second.node {
+      causal += 1
+    } else {
+      undecidable += 1
+    }
+  }
+}

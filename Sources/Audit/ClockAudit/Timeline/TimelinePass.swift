@@ -1,0 +1,417 @@
+package import Audit
+import Bytes
+import HybridTime
+import PlainText
+import Ledger
+package import Reports
+import SegmentLog
+
+/// The events received by one node, or one journal. Not nested in the generic ``TimelinePass``,
+/// where each access would look up its type.
+private struct Source {
+  var isJournal = false
+  var reorderer: Reorderer<TimelineEntry<HeldEvent>>
+  /// Corrected − raw time of its last event, nanoseconds.
+  var correction: Int64 = 0
+}
+
+/// Splits the log by the receiving node, sorts each node's events by time, and merges them with the
+/// nodes' journals.
+///
+/// A node without events delays the others by at most the window, because the leader's stamp on
+/// each batch shows how far time has advanced.
+struct TimelinePass<Files: LogFileSystem> {
+  private typealias Entry = TimelineEntry<HeldEvent>
+
+  /// Up to this limit, events that are certainly behind it are not held.
+  private static var sortedLimitMax: Int { 10_000 }
+
+  private let options: TimelineOptions
+  private var sources: [Source] = []
+  /// For each node number the position in `sources`, or −1.
+  private var sourceByNode = [Int16](repeating: -1, count: Int(NodeID.countMax) + 1)
+  private var merge = KWayMerge<Entry>(sourceCount: 1)
+  private var retained = RetainedBatches()
+  private var printer: TimelinePrinter
+  /// The journals, with their positions in `sources`.
+  private var journals: [(reader: JournalReader<Files>, place: Int)] = []
+  private var eras = ContinuousHybridTime()
+  /// The cluster's members according to the log; empty until a batch names them.
+  private var members: Set<NodeID> = []
+  /// All nodes that a membership change of the log names, and the requested one if a journal has
+  /// events of it.
+  private var membersEver: Set<NodeID> = []
+  private var selection: TimelineRows
+  /// The positions of the events that can be shown. One more than the limit, to know whether there
+  /// are more.
+  private var first: SmallestValues<Int64>?
+
+  init(
+    _ options: TimelineOptions, _ writer: BufferedOutput, journals: [JournalReader<Files>] = [],
+    pendingReason: String? = nil
+  ) {
+    self.options = options
+    selection = TimelineRows(options)
+    if options.order != .log, options.limit <= Self.sortedLimitMax {
+      first = SmallestValues(countMax: options.limit + 1)
+    }
+    printer = TimelinePrinter(options, writer, pendingReason: pendingReason)
+    for reader in journals {
+      self.journals.append((reader, addSource(isJournal: true)))
+    }
+    // Source 0 of the merge is not a node. It represents the nodes that have not occurred yet. When
+    // all members named in the log have occurred, it no longer delays the merge.
+  }
+
+  var summary: TimelineSummary {
+    var summary = printer.summary
+    summary.heldCountMax = max(merge.heldCountMax, sources.map(\.reorderer.heldCountMax).max() ?? 0)
+    summary.knownNodeCount = knownNodes.count
+    summary.concerningCount = selection.concerningCount
+    return summary
+  }
+
+  /// The nodes that the log names as members or in stamps, ascending.
+  var knownNodes: [NodeID] {
+    let stamped = sourceByNode.indices.filter { sourceByNode[$0] >= 0 }.map { NodeID(UInt16($0)) }
+    return membersEver.union(stamped).sorted()
+  }
+
+  mutating func begin() throws(AuditError) { try printer.begin() }
+
+  /// Reads the next batch.
+  mutating func take(
+    _ header: BatchHeader, _ records: borrowing RawSpan, _ outcomes: [Outcome], isCommitted: Bool,
+    of ledger: borrowing LedgerState
+  ) throws(AuditError) -> VisitAction {
+    let slot = retained.retain(records, index: header.index, isCommitted: isCommitted)
+    if let change = MembershipChange(firstOf: records) {
+      members = Set(change.voters + change.outgoing + change.learners)
+      membersEver.formUnion(members)
+    }
+    printer.widen(for: ledger.currencyList)
+    var events = AppliedEvents(records, outcomes)
+    while let event = events.next(in: records, of: ledger) {
+      let rows = selection.rows(of: event, in: records, ledger)
+      try take(event, records, slot, header.index, rows)
+    }
+    retained.release(slot)
+    if options.order != .log { try advance(header) }
+    return printer.isFull ? .stop : .proceed
+  }
+
+  private mutating func take(
+    _ event: AppliedEvent, _ records: borrowing RawSpan, _ slot: Int32, _ index: LogIndex,
+    _ rows: [EventRow]?
+  ) throws(AuditError) {
+    let (record, sequence, outcome) = (event.record, event.sequence, event.outcome)
+    if record.kind == .beacon { try heed(record, records, index) }
+    guard rows != nil || selection.isListed(event) && record.isFromClient else { return }
+    let stamp = event.stamp(in: records)
+    let time = stamp.time(options.order)
+    let number = source(of: stamp.node)
+    sources[number].correction = stamp.reading.correctionNanoseconds
+    guard let rows, options.includes(time),
+      options.node.map({ $0 == stamp.node }) ?? true
+    else { return }
+    let position = position(of: stamp)
+    if first?.take(position) == false { return }
+    let held = HeldEvent(
+      slot: slot, bodyStart: Int32(record.body.lowerBound),
+      bodyEnd: Int32(record.body.upperBound), kindNumber: record.kindNumber,
+      outcome: outcome.code.rawValue, firstRow: rows.isEmpty ? 0 : retained.add(rows, to: slot),
+      rowCount: Int32(rows.count))
+    try hold(
+      held, source: number,
+      TimelineKey(
+        timeNanoseconds: position, hybrid: stamp.hybrid, node: stamp.node, sequence: sequence))
+  }
+
+  /// Keeps an event until it is its turn. (Not inlined: the generic types used here would cost time
+  /// for each event that is not kept, too.)
+  @inline(never)
+  private mutating func hold(
+    _ event: HeldEvent, source number: Int, _ key: TimelineKey
+  ) throws(AuditError) {
+    let entry = Entry(key: key, payload: event)
+    retained.use(event.slot)
+    if options.order == .log {
+      try show(entry, nil)
+    } else if let lateness = sources[number].reorderer.push(entry) {
+      try show(entry, lateness)
+    } else {
+      try drain(number)
+    }
+  }
+
+  /// Processes a beacon: the node has no earlier event in flight. A node's corrected and hybrid
+  /// times never run back, so its later events cannot be earlier than the beacon. Its raw clock may
+  /// run back.
+  private mutating func heed(
+    _ record: Record, _ records: borrowing RawSpan, _ index: LogIndex
+  ) throws(AuditError) {
+    guard options.order == .corrected || options.order == .hlc else { return }
+    let stamp = try decoding(index) { () throws(DecodeError) in try record.stamp(in: records) }
+    let number = source(of: stamp.node)
+    sources[number].reorderer.advance(toNanoseconds: position(of: stamp))
+    try drain(number)
+    merge.advance(
+      source: number + 1, toNanoseconds: sources[number].reorderer.watermarkNanoseconds)
+  }
+
+  /// The event's position in the requested order, nanoseconds.
+  private mutating func position(of stamp: Stamp) -> Int64 {
+    options.order == .hlc ? eras.position(stamp.hybrid) : stamp.time(options.order)
+  }
+
+  /// How far a journal has been read, on the scale of ``position(of:)``. Journals contain no eras.
+  private func newest(_ reader: JournalReader<Files>) -> Int64 {
+    let newest = reader.newestNanoseconds(options.order)
+    return options.order == .hlc && newest != .min ? newest &+ eras.shift : newest
+  }
+
+  private mutating func source(of node: NodeID) -> Int {
+    let known = Int(sourceByNode[Int(node.rawValue)])
+    if known >= 0 { return known }
+    sourceByNode[Int(node.rawValue)] = Int16(sources.count)
+    return addSource(isJournal: false)
+  }
+
+  private mutating func addSource(isJournal: Bool) -> Int {
+    sources.append(
+      Source(
+        isJournal: isJournal, reorderer: Reorderer(windowNanoseconds: options.windowNanoseconds)))
+    // Events already shown cannot be moved, so the new source may not add earlier ones.
+    merge.addSource()
+    return sources.count - 1
+  }
+
+  /// Reads each journal until it reaches `time` or ends.
+  private mutating func readJournals(toNanoseconds time: Int64) throws(AuditError) {
+    for (reader, place) in journals {
+      while newest(reader) < time, !reader.isAtEnd {
+        try readBatch(reader, place)
+      }
+      try pass(reader, place)
+    }
+  }
+
+  /// Reads the rest of the journals after the end of the log. Each one is read only when the merge
+  /// waits for it.
+  private mutating func readRestOfJournals() throws(AuditError) {
+    for (reader, place) in journals { try pass(reader, place) }
+    try showMerged()
+    while !printer.isFull, let waiting = merge.waitingFor,
+      let (reader, place) = journals.first(where: { $0.place + 1 == waiting })
+    {
+      try readBatch(reader, place)
+      try pass(reader, place)
+      try showMerged()
+    }
+  }
+
+  private mutating func readBatch(
+    _ reader: JournalReader<Files>, _ place: Int
+  ) throws(AuditError) {
+    var lates: [(Entry, Lateness)] = []
+    _ = reader.nextBatch { header, records throws(AuditError) in
+      try take(header, records, ofJournal: place, &lates)
+    }
+    for (entry, lateness) in lates { try show(entry, lateness) }
+  }
+
+  /// Moves the sorted events of a journal into the merge, and advances its watermark.
+  private mutating func pass(
+    _ reader: JournalReader<Files>, _ place: Int
+  ) throws(AuditError) {
+    if reader.isAtEnd {
+      sources[place].reorderer.finish()
+    } else {
+      // Entries that are not shown advance the watermark too.
+      let (behind, underflow) = newest(reader).subtractingReportingOverflow(
+        options.windowNanoseconds)
+      if !underflow { sources[place].reorderer.advance(toNanoseconds: behind) }
+    }
+    try drain(place)
+    if reader.isAtEnd {
+      merge.finish(source: place + 1)
+    } else {
+      merge.advance(
+        source: place + 1, toNanoseconds: sources[place].reorderer.watermarkNanoseconds)
+    }
+  }
+
+  private mutating func take(
+    _ header: BatchHeader, _ records: borrowing RawSpan, ofJournal place: Int,
+    _ lates: inout [(Entry, Lateness)]
+  ) throws(AuditError) {
+    let slot = retained.retain(records, index: header.index, isCommitted: true, isJournal: true)
+    defer { retained.release(slot) }
+    var cursor = RecordCursor(records)
+    var sequence = header.firstSequence
+    while let record = try decoding(
+      header.index, { () throws(DecodeError) in try cursor.next(in: records) })
+    {
+      defer { sequence = sequence.next }
+      guard options.account == nil, record.kind == .nodeEvent || options.showsAll else { continue }
+      let stamp = try decoding(header.index) { () throws(DecodeError) in
+        try record.stamp(in: records)
+      }
+      if stamp.node == options.node { membersEver.insert(stamp.node) }
+      let time = stamp.time(options.order)
+      guard options.includes(time),
+        options.node.map({ $0 == stamp.node }) ?? true
+      else { continue }
+      // The largest logical counter marks a journal's event, which no event of the log has. The
+      // sequence numbers of a journal are unrelated to those of the log.
+      let hybrid = HybridTimestamp(
+        wallNanoseconds: stamp.hybrid.wallNanoseconds, logical: .max)
+      let entry = Entry(
+        key: TimelineKey(
+          timeNanoseconds: options.order == .hlc ? time &+ eras.shift : time, hybrid: hybrid,
+          node: stamp.node, sequence: sequence),
+        payload: HeldEvent(
+          slot: slot, bodyStart: Int32(record.body.lowerBound),
+          bodyEnd: Int32(record.body.upperBound), kindNumber: record.kindNumber, outcome: 0))
+      retained.use(slot)
+      if let lateness = sources[place].reorderer.push(entry) { lates.append((entry, lateness)) }
+    }
+  }
+
+  /// Moves the sorted events of a source into the merge.
+  private mutating func drain(_ number: Int) throws(AuditError) {
+    while let entry = sources[number].reorderer.pop() {
+      if let lateness = merge.push(entry, source: number + 1) { try show(entry, lateness) }
+    }
+  }
+
+  /// Advances all sources to the time of the leader's stamp: events older than the window are not
+  /// waited for.
+  private mutating func advance(_ header: BatchHeader) throws(AuditError) {
+    let position = position(of: header.stamp)
+    try readJournals(toNanoseconds: position)
+    for number in sources.indices where !sources[number].isJournal {
+      let leader =
+        options.order == .raw
+        ? header.stamp.rawTime(correctionNanoseconds: sources[number].correction) : position
+      let (behind, underflow) = leader.subtractingReportingOverflow(options.windowNanoseconds)
+      if !underflow { sources[number].reorderer.advance(toNanoseconds: behind) }
+      try drain(number)
+      merge.advance(
+        source: number + 1, toNanoseconds: sources[number].reorderer.watermarkNanoseconds)
+    }
+    let leader =
+      options.order == .raw ? header.stamp.rawTime(correctionNanoseconds: 0) : position
+    let isEverybodyMet =
+      !members.isEmpty && members.allSatisfy { sourceByNode[Int($0.rawValue)] >= 0 }
+    merge.advance(
+      source: 0,
+      toNanoseconds: isEverybodyMet
+        ? leader : leader.subtractingReportingOverflow(options.windowNanoseconds).0)
+    try showMerged()
+  }
+
+  private mutating func showMerged() throws(AuditError) {
+    while !printer.isFull, let entry = merge.next() { try show(entry, nil) }
+  }
+
+  /// Shows all remaining events after the end of the log.
+  mutating func finish() throws(AuditError) {
+    merge.finish(source: 0)
+    for number in sources.indices where !sources[number].isJournal {
+      sources[number].reorderer.finish()
+      try drain(number)
+      merge.finish(source: number + 1)
+    }
+    try readRestOfJournals()
+    try printer.end(summary)
+  }
+
+  private mutating func show(
+    _ entry: TimelineEntry<HeldEvent>, _ lateness: Lateness?
+  ) throws(AuditError) {
+    let slot = entry.payload.slot
+    if !printer.isFull {
+      try printer.show(entry, lateness, retained.batches[Int(slot)])
+    }
+    retained.release(slot)
+  }
+}
+
+extension Stamp {
+  /// The time that the order uses, nanoseconds.
+  func time(_ order: TimelineOrder) -> Int64 {
+    switch order {
+    case .corrected, .log: correctedNanoseconds
+    case .hlc: hybrid.wallNanoseconds
+    case .earliest: earliestNanoseconds
+    case .raw: reading.rawNanoseconds
+    }
+  }
+
+  /// This stamp's time on a system clock whose correction is `correctionNanoseconds`.
+  func rawTime(correctionNanoseconds: Int64) -> Int64 {
+    correctedNanoseconds &- correctionNanoseconds
+  }
+}
+
+extension AgreedLog {
+  /// Writes the timeline of all events. Memory is bounded by the number of events within the
+  /// window.
+  package func writeTimeline(
+    _ options: TimelineOptions, to writer: BufferedOutput
+  ) throws(AuditError) -> TimelineSummary {
+    let readers = options.showsJournals ? journalReaders() : []
+    defer { for reader in readers { for note in reader.notes { self.note(note) } } }
+    var pass = TimelinePass(
+      options, writer, journals: readers, pendingReason: finding.reason?.sentence)
+    try pass.begin()
+    let limit = options.showsUncommitted ? lastIndex : committed
+    let committed = committed
+    let isPartial = options.limit < .max
+    let ledger = try replay(through: limit, isPartial: isPartial, listing: .stepped) {
+      header, records, outcomes, ledger throws(AuditError) in
+      try pass.take(
+        header, records, outcomes, isCommitted: header.index <= committed,
+        of: ledger)
+    }
+    let known = pass.knownNodes
+    if let node = options.node, pass.summary.shownCount == 0, !known.contains(node) {
+      try requireEnd()
+      throw .unknownNode(node, known: known)
+    }
+    try pass.finish()
+    let statement = statement(isPendingShown: options.showsUncommitted, of: options.account)
+    let provenance = provenance(through: ledger.index, ledgerDigest: ledger.state.digest)
+    let summary = pass.summary
+    let absence = absence(options, summary, statement)
+    let remark =
+      summary.hasMore ? "Stopped at --limit \(options.limit): there are more events." : absence
+    if options.format == .json, !options.showsProvenance, let remark { note(remark) }
+    try writing { () throws(OutputError) in
+      let output = try writer.endRows(options.format)
+      if options.format != .json {
+        for line in (remark.map { [$0] } ?? []) + statement.lines { try output.line(line) }
+      }
+      if options.showsProvenance {
+        let members: JSONMembers = ["more": summary.hasMore, "absence": absence]
+        try provenance.write(options.format, after: statement.json + members, to: output)
+      }
+      try output.flush()
+    }
+    return summary
+  }
+
+  /// Why no payment of the requested account was shown; nil if one was, or if none was requested.
+  private func absence(
+    _ options: TimelineOptions, _ summary: TimelineSummary, _ statement: CommittedStatement
+  ) -> String? {
+    guard let account = options.account, summary.shownCount == 0, !summary.hasMore else {
+      return nil
+    }
+    let absence =
+      summary.concerningCount > 0
+      ? AccountAbsence.notRequested(summary.concerningCount) : statement.absence
+    return absence.sentence(account)
+  }
+}

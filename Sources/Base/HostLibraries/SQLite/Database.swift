@@ -1,0 +1,194 @@
+import Synchronization
+
+/// Why SQLite failed.
+package struct SQLiteError: Error, Sendable, CustomStringConvertible {
+  package let description: String
+  /// Whether the file is no database, or a damaged one.
+  package let isDamage: Bool
+  /// Whether the disk has no room.
+  package var isFull: Bool = false
+}
+
+/// A connection to a database of SQLite, for one thread at a time. The system's library is loaded
+/// when the first one is opened, so the programs start without it.
+package final class Database {
+  fileprivate typealias Handle = OpaquePointer
+
+  package enum Value {
+    case integer(Int)
+    case text(String)
+    case blob([UInt8])
+    case null
+  }
+
+  /// The present row of a result.
+  package struct Row {
+    fileprivate let statement: Handle
+    fileprivate let library: Library
+
+    package func integer(_ column: Int32) -> Int { library.integer(statement, column) }
+
+    package func blob(_ column: Int32) -> [UInt8] {
+      let start = library.blob(statement, column)
+      return Array(
+        UnsafeRawBufferPointer(start: start, count: Int(library.length(statement, column))))
+    }
+  }
+
+  private let library: Library
+  private var handle: Handle?
+  private var checkedPages: CheckedPages?
+  /// By their text.
+  private var statements: [String: Handle] = [:]
+
+  /// Opens a database, or creates it if that is allowed. With `checksPages` its pages have
+  /// checksums, and no other process can use it while it is open. Other programs may read such a
+  /// database, and damage it if they write.
+  package init(_ path: String, mayCreate: Bool = true, checksPages: Bool = false)
+    throws(SQLiteError)
+  {
+    guard let library = Library.loaded else {
+      throw SQLiteError(
+        description: "it needs the library SQLite: install libsqlite3-0", isDamage: false)
+    }
+    self.library = library
+    // SQLITE_OPEN_READWRITE, SQLITE_OPEN_NOMUTEX and SQLITE_OPEN_CREATE.
+    let flags: Int32 = 0x2 | 0x8000 | (mayCreate ? 0x4 : 0)
+    let system: String = checksPages ? "\(CheckedFile.fileSystemName)" : "unix"
+    try require(library.open(path, &handle, flags, system))
+    guard checksPages else { return }
+    checkedPages = CheckedPages.at(path)
+    var reserved: Int32 = CheckedPages.reservedByteCount
+    // SQLITE_FCNTL_RESERVE_BYTES.
+    guard library.control(handle, "main", 38, &reserved) == 0 else {
+      throw SQLiteError(description: "it needs SQLite 3.32 or later", isDamage: false)
+    }
+  }
+
+  /// The size of checked pages.
+  package static var pageByteCount: Int { Int(CheckedPages.pageByteCount) }
+
+  /// Number of pages in a write-ahead log of this size.
+  package static func pageCount(inLogOf byteCount: Int) -> Int {
+    byteCount / (pageByteCount + Int(CheckedPages.frameHeaderByteCount))
+  }
+
+  /// With checked pages, a write fails from now on if it would leave less free space on the disk.
+  package func keepFree(_ byteCount: UInt64) {
+    checkedPages?.freeByteCountMin.store(byteCount, ordering: .relaxed)
+  }
+
+  /// Copies the write-ahead log into the database, as far as readers and the disk allow.
+  /// `pageCount`: the valid pages in the log afterwards.
+  package func checkpoint(empties: Bool) throws(SQLiteError) -> (isComplete: Bool, pageCount: Int) {
+    var count: Int32 = 0
+    // SQLITE_CHECKPOINT_TRUNCATE or _PASSIVE.
+    let status: Int32 = library.checkpoint(handle, "main", empties ? 3 : 0, &count, nil)
+    // After SQLITE_BUSY the count is known, and after SQLITE_FULL it is not.
+    if status != 5, status != 13 || !empties { try require(status) }
+    return (status == 0, Int(count))
+  }
+
+  /// Makes a running statement fail. Any thread may call it.
+  package func interrupt() { library.interrupt(handle) }
+
+  /// Rolls back a transaction that was not committed.
+  deinit {
+    for statement in statements.values { _ = library.finalize(statement) }
+    _ = library.close(handle)
+  }
+
+  private func require(_ status: Int32) throws(SQLiteError) {
+    guard status != 0 else { return }
+    // SQLITE_CORRUPT and SQLITE_NOTADB.
+    throw SQLiteError(
+      description: String(cString: library.message(handle)), isDamage: [11, 26].contains(status),
+      isFull: status == 13)
+  }
+
+  /// Runs a statement. `take` gets each row of its result, until it returns false.
+  package func run(
+    _ text: String, _ values: [Value] = [], _ take: (Row) throws -> Bool = { _ in true }
+  ) throws {
+    var prepared = statements[text]
+    if prepared == nil {
+      try require(library.prepare(handle, text, -1, &prepared, nil))
+      statements[text] = prepared
+    }
+    guard let statement = prepared else { return }
+    defer { _ = library.reset(statement) }
+    for (place, value) in zip(Int32(1)..., values) {
+      try require(bind(value, to: place, of: statement))
+    }
+    while true {
+      // SQLITE_ROW and SQLITE_DONE.
+      switch library.step(statement) {
+      case 100: if try !take(Row(statement: statement, library: library)) { return }
+      case 101: return
+      case let status: return try require(status)
+      }
+    }
+  }
+
+  /// The last -1 is SQLITE_TRANSIENT: SQLite copies the bytes.
+  private func bind(_ value: Value, to place: Int32, of statement: Handle) -> Int32 {
+    switch value {
+    case .integer(let number): library.bindInteger(statement, place, number)
+    case .text(let text):
+      text.withCString { library.bindText(statement, place, $0, Int32(text.utf8.count), -1) }
+    // Without an address an empty blob would be null.
+    case .blob(let bytes):
+      library.bindBlob(statement, place, bytes.isEmpty ? [0] : bytes, Int32(bytes.count), -1)
+    case .null: library.bindText(statement, place, nil, 0, -1)
+    }
+  }
+}
+
+/// The functions of `libsqlite3`.
+private final class Library: Sendable {
+  typealias Handle = OpaquePointer
+  typealias Text = UnsafePointer<CChar>
+  typealias Made = UnsafeMutablePointer<Handle?>
+
+  static let loaded = try? Library()
+  private struct Missing: Error {}
+
+  let open: @convention(c) (Text, Made, Int32, Text?) -> Int32
+  let prepare: @convention(c) (Handle?, Text, Int32, Made, UnsafeRawPointer?) -> Int32
+  let bindText, bindBlob: @convention(c) (Handle, Int32, UnsafeRawPointer?, Int32, Int) -> Int32
+  let bindInteger: @convention(c) (Handle, Int32, Int) -> Int32
+  let integer: @convention(c) (Handle, Int32) -> Int
+  let blob: @convention(c) (Handle, Int32) -> UnsafeRawPointer?
+  let length: @convention(c) (Handle, Int32) -> Int32
+  let control: @convention(c) (Handle?, Text, Int32, UnsafeMutableRawPointer) -> Int32
+  let checkpoint:
+    @convention(c) (Handle?, Text, Int32, UnsafeMutablePointer<Int32>, UnsafeRawPointer?) -> Int32
+  let interrupt: @convention(c) (Handle?) -> Void
+  let message: @convention(c) (Handle?) -> Text
+  let step, reset, finalize, close: @convention(c) (Handle?) -> Int32
+
+  private init() throws {
+    let library = SharedLibrary("libsqlite3.so.0")
+    func find<Function>(_ name: String) throws -> Function {
+      guard let function: Function = library?["sqlite3_" + name] else { throw Missing() }
+      return function
+    }
+    (open, prepare, message) = try (find("open_v2"), find("prepare_v2"), find("errmsg"))
+    (bindText, bindBlob, bindInteger) = try (
+      find("bind_text"), find("bind_blob"), find("bind_int64")
+    )
+    control = try find("file_control")
+    (checkpoint, interrupt) = try (find("wal_checkpoint_v2"), find("interrupt"))
+    let findSystem: @convention(c) (Text) -> CheckedFile.Words? = try find("vfs_find")
+    let register: @convention(c) (CheckedFile.Words, Int32) -> Int32 = try find("vfs_register")
+    // This file system keeps the index of the write-ahead log in memory. The usual one maps a file
+    // for it, which has no checksums, and whose truncation ends the process with SIGBUS.
+    if let checked = findSystem("unix-excl").flatMap(CheckedFile.fileSystem) {
+      _ = register(checked, 0)
+    }
+    (integer, blob, length) = try (find("column_int64"), find("column_blob"), find("column_bytes"))
+    (step, reset, finalize, close) = try (
+      find("step"), find("reset"), find("finalize"), find("close")
+    )
+  }
+}

@@ -1,0 +1,83 @@
+package import Bytes
+import PlainText
+package import LedgerRecords
+
+/// A page of the feed, with the text of each event.
+package struct EventPage: Sendable {
+  /// The events as JSON, each without a line end.
+  package private(set) var events: [ArraySlice<UInt8>] = []
+  /// The position after each of them.
+  package private(set) var positions: [EventPosition] = []
+  /// The position after all that the page has passed.
+  package let position: EventPosition
+  /// What the reader may read; nil from a node before 1.3.0.
+  package internal(set) var rights: FeedRights?
+  /// The last event whose `webhook-id` has no mark; nil for all.
+  package let markedIDsAfter: EventSequence?
+
+  /// Splits the body of an answer. Throws unless its events follow `after` in order.
+  init(_ body: [UInt8], after: EventPosition) throws {
+    let bytes = body.span.bytes
+    var (scanner, list) = (JSONScanner(bytes), Range<Int>?.none)
+    guard try scanner.value(in: bytes) == .object else { throw Malformed() }
+    while let name = try scanner.member(in: bytes)?.text(in: bytes) {
+      let value = try scanner.value(in: bytes)
+      guard name == "events", value == .array else {
+        try scanner.skipRest(of: value, in: bytes)
+        continue
+      }
+      let first = scanner.offset
+      while try scanner.element(in: bytes) {
+        guard try scanner.value(in: bytes) == .object else { throw Malformed() }
+        let start = scanner.offset - 1
+        try scanner.skipRest(of: .object, in: bytes)
+        events.append(body[start..<scanner.offset])
+      }
+      list = first..<scanner.offset - 1
+    }
+    guard let list else { throw Malformed() }
+    let rest = try JSONDocument(parsing: Array(body[..<list.lowerBound] + body[list.upperBound...]))
+    func read(_ json: JSONDocument?) throws -> EventPosition {
+      guard let position = json?.text.flatMap(EventPosition.init) else { throw Malformed() }
+      return position
+    }
+    // Nodes before 1.3.0 give only sequences.
+    position = try read(rest["position"] ?? rest["next"])
+    positions =
+      try rest["positions"]?.elements?.map(read)
+      ?? events.map { try read(JSONDocument(parsing: Array($0))["event"]?["sequence"]) }
+    rights = rest["rights"].flatMap(FeedRights.init)
+    markedIDsAfter = rest["position_ids_after"]?.text.flatMap(EventPosition.init)?.sequence
+    let sequences = ([after] + positions).map(\.sequence)
+    guard positions.count == events.count, zip(sequences, sequences.dropFirst()).allSatisfy(<),
+      sequences[sequences.count - 1] <= position.sequence
+    else { throw Malformed() }
+  }
+
+  private struct Malformed: Error {}
+}
+
+/// What a reader gets of the accounts that it has asked for, as their prefixes.
+package struct FeedRights: Equatable, Sendable {
+  /// The accounts whose events it gets, and those of them whose entries it gets.
+  package let events, entries: [String]
+
+  /// Reads the field `rights` of a page.
+  package init?(_ json: JSONDocument) {
+    guard let events = json["events"]?.all(\.text), let entries = json["entries"]?.all(\.text)
+    else { return nil }
+    (self.events, self.entries) = (events, entries)
+  }
+
+  /// Whether they include other rights.
+  func covers(_ other: FeedRights) -> Bool {
+    [(events, other.events), (entries, other.entries)].allSatisfy { own, theirs in
+      theirs.allSatisfy { prefix in own.contains { prefix.utf8.starts(with: $0.utf8) } }
+    }
+  }
+
+  /// The same form.
+  package var json: JSONDocument {
+    ["events": .array(events.map { .string($0) }), "entries": .array(entries.map { .string($0) })]
+  }
+}

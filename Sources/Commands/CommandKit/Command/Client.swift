@@ -1,0 +1,14 @@
+// Every command talks to nodes through this client.
+@_exported public import SyncpayClient
+@_exported public import TerminalKit
+
+extension CommandFailure {
+  /// The failure of a command whose client has given up.
+  package init(_ error: ClientError) {
+    switch error {
+    case .invalidOptions: self.init(.usage, error.description)
+    case .rejected, .refused: self.init(.refused, error.description)
+    case .inDoubt, .unavailable: self.init(.unreachable, error.description)
+    }
+  }
+}

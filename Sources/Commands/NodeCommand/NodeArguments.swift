@@ -1,0 +1,170 @@
+import ArgumentParser
+import BuildInfo
+import Bytes
+import TerminalKit
+import FoundationEssentials
+import Glibc
+import HostFiles
+import Logging
+package import NodeServer
+import ServiceLifecycle
+import Synchronization
+import UnixSignals
+
+/// Command-line arguments of a node, and its main function.
+package struct NodeArguments: ParsableArguments {
+  @Option(name: .shortAndLong, help: "The node's settings, a JSON file.")
+  var config: String?
+
+  @Option(
+    name: .customLong("set"), parsing: .singleValue,
+    help: ArgumentHelp("Overrides one setting.", valueName: "key=value"))
+  var overrides: [String] = []
+
+  @Flag(help: "Lists every setting with its default, and exits.")
+  var settings = false
+
+  @Flag(help: "Lists every metric of GET /metrics, and exits.")
+  var metrics = false
+
+  @Option(help: "How --settings and --metrics print: table or json.")
+  var format = OutputFormat.table
+
+  @Flag(help: "Checks the settings and the certificates and keys that they name, and exits.")
+  var check = false
+
+  @Flag(
+    help: ArgumentHelp(
+      "Lets a node vote again although its disk lost acknowledged entries.",
+      discussion: """
+        Use it for one start, if a majority is in this state and no leader can be elected: see \
+        Troubleshoot.md. HAZARD: acknowledged payments that are in no node's log any more are \
+        then lost permanently.
+        """))
+  var vouchForLog = false
+
+  @Flag(
+    help: ArgumentHelp(
+      "Makes this node the only voter, after a majority is lost permanently.",
+      discussion: """
+        Use it for one start. It writes a change of members into the log, and every audit shows \
+        it. HAZARD: payments that the lost nodes had acknowledged and this node did not have are \
+        lost permanently. Never start any of the other nodes again on its old data directory. See \
+        Troubleshoot.md.
+        """))
+  var forceNewCluster = false
+
+  /// Creates arguments with the defaults.
+  package init() {}
+
+  /// Runs the node until it receives SIGTERM or SIGINT. `distortion`: error of the system clock,
+  /// for tests.
+  package func run(distortion: ClockDistortion? = nil) async throws {
+    let isJSON = format == .json
+    if settings {
+      return isJSON
+        ? Terminal.data(SettingsReference.json) : Terminal.line(SettingsReference.text)
+    }
+    if metrics {
+      return isJSON ? Terminal.data(NodeMetrics.json) : Terminal.line(NodeMetrics.text)
+    }
+    let environment = ProcessInfo.processInfo.environment
+    let complaints = Complaints(isJSON: check ? false : await isLogJSON(environment))
+    func failure(_ sentence: String) -> ExitCode {
+      complaints.write(sentence)
+      return .failure
+    }
+    for warning in SettingsEnvironment(environment).warnings {
+      complaints.write(warning, isWarning: true)
+    }
+    var loaded: NodeSettings
+    do {
+      loaded = try await SettingsLoader(file: config, environment: environment, flags: overrides)
+        .load()
+    } catch {
+      throw failure("\(error)")
+    }
+    loaded.isLogVouchedFor = vouchForLog
+    loaded.isForced = forceNewCluster
+    loaded.distortion = distortion
+    if check {
+      do { try await loaded.checkFiles() } catch { throw failure("\(error)") }
+      return Terminal.line("the settings are valid")
+    }
+    raiseDescriptorLimit()
+    if let problem = descriptorProblem { throw failure(problem) }
+    HostMemory.keepFreed()
+    // Closing the terminal does not end the node.
+    signal(SIGHUP, SIG_IGN)
+    // No other user may open the administration socket, or anything else that the node creates.
+    _ = umask(umask(0o077) | 0o007)
+    NodeLog.level.withLock { [loaded] in $0 = loaded.logLevel }
+    LoggingSystem.bootstrap { [loaded] in NodeLog(label: $0, isJSON: loaded.isLogJSON) }
+    let logger = Logger(label: loaded.name)
+    logger.notice("syncpayd starts", metadata: Self.build)
+    if loaded.isLogJSON { LastWords.prepare { NodeLog.lastLine($0, node: loaded.name) } }
+    if let shortage = loaded.memoryShortage { logger.warning("\(shortage)") }
+    let hangups = await UnixSignalsSequence(trapping: .sighup)
+    let reloading = Task { [self] in
+      for await _ in hangups { await reloadLevel(environment, logger) }
+    }
+    defer { reloading.cancel() }
+    let manager = ServiceManager(environment)
+    let group = ServiceGroup(
+      configuration: ServiceGroupConfiguration(
+        services: [.init(service: NodeService(settings: loaded, logger: logger, manager: manager))],
+        gracefulShutdownSignals: [.sigterm, .sigint], logger: logger))
+    do {
+      try await group.run()
+    } catch let problem as StartProblem {
+      complaints.write("\(problem)", node: loaded.name)
+      throw ExitCode(problem.status)
+    } catch is CancellationError {
+      // The process received a signal before the node had started.
+      logger.notice("stopped before the node had started")
+    } catch {
+      throw failure("\(error)")
+    }
+  }
+
+  private static var build: Logger.Metadata {
+    [
+      "version": "\(Release.version)", "commit": "\(BuildInfo.commit())",
+      "build": "\(BuildMode.current.rawValue)",
+    ]
+  }
+
+  /// Takes `log.level` from the settings as they are now. All others are read only at the start.
+  private func reloadLevel(_ environment: [String: String], _ logger: Logger) async {
+    do {
+      let level = try await SettingsLoader(file: config, environment: environment, flags: overrides)
+        .load().logLevel
+      NodeLog.level.withLock { $0 = level }
+      logger.notice("log.level was read again", metadata: ["level": "\(level)"])
+    } catch {
+      logger.error("the settings are invalid; log.level stays", metadata: ["reason": "\(error)"])
+    }
+  }
+
+  /// Whether `log.format` is `json`, by those settings that can be read.
+  private func isLogJSON(_ environment: [String: String]) async -> Bool {
+    let flags = overrides.filter { $0.hasPrefix("log.format=") }
+    for file in [config, nil] {
+      guard
+        let loader = try? await SettingsLoader(file: file, environment: environment, flags: flags)
+      else { continue }
+      return (try? await loader.isLogJSON()) == true
+    }
+    return false
+  }
+}
+
+/// Says why a node does not start, in the format of its log and whatever `log.level` is.
+private struct Complaints {
+  let isJSON: Bool
+
+  func write(_ sentence: String, node: String = "", isWarning: Bool = false) {
+    guard isJSON else { return Terminal.complain((isWarning ? "warning: " : "") + sentence) }
+    NodeLog.write(sentence, level: isWarning ? .warning : .critical, node: node)
+  }
+}

@@ -1,0 +1,146 @@
+import Buckets
+import ArgumentParser
+import Audit
+import Bytes
+import ClockAudit
+import CommandKit
+import Glibc
+import HostFiles
+import PlainText
+import SegmentLog
+
+/// `syncpay-audit segment`.
+struct SegmentCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "segment",
+    abstract: "Check and replay one segment alone, and write tables in Arrow's streaming format.",
+    discussion: """
+      The replay begins with the segment's claims: what it needs of the ledger before it. Backups \
+      and archives have them in claims/, and 'verify --write-claims' makes them. Only the joins of \
+      syncpay-spark prove them.
+
+      Each table is a stream with its name in the schema's metadata. With several tables, streams \
+      follow each other, and a table may have more than one.
+
+      Exit status: 0 the bytes are right and the replay agrees with the footer; 1 damaged; 2 a \
+      file could not be read, or there are no claims; 9 a newer version wrote it; 11 the claims \
+      are false, or else the footer. The summary is written in each case.
+
+      Example: syncpay-audit segment backup/log/00000000000000000001.lz4 --table entries > e.arrows
+      """)
+
+  @Argument(help: "The segment's file, with the name that it has in its log.")
+  var file: String
+
+  @Option(
+    help: ArgumentHelp(
+      "A table to write; repeatable. Default: accounts, steps, ids, clocks and summary.",
+      valueName: "name"))
+  var table: [SegmentTable] = []
+
+  @Option(help: ArgumentHelp("Its claims; default: in claims/ near it.", valueName: "file"))
+  var claims: String?
+
+  @Option(help: ArgumentHelp("The first batch of the next segment.", valueName: "index"))
+  var successor: UInt64?
+
+  @Option(help: ArgumentHelp("The last batch to replay.", valueName: "index"))
+  var through = UInt64.max
+
+  @Option(
+    help: ArgumentHelp("A batch whose state the summary gives; repeatable.", valueName: "index"))
+  var mark: [UInt64] = []
+
+  @Option(help: ArgumentHelp("Skip a segment that ends before this time.", valueName: "ns"))
+  var from: Int64?
+
+  @Option(help: ArgumentHelp("Skip a segment that begins after this time.", valueName: "ns"))
+  var to: Int64?
+
+  @Option(help: "As for 'skew'.", transform: toleranceArgument)
+  var tolerance: ClockTolerance?
+
+  @Option(help: "As for 'skew'.", transform: profileArgument)
+  var profile: ClockTolerance?
+
+  func run() throws {
+    let slash = file.lastIndex(of: "/")
+    let directory = slash.map { String(file[..<$0]) } ?? "."
+    guard let id = SegmentID(fileName: String(file.split(separator: "/").last ?? ""))
+    else { throw ValidationError("A segment's name is its first batch in 20 digits, and .lz4.") }
+    guard isatty(STDOUT_FILENO) == 0 else {
+      throw ValidationError("The output is binary: send it to a file or a pipe.")
+    }
+    try attach(LogSource.parent(of: directory))
+    var request = SegmentRequest()
+    request.claimsPath = claims ?? Self.claims(of: id, near: directory)
+    request.tables = Set(table.isEmpty ? [.accounts, .steps, .ids, .clocks, .summary] : table)
+    (request.successor, request.through) = (successor.map { LogIndex($0) }, LogIndex(through))
+    request.marking = Set(mark.map { LogIndex($0) })
+    request.clocks = { [tolerance = tolerance ?? profile] in SegmentClocks(tolerance: tolerance) }
+    request.times = (from ?? .min)...max(from ?? .min, to ?? .max)
+    let (status, reason) = try syncpay_audit.run { () throws(AuditError) in
+      try SegmentAudit(id, in: directory, request, files: hostFiles, to: Terminal.writer()).run()
+    }
+    guard let reason else { return }
+    Terminal.complain(reason)
+    throw ExitCode(status)
+  }
+
+  /// In an archive they are beside the segment, in a backup beside its directory.
+  private static func claims(of id: SegmentID, near directory: String) -> String? {
+    [directory, directory + "/.."].lazy.compactMap { parent in
+      let path = "\(parent)/\(SegmentClaims.directoryName)"
+      let names = (try? hostFiles.list(path)) ?? []
+      return SegmentClaims.bySegment(names)[id]?.last.map { "\(path)/\($0)" }
+    }.first
+  }
+}
+
+extension SegmentTable: ExpressibleByArgument {}
+
+/// `syncpay-audit checkpoints`.
+struct CheckpointsCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "checkpoints",
+    abstract: "List the signed checkpoints beside a log as JSON, with whose signatures count.",
+    discussion: """
+      It does not compare them with the log: 'verify' does, and syncpay-spark with the summaries \
+      of 'segment'. The exit status is 2 if a file cannot be read.
+
+      Example: syncpay-audit checkpoints backup --policy trusted.txt
+      """)
+
+  @Argument(help: ArgumentHelp("A data directory, a backup or an archive.", valueName: "dir"))
+  var directory: String
+
+  @Option(help: ArgumentHelp("Whose signatures count; default: the log's own.", valueName: "file"))
+  var policy: String?
+
+  @Option(help: ArgumentHelp("A further checkpoint; repeatable.", valueName: "file"))
+  var checkpoint: [String] = []
+
+  @Option(help: ArgumentHelp("Signed changes of members; repeatable.", valueName: "file"))
+  var succession: [String] = []
+
+  func run() throws {
+    var options = VerifyOptions()
+    (options.policyPath, options.checkpointPaths) = (policy, checkpoint)
+    options.successionPaths = succession
+    let history = try attach(directory)
+    var summary = try syncpay_audit.run { () throws(AuditError) in
+      try EvidenceSummary.json(beside: directory, options, in: givenFiles)
+    }
+    if let history { summary = summary + ["bucket": json(history)] }
+    Terminal.data(lines: summary.bytes + [0x0a])
+  }
+
+  /// What other processes need to read the same segments while the backup grows.
+  private func json(_ history: BucketHistory) -> JSONMembers {
+    let sizes = Dictionary(history.pieces.map { ($0.segment, $0.range.upperBound) }) { $1 }
+    let segments = sizes.sorted { $0.key < $1.key }.map { id, size -> JSONMembers in
+      ["name": id.fileName, "bytes": size]
+    }
+    return ["manifest": history.fixedURL.description, "segments": segments]
+  }
+}

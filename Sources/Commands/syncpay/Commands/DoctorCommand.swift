@@ -1,0 +1,133 @@
+import ArgumentParser
+import ClusterKit
+import CommandKit
+import Telemetry
+import PlainText
+
+/// `syncpay doctor`: checks a cluster, and says what to fix.
+struct DoctorCommand: OperatorCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "doctor",
+    abstract: "Check a cluster, and say what to fix.",
+    discussion: """
+      Checks members, versions, disks, the time of a flush, the log, clocks, certificates, who \
+      may use the nodes, the age of the last backup, the rules of accounts, and the index. It \
+      needs the role operate. With --format json: one object for each finding, with check, level, \
+      node, finding and cure.
+
+      Exit codes: 0 there is no problem; 1 there is one, or with --strict a warning; 2 no node \
+      answers.
+      """)
+
+  @OptionGroup var nodes: NodeOptions
+
+  @Flag(help: "Exit with 1 also after a warning.")
+  var strict = false
+
+  func perform() async throws {
+    let (findings, indexes) = try await nodes.withClient { client in
+      var (examined, voterCount) = try await examine(client)
+      // After an election, the old leader may not know of it for some seconds.
+      for _ in 0..<2 where examined.count(where: \.isLeader) > 1 {
+        try await Task.sleep(for: .seconds(2))
+        (examined, voterCount) = try await examine(client)
+      }
+      let indexes = examined.compactMap { node in node.indexText.map { "\(node.name): \($0)" } }
+      return (Diagnosis(examined, voterCount: voterCount).findings, indexes)
+    }
+    if nodes.format == .json {
+      for finding in findings { Terminal.data(String(decoding: finding.json.bytes, as: UTF8.self)) }
+    } else {
+      show(findings, indexes: indexes)
+    }
+    let count = findings.count { strict || $0.isProblem }
+    guard count == 0 else {
+      throw CommandFailure(.refused, "\(ReportText.count(count, "thing")) to mend.")
+    }
+  }
+
+  private func examine(_ client: NodeClient) async throws -> ([ExaminedNode], voterCount: Int) {
+    let (reports, voterCount) = try await reports(client)
+    let given = try nodes.addresses()
+    let isLocal = given.allSatisfy(\.isSocket)
+    var examined: [ExaminedNode] = []
+    for report in reports {
+      var node = await ExaminedNode(report, client)
+      let isHeard = reports.contains {
+        $0.status?["peer_health"]?[report.name]?["healthy"]?.bool == true
+      }
+      if report.isLimited, report.refusal == nil, isLocal {
+        node.obstruction = report.remark
+      } else if !report.isReachable, isHeard, isLocal {
+        node.obstruction = report.reason
+      }
+      examined.append(node)
+    }
+    return (examined, voterCount)
+  }
+
+  private func reports(_ client: NodeClient) async throws -> ([NodeReport], voterCount: Int) {
+    do {
+      let (view, reports) = try await NodeReport.members(of: nodes, client)
+      guard reports.contains(where: \.isReachable) else { throw CommandFailure.silent(view) }
+      return (reports, view.members.count(where: \.isVoter))
+    } catch let error as CommandFailure where error.reason == .usage {
+      // Other commands refuse nodes of two ledgers. If they have one name, that is a finding.
+      let reports = await NodeReport.all(
+        of: try nodes.addresses(), client: client, within: .seconds(5))
+      guard Set(reports.compactMap { $0.status?["cluster"]?.text }).count == 1 else { throw error }
+      let members = reports.compactMap { $0.status?["members"]?.elements }.first ?? []
+      return (reports, members.count { $0["role"]?.text == "voter" })
+    }
+  }
+
+  private func show(_ findings: [Finding], indexes: [String]) {
+    for check in Finding.Check.allCases {
+      let found = findings.filter { $0.check == check }
+      if found.isEmpty { Terminal.line("ok       \(check)") }
+      if found.isEmpty, check == .index {
+        for line in indexes { Terminal.line("         " + line.printable) }
+      }
+      for finding in found {
+        let place = finding.node.map { ", \($0)" } ?? ""
+        Terminal.line("\(finding.level)  \(check)\(place): \(finding.text)".printable)
+        Terminal.line("         \(finding.cure)")
+      }
+    }
+  }
+}
+
+extension ExaminedNode {
+  fileprivate init(_ report: NodeReport, _ client: NodeClient) async {
+    guard report.isReachable else {
+      self.init(report.name, silence: report.reason)
+      return
+    }
+    func get(_ path: String) async -> Answer? {
+      let answer = try? await client.send(.get(path), to: report.address, within: .seconds(5))
+      return answer?.isSuccess == true ? answer : nil
+    }
+    self.init(report.name, metrics: await get("/metrics")?.text ?? "")
+    (refusal, remark) = (report.refusal?["reason"]?.text, report.remark)
+    now = report.health?["timestamp"]?.double ?? report.status?["timestamp"]?.double ?? 0
+    if let shown = report.status?["clock"], let status = shown["status"]?.text {
+      clock = (status, shown["reference"]?.text ?? "")
+      timeServers = (shown["sources"]?.elements ?? []).filter { $0["kind"]?.text == "time_server" }
+        .compactMap { $0["name"]?.text }
+    }
+    // The status lists only the rules that were set.
+    if let policy = report.status?["policy"] {
+      lenientRules = PolicyStrict.keys.filter { policy[$0]?.text != "no" }
+    }
+    guard let settings = await get("/config")?.body, let http = settings["http"] else { return }
+    func text(_ key: String) -> String { http[key]?.text ?? "" }
+    var open = Exposure()
+    if !NodeAddress(host: text("host"), port: 0).isLoopback {
+      open.publicAddress = "\(text("host")):\(text("port"))"
+    }
+    open.needsCredentials = text("authentication") == "required" || text("client_ca") != ""
+    open.hasPlainClients = text("certificate") == "" || http["insecure"]?.bool == true
+    open.hasPlainPeers = settings["peer"]?["insecure"]?.bool == true
+    exposure = open
+  }
+}

@@ -1,0 +1,101 @@
+import CommandKit
+import LedgerRecords
+import PaymentFiles
+
+/// Finds the rows of an export that this cluster has made as steps of its operations. The export
+/// has made up their ids, so a node would pay them again.
+struct ExportCheck: Sendable {
+  private static let requestsMax = 8
+
+  let reader: Reader
+
+  /// Where the row's operation is to be found.
+  private enum Origin: Hashable {
+    case id([UInt8])
+    case sequence(UInt64)
+  }
+
+  private static func origin(_ payment: ReadPayment) -> Origin? {
+    if let sequence = payment.sequence, sequence > 0 { return .sequence(sequence) }
+    return ExportIDs.operation(ofStep: payment.id).map { .id(Array($0)) }
+  }
+
+  /// Whether payments may come from an export. A spreadsheet may have dropped its columns.
+  static func concerns(_ payments: [ReadPayment]) -> Bool {
+    payments.contains { $0.isExported || origin($0) != nil }
+  }
+
+  /// The outcomes of the payments that must not be sent, by their places.
+  func decided(_ payments: [ReadPayment]) async throws -> [Int: FileOutcome] {
+    var places: [Origin: [Int]] = [:]
+    for (place, payment) in payments.enumerated() {
+      if let origin = Self.origin(payment) { places[origin, default: []].append(place) }
+    }
+    let named = places.compactMap { origin, rows -> ReadPayment? in
+      if case .id(let id) = origin { payments[rows[0]].with(id: id) } else { nil }
+    }
+    let findings = try await IDDryRun(reader: reader).findings(
+      named.map { $0.operation(hasMetadata: false) })
+    for (payment, finding) in zip(named, findings) {
+      if case .other = finding { continue }
+      places[.id(payment.id)] = nil
+    }
+    return try await outcomes(of: places, in: payments)
+  }
+
+  /// Of the rows whose own ids other operations have, those that are such operations: captures,
+  /// refunds, and payments with more than a file has.
+  func made(among reused: [Int], in payments: [ReadPayment]) async throws -> [Int] {
+    let places = Dictionary(grouping: reused) { Origin.id(payments[$0].id) }
+    return try await outcomes(of: places, in: payments).compactMap { place, outcome in
+      if case .made = outcome { place } else { nil }
+    }
+  }
+
+  private func outcomes(of places: [Origin: [Int]], in payments: [ReadPayment]) async throws
+    -> [Int: FileOutcome]
+  {
+    try await withThrowingTaskGroup(of: [Int: FileOutcome].self) { tasks in
+      var decided: [Int: FileOutcome] = [:]
+      for (count, (origin, rows)) in places.enumerated() {
+        if count >= Self.requestsMax { decided.merge(try await tasks.next() ?? [:]) { $1 } }
+        tasks.addTask { try await outcomes(of: rows, in: payments, origin) }
+      }
+      for try await more in tasks { decided.merge(more) { $1 } }
+      return decided
+    }
+  }
+
+  private func outcomes(of places: [Int], in payments: [ReadPayment], _ origin: Origin) async throws
+    -> [Int: FileOutcome]
+  {
+    guard let steps = try await steps(of: origin) else {
+      let reason =
+        "it may be a step of an operation that this cluster has made; to check that, the"
+        + " client needs read:events"
+      return Dictionary(uniqueKeysWithValues: places.map { ($0, .refused(reason: reason)) })
+    }
+    let made = places.filter { place in steps.contains { $0.isMade(as: payments[place]) } }
+    return Dictionary(uniqueKeysWithValues: made.map { ($0, .made(isRepeated: true)) })
+  }
+
+  /// The rows that an export has for an operation; nil if the client may not read it.
+  private func steps(of origin: Origin) async throws -> [ExportRow]? {
+    var sequence: UInt64?
+    switch origin {
+    case .sequence(let given): sequence = given
+    case .id(let id):
+      let path = "/v1/operations/" + String(decoding: id, as: UTF8.self).queryEncoded
+      sequence = try await reader.answer(path, [], or: [403, 404]).body?["event"]?["sequence"]?.text
+        .flatMap { UInt64($0) }
+    }
+    guard let sequence, sequence > 0 else { return nil }
+    let query = [("after", "\(sequence - 1)"), ("limit", "1"), ("entries", "false")]
+    let page = try await reader.answer("/v1/events", query, or: [403, 404, 409])
+    guard page.status != 403 else { return nil }
+    guard let event = page.body?["events"]?.elements?.first,
+      event["event"]?["sequence"]?.text == "\(sequence)"
+    else { return [] }
+    return try ExportRow.all(ofEvent: Array(event.description.utf8)[...])
+  }
+}

@@ -1,0 +1,31 @@
+import ArgumentParser
+import TerminalKit
+import NodeCommand
+
+/// Runs one node of a syncpay cluster.
+@main
+struct Syncpayd: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "syncpayd",
+    abstract: "Runs one node of a syncpay cluster.",
+    discussion: """
+      Settings come from flags, then from environment variables, then from the file, then from \
+      the defaults. `syncpayd --settings` lists them all. SIGTERM and SIGINT end the node \
+      gracefully: it answers or refuses what is in flight, hands leadership over, makes \
+      everything durable and exits with status 0.
+
+      Exit status: 0 stopped as requested; 1 cannot start; 9 a newer version wrote the data \
+      directory; 70 halted after a failure (the disk failed, or two nodes hold different \
+      histories): find the cause, and remove the file 'halted' from the data directory; 71 too \
+      little memory.
+      """,
+    version: CommandLineTool.version(of: "syncpayd"))
+
+  @OptionGroup var node: NodeArguments
+
+  func run() async throws { try await node.run() }
+}
+
+extension Syncpayd {
+  static func main() async { await CommandLineTool.main(Self.self) }
+}

@@ -1,0 +1,97 @@
+import Bytes
+import HybridTime
+
+/// What would happen to an operation if it were logged now.
+package struct DryRunOutcome: Sendable {
+  /// What the log says of its id. An id of an earlier operation of the dry run, with other
+  /// contents, is a conflict too. The other fields mean something only if the id is new.
+  package let known: Precheck
+  /// Nil if it would be applied.
+  package fileprivate(set) var rejection: Rejection?
+  /// The entries that it would make.
+  package fileprivate(set) var entries: [NamedEntry] = []
+  /// The names of the accounts whose limits were not checked, ascending.
+  package fileprivate(set) var unchecked: [[UInt8]] = []
+  /// Whether it repeats an earlier operation of the dry run.
+  package fileprivate(set) var isRepetition = false
+}
+
+/// A dry run. It applies the records of operations to a ledger with a copy of what they can touch.
+/// So any thread can run it while the ledger goes on, however many steps it has.
+package struct DryRunLedger: ~Copyable, Sendable {
+  private let plan: DryRunPlan
+  /// What the log says of the id of each operation.
+  package let known: [Precheck]
+  private var ledger: LedgerState
+  private var overlay = Overlay()
+  /// The ids that several operations have.
+  private var repeated: Set<TransactionID> = []
+  /// The outcomes of the first operations with these ids.
+  private var firsts: [EventSequence: DryRunOutcome] = [:]
+  /// The position of the next operation.
+  private var place = 0
+
+  /// Reads files. `checkedPrefixes`: of the accounts whose limits are checked; nil for all.
+  package init(
+    _ plan: DryRunPlan, _ excerpt: LedgerExcerpt, checkedPrefixes: [[UInt8]]? = nil
+  ) throws(TransactionHistoryError) {
+    let known = try zip(excerpt.ids, plan.fingerprints).map {
+      id, fingerprint throws(TransactionHistoryError) in
+      switch id {
+      case .known(let known): known
+      case .search(let search): try search.precheck(fingerprint: fingerprint)
+      }
+    }
+    ledger = try LedgerState(excerpt, stepsOf: plan.originals.values.map(\.sequence).sorted())
+    self.plan = plan
+    self.known = known
+    (ledger.originals, ledger.listing) = (plan.originals, .all)
+    overlay.checkedPrefixes = checkedPrefixes
+    var seen: Set<TransactionID> = []
+    for operation in plan.operations where !seen.insert(operation.id).inserted {
+      repeated.insert(operation.id)
+    }
+  }
+
+  /// Decides the next operation. Precondition: there is one.
+  package mutating func next() -> DryRunOutcome {
+    let (operation, sequence) = (plan.operations[place], ledger.lastSequence.next)
+    defer { (place, ledger.lastSequence) = (place + 1, sequence) }
+    guard known[place] == .new else { return DryRunOutcome(known: known[place]) }
+    let outcome = ledger.dryRun(operation, &overlay)
+    guard outcome.code != .idReused else {
+      return DryRunOutcome(known: .conflict(outcome.original))
+    }
+    if outcome.code == .duplicate, var first = firsts[outcome.original] {
+      first.isRepetition = true
+      return first
+    }
+    var tried = DryRunOutcome(known: .new)
+    (tried.rejection, tried.entries) = (outcome.rejection, ledger.entries(of: sequence))
+    tried.unchecked = Set(overlay.unchecked).sorted { $0.lexicographicallyPrecedes($1) }
+    if repeated.contains(operation.id) { firsts[sequence] = tried }
+    return tried
+  }
+}
+
+extension LedgerState {
+  /// Applies an operation as the next event, at the time of the last batch.
+  fileprivate mutating func dryRun(
+    _ operation: ClientOperation, _ overlay: inout Overlay
+  ) -> Outcome {
+    var (writer, accumulator) = (ByteWriter(), OutcomeAccumulator())
+    operation.encode(stamp: .unset, into: &writer)
+    let (bytes, sequence) = (writer.bytes, lastSequence.next)
+    let records = bytes.span.bytes
+    do { try gather(records, sequence.rawValue, count: 1) } catch {
+      preconditionFailure("an operation can be read from its record")
+    }
+    beginBatch()
+    let outcome = settle(0, in: records, &overlay, &accumulator)
+    // There is no log from which a refund could read it.
+    if outcome.code == .applied, let payment = payment(of: decoded[0], in: records) {
+      originals[decoded[0].key] = Original(sequence: sequence, payment: payment)
+    }
+    return outcome
+  }
+}

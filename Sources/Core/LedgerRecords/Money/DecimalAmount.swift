@@ -1,0 +1,89 @@
+import Bytes
+import PlainText
+
+/// An amount without a currency: digits × 10^scale. Equal amounts have equal parts.
+///
+/// In a record: the digits as a varint, the scale as a zigzag varint.
+@usableFromInline package struct DecimalAmount: Hashable, Sendable, BitwiseCopyable {
+  static let scales = -18...30
+
+  /// Invariant: no multiple of ten.
+  private let digits: Int128
+  private let scale: Int8
+
+  /// The amount of so many minor units, at least 1, of a currency with so many decimals.
+  package init(minorUnits: Int128, decimals: Int) {
+    precondition(minorUnits > 0)
+    var (digits, scale) = (minorUnits, -decimals)
+    while digits.isMultiple(of: 10) { (digits, scale) = (digits / 10, scale + 1) }
+    (self.digits, self.scale) = (digits, Int8(scale))
+  }
+
+  /// Parses the digits of a JSON number.
+  package init(_ text: [UInt8]) throws(AmountProblem) {
+    let scale = -(try Amount.decimalCount(of: text.span.bytes))
+    guard scale >= Self.scales.lowerBound else {
+      throw .tooManyDecimals(allowed: -Self.scales.lowerBound)
+    }
+    let limit = Amount.minorUnitsMax
+    guard scale <= Self.scales.upperBound else { throw .overLimit(limit: limit) }
+    digits = try Amount.units(of: text.span.bytes, decimals: -scale, limit: limit)
+    self.scale = Int8(scale)
+    guard isPossible else { throw .overLimit(limit: limit) }
+  }
+
+  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    digits = try reader.varint128(in: bytes)
+    scale = Int8(clamping: try reader.signedVarint(in: bytes))
+    guard digits > 0, !digits.isMultiple(of: 10), Self.scales.contains(Int(scale)), isPossible
+    else { throw .invalidField("operation.amount", offset: reader.offset) }
+  }
+
+  /// Whether it needs ``FeatureLevel/wide``.
+  var isWide: Bool { digits > Int128(Int64.max) || scale > 18 }
+
+  /// Whether some currency has so many minor units, or an earlier level allows it.
+  private var isPossible: Bool { !isWide || scaled(by: Int(scale)) <= Amount.minorUnitsMax }
+
+  /// The digits times 10^`power` if that is positive; 1 more than any amount if they are more.
+  private func scaled(by power: Int) -> Int128 {
+    let beyond = Amount.minorUnitsMax + 1
+    return (0..<max(power, 0)).reduce(min(digits, beyond)) { units, _ in min(units &* 10, beyond) }
+  }
+
+  func encode(into writer: inout ByteWriter) {
+    writer.varint128(digits)
+    writer.signedVarint(Int64(scale))
+  }
+
+  /// The minor units in a currency, or 10^30 + 1 if they are more; nil if it has too few decimals.
+  package func minorUnits(of currency: Currency) -> Int128? {
+    let power = Int(scale) + currency.exponent
+    return power < 0 ? nil : scaled(by: power)
+  }
+
+  /// The same without the decimals that the currency lacks.
+  func wholeMinorUnits(of currency: Currency) -> Int128 {
+    minorUnits(of: currency)
+      ?? (Int(scale) + currency.exponent..<0).reduce(digits) { units, _ in
+        units / 10
+      }
+  }
+
+  /// As a JSON number.
+  package var text: String {
+    var text: [UInt8] = []
+    let scale = Int(scale)
+    appendDecimal(digits, decimals: max(-scale, 0), to: &text)
+    return String(decoding: text + repeatElement(0x30, count: max(scale, 0)), as: UTF8.self)
+  }
+
+  /// Writes the member `amount`.
+  func write(to json: inout JSONWriter, as style: AmountStyle) {
+    json.key("amount")
+    switch style {
+    case .number: json.number(verbatim: text)
+    case .text: json.string(text)
+    }
+  }
+}

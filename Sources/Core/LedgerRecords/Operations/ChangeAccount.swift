@@ -1,0 +1,91 @@
+package import Bytes
+package import PlainText
+
+/// Changes the limits, the status or the metadata of an account. What is nil stays as it is.
+///
+/// Record: currency, name; then floor, ceiling, status (u8), metadata and expected version
+/// (varint), each after a u8 that is 1 if it is present.
+package struct ChangeAccount {
+  /// The account.
+  package var account: AccountKey
+  /// Its new lower limit.
+  package var floor: AccountFloor?
+  /// Its new upper limit, minor units; `.some(nil)` removes the limit.
+  package var ceiling: Int128??
+  /// Its new status.
+  package var status: AccountStatus?
+  /// Its new metadata, which replaces all of the old.
+  package var metadata: Metadata?
+  /// The version that the account must have.
+  package var expectedVersion: UInt64?
+
+  /// Changes only the version.
+  package init(_ account: AccountKey) { self.account = account }
+}
+
+extension ChangeAccount: EntrylessOperation {
+  static var action: OperationStep.Action { .changeAccount }
+  package static var kind: EventKind { .changeAccount }
+  package static var name: String { "change_account" }
+  package static let fieldNames = [
+    "account", "currency", "floor", "ceiling", "state", "metadata", "expected_version",
+  ]
+  package var accounts: [AccountKey] { [account] }
+  package var limits: [Int128] { [floor?.minorUnits, ceiling ?? nil].compactMap(\.self) }
+  package var rights: [OperationRight] {
+    [OperationRight(role: .accounts, account: account.name, field: "account")]
+  }
+
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+    account = try fields.account(rules: rules)
+    floor = try fields.floor(account.currency)
+    if fields["ceiling"] != nil { ceiling = .some(try fields.limit("ceiling", account.currency)) }
+    status = try fields.choice("state", of: AccountStatus.allCases, \.name)
+    metadata = try fields.metadata()
+    expectedVersion = try fields.integer("expected_version", in: 0 ... .max)
+  }
+
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    account = try reader.account(in: bytes)
+    if try reader.isPresent(in: bytes) { floor = try reader.floor(in: bytes) }
+    if try reader.isPresent(in: bytes) { ceiling = .some(try reader.ceiling(in: bytes)) }
+    if try reader.isPresent(in: bytes) { status = try reader.status(in: bytes) }
+    if try reader.isPresent(in: bytes) { metadata = try Metadata(from: &reader, in: bytes) }
+    if try reader.isPresent(in: bytes) { expectedVersion = try reader.varint(in: bytes) }
+  }
+
+  package func encode(into writer: inout ByteWriter) {
+    writer.account(account)
+    writer.optional(floor) { $0.floor($1) }
+    writer.optional(ceiling) { $0.ceiling($1) }
+    writer.optional(status) { $0.integer($1.rawValue) }
+    writer.optional(metadata) { $1.encode(into: &$0) }
+    writer.optional(expectedVersion) { $0.varint($1) }
+  }
+
+  package var text: String {
+    var words = ["change \(ReportText.safe(account.name)) in \(account.currency.code)"]
+    words += AccountTerms.words(floor: floor, ceiling: ceiling, account.currency)
+    if let status { words.append(status.name) }
+    if metadata != nil { words.append("new metadata") }
+    return words.joined(separator: ", ")
+  }
+
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
+    json.members(of: account)
+    if let floor { json.member(floor: floor, account.currency, as: shown.amounts) }
+    if let ceiling { json.member(ceiling: ceiling, account.currency, as: shown.amounts) }
+    json.member("state", status?.name)
+    metadata?.write(to: &json)
+    json.member("expected_version", expectedVersion)
+  }
+
+  package static var samples: [ChangeAccount] {
+    var frozen = ChangeAccount(AccountKey(name: Array("alice".utf8), currency: .usd))
+    var full = frozen
+    frozen.status = .frozen
+    (full.floor, full.ceiling, full.status) = (.unlimited, .some(nil), .open)
+    (full.metadata, full.expectedVersion) = (Metadata.sample, 2)
+    return [frozen, full]
+  }
+}

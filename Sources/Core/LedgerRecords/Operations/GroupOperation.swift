@@ -1,0 +1,144 @@
+package import Bytes
+package import PlainText
+
+/// Applies all of its members or none. Each sees the effects of those before it.
+///
+/// Record: u8 count; each member as u8 kind and its content; u8 1 and the reference, or u8 0;
+/// metadata.
+package struct GroupOperation {
+  /// Most members.
+  package static let memberCountMax = 64
+  /// Most bytes of the content. The envelope fits in what a record has beyond it.
+  static let byteCountMax = 60_000
+  /// The types that a member may have.
+  package static let memberTypes = EventKind.allCases.filter(mayBeMember).compactMap(
+    \.operationType)
+
+  private static func mayBeMember(_ kind: EventKind) -> Bool {
+    kind != .group && kind != .defineCurrency && kind != .closePeriod
+  }
+
+  /// 1 to ``memberCountMax`` operations of ``memberTypes``.
+  package private(set) var members: [any OperationContent]
+  /// Free text; never empty.
+  package var reference: [UInt8]?
+  /// Never empty.
+  package var metadata: Metadata?
+
+  /// A group of these members.
+  package init(_ members: [any OperationContent]) { self.members = members }
+}
+
+extension GroupOperation: OperationContent {
+  package static var kind: EventKind { .group }
+  package static var name: String { "group" }
+  package static let fieldNames = ["operations", "reference", "metadata"]
+  package var accounts: [AccountKey] { members.flatMap(\.accounts) }
+  package var rights: [OperationRight] { members.flatMap(\.rights) }
+  package var references: [OperationReference] { members.flatMap(\.references) }
+  package var stepCountMax: Int { members.reduce(0) { $0 + $1.stepCountMax } }
+
+  package var asRequested: GroupOperation {
+    var requested = self
+    requested.members = members.map { $0.asRequested }
+    return requested
+  }
+
+  package static func == (left: Self, right: Self) -> Bool { left.payload == right.payload }
+  package func hash(into hasher: inout Hasher) { hasher.combine(payload) }
+
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+    guard let value = fields.given("operations") else { throw .missing("operations") }
+    guard case .objects(let objects) = value, (1...Self.memberCountMax).contains(objects.count)
+    else { throw .invalid("operations", "an array of 1 to \(Self.memberCountMax) objects") }
+    members = try objects.enumerated().map { place, member throws(OperationProblem) in
+      do throws(OperationProblem) {
+        return try member.content(of: RequestType.members, rules: rules)
+      } catch { throw .member(place, error) }
+    }
+    reference = try fields.reference()
+    metadata = try fields.givenMetadata()
+    // A record is shorter than its JSON.
+    guard fields.byteCount <= Self.byteCountMax / 2 || payload.count <= Self.byteCountMax else {
+      throw .field(
+        "operations", fault: "too_large",
+        sentence: "A group may take \(Self.byteCountMax) bytes in the log; shorten its texts")
+    }
+  }
+
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    var members: [any OperationContent] = []
+    let texts = try Self.read(&reader, in: bytes) { type, _, reader throws(DecodeError) in
+      members.append(try type.init(from: &reader, in: bytes))
+    }
+    (self.members, reference) = (members, texts.reference.text(in: bytes))
+    metadata = Metadata(texts.metadata, in: bytes)
+  }
+
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    _ = try read(&reader, in: bytes) { type, place, reader throws(DecodeError) in
+      try type.readSteps(from: &reader, in: bytes) { step in
+        var step = step
+        step.member = place
+        take(step)
+      }
+    }
+  }
+
+  /// Reads a group. `member` reads the content of each member, and gets its position.
+  private static func read(
+    _ reader: inout ByteReader, in bytes: borrowing RawSpan,
+    member: (any OperationContent.Type, UInt8, inout ByteReader) throws(DecodeError) -> Void
+  ) throws(DecodeError) -> (reference: RecordRange, metadata: RecordRange) {
+    let start = reader.offset
+    let count = try reader.choice(upTo: UInt8(memberCountMax), in: bytes)
+    for place in 0..<count {
+      guard let kind = EventKind(rawValue: try reader.integer(UInt8.self, in: bytes)),
+        mayBeMember(kind), let type = kind.operationType
+      else { throw .invalidField("operation.member", offset: reader.offset - 1) }
+      try member(type, place, &reader)
+    }
+    let texts = (try reader.reference(in: bytes), try Metadata.check(&reader, in: bytes))
+    guard count > 0, reader.offset - start <= byteCountMax else {
+      throw .invalidField("operation.group", offset: start)
+    }
+    return texts
+  }
+
+  package func encode(into writer: inout ByteWriter) {
+    writer.integer(UInt8(members.count))
+    for member in members {
+      writer.integer(type(of: member).kind.rawValue)
+      member.encode(into: &writer)
+    }
+    writer.optional(reference) { $0.text($1) }
+    (metadata ?? Metadata()).encode(into: &writer)
+  }
+
+  package var text: String { "group: " + members.map(\.text).joined(separator: "; ") }
+
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
+    json.member("operations", list: members.enumerated()) { json, member in
+      guard !shown.hiddenMembers.contains(member.offset) else { return json.hidden() }
+      let steps = shown.steps.filter { $0.entry.step?.member == member.offset }
+      json.object {
+        $0.member("type", type(of: member.element).name)
+        member.element.write(to: &$0, ShownFields(shown.amounts, steps: steps))
+      }
+    }
+    json.member("reference", utf8: reference)
+    metadata?.write(to: &json)
+  }
+
+  package static var samples: [GroupOperation] {
+    func samples<Content: OperationContent>(_: Content.Type) -> [any OperationContent] {
+      Content.samples
+    }
+    var all = GroupOperation(memberTypes.flatMap { samples($0) })
+    (all.reference, all.metadata) = (Array("order".utf8), Metadata.sample)
+    let fee = PaymentOperation.samples[1].limited(to: 0)
+    return [GroupOperation([PaymentOperation.samples[0], fee]), all]
+  }
+}

@@ -1,0 +1,72 @@
+package import Bytes
+package import PlainText
+
+/// Reserves money, under the limits of a payment, until a capture, a void or an expiry ends it.
+///
+/// Record: that of a ``PaymentOperation``, then the timeout in seconds as a varint (0: none).
+package struct HoldOperation {
+  /// The longest timeout: 365 days.
+  package static let timeoutSecondsMax: UInt64 = 31_536_000
+
+  /// The accounts, the amount and the texts.
+  package let payment: PaymentOperation
+  /// Seconds after which it may expire; nil if it never does.
+  package let timeoutSeconds: UInt32?
+
+  /// A hold from its parts. Precondition: the timeout is from 1 to ``timeoutSecondsMax``.
+  package init(_ payment: PaymentOperation, timeoutSeconds: UInt32? = nil) {
+    (self.payment, self.timeoutSeconds) = (payment, timeoutSeconds)
+  }
+}
+
+extension HoldOperation: MoneyOperation {
+  package static var kind: EventKind { .hold }
+  package static var name: String { StepType.hold.name }
+  package static let fieldNames = PaymentOperation.fieldNames + ["timeout_seconds"]
+  package var accounts: [AccountKey] { payment.accounts }
+  package var rights: [OperationRight] { payment.rights }
+  package var metadata: Metadata? { payment.metadata }
+  package var reference: [UInt8]? { payment.reference }
+  package var asRequested: Self { Self(payment.asRequested, timeoutSeconds: timeoutSeconds) }
+
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+    payment = try PaymentOperation(fields, rules: rules)
+    timeoutSeconds = try fields.integer("timeout_seconds", in: 1...Self.timeoutSecondsMax)
+      .map { UInt32($0) }
+  }
+
+  init(_ step: OperationStep, in bytes: borrowing RawSpan) {
+    payment = PaymentOperation(step, in: bytes)
+    timeoutSeconds = step.timeoutSeconds == 0 ? nil : step.timeoutSeconds
+  }
+
+  static func step(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> OperationStep {
+    var step = try PaymentOperation.step(.hold, from: &reader, in: bytes)
+    let seconds = try reader.varint(in: bytes)
+    guard seconds <= timeoutSecondsMax else {
+      throw .invalidField("operation.timeout", offset: reader.offset)
+    }
+    step.timeoutSeconds = UInt32(seconds)
+    return step
+  }
+
+  package func encode(into writer: inout ByteWriter) {
+    payment.encode(into: &writer)
+    writer.varint(UInt64(timeoutSeconds ?? 0))
+  }
+
+  package var text: String {
+    "hold: \(payment.text)" + (timeoutSeconds.map { ", for \($0) s" } ?? "")
+  }
+
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
+    payment.write(to: &json, shown)
+    json.member("timeout_seconds", timeoutSeconds)
+  }
+
+  package static var samples: [HoldOperation] {
+    zip(PaymentOperation.samples, [nil, 600, nil]).map { HoldOperation($0, timeoutSeconds: $1) }
+  }
+}

@@ -1,0 +1,175 @@
+package import Bytes
+package import PlainText
+
+/// One type of operation: its fields, its record, its rights and its steps.
+///
+/// To add a type: write a file with such a struct, and give it a row in ``EventKind``. If its steps
+/// need a new ``OperationStep/Action``, the compiler asks for the rule.
+package protocol OperationContent: Hashable, Sendable {
+  /// The number of its records.
+  static var kind: EventKind { get }
+  /// `type` in requests and answers.
+  static var name: String { get }
+  /// The fields that a request may have, besides `type` and `transaction_id`.
+  static var fieldNames: [String] { get }
+  /// Operations that together use every field and form: seeds for fuzzing.
+  static var samples: [Self] { get }
+
+  /// Checks a request.
+  init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem)
+  /// Reads what ``encode(into:)`` wrote, and rejects everything else.
+  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
+  /// Reads the same in place, and gives each step to `take`.
+  static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError)
+
+  /// Appends the part of the record that follows the envelope.
+  func encode(into writer: inout ByteWriter)
+  /// The operation without what the receiving node has added. Its encoding is the fingerprint's
+  /// input, so a repetition through another node has the same fingerprint.
+  var asRequested: Self { get }
+  /// The accounts that it names; a sender comes before its receiver.
+  var accounts: [AccountKey] { get }
+  /// What a client needs for it.
+  var rights: [OperationRight] { get }
+  /// The metadata that it states; nil if it states none.
+  var metadata: Metadata? { get }
+  /// The free text that its entries show.
+  var reference: [UInt8]? { get }
+  /// The operations that it names by their ids.
+  var references: [OperationReference] { get }
+  /// The floors, ceilings and bounds that it states, in minor units.
+  var limits: [Int128] { get }
+  /// The operation, if it is a payment outside a group.
+  var asPayment: PaymentOperation? { get }
+  /// The operation, if it closes days.
+  var closing: ClosePeriod? { get }
+  /// The currency that it adds.
+  var definedCurrency: Currency? { get }
+  /// The members of a group; otherwise the operation itself.
+  var members: [any OperationContent] { get }
+
+  /// Most steps that it can make, at least 1. The work for it and its answer grow with them.
+  var stepCountMax: Int { get }
+
+  /// A short description for people.
+  var text: String { get }
+  /// Writes the fields.
+  func write(to json: inout JSONWriter, _ shown: ShownFields)
+}
+
+extension OperationContent {
+  package var asRequested: Self { self }
+  package var accounts: [AccountKey] { [] }
+  /// None: the ledger checks the ``OperationScope``.
+  package var rights: [OperationRight] { [] }
+  package var metadata: Metadata? { nil }
+  package var reference: [UInt8]? { nil }
+  package var references: [OperationReference] { [] }
+  package var limits: [Int128] { [] }
+  package var asPayment: PaymentOperation? { nil }
+  package var closing: ClosePeriod? { nil }
+  package var definedCurrency: Currency? { nil }
+  package var members: [any OperationContent] { [self] }
+  package var stepCountMax: Int { 1 }
+
+  /// The lowest level of the log at which its steps may be logged.
+  var stepsLevel: Int64 {
+    let payload = payload
+    var (reader, level) = (ByteReader(payload.span.bytes), FeatureLevel.first)
+    try? Self.readSteps(from: &reader, in: payload.span.bytes) {
+      level = max(level, $0.featureLevel)
+    }
+    return level
+  }
+
+  /// The encoding.
+  var payload: [UInt8] {
+    var writer = ByteWriter(capacity: 128)
+    encode(into: &writer)
+    return writer.bytes
+  }
+}
+
+/// An operation that is one step with entries. Its record is read once, in place.
+protocol MoneyOperation: OperationContent {
+  static func step(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
+    -> OperationStep
+  /// Copies the operation out of its record.
+  init(_ step: OperationStep, in bytes: borrowing RawSpan)
+}
+
+extension MoneyOperation {
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+    self.init(try Self.step(from: &reader, in: bytes), in: bytes)
+  }
+
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try step(from: &reader, in: bytes))
+  }
+}
+
+/// An operation that makes no entries. Its rule decodes the record again.
+protocol EntrylessOperation: OperationContent {
+  static var action: OperationStep.Action { get }
+}
+
+extension EntrylessOperation {
+  package static func readSteps(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) {
+    take(try OperationStep(action, Self.self, from: &reader, in: bytes))
+  }
+}
+
+/// A role that a client needs for an operation.
+package struct OperationRight: Hashable, Sendable {
+  /// The role.
+  package let role: AccessRole
+  /// The name that the role's prefix must cover; nil if the role must have no prefix.
+  package let account: [UInt8]?
+  /// The field of the request that needs it.
+  package let field: String
+}
+
+extension ByteWriter {
+  /// Appends a varint length and the bytes.
+  mutating func text(_ bytes: [UInt8]) {
+    varint(UInt64(bytes.count))
+    append(contentsOf: bytes)
+  }
+
+  /// Appends the currency, then the name.
+  mutating func account(_ key: AccountKey) {
+    currency(key.currency)
+    text(key.name)
+  }
+}
+
+extension ByteReader {
+  /// Reads the name of an account.
+  mutating func name(in bytes: borrowing RawSpan) throws(DecodeError) -> RecordRange {
+    RecordRange(
+      try TransferView.text(&self, "operation.text", NameText.nameScalarCountMax, in: bytes))
+  }
+
+  /// Reads u8 0, or 1 and a reference.
+  mutating func reference(in bytes: borrowing RawSpan) throws(DecodeError) -> RecordRange {
+    guard try isPresent(in: bytes) else { return RecordRange() }
+    return RecordRange(
+      try TransferView.text(&self, "operation.text", NameText.referenceScalarCountMax, in: bytes))
+  }
+
+  mutating func account(in bytes: borrowing RawSpan) throws(DecodeError) -> AccountKey {
+    let currency = try currency(in: bytes)
+    return AccountKey(name: try name(in: bytes).array(in: bytes), currency: currency)
+  }
+}
+
+extension RecordRange {
+  /// A copy of the bytes; nil if there are none.
+  func text(in records: borrowing RawSpan) -> [UInt8]? { isEmpty ? nil : array(in: records) }
+}

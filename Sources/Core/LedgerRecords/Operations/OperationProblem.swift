@@ -1,0 +1,25 @@
+package import PlainText
+
+/// Why a request is not an operation. It is not logged.
+package enum OperationProblem: Error, Hashable, Sendable {
+  /// The text is not JSON.
+  case json(JSONError)
+  /// It is JSON, but this instead of an object.
+  case notObject(noun: String)
+  /// A field is wrong. The code is the field's name and `fault`.
+  case field(String, fault: String, sentence: String)
+  /// The operation has no field of this name.
+  case unknownField(String, sentence: String)
+  /// A field is wrong in a way that all routes for payments know.
+  case payment(PaymentProblem)
+  /// The member of a group at this position is wrong.
+  indirect case member(Int, OperationProblem)
+
+  static func invalid(_ field: String, _ expected: String) -> OperationProblem {
+    .field(field, fault: "invalid", sentence: "Field \(field) must be \(expected)")
+  }
+
+  static func missing(_ field: String) -> OperationProblem {
+    .field(field, fault: "missing", sentence: "Field \(field) is missing; add it to the request")
+  }
+}

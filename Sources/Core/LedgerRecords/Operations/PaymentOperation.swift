@@ -1,0 +1,208 @@
+package import Bytes
+package import PlainText
+
+/// Whose limit lowers the amount of a payment. The raw value is its number in the log.
+package enum Balancing: UInt8, Sendable, CaseIterable, BitwiseCopyable {
+  /// No more than the sender has available above zero, and above its floor.
+  case sender = 1
+  /// No more than brings the receiver up to its ceiling, or to zero if it has none.
+  case receiver
+  /// The smaller of the two.
+  case both
+
+  /// Its name in requests and answers.
+  package var name: String {
+    switch self {
+    case .sender: "sender"
+    case .receiver: "receiver"
+    case .both: "both"
+    }
+  }
+}
+
+/// Moves money from one account to another.
+///
+/// A narrow one without balancing and metadata has the record of ``Payment``. Otherwise: currency,
+/// sender, receiver, varint amount, u8 balancing (0: none), u8 1 if all was asked for, u8 1 and the
+/// reference or u8 0, metadata.
+package struct PaymentOperation {
+  /// The account that pays.
+  package let sender: AccountKey
+  /// The account that is paid, in the same currency.
+  package let receiver: AccountKey
+  /// Minor units; 0 only in a member of a group. With balancing it is the most to move.
+  package private(set) var minorUnits: Int128
+  /// Free text; never empty.
+  package var reference: [UInt8]?
+  /// Whose limit lowers the amount.
+  package var balancing: Balancing?
+  /// Whether the client asked for `"all"`. The amount is then the receiving node's limit.
+  package private(set) var isAll = false
+  /// Never empty.
+  package var metadata: Metadata?
+
+  package init(sender: AccountKey, receiver: AccountKey, minorUnits: Int128) {
+    self.sender = sender
+    self.receiver = receiver
+    self.minorUnits = minorUnits
+  }
+
+  /// A plain payment of at most so many minor units between the same accounts.
+  package func limited(to units: Int128) -> PaymentOperation {
+    PaymentOperation(sender: sender, receiver: receiver, minorUnits: min(minorUnits, units))
+  }
+
+  /// The operation of a plain payment.
+  package init(_ draft: PaymentDraft) {
+    self.init(
+      sender: AccountKey(name: draft.sender, currency: draft.currency),
+      receiver: AccountKey(name: draft.receiver, currency: draft.currency),
+      minorUnits: draft.amountMinorUnits)
+    reference = draft.reference
+  }
+}
+
+extension PaymentOperation: MoneyOperation {
+  package static var kind: EventKind { .detailedPayment }
+  package static var name: String { Payment.name }
+  package static let fieldNames = [
+    "sender", "receiver", "amount", "currency", "reference", "metadata", "balancing",
+  ]
+  package var accounts: [AccountKey] { [sender, receiver] }
+  package var asPayment: PaymentOperation? { self }
+  var isPlain: Bool { balancing == nil && metadata == nil && sender.currency.isNarrow(minorUnits) }
+
+  package var rights: [OperationRight] {
+    let pay = OperationRight(role: .pay, account: sender.name, field: "sender")
+    guard balancing == .receiver || balancing == .both else { return [pay] }
+    // The amount that moves discloses the receiver's balance.
+    return [pay, OperationRight(role: .readBalances, account: receiver.name, field: "receiver")]
+  }
+
+  package var asRequested: PaymentOperation {
+    var requested = self
+    if isAll { requested.minorUnits = 1 }
+    return requested
+  }
+
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+    let balancing = try fields.choice("balancing", of: Balancing.allCases, \.name)
+    let isAll = fields.word("amount") == FieldName("all")
+    guard balancing != nil || !isAll else {
+      throw .invalid("amount", "a number; \"all\" needs the field balancing")
+    }
+    var amount = fields.given("amount").map { $0.digits ?? [] }
+    let isZero =
+      fields.isMember && fields.word("type") == FieldName(Self.name)
+      && amount.map { Amount.isZero($0.span.bytes) } == true
+    if isAll || isZero {
+      let currency = try fields.currency(rules: rules)
+      amount = Amount.formatted(
+        minorUnits: isAll ? rules.amountLimit(currency) : 1, exponent: currency.exponent)
+    }
+    let request = PaymentRequest(
+      amount: amount,
+      sender: try fields.text("sender"), receiver: try fields.text("receiver"),
+      currency: try fields.text("currency"), reference: try fields.text("reference"))
+    do throws(PaymentProblem) {
+      self.init(
+        try PaymentDraft(validating: request, rules: rules) { TransactionID(high: 0, low: 0) })
+    } catch {
+      throw .payment(error)
+    }
+    (self.balancing, self.isAll) = (balancing, isAll)
+    if isZero { minorUnits = 0 }
+    metadata = try fields.givenMetadata()
+  }
+
+  static func step(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
+    -> OperationStep
+  {
+    try step(.pay, from: &reader, in: bytes)
+  }
+
+  /// Reads the fields, which a hold has too.
+  static func step(
+    _ action: OperationStep.Action, from reader: inout ByteReader, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> OperationStep {
+    let start = reader.offset
+    var step = OperationStep(action)
+    step.currency = try reader.currency(in: bytes)
+    (step.sender, step.receiver) = (try reader.name(in: bytes), try reader.name(in: bytes))
+    step.minorUnits = try reader.varint128(in: bytes)
+    step.balancing = Balancing(
+      rawValue: try reader.choice(upTo: Balancing.both.rawValue, in: bytes))
+    step.isAll = try reader.isPresent(in: bytes)
+    step.reference = try reader.reference(in: bytes)
+    step.metadata = try Metadata.check(&reader, in: bytes)
+    let least: Int128 = action == .pay && !step.isAll ? 0 : 1
+    guard (least...Amount.minorUnitsMax).contains(step.minorUnits),
+      step.balancing != nil || !step.isAll
+    else { throw .invalidField("operation.payment", offset: start) }
+    return step
+  }
+
+  /// Copies a payment or a hold out of its record.
+  package init(_ step: OperationStep, in bytes: borrowing RawSpan) {
+    sender = AccountKey(name: step.sender.array(in: bytes), currency: step.currency)
+    receiver = AccountKey(name: step.receiver.array(in: bytes), currency: step.currency)
+    (minorUnits, balancing, isAll) = (step.minorUnits, step.balancing, step.isAll)
+    (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
+  }
+
+  package func encode(into writer: inout ByteWriter) {
+    writer.account(sender)
+    writer.text(receiver.name)
+    writer.varint128(minorUnits)
+    writer.integer(balancing?.rawValue ?? 0)
+    writer.integer(UInt8(isAll ? 1 : 0))
+    writer.optional(reference) { $0.text($1) }
+    (metadata ?? Metadata()).encode(into: &writer)
+  }
+
+  /// The payment with an id, and with `moved` minor units if that is not nil.
+  func draft(id: TransactionID, moved: Int128?) -> PaymentDraft {
+    PaymentDraft(
+      id: id, amountMinorUnits: moved ?? minorUnits, currency: sender.currency,
+      sender: sender.name, receiver: receiver.name, reference: reference)
+  }
+
+  package var text: String {
+    let amount = Amount.text(minorUnits: minorUnits, currency: sender.currency)
+    return "\(ReportText.safe(sender.name)) pays \(ReportText.safe(receiver.name)) "
+      + (balancing == nil ? "" : "at most ") + "\(amount) \(sender.currency.code)"
+  }
+
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
+    json.member("sender", utf8: sender.name)
+    json.member("receiver", utf8: receiver.name)
+    json.key("amount")
+    json.amount(shown.moved ?? minorUnits, sender.currency, as: shown.amounts)
+    json.key("currency")
+    json.string(sender.currency.appendCode)
+    json.member("reference", utf8: reference)
+    if let balancing {
+      json.member("balancing", balancing.name)
+    }
+    metadata?.write(to: &json)
+  }
+
+  package static var samples: [PaymentOperation] {
+    var sweep = PaymentOperation(
+      sender: AccountKey(name: Array("alice".utf8), currency: .usd),
+      receiver: AccountKey(name: Array("bob".utf8), currency: .usd), minorUnits: 15_075)
+    var noted = sweep
+    (sweep.balancing, sweep.isAll) = (.both, true)
+    (noted.reference, noted.metadata) = (Array("rent".utf8), Metadata.sample)
+    let wide = PaymentOperation(
+      sender: AccountKey(name: sweep.sender.name, currency: .wideSample),
+      receiver: AccountKey(name: sweep.receiver.name, currency: .wideSample),
+      minorUnits: Amount.minorUnitsMax)
+    return [sweep, noted, wide]
+  }
+}
+
+extension Currency {
+  /// A sample for fuzzing.
+  package static let wideSample = Currency(code: "WETH_2".utf8, exponent: 18) ?? .usd
+}

@@ -1,0 +1,79 @@
+package import Bytes
+package import PlainText
+
+/// Moves money back along a payment, a capture, or the members of a group that are one of these.
+/// All refunds of one original together never exceed it.
+///
+/// Record: the original's name with the metadata; the amount and the reference, each after u8 1, or
+/// u8 0.
+package struct RefundOperation {
+  /// The original.
+  package let payment: StepName
+  /// Nil for all that remains.
+  package var amount: DecimalAmount?
+  /// Free text; never empty.
+  package var reference: [UInt8]?
+  /// Never empty.
+  package var metadata: Metadata?
+
+  /// Refunds all that remains.
+  package init(_ payment: StepName) { self.payment = payment }
+}
+
+extension RefundOperation: MoneyOperation {
+  package static var kind: EventKind { .refund }
+  package static var name: String { StepType.refund.name }
+  package static let fieldNames = ["payment", "member", "amount", "reference", "metadata"]
+  package var references: [OperationReference] { [.init(name: payment, mayBePayment: true)] }
+
+  /// Without a member and an amount, it may refund a whole group.
+  package var stepCountMax: Int {
+    payment.member == nil && amount == nil ? GroupOperation.memberCountMax : 1
+  }
+
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+    payment = try StepName("payment", of: fields)
+    (amount, reference) = (try fields.decimalAmount(), try fields.reference())
+    metadata = try fields.givenMetadata()
+  }
+
+  init(_ step: OperationStep, in bytes: borrowing RawSpan) {
+    (payment, amount) = (StepName(step, in: bytes), step.part)
+    (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
+  }
+
+  static func step(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan
+  ) throws(DecodeError) -> OperationStep {
+    var step = try StepName.step(.refund, from: &reader, in: bytes)
+    guard step.reference.isEmpty else {
+      throw .invalidField("operation.refund", offset: reader.offset)
+    }
+    if try reader.isPresent(in: bytes) { step.part = try DecimalAmount(from: &reader, in: bytes) }
+    step.reference = try reader.reference(in: bytes)
+    return step
+  }
+
+  package func encode(into writer: inout ByteWriter) {
+    payment.encode(reference: nil, metadata, into: &writer)
+    writer.optional(amount) { $1.encode(into: &$0) }
+    writer.optional(reference) { $0.text($1) }
+  }
+
+  package var text: String { "refund \(amount?.text ?? "the rest") of \(payment.text)" }
+
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
+    payment.write("payment", to: &json)
+    if shown.steps.isEmpty { amount?.write(to: &json, as: shown.amounts) }
+    json.members(ofSteps: shown.steps, as: shown.amounts)
+    json.member("reference", utf8: reference)
+    metadata?.write(to: &json)
+  }
+
+  package static var samples: [RefundOperation] {
+    var samples = StepName.samples.map { RefundOperation($0) }
+    samples[1].amount = DecimalAmount(minorUnits: 500, decimals: 2)
+    (samples[1].reference, samples[1].metadata) = (Array("returned".utf8), Metadata.sample)
+    return samples
+  }
+}

@@ -1,0 +1,59 @@
+package import Bytes
+package import PlainText
+
+/// Ends a hold, and releases all that remains of it, also between frozen accounts.
+///
+/// Record: the hold's name with the texts.
+package struct VoidOperation {
+  /// The hold.
+  package let hold: StepName
+  /// Free text; never empty.
+  package var reference: [UInt8]?
+  /// Never empty.
+  package var metadata: Metadata?
+
+  /// Voids this hold.
+  package init(_ hold: StepName) { self.hold = hold }
+}
+
+extension VoidOperation: MoneyOperation {
+  package static var kind: EventKind { .void }
+  package static var name: String { StepType.void.name }
+  package static let fieldNames = ["hold", "member", "reference", "metadata"]
+  package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
+
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+    hold = try StepName("hold", of: fields)
+    (reference, metadata) = (try fields.reference(), try fields.givenMetadata())
+  }
+
+  init(_ step: OperationStep, in bytes: borrowing RawSpan) {
+    hold = StepName(step, in: bytes)
+    (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
+  }
+
+  static func step(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
+    -> OperationStep
+  {
+    try StepName.step(.void, from: &reader, in: bytes)
+  }
+
+  package func encode(into writer: inout ByteWriter) {
+    hold.encode(reference: reference, metadata, into: &writer)
+  }
+
+  package var text: String { "void \(hold.text)" }
+
+  package func write(to json: inout JSONWriter, _ shown: ShownFields) {
+    hold.write("hold", to: &json)
+    json.members(ofSteps: shown.steps, as: shown.amounts)
+    json.member("reference", utf8: reference)
+    metadata?.write(to: &json)
+  }
+
+  package static var samples: [VoidOperation] {
+    var samples = StepName.samples.map { VoidOperation($0) }
+    samples[1].reference = Array("cancelled".utf8)
+    return samples
+  }
+}

@@ -1,0 +1,100 @@
+import Bytes
+import CommandKit
+import NIOCore
+import PlainText
+
+/// The fields of a node's `GET /status` answer that the benchmarks use.
+struct NodeState: Equatable, Sendable {
+  var isLeader = false
+  var hasLeader = false
+  var term: UInt64 = 0
+  var transactionCount: UInt64 = 0
+
+  /// Parses the body of the answer. Nil if it is not valid or lacks a field.
+  init?(json: [UInt8]) {
+    guard let status = try? JSONDocument(parsing: json),
+      let leader = status["leader"],
+      let leads = status["is_leader"]?.bool, let term = status["term"]?.integer,
+      let count = status["transaction_count"]?.integer
+    else { return nil }
+    (isLeader, hasLeader, self.term, transactionCount) = (
+      leads, leader != .null, UInt64(clamping: term), UInt64(clamping: count)
+    )
+  }
+
+  /// The greatest value of a metric without labels among the nodes.
+  static func greatest(
+    _ metric: String, of nodes: [NodeAddress], on group: any EventLoopGroup
+  ) async throws -> Double {
+    var greatest = 0.0
+    for node in nodes {
+      let (_, body) = try await get("/metrics", from: node, on: group.next())
+      let line = String(decoding: body, as: UTF8.self).split(separator: "\n")
+        .first { $0.hasPrefix(metric + " ") }
+      guard let value = line?.split(separator: " ").last.flatMap({ Double($0) }) else {
+        throw CommandFailure(.refused, "\(node.url) has no metric \(metric).")
+      }
+      greatest = max(greatest, value)
+    }
+    return greatest
+  }
+
+  /// Asks a node.
+  static func ask(_ address: NodeAddress, on group: any EventLoopGroup) async throws -> NodeState {
+    let (status, body): (Int, [UInt8])
+    do { (status, body) = try await get("/status", from: address, on: group.next()) } catch {
+      throw CommandFailure(.refused, "\(address.url) does not answer GET /status: \(error)")
+    }
+    guard status == 200, let state = NodeState(json: body) else {
+      throw CommandFailure(
+        .refused, "\(address.url) answers GET /status with \(status), which cannot be read.")
+    }
+    return state
+  }
+
+  /// Waits until a node takes payments: `GET /readyz`, asked again and again.
+  static func untilReady(_ address: NodeAddress, on group: any EventLoopGroup) async throws {
+    let deadline = ContinuousClock.now + .seconds(600)
+    while ContinuousClock.now < deadline {
+      if let (status, _) = try? await get("/readyz", from: address, on: group.next()), status == 200
+      {
+        return
+      }
+      try await Task.sleep(for: .milliseconds(2))
+    }
+    throw CommandFailure(.refused, "\(address.url) is not ready after 600 s.")
+  }
+
+  /// Requests the states of several nodes, one after the other.
+  static func ask(
+    _ addresses: [NodeAddress], on group: any EventLoopGroup
+  ) async throws -> [NodeState] {
+    var states: [NodeState] = []
+    for address in addresses { states.append(try await ask(address, on: group)) }
+    return states
+  }
+
+  /// The states once all nodes have applied the same number of payments, or after 10 seconds.
+  static func settled(
+    _ addresses: [NodeAddress], on group: any EventLoopGroup
+  ) async throws -> [NodeState] {
+    let deadline = ContinuousClock.now + .seconds(10)
+    while true {
+      let states = try await ask(addresses, on: group)
+      let isEqual = states.allSatisfy { $0.transactionCount == states[0].transactionCount }
+      if isEqual || ContinuousClock.now > deadline { return states }
+      try await Task.sleep(for: .milliseconds(50))
+    }
+  }
+}
+
+/// Sends a GET request on a new connection. The answer must arrive within 5 seconds.
+private func get(
+  _ path: String, from address: NodeAddress, on loop: any EventLoop
+) async throws -> (status: Int, body: [UInt8]) {
+  let connection = try await RequestConnection.open(address, on: loop)
+  defer { connection.close() }
+  let text = "GET \(path) HTTP/1.1\r\nHost: \(address.authority)\r\nConnection: close\r\n\r\n"
+  let answer = try await connection.ask(ByteBuffer(string: text), within: .seconds(5))
+  return (answer.status, answer.body)
+}

@@ -1,0 +1,91 @@
+import Books
+import Bytes
+import HybridTime
+import Ledger
+
+/// Where the entries of an account with certain dates may be. It is all that a statement needs of
+/// the index, so the snapshot is closed before the entries are read.
+struct DatedEntries: Sendable {
+  private let key: AccountKey
+  private let days: Range<Day>
+  let state: StoreState
+  let sums: PeriodSums
+  /// The numbers of the entries that were made on about these days, or displaced into them.
+  let numbers: [Range<UInt64>]
+  /// Whether further displaced entries were left out.
+  let isCut: Bool
+
+  var count: Int { numbers.reduce(0) { $0 + $1.count } }
+
+  /// Finds those after an event. If it leaves any out, it has more than `countMax`.
+  init(
+    of key: AccountKey, in days: Range<Day>, after: EventSequence = .zero, countMax: Int,
+    _ store: StoreSnapshot, _ node: NodeResources
+  ) async throws(HTTPProblem) {
+    let (sums, displaced) = try await node.index.read(store) {
+      (
+        try store.sums(of: key, in: days.lowerBound...days.upperBound + -1),
+        try store.displaced(of: key, in: days, after: after, countMax: countMax + 1)
+      )
+    }
+    (self.key, self.days, self.sums, state) = (key, days, sums, store.state)
+    isCut = displaced.count > countMax
+    let (times, usual) = (try await node.withLedger { $0.times }, usualTimes(of: days))
+    let near: ClosedRange<EventSequence>? = try await node.readFiles(isLong: true) { _ in
+      try times?.events(from: usual.lowerBound, to: usual.upperBound)
+    }
+    var ranges = displaced.filter { near?.contains($0) != true }.map { $0...$0 }
+    let last: EventSequence = isCut ? displaced[countMax] : state.sequence
+    if let near, after < last, near.overlaps(after.next...last) {
+      ranges.append(near.clamped(to: after.next...last))
+    }
+    ranges.sort { $0.lowerBound < $1.lowerBound }
+    var found: [Range<UInt64>] = []
+    for start in stride(from: 0, to: ranges.count, by: 4096) {
+      let events: [EventSequence] = ranges[start...].prefix(4096)
+        .flatMap { [EventSequence($0.lowerBound.rawValue - 1), $0.upperBound] }
+      let ends: [UInt64] = try await node.sums(of: key, after: events).map { $0.entryCount + 1 }
+      for place in stride(from: 0, to: ends.count, by: 2) {
+        let joined: Range<UInt64>? = found.last?.upperBound == ends[place] ? found.popLast() : nil
+        found.append((joined?.lowerBound ?? ends[place])..<ends[place + 1])
+      }
+    }
+    numbers = found
+  }
+
+  /// Those of some entries that moved money on the days. Throws if they are too many.
+  func read(
+    _ numbers: some Sequence<UInt64>, _ node: NodeResources
+  ) async throws(HTTPProblem) -> [BookEntry] {
+    var (rest, all) = (numbers.makeIterator(), [BookEntry]())
+    while case let part = (0..<Endpoint.statementPartCount).compactMap({ _ in rest.next() }),
+      !part.isEmpty
+    {
+      let found: [LoggedEntry] = try await node.entries(part, of: key).filter {
+        $0.named.entry.type.movesMoney && days.contains($0.logged.day(in: state.calendar))
+      }
+      for item in try await node.withOriginalReferences(found) {
+        all.append(BookEntry(item))
+        all[all.count - 1].takeDate(from: state.calendar)
+      }
+      guard all.count <= Endpoint.statementCountMax else { throw .statementTooLong }
+    }
+    return all
+  }
+
+  func statement(_ node: NodeResources) async throws(HTTPProblem) -> Statement {
+    let statement: Statement = Statement(
+      of: key, days: days, isFinal: state.calendar.closing(of: days.upperBound + -1) != nil,
+      opening: sums.opening, try await read(numbers.joined(), node))
+    if statement.closing.balance != sums.closing {
+      try await node.index.read(nil) { throw StoreDamage() }
+    }
+    return statement
+  }
+}
+
+extension LoggedOperation {
+  fileprivate func day(in calendar: BookCalendar) -> Day {
+    operation.valueDate ?? calendar.day(of: sequence, time: stamp.correctedNanoseconds)
+  }
+}

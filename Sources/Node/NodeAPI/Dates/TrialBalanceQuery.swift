@@ -1,0 +1,151 @@
+import Books
+import Bytes
+import Ledger
+import Synchronization
+
+/// A request for a page of the trial balance.
+struct TrialBalanceQuery: Sendable {
+  static let parameters = ["from", "through", "prefix", "depth", "currency", "limit", "cursor"]
+  static let limitMax = 10_000
+  /// Most events that may have followed the first page when a later one is asked for.
+  private static let undoneCountMax: UInt64 = 1_000_000
+
+  /// All that the totals depend on.
+  struct TotalsKey: Equatable, Sendable {
+    let sequence: UInt64
+    let period: ClosedRange<Day>
+    let currency: Currency?
+    let prefixes: [[UInt8]]
+  }
+
+  private let period: ClosedRange<Day>
+  private let prefixes: [[UInt8]]
+  private let depth: Int?
+  private let currency: Currency?
+  private let limit: Int
+  /// 32 bits of a digest of the filters.
+  private let mark: UInt32
+  /// The event of the first page, and the last row so far.
+  private var cursor: (sequence: EventSequence, last: AccountKey)?
+
+  /// `today`: the end of the period if the query has none.
+  init(_ request: EndpointRequest, currency: Currency?, today: Day) throws(HTTPProblem) {
+    let query = request.query
+    let (from, through) = (try query.day("from") ?? .first, try query.day("through"))
+    (self.currency, prefixes) = (currency, request.party.prefixes(within: query["prefix"] ?? []))
+    depth = try query.integer("depth", in: 1...NameText.nameScalarCountMax)
+    limit = try query.limit(default: 1000, max: Self.limitMax)
+    var filters = TransactionQuery()
+    filters.account = prefixes.flatMap { $0 + [0] } + "\(depth ?? 0) \(currency?.code ?? "")".utf8
+    (filters.fromNanoseconds, filters.toNanoseconds) = (from.start, through?.start)
+    mark = filters.filterMark
+    var end = through ?? max(today, from)
+    if let parts = query["cursor"]?.split(separator: UInt8(ascii: "_"), maxSplits: 2).map(
+      Array.init)
+    {
+      guard parts.count == 3, let (sequence, given) = CursorText.position(parts[0]),
+        let day = Day(text: parts[1]), let last = CursorText.accountKey(parts[2])
+      else { throw .badCursor }
+      guard given == mark, day == through ?? day else { throw .otherList }
+      (cursor, end) = ((sequence, last), day)
+    }
+    guard from <= end else { throw .parameter("from", "from must not be after through") }
+    period = from...end
+  }
+
+  /// The page, and the cursor of the next one.
+  func page(of store: StoreSnapshot, _ index: BookIndex, ledger: String?) async throws(HTTPProblem)
+    -> (
+      TrialBalance, cursor: String?
+    )
+  {
+    let sequence = cursor?.sequence ?? store.state.sequence
+    guard sequence <= store.state.sequence else { throw .badCursor }
+    var page = TrialBalance(of: period)
+    page.describe(at: sequence, by: store.state.calendar)
+    (page.ledger, page.depth, page.currency) = (ledger, depth, currency?.code)
+    page.prefixes = prefixes.map { String(decoding: $0, as: UTF8.self) }
+    let undone = page.closedBy == nil ? try await undone(after: sequence, store.state, index) : [:]
+    let key: TotalsKey = TotalsKey(
+      sequence: page.closedBy?.sequence ?? page.sequence, period: period, currency: currency,
+      prefixes: prefixes)
+    let known = index.totals.withLock { $0.first { $0.key == key }?.rows }
+    let (rows, totals) = try await index.read(store) { try read(store, undone, totals: known) }
+    if known == nil { index.totals.withLock { $0 = $0.suffix(15) + [(key, totals)] } }
+    (page.rows, page.totals) = (Array(rows.prefix(limit)), totals)
+    guard rows.count > limit else { return (page, nil) }
+    let parts = [
+      CursorText.text(sequence, mark), period.upperBound.description,
+      CursorText.text(rows[limit - 1].key),
+    ]
+    return (page, parts.joined(separator: "_"))
+  }
+
+  /// What takes back the events that the store has after the first page. So any node can go on.
+  private func undone(after sequence: EventSequence, _ state: StoreState, _ index: BookIndex)
+    async throws(HTTPProblem) -> [AccountKey: PeriodSums]
+  {
+    guard state.redated <= sequence,
+      state.sequence.rawValue - sequence.rawValue <= Self.undoneCountMax
+    else { throw .cursorExpired }
+    var undone: [AccountKey: PeriodSums] = [:]
+    do {
+      try await index.forEachWindow(after: sequence, through: state.sequence) { events in
+        for event in events {
+          let day = event.day(in: state.calendar)
+          for step in event.steps where day <= period.upperBound {
+            let units = -step.entry.minorUnits
+            undone[step.sender, default: PeriodSums()].add(
+              received: 0, sent: units, on: day, in: period)
+            undone[step.receiver, default: PeriodSums()].add(
+              received: units, sent: 0, on: day, in: period)
+          }
+        }
+      }
+    } catch { throw HTTPProblem(error as? ReadProblem ?? .stopping) }
+    return undone
+  }
+
+  /// More than ``limit`` rows if there are. Without `totals`, it reads all accounts for them.
+  private func read(
+    _ store: StoreSnapshot, _ undone: [AccountKey: PeriodSums], totals known: [TrialBalance.Row]?
+  )
+    throws -> (rows: [TrialBalance.Row], totals: [TrialBalance.Row])
+  {
+    var (rows, totals) = (RowCollector(depth: depth), RowCollector(depth: 0))
+    let first = cursor?.last.name ?? []
+    var passedCount: Int {
+      cursor.map { last in rows.rows.prefix { $0.key <= last.last }.count } ?? 0
+    }
+    var isFull = false
+    for prefix in prefixes where !isFull || known == nil {
+      try store.forEachAccount(prefix: prefix, from: known == nil ? [] : first, in: period) {
+        key, stored in
+        guard currency ?? key.currency == key.currency else { return true }
+        var sums = stored
+        if !undone.isEmpty, let change = undone[key] { sums.add(change) }
+        if known == nil { totals.take(key, sums) }
+        if !isFull, !key.name.lexicographicallyPrecedes(first) {
+          rows.take(key, sums)
+          isFull = rows.rows.count > limit && rows.rows.count - passedCount > limit
+        }
+        return !isFull || known == nil
+      }
+    }
+    if !isFull { rows.finish() }
+    totals.finish()
+    // SQLite would not notice a lost row.
+    guard
+      prefixes != [[]] || totals.rows.allSatisfy({ $0.sums.opening == 0 && $0.sums.closing == 0 })
+    else {
+      throw StoreDamage()
+    }
+    return (Array(rows.rows.dropFirst(passedCount)), known ?? totals.rows)
+  }
+}
+
+extension HTTPProblem {
+  static let cursorExpired: HTTPProblem = HTTPProblem(
+    409, "cursor_expired", "Too much has changed since the first page; begin again without cursor",
+    field: "cursor")
+}

@@ -1,0 +1,215 @@
+import Bytes
+import HybridTime
+import PlainText
+import Ledger
+
+/// The text of some events for one reader of the feed.
+struct FeedPage: Sendable {
+  /// What a reader asks for, besides its position.
+  struct Request: Sendable {
+    static let limitDefault = 1000
+    static let limitMax = 10_000
+
+    let filter: FeedFilter
+    /// Whose entries it gets; nil for none.
+    let balances: RequestParty?
+    /// Whose members of groups it sees.
+    let viewer: RequestParty
+    /// Whether it has asked for no entries. Groups and refunds then list their steps.
+    let listsSteps: Bool
+    /// Most events.
+    let limit: Int
+    /// Whether it reads server-sent events.
+    let isStream: Bool
+    /// Whether the ids of these are positions, instead of sequences.
+    let hasMarkedIDs: Bool
+
+    /// The accounts whose events it gets, and those of them whose entries it gets, as prefixes.
+    var rights: [[[UInt8]]] {
+      [filter.scope, filter.scope.flatMap { balances?.prefixes(within: $0) ?? [] }]
+    }
+
+    /// The id of a server-sent event.
+    func id(_ position: EventPosition) -> String {
+      hasMarkedIDs ? position.description : String(position.sequence.rawValue)
+    }
+  }
+
+  /// A page ends with the event after which its text may have so many bytes. Usual texts take half
+  /// of that.
+  private static let byteCountMax = (page: 6 << 20, stream: 1 << 20)
+  /// Most events that one page passes.
+  private static let passedCountMax: UInt64 = 200_000
+  /// The same for the text that one thread writes at once.
+  private static let partByteCountMax = 512 << 10
+
+  let request: Request
+  /// The text of its events.
+  private var parts: [[UInt8]] = []
+  /// The position after each event.
+  private var positions: [EventPosition] = []
+  /// Most bytes that this can have.
+  private var byteCount = 0
+  private(set) var count = 0
+  private(set) var position: FeedPosition
+  /// Whether it has reached the end of the log.
+  private(set) var isAtEnd: Bool
+
+  /// A page without events.
+  init(_ request: Request, at position: FeedPosition, isAtEnd: Bool = false) {
+    (self.request, self.position, self.isAtEnd) = (request, position, isAtEnd)
+  }
+
+  private var isFull: Bool {
+    count >= request.limit
+      || byteCount >= (request.isStream ? Self.byteCountMax.stream : Self.byteCountMax.page)
+  }
+
+  /// Adds events until it is full, or the log ends at `end`. Their text is written meanwhile, below
+  /// the priority of payments.
+  mutating func read(
+    through end: AppliedEnd, from feed: Feed, text: AnswerText
+  ) async throws(ReadProblem) {
+    let (start, deadline) = (position.next, ContinuousClock.now + .seconds(3))
+    // A reader without entries adds nothing to sums, so it must not pass any on.
+    let addsUp = request.balances != nil
+    var sums = addsUp ? feed.takeSums(after: start) : RunningSums(after: start)
+    var texts: [Task<[UInt8], any Error>] = []
+    while !isFull, !isAtEnd, position.next.rawValue - start.rawValue < Self.passedCountMax {
+      let window = try await feed.window(after: position.next, through: end)
+      // Another reader's window may end later than this reader's rights are known.
+      let rest = window.events(after: position.next, through: end.sequence)
+      let passing = select(from: rest)
+      let events = rest.prefix(passing.count)
+      let bare = try await sums.settle(events, passing: passing, for: request.balances, feed.node)
+      let settled = addsUp ? await feed.node.withFaultyAccounts(bare) : bare
+      if !settled.isEmpty {
+        let marked = settled.compactMap(\.sequence).map {
+          EventPosition($0, mark: window.mark(of: $0))
+        }
+        positions += marked
+        texts.append(
+          Task { [request] in
+            try await feed.node.readFiles(isLong: true) { _ in
+              var json = JSONWriter(capacity: (request.listsSteps ? 640 : 1600) * settled.count)
+              for (one, position) in zip(settled, marked) {
+                if request.isStream { json.prefix("id: \(request.id(position))\ndata: ") }
+                Self.write(one, request, text, to: &json)
+              }
+              return json.bytes
+            }
+          })
+      }
+      let isWhole = events.count == rest.count
+      let last =
+        isWhole
+        ? min(window.end.sequence, end.sequence) : events.last?.logged.sequence ?? position.next
+      isAtEnd = isWhole && last >= end.sequence
+      if !isAtEnd, last == position.next { try await Feed.awaitDisk(until: deadline) }
+      if window.end.index > .zero { window.move(&position, to: last) }
+    }
+    sums.sequence = position.next
+    if addsUp, !isAtEnd { feed.keep(sums) }
+    do { for text in texts { parts.append(try await text.value) } } catch { throw .stopping }
+  }
+
+  /// Takes the next events for one part. Returns for each whether it passes the filter.
+  private mutating func select(from events: ArraySlice<FeedEvent>) -> [Bool] {
+    var passing: [Bool] = []
+    let end = byteCount + Self.partByteCountMax
+    for event in events {
+      guard !isFull, byteCount < end else { break }
+      passing.append(request.filter.passes(event))
+      guard passing.last == true else { continue }
+      count += 1
+      byteCount += event.textByteCountMax(hasEntries: request.balances != nil)
+    }
+    return passing
+  }
+
+  private static func write(
+    _ settled: SettledOperation, _ request: Request, _ text: AnswerText, to json: inout JSONWriter
+  ) {
+    json.beginObject()
+    let hidden =
+      settled.expired == nil
+      ? HiddenParts(of: settled.operation, steps: settled.steps, from: request.viewer)
+      : HiddenParts()
+    text.members(of: settled, for: request.balances, hiding: hidden, into: &json)
+    if request.listsSteps, settled.expired == nil,
+      [.group, .refund].contains(type(of: settled.operation.content).kind)
+    {
+      json.steps(settled.steps, of: settled.operation, hiding: hidden)
+    }
+    json.endObject()
+    if request.isStream { json.endEvent() }
+  }
+
+  private var watermark: JSONMembers? {
+    let time = position.watermark
+    return time == .zero
+      ? nil : ["era": time.era, "wall": String(time.wallNanoseconds), "logical": time.logical]
+  }
+
+  /// The body of the answer.
+  func body(markedIDsAfter: EventSequence?) -> [UInt8] {
+    JSONWriter.object(capacity: parts.reduce(512 + 40 * count) { $0 + $1.count + 1 }) { json in
+      json.member("events", list: parts) { $0.verbatim($1) }
+      json.member("position", position.marked.description)
+      json.member("positions", list: positions) { $0.string($1.description) }
+      let rights = request.rights.map { $0.map { String(decoding: $0, as: UTF8.self) } }
+      json.key("rights")
+      json.value(["events": rights[0], "entries": rights[1]] as JSONMembers)
+      json.key("position_ids_after")
+      json.value(markedIDsAfter?.rawValue)
+      json.member("next", position.next.rawValue)
+      json.key("watermark")
+      json.value(watermark)
+    }
+  }
+
+  /// The next piece of a stream. It has an event `progress` if it has no other, or if
+  /// `isProgressDue`.
+  func piece(isProgressDue: Bool = false) -> [UInt8] {
+    var json = JSONWriter(capacity: 0)
+    if count == 0 || isProgressDue {
+      json.prefix("id: \(request.id(position.marked))\nevent: progress\ndata: ")
+      json.value(
+        [
+          "next": position.next.rawValue, "watermark": watermark,
+          "position": position.marked.description,
+        ] as JSONMembers)
+      json.endEvent()
+    }
+    return parts.reduce(into: []) { $0 += $1 } + json.bytes
+  }
+}
+
+extension JSONWriter {
+  /// Ends a server-sent event.
+  mutating func endEvent() {
+    endLine()
+    endLine()
+  }
+
+  /// Writes the member `steps`.
+  fileprivate mutating func steps(
+    _ steps: [NamedEntry], of operation: ClientOperation, hiding parts: HiddenParts
+  ) {
+    key("steps")
+    beginArray()
+    for step in steps {
+      guard !parts.hides(step) else {
+        hidden()
+        continue
+      }
+      beginObject()
+      member("type", step.entry.type.name)
+      member("member", step.entry.step?.member)
+      members(ofSteps: [step], as: .text)
+      member("reference", utf8: operation.reference(member: step.entry.step?.member))
+      endObject()
+    }
+    endArray()
+  }
+}

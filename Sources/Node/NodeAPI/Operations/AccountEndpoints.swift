@@ -1,0 +1,277 @@
+import Bytes
+import PlainText
+import Ledger
+
+extension Endpoint {
+  /// Endpoints that read accounts. Those with a suffix come first: a name may contain slashes.
+  static let accounts = [
+    Endpoint(
+      "GET", "/v1/accounts/{account}/entries", for: [.readBalances],
+      "lists the entries of an account",
+      parameters: EntriesQuery.parameters + [ReadConsistency.parameter], entries),
+    Endpoint(
+      "GET", "/v1/accounts/{account}/statement", for: [.readBalances],
+      "returns the statement of an account for a period",
+      parameters: ["currency", "from", "to", "dates", "format", ReadConsistency.parameter],
+      statement),
+    Endpoint(
+      "GET", "/v1/accounts/{account}", for: [.readBalances],
+      "reports an account, now or in the past",
+      parameters: ["currency", "at_sequence", "at", "on", "nearest", ReadConsistency.parameter],
+      account),
+    Endpoint(
+      "GET", "/v1/accounts", for: [.readBalances], "lists accounts",
+      parameters: AccountSearch.parameters + [ReadConsistency.parameter], list),
+    Endpoint(
+      "GET", "/v1/totals", for: [.readBalances], "adds up the accounts with a prefix",
+      parameters: ["prefix", ReadConsistency.parameter], totals),
+    Endpoint(
+      "GET", "/v1/branches", for: [.readBalances],
+      "lists the names that continue a prefix up to the next /, with their totals",
+      parameters: ["prefix", "limit", "cursor", ReadConsistency.parameter], branches),
+    Endpoint(
+      "GET", "/v1/currencies", for: AccessRole.allCases, "lists the currencies",
+      parameters: [ReadConsistency.parameter], currencies),
+  ]
+
+  @Sendable private static func account(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    let (sequence, time) = (try request.query.sequence("at_sequence"), try request.query.time("at"))
+    guard sequence == nil || time == nil else {
+      throw .parameter("at", "Give at or at_sequence, not both")
+    }
+    let day = try request.query.day("on")
+    guard day == nil || sequence == nil && time == nil else {
+      throw .parameter("on", "Give on without at and at_sequence")
+    }
+    let (key, state) = try await node.account(named: request)
+    if let day { return try await node.sums(of: key, on: day) }
+    if let sequence { return try await node.sums(of: key, after: sequence) }
+    if let time { return try await node.balance(of: key, at: time) }
+    let metadata = try await node.metadata(of: [(key, state)], isLong: false)
+    var json = JSONWriter(capacity: 512)
+    json.account(key, state, metadata[0])
+    return HTTPAnswer(200, json.bytes)
+  }
+
+  @Sendable private static func list(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    let search = try await AccountSearch(request, node)
+    try await node.confirm(request.query)
+    return try await search.answer(node) { page, metadata in
+      JSONWriter.object(capacity: 320 * page.accounts.count) { json in
+        json.key("accounts")
+        json.beginArray()
+        for (account, metadata) in zip(page.accounts, metadata) {
+          json.account(account.key, account.state, metadata)
+        }
+        json.endArray()
+        json.key("next_cursor")
+        json.optional(page.next) { $0.string(CursorText.text($1)) }
+      }
+    }
+  }
+
+  @Sendable private static func totals(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    let prefixes = request.party.prefixes(within: request.query["prefix"] ?? [])
+    try await node.confirm(request.query)
+    return try await node.page { () async throws(HTTPProblem) in
+      let totals = try await node.withLedger(isLong: true) { $0.totals(prefixes: prefixes) }
+      return {
+        JSONWriter.object(capacity: 256) { json in
+          json.member(totals: totals)
+        }
+      }
+    }
+  }
+
+  @Sendable private static func branches(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    let (query, prefix) = (request.query, request.query["prefix"] ?? [])
+    let limit = try query.limit(default: 100, max: 1000)
+    let allowed = request.party.prefixes(within: prefix)
+    let cursor = query["cursor"].flatMap(CursorText.account)
+    guard cursor != nil || query["cursor"] == nil else { throw .badCursor }
+    try await node.confirm(query)
+    return try await node.page { () async throws(HTTPProblem) in
+      do throws(ReadProblem) { try await node.accounts.arrangeAccounts() } catch {
+        throw HTTPProblem(error)
+      }
+      let page = try await node.withLedger(isLong: true) {
+        $0.branches(of: prefix, within: allowed, after: cursor, limit: limit)
+      }
+      return {
+        JSONWriter.object(capacity: 256 * page.branches.count) { json in
+          json.key("branches")
+          json.beginArray()
+          for branch in page.branches {
+            json.beginObject()
+            json.member("name", utf8: branch.name)
+            json.member("is_account", branch.isAccount)
+            json.member(totals: branch.totals)
+            json.endObject()
+          }
+          json.endArray()
+          json.key("next_cursor")
+          json.optional(page.next) { $0.string(CursorText.text(account: $1)) }
+        }
+      }
+    }
+  }
+
+  @Sendable private static func currencies(
+    _ request: EndpointRequest, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    try await node.confirm(request.query)
+    let fixed = try await node.withLedger { $0.currencies }
+    let (used, standard) = (Set(fixed.map(\.code)), Set(Currency.allActive.map(\.code)))
+    let all = (fixed + Currency.allActive.filter { !used.contains($0.code) }).sorted()
+    let list = all.map { currency -> JSONMembers in
+      [
+        "currency": currency.code, "decimals": currency.exponent,
+        "iso_4217": standard.contains(currency.code), "in_ledger": used.contains(currency.code),
+      ]
+    }
+    return HTTPAnswer(200, ["currencies": list])
+  }
+}
+
+extension NodeResources {
+  /// Confirms a read that is linearizable unless its query says otherwise.
+  func confirm(_ query: QueryText) async throws(HTTPProblem) {
+    try await confirm(query.consistency(default: .linearizable))
+  }
+
+  /// The parameter `currency`; USD if it is absent.
+  func currency(_ query: QueryText) async throws(HTTPProblem) -> Currency {
+    if let currency = rules.currency(query["currency"]) { return currency }
+    try await confirm(query)
+    var rules = rules
+    rules.definedCurrencies = try await withLedger { $0.currencyList }
+    guard let currency = rules.currency(query["currency"]) else {
+      throw HTTPProblem(PaymentProblem.currencyUnknown)
+    }
+    return currency
+  }
+
+  /// The account that a request's path and query name, as it is now.
+  func account(
+    named request: EndpointRequest
+  ) async throws(HTTPProblem) -> (key: AccountKey, state: AccountState) {
+    try await account(Array(request.name.utf8), in: request)
+  }
+
+  /// The same with a name from elsewhere.
+  func account(
+    _ given: [UInt8], in request: EndpointRequest
+  ) async throws(HTTPProblem) -> (key: AccountKey, state: AccountState) {
+    guard let name = try? NameText.accountName(given) else {
+      throw HTTPProblem(
+        400, "account_invalid",
+        "An account has 1 to \(NameText.nameScalarCountMax) characters without control or "
+          + "invisible ones", field: "account")
+    }
+    try request.party.require(name, field: "account")
+    let key = AccountKey(name: name, currency: try await currency(request.query))
+    let wantsNearest = try request.query.choice("nearest", ["false", "true"]) == "true"
+    try await confirm(request.query)
+    let (state, others) = try await withLedger { ledger in
+      let state = ledger.state(of: key)
+      return (state, state == nil ? ledger.currencies(of: name).map(\.code) : [])
+    }
+    guard let state else {
+      var problem = HTTPProblem(
+        404, OutcomeCode.unknownAccount.name,
+        "There is no account \(String(decoding: name, as: UTF8.self)) in \(key.currency.code)"
+          + (others.isEmpty ? "" : "; it has " + others.joined(separator: ", ")),
+        field: others.isEmpty ? "account" : "currency")
+      problem.currencies = others
+      if wantsNearest, others.isEmpty {
+        problem.nearest = try await nearest(to: name, for: request.party)
+      }
+      throw problem
+    }
+    return (key, state)
+  }
+
+  /// A name like this one among the accounts that a client may read.
+  private func nearest(to name: [UInt8], for party: RequestParty) async throws(HTTPProblem)
+    -> [UInt8]?
+  {
+    do { try await accounts.arrangeAccounts() } catch { throw HTTPProblem(error) }
+    let allowed = party.prefixes(within: [])
+    return try await withLedger(isLong: true) { $0.nearestName(to: name, within: allowed) }
+  }
+
+  /// The metadata of accounts, from the log.
+  func metadata(
+    of accounts: [(key: AccountKey, state: AccountState)], isLong: Bool
+  ) async throws(HTTPProblem) -> [Metadata] {
+    let sequences = accounts.map(\.state.terms.metadataSequence)
+    let wanted = Set(sequences).subtracting([.zero]).sorted()
+    guard !wanted.isEmpty else { return sequences.map { _ in Metadata() } }
+    return try await readFiles(isLong: isLong) { reader in
+      var found: [EventSequence: ClientOperation] = [:]
+      for sequence in wanted {
+        found[sequence] = try reader.operation(at: sequence).logged.operation
+      }
+      return zip(accounts, sequences).map { found[$1]?.metadata(of: $0.key) ?? Metadata() }
+    }
+  }
+}
+
+extension JSONWriter {
+  fileprivate mutating func member(totals: [AccountTotal]) {
+    key("totals")
+    beginArray()
+    for total in totals {
+      beginObject()
+      member("currency", total.currency.code)
+      member("accounts", total.accountCount)
+      members(of: total.sums, total.currency)
+      endObject()
+    }
+    endArray()
+  }
+
+  fileprivate mutating func account(_ key: AccountKey, _ state: AccountState, _ metadata: Metadata)
+  {
+    beginObject()
+    members(of: key)
+    members(of: state.sums, key.currency)
+    member(floor: state.terms.floor, key.currency, as: .text)
+    member(ceiling: state.terms.ceiling, key.currency, as: .text)
+    member("state", state.terms.status.name)
+    member("version", state.terms.version)
+    member("entry_count", state.sums.entryCount)
+    metadata.write(to: &self)
+    endObject()
+  }
+}
+
+extension CursorText {
+  /// The currency's code and decimals, and the cursor of the name. If the currency is wide, a point
+  /// precedes each of these.
+  static func text(_ key: AccountKey) -> String {
+    let parts = [key.currency.code, "\(key.currency.exponent)", text(account: key.name)]
+    return parts.map { key.currency.isWide ? "." + $0 : $0 }.joined()
+  }
+
+  static func accountKey(_ bytes: [UInt8]) -> AccountKey? {
+    let point = UInt8(ascii: ".")
+    let parts =
+      bytes.first == point
+      ? bytes.split(separator: point, maxSplits: 2)
+      : [bytes.prefix(3), bytes.dropFirst(3).prefix(1), bytes.dropFirst(4)]
+    guard parts.count == 3, !parts[2].isEmpty, let name = account(Array(parts[2])),
+      let exponent = Int(String(decoding: parts[1], as: UTF8.self)),
+      let currency = Currency(code: parts[0], exponent: exponent)
+    else { return nil }
+    return AccountKey(name: name, currency: currency)
+  }
+}

@@ -1,0 +1,157 @@
+package import Bytes
+package import HybridTime
+import PlainText
+package import Ledger
+package import SegmentLog
+import Synchronization
+
+/// Reads the ledger, its results and the log, for the routes of accounts and operations.
+package protocol AccountResource: Sendable {
+  /// Calls `body` between two batches. `isLong`: its work grows with the number of accounts.
+  func withLedger<Value: Sendable>(
+    isLong: Bool, _ body: @escaping @Sendable (inout LedgerState) -> Value
+  ) async throws(ReadProblem) -> Value
+
+  /// Arranges all accounts by name, in steps.
+  func arrangeAccounts() async throws(ReadProblem)
+
+  /// Calls `body` on a thread that may wait for files. `isLong`: below the priority of payments.
+  func readFiles<Value: Sendable>(
+    isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
+  ) async throws(ReadProblem) -> Value
+}
+
+/// An operation with its place in the log.
+package struct LoggedOperation: Sendable {
+  package let operation: ClientOperation
+  package let sequence: EventSequence
+  package let index: LogIndex
+  package let stamp: Stamp
+  /// If the event is an expiry: its hold, which ``operation`` has made.
+  var expired: StepID?
+
+  package init(
+    operation: ClientOperation, sequence: EventSequence, index: LogIndex, stamp: Stamp,
+    expired: StepID? = nil
+  ) {
+    self.operation = operation
+    self.sequence = sequence
+    self.index = index
+    self.stamp = stamp
+    self.expired = expired
+  }
+
+  var place: LogPlace { LogPlace(index: index, stamp: stamp) }
+}
+
+/// Reads operations from the log. It keeps the last block, so neighbours cost little.
+package struct OperationReader {
+  /// Reads records that include an event's; nil if the log does not have it.
+  private let read: (EventSequence) throws -> BatchPart?
+  private var last: BatchPart?
+  /// The last result. A group has thousands of entries, which all ask for it.
+  private var result: (logged: LoggedOperation, moment: PaymentMoment)?
+
+  package init(read: @escaping (EventSequence) throws -> BatchPart?) { self.read = read }
+
+  /// The operation of an event, and when it was made; of an expiry, that of its hold. Throws if the
+  /// event is neither.
+  mutating func operation(
+    at sequence: EventSequence
+  ) throws -> (logged: LoggedOperation, moment: PaymentMoment) {
+    if let result, result.logged.sequence == sequence { return result }
+    if last?.events.contains(sequence) != true { last = try read(sequence) }
+    guard let last else { throw LogError.failed }
+    let (header, bytes) = (last.header, Array(last.records[last.range(of: sequence)]))
+    let record = try Record(firstOf: bytes.span.bytes)
+    let (operation, stamp): (ClientOperation, Stamp)
+    var expired: StepID?
+    if let client = try ClientRecord(record, in: bytes.span.bytes) {
+      (operation, stamp) = (client.operation(in: bytes.span.bytes), client.stamp)
+    } else if case .expiry(let expiry) = try LogEvent(record, in: bytes.span.bytes),
+      expiry.hold.sequence < sequence
+    {
+      (operation, stamp) = (
+        try self.operation(at: expiry.hold.sequence).logged.operation, expiry.stamp
+      )
+      expired = expiry.hold
+    } else {
+      throw LogError.failed
+    }
+    let logged = LoggedOperation(
+      operation: operation, sequence: sequence, index: header.index, stamp: stamp, expired: expired)
+    let found = (logged, PaymentMoment(stamp, batchStamp: header.stamp))
+    result = found
+    return found
+  }
+}
+
+extension AccountResource {
+  /// The steps of these events, which ascend, each as its credit. The sums of these mean nothing.
+  package func steps(at sequences: [EventSequence]) async throws(ReadProblem) -> [[NamedEntry]] {
+    guard !sequences.isEmpty else { return [] }
+    let isLong = sequences.count > NodeResources.shortLookupCountMax
+    let made = try await withLedger(isLong: isLong) { $0.rejections(at: sequences) }
+    let steps = try await readFiles(isLong: false) { _ in
+      var history = made
+      return Array(try sequences.reversed().map { try history?.steps(at: $0) ?? [] }.reversed())
+    }
+    let stepCount = steps.reduce(0) { $0 + $1.count }
+    return try await withLedger(isLong: stepCount > NodeResources.shortLookupCountMax) { ledger in
+      steps.map { $0.compactMap { ledger.named($0) } }
+    }
+  }
+}
+
+extension NodeResources {
+  /// Most ids, accounts or entries that one read looks up on the node's event loop.
+  static let shortLookupCountMax = 128
+
+  /// See ``AccountResource/withLedger(isLong:_:)``.
+  func withLedger<Value: Sendable>(
+    isLong: Bool = false, _ body: @escaping @Sendable (inout LedgerState) -> Value
+  ) async throws(HTTPProblem) -> Value {
+    do { return try await accounts.withLedger(isLong: isLong, body) } catch {
+      throw HTTPProblem(error)
+    }
+  }
+
+  /// See ``AccountResource/readFiles(isLong:_:)``.
+  func readFiles<Value: Sendable>(
+    isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
+  ) async throws(HTTPProblem) -> Value {
+    do { return try await accounts.readFiles(isLong: isLong, body) } catch {
+      throw HTTPProblem(error)
+    }
+  }
+
+  /// The node's limits, with the currencies that it has seen in the ledger.
+  var rules: PaymentRules {
+    var rules = identity.rules
+    rules.definedCurrencies = currencies.withLock { $0 }
+    rules.valueDateMax = Day(at: wallNanoseconds(), offset: 366 * 86_400)
+    return rules
+  }
+}
+
+extension HTTPProblem {
+  var isUnknownCurrency: Bool { code == PaymentProblem.currencyUnknown.code }
+
+  init(_ problem: OperationProblem) {
+    switch problem {
+    case .json(let error) where error.reason == .empty:
+      self.init(400, "body_empty", "The body is empty; send a JSON object")
+    case .json(let error): self.init(error, field: nil)
+    case .notObject(let noun):
+      self.init(400, "body_not_object", "An operation is a JSON object, and this is \(noun)")
+    case .field(let name, let fault, let sentence):
+      self.init(400, "\(name)_\(fault)", sentence, field: name)
+    case .unknownField(let name, let sentence):
+      self.init(400, "field_unknown", sentence, field: name)
+    case .payment(let problem): self.init(problem)
+    case .member(let place, let problem):
+      self.init(problem)
+      (member, sentence) = (place, "In member \(place) of operations: \(sentence)")
+    }
+  }
+}

@@ -1,0 +1,99 @@
+import Bytes
+import HybridTime
+import Ledger
+import Replica
+import Synchronization
+
+/// A `DryRunLedger` on a running node. Payments wait only while the ledger copies what it needs.
+final class DryRun: Sendable {
+  private let trial: Mutex<DryRunLedger>
+
+  private init(_ trial: consuming DryRunLedger) { self.trial = Mutex(trial) }
+
+  /// `checkedPrefixes`: of the accounts whose limits are checked; nil for all.
+  static func begin(
+    _ operations: [ClientOperation], checkedPrefixes: [[UInt8]]?, _ node: NodeResources
+  ) async throws(HTTPProblem) -> DryRun {
+    var plan = DryRunPlan(operations)
+    if case let references = plan.references, !references.isEmpty {
+      let isLong = references.count > NodeResources.shortLookupCountMax
+      let search = try await node.withLedger(isLong: isLong) {
+        $0.originalSearch(for: references)
+      }
+      let complete = try await node.readFiles(isLong: isLong) { [plan] _ in
+        var plan = plan
+        return try plan.take(search) ? plan : nil
+      }
+      guard let complete else { throw .tooManySteps }
+      plan = complete
+    }
+    let isLong = plan.lookupCount > NodeResources.shortLookupCountMax
+    let excerpt = try await node.withLedger(isLong: isLong) { [plan] in plan.excerpt(of: $0) }
+    return try await node.readFiles(isLong: isLong) { [plan] _ in
+      DryRun(try DryRunLedger(plan, excerpt, checkedPrefixes: checkedPrefixes))
+    }
+  }
+
+  /// Those of its operations whose ids the log does not have.
+  func newOperations(among operations: [ClientOperation]) -> [ClientOperation] {
+    zip(operations, trial.withLock { $0.known }).filter { $1 == .new }.map(\.0)
+  }
+
+  /// The outcomes of the next operations.
+  func next(_ count: Int) -> [DryRunOutcome] {
+    trial.withLock { trial in (0..<count).map { _ in trial.next() } }
+  }
+
+  /// The same as answers. Those with a known id get the answer of a repetition.
+  func next(
+    _ operations: ArraySlice<ClientOperation>, _ node: NodeResources
+  ) async throws(HTTPProblem) -> [OperationRun.Outcome] {
+    let outcomes = next(operations.count)
+    var repeated = try await node.settled(
+      outcomes.compactMap { outcome in
+        guard case .known(let sequence, let code) = outcome.known else { return nil }
+        return DecidedOperation(sequence: sequence, code: code, isDuplicate: true)
+      })[...]
+    return zip(operations, outcomes).map { operation, outcome in
+      switch outcome.known {
+      case .conflict: return .failure(.idReused)
+      case .known:
+        var settled = repeated.removeFirst()
+        (settled.sequence, settled.place) = (nil, nil)
+        return .success(settled)
+      case .new:
+        return .success(
+          SettledOperation(
+            operation: operation, rejection: outcome.rejection, entries: outcome.entries,
+            isDuplicate: outcome.isRepetition, unchecked: outcome.unchecked))
+      }
+    }
+  }
+}
+
+extension NodeResources {
+  /// Throws what a request with these new operations would get before they reach the log.
+  func requireRecordable(_ operations: [ClientOperation]) async throws(HTTPProblem) {
+    guard let needed = operations.map(\.featureLevel).max() else { return }
+    func obstacle(_ now: NodeStatus) -> Unavailability? {
+      guard now.unavailability == nil, needed > now.policy[.featureLevel],
+        let member = now.members.first(where: { $0.featureLevel ?? 0 < needed })
+      else { return now.unavailability }
+      return status.explain(
+        .notUpgraded(
+          LevelShortfall(needed: needed, member: member.id, announced: member.featureLevel)))
+    }
+    // The published state may be older than the read that was just confirmed.
+    guard obstacle(status.status()) != nil, let why = obstacle(await status.freshStatus()) else {
+      return
+    }
+    throw HTTPProblem(notRecorded: why)
+  }
+}
+
+extension HTTPProblem {
+  fileprivate static let tooManySteps = HTTPProblem(
+    413, "too_many_steps",
+    "The originals of this dry run have more than \(DryRunPlan.stepCountMax) steps; divide it "
+      + "into several requests")
+}

@@ -1,0 +1,122 @@
+import PlainText
+import Ledger
+import Synchronization
+
+/// The answer to a list of operations. It can be thousands of times as long as its request, so it
+/// is made part by part. The next piece is made only when the connection has taken the last one.
+package final class ListAnswer: Sendable {
+  /// An element of the request that is no operation, with its id if that can be read.
+  struct Refused {
+    let place: Int
+    let problem: HTTPProblem
+    let id: [UInt8]?
+  }
+
+  /// An answer of up to so many bytes is sent whole, with its length: a full list of payments.
+  private static let wholeByteCountMax = 16 << 20
+  /// Most elements of a part: their data stay in the processor's cache.
+  private static let partElementCountMax = 512
+  /// Most steps of a part, and of one operation.
+  private static let partStepCountMax = 4096
+
+  /// Successive elements, and the positions of the operations among them.
+  private struct Part {
+    var elements, operations: Range<Int>
+  }
+
+  /// Ascending.
+  private let refused: [Refused]
+  private let elementCount: Int
+  private let run: OperationRun
+  private let reader: RequestParty?
+  private let isLines: Bool
+  private let rest: Mutex<ArraySlice<Part>>
+
+  /// Precondition: there are elements. `run` has those that are not refused.
+  init(_ run: OperationRun, refused: [Refused], for party: RequestParty, isLines: Bool) {
+    (self.refused, self.run, self.isLines) = (refused, run, isLines)
+    (reader, elementCount) = (party.with(.readBalances), run.operations.count + refused.count)
+    var (parts, last, stepCount) = ([Part](), Part(elements: 0..<0, operations: 0..<0), 0)
+    for place in 0..<elementCount {
+      let next = last.operations.upperBound
+      let isRefused = refused.dropFirst(place - next).first?.place == place
+      let count = isRefused ? nil : run.operations[next].content.stepCountMax
+      if last.elements.count == Self.partElementCountMax
+        || stepCount + (count ?? 0) > Self.partStepCountMax
+      {
+        parts.append(last)
+        (last, stepCount) = (Part(elements: place..<place, operations: next..<next), 0)
+      }
+      last.elements = last.elements.lowerBound..<place + 1
+      if count != nil {
+        last.operations = last.operations.lowerBound..<last.operations.endIndex + 1
+      }
+      stepCount += count ?? 0
+    }
+    rest = Mutex((parts + [last])[...])
+  }
+
+  /// The whole answer, or its first bytes.
+  func beginning() async -> HTTPAnswer {
+    var pieces = await nextParts()
+    while !isOver, pieces.reduce(0, { $0 + $1.count }) <= Self.wholeByteCountMax {
+      pieces += await nextParts()
+    }
+    var answer = HTTPAnswer(200, pieces.removeFirst())
+    answer.pieces = pieces
+    if !isOver { answer.stream = .list(self) }
+    return answer
+  }
+
+  /// Whether the last piece was made.
+  package var isOver: Bool { rest.withLock { $0.isEmpty } }
+
+  /// The next piece of a stream.
+  package func next() async -> [UInt8] { await nextParts().reduce(into: []) { $0 += $1 } }
+
+  /// Two parts that are made side by side, or one of a dry run.
+  private func nextParts() async -> [[UInt8]] {
+    let (first, second) = rest.withLock { ($0.popFirst(), run.isDry ? nil : $0.popFirst()) }
+    guard let first else { return [] }
+    guard let second else { return [await text(of: first)] }
+    async let later = text(of: second)
+    return await [text(of: first), later]
+  }
+
+  private func text(of part: Part) async -> [UInt8] {
+    let results = run.needsResults ? await run.results(part.operations) : nil
+    var json = JSONWriter(capacity: (run.wantsEntries ? 1536 : 160) * part.elements.count)
+    if !isLines { json.prefix(part.elements.lowerBound == 0 ? "[" : ",") }
+    var next = part.operations.lowerBound
+    for place in part.elements {
+      json.beginObject()
+      if place - next < refused.count, refused[place - next].place == place {
+        refused[place - next].problem.writeItem(id: refused[place - next].id, to: &json)
+      } else {
+        write(next, results?[next - part.operations.lowerBound], to: &json)
+        next += 1
+      }
+      json.endObject()
+      if isLines { json.endLine() }
+    }
+    if !isLines, part.elements.upperBound == elementCount { json.endArray() }
+    return json.bytes
+  }
+
+  /// Writes the members of the operation at `place`. `result`: nil if the run needs none.
+  private func write(_ place: Int, _ result: OperationRun.Outcome?, to json: inout JSONWriter) {
+    if run.wantsEntries, case .success(let settled)? = result {
+      return run.node.text.members(of: settled, for: reader, into: &json)
+    }
+    let id = run.operations[place].id
+    switch result?.map(\.brief) ?? run.decided(at: place).map(\.brief) {
+    case .success(let outcome): json.members(of: outcome, id: id)
+    case .failure(let problem): problem.writeItem(id: id.bytes, to: &json)
+    }
+  }
+}
+
+extension ListAnswer: Hashable {
+  package static func == (left: ListAnswer, right: ListAnswer) -> Bool { left === right }
+  package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+}

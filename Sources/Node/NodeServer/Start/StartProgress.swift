@@ -1,0 +1,151 @@
+import Bytes
+import HostFiles
+import PlainText
+import Logging
+import NodeRuntime
+import Synchronization
+
+/// How far a node's start has come. It also writes the snapshots by which a long replay survives a
+/// restart. Any thread may call.
+final class StartProgress: ReplayMonitor, Sendable {
+  /// What the start does. The raw value follows "this node is starting:".
+  enum Stage: String {
+    case loading = "loading the ledger"
+    case replaying = "reading the log"
+    case rebuildingIDs = "making a file of old ids again"
+    case repairing = "repairing the log"
+  }
+
+  /// The state at one moment.
+  struct Report {
+    let stage: Stage
+    /// From 0 to 100; nil if the stage has no measure.
+    let percent: Int?
+    let secondsLeft: Int?
+
+    var text: String {
+      stage.rawValue + (percent.map { ", \($0) %" } ?? "")
+        + (secondsLeft.map { ", about \($0) s left" } ?? "")
+    }
+  }
+
+  /// Work of a known size.
+  private struct Measure {
+    let total: UInt64
+    var done: UInt64 = 0
+    let began = ContinuousClock.now
+
+    var share: Double { total == 0 ? 0 : min(1, Double(done) / Double(total)) }
+    /// The time that all of it takes at the rate so far.
+    var whole: Duration? { share > 0 ? (.now - began) / share : nil }
+    var left: Duration? { whole.map { $0 * (1 - share) } }
+  }
+
+  private struct State {
+    var stage = Stage.loading
+    var replay, ids: Measure?
+    /// When the last snapshot began, and how long it took.
+    var saved = (began: ContinuousClock.now, took: Duration.zero)
+    var awaitSaving: (@Sendable () -> Void)?
+    var isSaving = false
+    var isGivenUp = false
+    var isStopping = false
+  }
+
+  /// A replay that takes less writes no snapshot.
+  private static let wholeMin = Duration.seconds(2)
+  /// A restart loses at most this share of a replay, and ``intervalMax``.
+  private static let intervalDivisor = 50
+  private static let intervalMax = Duration.seconds(60)
+
+  private let state = Mutex(State())
+  private let writesSnapshots: Bool
+  private let logger: Logger
+
+  init(writesSnapshots: Bool, logger: Logger) {
+    (self.writesSnapshots, self.logger) = (writesSnapshots, logger)
+  }
+
+  var report: Report {
+    state.withLock { state in
+      let measure = state.ids ?? (state.stage == .replaying ? state.replay : nil)
+      return Report(
+        stage: state.ids == nil ? state.stage : .rebuildingIDs,
+        percent: measure.map { Int($0.share * 100) },
+        secondsLeft: measure?.left.map { Int(($0 / .seconds(1)).rounded(.up)) })
+    }
+  }
+
+  func enter(_ stage: Stage) { state.withLock { $0.stage = stage } }
+
+  /// So many of the events for a file of old ids are read.
+  func rebuiltIDs(_ done: UInt64, of total: UInt64) {
+    state.withLock { state in
+      if done == 0 { state.ids = Measure(total: total) }
+      state.ids?.done = done
+      guard done == total else { return }
+      // That time says nothing about the replay.
+      (state.ids, state.replay) = (nil, state.replay.map { Measure(total: $0.total) })
+    }
+  }
+
+  func begin(byteCount: UInt64) {
+    state.withLock { state in
+      (state.stage, state.replay, state.ids) = (.replaying, Measure(total: byteCount), nil)
+      (state.saved.began, state.isGivenUp) = (.now, false)
+    }
+  }
+
+  func advance(to byteCount: UInt64) { state.withLock { $0.replay?.done = byteCount } }
+
+  var isSnapshotDue: Bool {
+    state.withLock { state in
+      guard writesSnapshots, !state.isSaving, let whole = state.replay?.whole,
+        let left = state.replay?.left
+      else { return false }
+      let interval = max(min(whole / Self.intervalDivisor, Self.intervalMax), state.saved.took * 3)
+      return state.isStopping
+        || whole > Self.wholeMin && left > state.saved.took * 2
+          && .now - state.saved.began > interval
+    }
+  }
+
+  func save(_ work: @escaping Saving) {
+    let began = ContinuousClock.now
+    state.withLock { state in
+      state.isSaving = true
+      return state.awaitSaving.take()
+    }?()
+    let awaitSaving = HostThread.inBackground { [self] in
+      do throws(SnapshotProblem) {
+        let written = try work { state.withLock { $0.isGivenUp } }
+        logger.debug("the replay's progress is saved", metadata: ["snapshot": "\(written.id)"])
+      } catch {
+        if error != .givenUp {
+          logger.warning(
+            "the replay's progress could not be saved", metadata: ["reason": "\(error)"])
+        }
+      }
+      state.withLock { ($0.isSaving, $0.saved) = (false, (began, .now - began)) }
+    }
+    state.withLock { $0.awaitSaving = awaitSaving }
+  }
+
+  func end() {
+    state.withLock { state in
+      (state.stage, state.isGivenUp, state.ids) = (.loading, true, nil)
+      return state.awaitSaving.take()
+    }?()
+  }
+
+  /// Asks for a last snapshot, and waits a few seconds at most for it.
+  func saveBeforeExit() async {
+    let asked = ContinuousClock.now
+    state.withLock { $0.isStopping = true }
+    while .now < asked + .seconds(3),
+      state.withLock({ $0.saved.began < asked && $0.stage == .replaying })
+    {
+      try? await Task.sleep(for: .milliseconds(10))
+    }
+  }
+}

@@ -1,0 +1,295 @@
+package import PlainText
+
+/// Something to mend.
+package struct Finding: Sendable {
+  /// What was checked.
+  package enum Check: CaseIterable, Sendable {
+    case members, versions, disks, flushes, log, clocks, certificates, access, backups, rules, index
+  }
+
+  /// The check that found it.
+  package let check: Check
+  /// Whether payments or data are at risk now. Otherwise it is a warning.
+  package let isProblem: Bool
+  /// Nil for the whole cluster.
+  package let node: String?
+  /// What is wrong.
+  package let text: String
+  /// What to do.
+  package let cure: String
+
+  /// `problem` or `warning`.
+  package var level: String { isProblem ? "problem" : "warning" }
+
+  /// As in `GET /v1/findings`.
+  package var json: JSONMembers {
+    ["check": "\(check)", "level": level, "node": node, "finding": text, "cure": cure]
+  }
+}
+
+/// The findings about a cluster, from what its nodes say.
+package struct Diagnosis {
+  private static let day = 86_400.0
+  /// Less is a problem, whatever the reserve is.
+  private static let freeByteCountMin = Double(256 << 20)
+
+  /// An index reads so many events in a few seconds.
+  private static let indexLagCountMax = 200_000.0
+
+  /// By node, and then those of the cluster.
+  package private(set) var findings: [Finding] = []
+  /// The node whose findings are added.
+  private var name: String?
+
+  /// Examines the nodes. Members that answer may be left out.
+  package init(_ nodes: [ExaminedNode], voterCount: Int) {
+    for node in nodes {
+      name = node.name
+      if let reason = node.obstruction {
+        warning(
+          .members, "it runs, but was not examined (\(reason))",
+          "Give --ca and a key with the role operate, or run the doctor at that node.")
+        continue
+      }
+      if let reason = node.silence {
+        let cure = reason.contains("is starting") ? "Wait for it." : "Start it, or replace it."
+        problem(.members, "it does not answer (\(reason))", cure)
+        continue
+      }
+      examineState(node)
+      examineStorage(node)
+      examineDamage(node)
+      examineIndex(node)
+      examineClock(node)
+      examineAccess(node)
+    }
+    name = nil
+    examineLedgers(nodes)
+    examineCluster(
+      nodes.filter { $0.silence == nil && $0.obstruction == nil }, voterCount: voterCount)
+  }
+
+  private mutating func problem(_ check: Finding.Check, _ text: String, _ cure: String) {
+    findings.append(Finding(check: check, isProblem: true, node: name, text: text, cure: cure))
+  }
+
+  private mutating func warning(_ check: Finding.Check, _ text: String, _ cure: String) {
+    findings.append(Finding(check: check, isProblem: false, node: name, text: text, cure: cure))
+  }
+
+  private mutating func examineState(_ node: ExaminedNode) {
+    if let reason = node.refusal {
+      problem(
+        .members, "it takes no payments: \(reason)", "See When something fails in the manual.")
+    }
+    if !node.remark.isEmpty {
+      problem(.members, node.remark, "Compare its directory with `syncpay members`.")
+    }
+    for (labels, lag) in node.samples("raft_peer_match_lag") where lag > 1000 {
+      warning(
+        .members, "\(labels) is \(Int(lag)) batches behind", "Check its disk and its network.")
+    }
+    if node.metrics.isEmpty {
+      warning(
+        .log, "its metrics cannot be read, so most checks were left out", "Check GET /metrics.")
+    }
+    for name in ["raft_faults_total", "equivocations_total", "ledger_imbalance"]
+    where node.samples(name).contains(where: { $0.value != 0 }) {
+      problem(
+        .log, "syncpay_\(name) is not 0", "Run `syncpay-audit verify` on all nodes' directories.")
+    }
+  }
+
+  private mutating func examineStorage(_ node: ExaminedNode) {
+    if let free = node["disk_free_bytes"], let reserve = node["disk_reserve_bytes"] {
+      let (text, cure) = (
+        "\(Int(free / 1e6)) MB are free", "Enlarge the disk, or set archive.after_days."
+      )
+      if free < max(2 * reserve, Self.freeByteCountMin) {
+        problem(.disks, text, cure)
+      } else if let left = node["disk_full_seconds"], left < 7 * Self.day {
+        warning(.disks, "\(text), for about \(Int(left / 3600)) hours", cure)
+      }
+    }
+    if node["archive_failures_total"] ?? 0 > 0 {
+      warning(
+        .disks, "segments could not be archived", "Check archive.directory; the log says why.")
+    }
+    if node["archive_out_of_reach"] == 1 {
+      problem(.disks, "its archive is out of reach", "Mount it: the node cannot start without it.")
+    }
+    if node["archive_directory_missing"] == 1 {
+      warning(
+        .disks, "archive.after_days has no effect here", "Set archive.directory on this node.")
+    }
+    // The slowest hundredth of the flushes since the start.
+    let buckets = node.samples("log_fsync_duration_seconds_bucket").compactMap { labels, count in
+      Double(labels.filter { $0 != "\"" }.dropFirst(3)).map { (bound: $0, count: count) }
+    }
+    let total = node["log_fsync_duration_seconds_count"] ?? 0
+    let exceeded = buckets.filter { $0.count < 0.99 * total }.map(\.bound).max() ?? 0
+    if total >= 100, exceeded >= 0.05 {
+      warning(
+        .flushes, "one flush in a hundred takes more than \(Int(exceeded * 1000)) ms",
+        "Give the data directory a faster disk of its own.")
+    }
+  }
+
+  private mutating func examineDamage(_ node: ExaminedNode) {
+    if let count = node["scrub_damaged_segments"], count > 0 {
+      problem(
+        .log, "\(Int(count)) segments are damaged", "Keep the other nodes up; replace the disk.")
+    }
+    if let count = node["results_lost_files"], count > 0 {
+      problem(
+        .log, "\(Int(count)) files in results/ cannot be read, so some reads fail",
+        "The node restores them; keep the other nodes up.")
+    }
+    if let last = node["damage_last_timestamp_seconds"], last > 0, node.now - last < 7 * Self.day {
+      warning(
+        .disks, "a file was damaged or missing \(Int(max(0, node.now - last) / 3600)) hours ago",
+        "The node's log names it. Unless somebody removed it, replace the disk.")
+    }
+  }
+
+  private mutating func examineIndex(_ node: ExaminedNode) {
+    guard let text = node.indexText else { return }
+    if node["index_stopped"] == 1 {
+      warning(.index, "its index does not go on (\(text))", "The node's log says why.")
+    } else if node["index_lag_events"] ?? 0 > Self.indexLagCountMax {
+      warning(
+        .index, "searches and reads by date wait for its index (\(text))",
+        "Ask another node meanwhile. If the lag grows, give this one more cores.")
+    }
+  }
+
+  private mutating func examineLedgers(_ nodes: [ExaminedNode]) {
+    let cure = "Stop the clients, and see Two ledgers under When something fails in the manual."
+    let ledgers = Dictionary(grouping: nodes) { $0.samples("ledger_info").first?.labels }.filter {
+      $0.key != nil
+    }
+    let leaders = nodes.filter(\.isLeader).map(\.name)
+    if ledgers.count > 1 {
+      let groups = ledgers.values.map { $0.map(\.name).joined(separator: " and ") }.sorted()
+      problem(.log, "the nodes have different ledgers: " + groups.joined(separator: "; "), cure)
+    } else if leaders.count > 1 {
+      problem(
+        .log, leaders.joined(separator: " and ") + " lead, each with a ledger of its own", cure)
+    }
+    let founders = nodes.filter { $0["may_found"] == 1 && $0["raft_applied_index"] ?? 0 > 0 }
+    if !founders.isEmpty {
+      warning(
+        .members,
+        founders.map(\.name).joined(separator: ", ")
+          + " may start a second ledger after a loss of data",
+        "Set cluster.may_found to false, and restart one node at a time.")
+    }
+    let expiry = nodes.compactMap { node in
+      node["api_key_next_expiry_timestamp_seconds"].map { $0 - node.now }
+    }.min()
+    guard let expiry, expiry < 14 * Self.day else { return }
+    let (text, renewal) = (
+      "an API key expires in \(Int(max(0, expiry) / 3600)) hours",
+      "`syncpay keys list` shows which. Give its client a new one, and revoke it."
+    )
+    if expiry < 2 * Self.day {
+      problem(.access, text, renewal)
+    } else {
+      warning(.access, text, renewal)
+    }
+  }
+
+  private mutating func examineClock(_ node: ExaminedNode) {
+    guard let (status, reference) = node.clock else { return }
+    // Further servers could outvote a local daemon, and with that undo its authentication.
+    let local: String =
+      "Check the host's time service, for example with `chronyc -N authdata` and `chronyc sources`."
+    let servers: String =
+      node.hasLocalTime
+      ? local
+      : node.timeServers.isEmpty
+        ? "Run chrony on the host, with rtcsync, and check that it is synchronized."
+        : "`syncpay clock` shows why each time server counts or not."
+    if status != "synchronized" {
+      warning(.clocks, "its clock is \(status)", servers)
+    } else if let bound = node["clock_bound_seconds"], let most = node["clock_tolerance_seconds"],
+      most > 0, bound > most
+    {
+      warning(
+        .clocks, "its bound of \(Int(bound * 1000)) ms is above the tolerance",
+        node.hasLocalTime || node.timeServers.isEmpty ? servers : "Use nearer time servers.")
+    } else if reference != "external" {
+      warning(.clocks, "no time server confirms its clock", servers)
+    }
+    if node.hasLocalTime, node.timeServers.count > 1 {
+      warning(
+        .clocks, "its other time servers can outvote the one on its host",
+        "If that one uses NTS, remove the others from the node's settings.")
+    }
+    if let correction = node["clock_correction_seconds"], abs(correction) > 1 {
+      warning(
+        .clocks, "its host's clock is wrong by \(Int(abs(correction))) s", "Run chrony there.")
+    }
+  }
+
+  private mutating func examineAccess(_ node: ExaminedNode) {
+    for (labels, end) in node.samples("tls_certificate_not_after_timestamp_seconds") {
+      let days = ((end - node.now) / Self.day).rounded(.down)
+      let text =
+        "the certificate with \(labels) "
+        + (days < 0 ? "has expired" : "has \(Int(days)) days left")
+      let cure = "Replace its files, for example with `syncpay pki renew`."
+      if days < 7 {
+        problem(.certificates, text, cure)
+      } else if days < 30 {
+        warning(.certificates, text, cure)
+      }
+    }
+    guard let open = node.exposure else {
+      return warning(.access, "its settings cannot be read", "Use a key with the role operate.")
+    }
+    if open.hasPlainPeers {
+      problem(
+        .access, "it accepts peers without TLS", "Set peer.certificate, and remove peer.insecure.")
+    }
+    guard let address = open.publicAddress else { return }
+    if !open.needsCredentials {
+      problem(
+        .access, "everybody who reaches \(address) can pay",
+        "Give the clients keys, and set http.authentication to required.")
+    }
+    if open.hasPlainClients {
+      warning(.access, "it serves other hosts without TLS", "Set http.certificate and http.key.")
+    }
+  }
+
+  private mutating func examineCluster(_ nodes: [ExaminedNode], voterCount: Int) {
+    if voterCount < 3 {
+      warning(.members, "the loss of one node stops the cluster", "Run three voters.")
+    } else if voterCount.isMultiple(of: 2) {
+      warning(
+        .members, "\(voterCount) voters bear no more failures than \(voterCount - 1)",
+        "Run an odd number.")
+    }
+    let versions = Set(nodes.flatMap { $0.samples("build_info").map(\.labels) }).sorted()
+    if versions.count > 1 {
+      warning(
+        .versions, "the nodes have " + versions.joined(separator: " and "), "Finish the upgrade.")
+    }
+    if let rules = nodes.map(\.lenientRules).max(by: { $0.count < $1.count }), !rules.isEmpty {
+      warning(
+        .rules,
+        "with " + rules.map { $0 + " = yes" }.joined(separator: " and ")
+          + ", a wrong name or currency can pay money that nobody had",
+        "Give the accounts that may be negative a floor, and run `syncpay policy strict`.")
+    }
+    let cure = "Run `syncpay backup --incremental` every hour."
+    let last = nodes.compactMap { $0["backup_last_success_timestamp_seconds"] }.max() ?? 0
+    let age = (nodes.map(\.now).max() ?? 0) - last
+    if last == 0 {
+      warning(.backups, "no backup was reported", cure)
+    } else if age > 26 * 3600 {
+      problem(.backups, "the last backup is \(Int(age / 3600)) hours old", cure)
+    }
+  }
+}
