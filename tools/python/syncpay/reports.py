@@ -1,6 +1,6 @@
 """What reads return, other than accounts and events. `fields` has everything that the node said."""
 
-from dataclasses import dataclass, field, field
+from dataclasses import dataclass, field
 from datetime import date, datetime
 from decimal import Decimal
 

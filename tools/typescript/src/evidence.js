@@ -1,1 +1,1 @@
-../../../Sources/Console/Web/evidence.js
+../../../Sources/Node/Console/Web/evidence.js
