@@ -113,7 +113,7 @@ let audit: [Target] = [
     "ClockAudit",
     [
       "Bytes", "HybridTime", "PlainText", "SegmentLog", "ClockSync", "Ledger", "Books", "Reports",
-      "Audit", heap,
+      "Audit", heap, deque,
     ]),
   library(
     "Backups",
@@ -208,7 +208,7 @@ let development: [Target] = [
     "Simulation",
     [
       "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica",
-      "Trust", "Books", "Audit", "NodeRuntime", "LedgerModel",
+      "Trust", "Books", "Audit", "NodeRuntime", "LedgerModel", heap,
     ]),
   library(
     "Fuzzing",

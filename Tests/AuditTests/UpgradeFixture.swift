@@ -36,7 +36,7 @@ final class OldData {
   @discardableResult
   func upgrade(
     _ name: String, in files: some LogFileSystem = PosixFileSystem(), holding heldCount: Int? = nil
-  ) throws(UpgradeProblem) -> DirectoryUpgrade {
+  ) throws(UpgradeError) -> DirectoryUpgrade {
     try DirectoryUpgrade(path(name), in: files, holding: heldCount, meter: ProgressMeter()) {
       _, _ in self
     }

@@ -45,7 +45,7 @@ import Testing
     try files.rename(
       data.path("n1/upgrade.ready/format-1/hardstate"), to: data.path("n1/hardstate"))
     let before = try data.contents()
-    let problem = #expect(throws: UpgradeProblem.self) { try data.upgrade("n1") }
+    let problem = #expect(throws: UpgradeError.self) { try data.upgrade("n1") }
     #expect(problem?.sentence.contains("has a hard state again") == true)
     #expect(try data.contents() == before)
   }

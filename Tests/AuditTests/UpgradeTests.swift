@@ -120,12 +120,12 @@ import Testing
       }
     }
     for name in ["middle", "n1/log", "n1/journal", "n1/log/."] {
-      #expect(throws: UpgradeProblem.self, "\(name)") { try data.upgrade(name) }
+      #expect(throws: UpgradeError.self, "\(name)") { try data.upgrade(name) }
     }
     for name in ["start", "n1"] { try data.upgrade(name) }
     let report = try data.verify("start", "n1")
     #expect(report.verdict == .intact && report.nodes[0].log?.sealedCount == 2)
-    #expect(throws: UpgradeProblem.self) { try data.upgrade("n1/format-1") }
+    #expect(throws: UpgradeError.self) { try data.upgrade("n1/format-1") }
   }
 
   @Test func `a batch that outgrows one mebibyte stays one batch`() throws {
@@ -168,7 +168,7 @@ import Testing
       let offset = Int.random(
         in: 0..<(sealed.contains(path) ? bytes.count - 4 : 150), using: &random)
       try setByte(path, offset, bytes[offset] ^ 1)
-      #expect(throws: UpgradeProblem.self, "\(path) at \(offset)") {
+      #expect(throws: UpgradeError.self, "\(path) at \(offset)") {
         try data.upgrade("n1", in: KilledFiles(after: .max))
       }
       try setByte(path, offset, bytes[offset])
@@ -176,7 +176,7 @@ import Testing
     let all = try data.segments("n1/log")
     for path in [all[0], all[1], all[all.count - 1]] {
       try files.rename(path, to: data.path("away"))
-      #expect(throws: UpgradeProblem.self, "\(path)") { try data.upgrade("n1") }
+      #expect(throws: UpgradeError.self, "\(path)") { try data.upgrade("n1") }
       try files.rename(data.path("away"), to: path)
     }
     #expect(try data.contents() == before)

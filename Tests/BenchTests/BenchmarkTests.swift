@@ -15,40 +15,31 @@ import Testing
     .enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"),
     arguments: [BatchForm.packed, .operations, .ndjson])
   func `batches are acknowledged and on all nodes`(_ form: BatchForm) async throws {
-    var settings = BatchesSettings.toy
-    (settings.form, settings.isWide) = (form, form == .ndjson)
-    settings.daemon = Self.daemon
-    let section = try await BatchesBenchmark(settings).run()
+    let section = try await toy("batches --form \(form)" + (form == .ndjson ? " --wide" : ""))
     #expect(section.failures.isEmpty)
     let json = try await printed(section)
-    #expect(json.results.compactMap { $0["clients"] as? Int } == settings.clients)
+    #expect(json.results.compactMap { $0["clients"] as? Int } == [1, 2])
     for row in json.results { #expect(try row.number("payments_per_second") > 0) }
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `the feed is read by pages, commands and subscribers`() async throws {
-    var settings = FeedSettings.toy
-    settings.daemon = Self.daemon
-    let json = try await printed(try await FeedBenchmark(settings).run())
+    let json = try await printed(toy("feed"))
     #expect(json.results.count == 9)
     for row in json.results.prefix(3) { #expect(try row.number("median") > 0) }
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `holds and groups are compared with payments`() async throws {
-    var settings = OperationsSettings.toy
-    settings.daemon = Self.daemon
-    let json = try await printed(try await OperationsBenchmark(settings).run())
+    let json = try await printed(toy("operations"))
     #expect(json.results.compactMap { $0["kind"] as? String } == ["payments", "holds", "groups"])
     for row in json.results { #expect(try row.number("steps_per_second") > 0) }
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `checkouts are timed in lists and singly, with and without entries`() async throws {
-    for wantsEntries in [true, false] {
-      var settings = CheckoutsSettings.toy
-      (settings.daemon, settings.wantsEntries) = (Self.daemon, wantsEntries)
-      let json = try await printed(try await CheckoutsBenchmark(settings).run())
+    for line in ["checkouts", "checkouts --no-entries"] {
+      let json = try await printed(toy(line))
       #expect(json.results.compactMap { $0["work"] as? String } == ["lists", "pages", "singles"])
       for row in json.results.dropLast() { #expect(try row.number("per_second") > 0) }
     }
@@ -56,20 +47,15 @@ import Testing
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `reads of the past are timed for a quiet and a busy account`() async throws {
-    var settings = StatementsSettings.toy
-    settings.daemon = Self.daemon
-    let json = try await printed(try await StatementsBenchmark(settings).run())
+    let json = try await printed(toy("statements"))
     #expect(json.results.compactMap { $0["account"] as? String } == ["quiet", "busy"])
     for row in json.results { #expect(try row.number("oldest_page_ms") > 0) }
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `balances on a day and trial balances are timed`() async throws {
-    for isDated in [true, false] {
-      var settings = DatesSettings.toy
-      (settings.daemon, settings.isDated) = (Self.daemon, isDated)
-      let row = try #require(
-        try await printed(try await DatesBenchmark(settings).run()).results.first)
+    for line in ["dates", "dates --undated"] {
+      let row = try #require(try await printed(toy(line)).results.first)
       for name in ["busy_balance_ms", "beside_p99_ms", "index_bytes_per_operation"] {
         #expect(try row.number(name) > 0)
       }
@@ -85,9 +71,7 @@ import Testing
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `searches are timed, and payments with and without the index`() async throws {
-    var settings = SearchSettings.toy
-    settings.daemon = Self.daemon
-    let section = try await SearchBenchmark(settings).run()
+    let section = try await toy("search")
     let row = try #require(try await printed(section).results.first)
     for name in ["rare_ms", "common_ms", "both_ms"] { #expect(try row.number(name) > 0) }
     #expect(section.totals.count == 4)
@@ -95,13 +79,13 @@ import Testing
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `payments are compared without and with old ids, lists and searches`() async throws {
-    for var settings in [BesideSettings.history.toy, BesideSettings.reads.toy] {
-      settings.replicas = 1
-      settings.daemon = Self.daemon
-      let section = try await BesideBenchmark("beside", settings).run()
+    for (name, works) in [
+      ("history", ["repeats", "batches"]), ("reads", ["balances", "search", "entries"]),
+    ] {
+      let section = try await toy(name + " --replicas 1")
       #expect(section.failures.isEmpty)
       let json = try await printed(section)
-      #expect(json.results.compactMap { $0["work"] as? String } == settings.works.map(\.rawValue))
+      #expect(json.results.compactMap { $0["work"] as? String } == works)
       for row in json.results {
         #expect(try row.number("ratio") > 0)
         #expect(try row.number("work_per_second") > 0)
@@ -227,7 +211,7 @@ import Testing
   }
 
   @Test func `merge returns every event once and in order`() async throws {
-    let section = try await MergeBenchmark(.toy).run()
+    let section = try await toy("merge", daemon: nil)
     let json = try await printed(section)
     #expect(
       json.results.compactMap { $0["path"] as? String } == [
@@ -245,12 +229,10 @@ import Testing
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `http pays on its own cluster, and all nodes have the acknowledged payments`() async throws {
-    var settings = HTTPSettings.toy
-    settings.daemon = Self.daemon
-    let section = try await HTTPBenchmark(settings).run()
+    let section = try await toy("http")
     #expect(section.failures.isEmpty)
     let json = try await printed(section)
-    #expect(json.results.compactMap { $0["connections"] as? Int } == settings.connections)
+    #expect(json.results.compactMap { $0["connections"] as? Int } == [1, 4])
     for row in json.results {
       #expect(try #require(row["acknowledged"] as? Int) > 0)
       #expect(row["other_statuses"] as? String == "none")
@@ -259,28 +241,21 @@ import Testing
   }
 
   @Test func `http fails with a message if the nodes or syncpayd do not exist`() async throws {
-    var settings = HTTPSettings.toy
-    settings.addresses = [NodeAddress(host: "127.0.0.1", port: 1)]
-    await #expect(throws: CommandFailure.self) { try await HTTPBenchmark(settings).run() }
-    settings.addresses = []
-    settings.daemon = "/nonexistent/syncpayd"
-    await #expect(throws: CommandFailure.self) { try await HTTPBenchmark(settings).run() }
+    await #expect(throws: CommandFailure.self) { try await toy("http --node 127.0.0.1:1") }
+    await #expect(throws: CommandFailure.self) { try await toy("http", daemon: "/nonexistent") }
   }
 
   @Test(
     .enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"),
-    arguments: FailoverCause.allCases)
-  func `failover ends leaders, measures each time, and loses no payment`(_ cause: FailoverCause)
+    arguments: [[], ["--pause"], ["--stop"]])
+  func `failover ends leaders, measures each time, and loses no payment`(_ cause: [String])
     async throws
   {
-    var settings = FailoverSettings.toy
-    settings.cause = cause
-    settings.nodes.daemon = Self.daemon
-    settings.nodes.configs = repository + "/configs/fast-failover"
-    let section = try await FailoverBenchmark(settings).run()
+    let section = try await toy(
+      "failover --configs", [repository + "/configs/fast-failover"] + cause)
     #expect(section.failures.isEmpty)
     let json = try await printed(section)
-    #expect(json.settings["kills"] as? Int == settings.kills)
+    #expect(json.settings["kills"] as? Int == 2)
     #expect(json.results.count == 3)
     for row in json.results {
       #expect(try row.number("min_ms") > 0)
@@ -302,15 +277,22 @@ import Testing
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `http counts the bytes of all copies, and reads balances`() async throws {
-    var settings = HTTPSettings.toy
-    (settings.daemon, settings.form, settings.connections) = (Self.daemon, .entries, [4])
-    let paid = try #require(try await printed(HTTPBenchmark(settings).run()).results.first)
+    let paid = try #require(try await printed(toy("http --entries")).results.last)
     // A record has more than 60 bytes, and each node stores one copy.
     #expect(try paid.number("bytes_per_payment") > 60 * 3)
-    settings.consistency = "linearizable"
-    let read = try #require(try await printed(HTTPBenchmark(settings).run()).results.first)
+    let read = try #require(try await printed(toy("http --read linearizable")).results.last)
     #expect(try read.number("reads_per_second") > 0)
     #expect(read["other_statuses"] as? String == "none")
+  }
+
+  /// Runs a command line with `--toy`.
+  private func toy(_ line: String, _ more: [String] = [], daemon: String? = Self.daemon)
+    async throws -> BenchSection
+  {
+    let words = line.split(separator: " ").map(String.init) + more + ["--toy"]
+    let command = try SyncpayBench.parseAsRoot(words + (daemon.map { ["--daemon", $0] } ?? []))
+    let benchmark = try #require(command as? any BenchCommand)
+    return try await benchmark.sized.measure()
   }
 
   /// Path of `syncpayd`: from the environment variable SYNCPAYD, or in the build directory of the

@@ -283,6 +283,6 @@ import Testing
       ).joined(separator: "},{")),
   ])
   func `a wrong request is refused`(request: String) {
-    #expect(throws: OperationProblem.self) { try operation(request) }
+    #expect(throws: OperationError.self) { try operation(request) }
   }
 }

@@ -8,7 +8,7 @@ import Testing
 /// An operation from the members of its request.
 func operation(
   _ members: String, id: String = "x", rules: PaymentRules = PaymentRules()
-) throws(OperationProblem) -> ClientOperation {
+) throws(OperationError) -> ClientOperation {
   let bytes = Array("{\(members)}".replacing("'", with: "\"").utf8)
   var fields = try OperationFields(json: bytes.span.bytes)
   try fields.add("transaction_id", Array(id.utf8), from: "the test")
@@ -189,7 +189,7 @@ func operation(
 
   @Test(arguments: refusals)
   func `a wrong request is refused with its cause`(request: String, cause: String) {
-    let problem = #expect(throws: OperationProblem.self) { try operation(request) }
+    let problem = #expect(throws: OperationError.self) { try operation(request) }
     #expect("\(String(describing: problem))".contains(cause))
   }
 

@@ -210,7 +210,7 @@ import Testing
         2_000_000_000_000, 500_000_000_000_000_000, Amount.minorUnitsMax, 1 << 63 - 1, 2,
         100_000_000,
       ])
-    #expect(throws: OperationProblem.self) {
+    #expect(throws: OperationError.self) {
       try operation(Self.pay("0.500000000000000001"), rules: rules)
     }
     let all = try operation(Self.pay("all") + ",'balancing':'sender'", rules: rules)

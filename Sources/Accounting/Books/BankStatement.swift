@@ -29,17 +29,17 @@ struct BankStatement {
     return isIBAN ? element("Id/IBAN", name) : element("Id/Othr/Id", fitted(name, 34))
   }
 
-  private func amount(_ units: Int128) throws(StatementProblem) -> String {
+  private func amount(_ units: Int128) throws(StatementError) -> String {
     let key = statement.account
     guard units.magnitude < 1_000_000_000_000_000_000 else {
-      throw StatementProblem(
+      throw StatementError(
         sentence: "\(key.money(units)) has more than the 18 digits of camt.053; use CSV or JSON")
     }
     return "<Amt Ccy=\"\(key.currency.code)\">\(key.money(abs(units)))</Amt>"
       + element("CdtDbtInd", units < 0 ? "DBIT" : "CRDT")
   }
 
-  private func balance(_ code: String, _ units: Int128, _ time: Int64) throws(StatementProblem)
+  private func balance(_ code: String, _ units: Int128, _ time: Int64) throws(StatementError)
     -> String
   {
     element(
@@ -49,12 +49,12 @@ struct BankStatement {
   }
 
   /// `isFirst`: no earlier one is of its event.
-  private func entry(_ entry: BookEntry, isFirst: Bool, isUncertain: Bool) throws(StatementProblem)
+  private func entry(_ entry: BookEntry, isFirst: Bool, isUncertain: Bool) throws(StatementError)
     -> String
   {
     let scalars = Array(entry.shownReference.unicodeScalars)
     guard !(scalars + entry.other.unicodeScalars).contains(where: Self.isForbidden) else {
-      throw StatementProblem(
+      throw StatementError(
         sentence: "entry \(entry.number) has a character that XML lacks; use CSV or JSON")
     }
     let lines = stride(from: 0, to: scalars.count, by: 140).map { start in
@@ -95,12 +95,12 @@ struct BankStatement {
     scalar < " " || scalar == "\u{fffe}" || scalar == "\u{ffff}"
   }
 
-  func xml(created: Int64) throws(StatementProblem) -> String {
+  func xml(created: Int64) throws(StatementError) -> String {
     let (key, period, closing) = (statement.account, statement.period, statement.closing)
     guard Currency(code: key.currency.code.utf8, exponent: 0)?.isWide == false,
       key.currency.exponent <= 5
     else {
-      throw StatementProblem(
+      throw StatementError(
         sentence:
           "camt.053 cannot hold \(key.currency.code): it has codes of three letters, and up "
           + "to 5 decimals; use CSV or JSON")

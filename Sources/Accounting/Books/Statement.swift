@@ -101,7 +101,7 @@ package struct Statement: Sendable {
   package func text(
     _ format: Format, created: Int64, guardsFormulas: Bool = true,
     offset: @escaping (Int64) -> Int = { _ in 0 }
-  ) throws(StatementProblem) -> [UInt8] {
+  ) throws(StatementError) -> [UInt8] {
     let zone = Zone(offset: byDate == nil ? offset : { _ in 0 })
     switch format {
     case .table: return Array(page(zone).text.utf8)
@@ -133,7 +133,7 @@ package struct Statement: Sendable {
 }
 
 /// Why a statement cannot be written in a form.
-package struct StatementProblem: Error, Sendable {
+package struct StatementError: Error, Sendable {
   /// For people.
   package let sentence: String
 }

@@ -76,7 +76,7 @@ package struct Reconciliation {
     match(&matcher, &proposed)
     var repeats: [Int: Int] = [:]
     if let start, case let twice = matcher.linkedTwice, !twice.isEmpty {
-      var links: Links = matcher.links
+      var links: DisjointSets = matcher.links
       let roots = Dictionary(twice.map { (links.root(of: bank.items.count + $0), $0) }) { $1 }
       for item in bank.items.indices { repeats[item] = roots[links.root(of: item)] }
       (matcher, proposed) = start

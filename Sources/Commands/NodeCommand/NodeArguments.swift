@@ -69,7 +69,7 @@ package struct NodeArguments: ParsableArguments {
       return isJSON ? Terminal.data(NodeMetrics.json) : Terminal.line(NodeMetrics.text)
     }
     let environment = ProcessInfo.processInfo.environment
-    let complaints = Complaints(isJSON: check ? false : await isLogJSON(environment))
+    let complaints = StartErrorLog(isJSON: check ? false : await isLogJSON(environment))
     func failure(_ sentence: String) -> ExitCode {
       complaints.write(sentence)
       return .failure
@@ -102,7 +102,7 @@ package struct NodeArguments: ParsableArguments {
     LoggingSystem.bootstrap { [loaded] in NodeLog(label: $0, isJSON: loaded.isLogJSON) }
     let logger = Logger(label: loaded.name)
     logger.notice("syncpayd starts", metadata: Self.build)
-    if loaded.isLogJSON { LastWords.prepare { NodeLog.lastLine($0, node: loaded.name) } }
+    if loaded.isLogJSON { CrashMessage.prepare { NodeLog.lastLine($0, node: loaded.name) } }
     if let shortage = loaded.memoryShortage { logger.warning("\(shortage)") }
     let hangups = await UnixSignalsSequence(trapping: .sighup)
     let reloading = Task { [self] in
@@ -160,7 +160,7 @@ package struct NodeArguments: ParsableArguments {
 }
 
 /// Says why a node does not start, in the format of its log and whatever `log.level` is.
-private struct Complaints {
+private struct StartErrorLog {
   let isJSON: Bool
 
   func write(_ sentence: String, node: String = "", isWarning: Bool = false) {

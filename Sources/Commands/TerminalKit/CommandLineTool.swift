@@ -34,7 +34,7 @@ package enum CommandLineTool {
   package static func main(
     _ root: (some AsyncParsableCommand).Type, sharedOptions: Set<String> = []
   ) async {
-    LastWords.prepare { "\(root.configuration.commandName ?? "syncpay"): \($0)" }
+    CrashMessage.prepare { "\(root.configuration.commandName ?? "syncpay"): \($0)" }
     refuseInvalidText()
     let typed = TypedCommand(
       Array(CommandLine.arguments.dropFirst()), of: root, shared: sharedOptions)

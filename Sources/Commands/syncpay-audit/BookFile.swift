@@ -8,16 +8,16 @@ import LedgerRecords
 import HostLibraries
 
 /// Why an export cannot be written.
-struct BookProblem: Error {
+struct BookExportError: Error {
   let sentence: String
 }
 
 /// A file that entries are exported to.
 protocol BookFile: AnyObject {
   /// `isNew`: no earlier export has it.
-  func take(_ entry: BookEntry, isNew: Bool) throws(BookProblem)
+  func take(_ entry: BookEntry, isNew: Bool) throws(BookExportError)
   /// Writes what is left.
-  func finish() throws(BookProblem)
+  func finish() throws(BookExportError)
 }
 
 /// An export as text.
@@ -43,7 +43,7 @@ final class TextBook: BookFile {
     if format == .hledger { bytes += PlainJournal.header.utf8 }
   }
 
-  func take(_ entry: BookEntry, isNew: Bool) throws(BookProblem) {
+  func take(_ entry: BookEntry, isNew: Bool) throws(BookExportError) {
     guard isNew else { return journal.pass(entry) }
     switch format {
     case .hledger: bytes += journal.text(entry).utf8
@@ -60,9 +60,9 @@ final class TextBook: BookFile {
     if bytes.count >= 256 << 10 { try finish() }
   }
 
-  func finish() throws(BookProblem) {
+  func finish() throws(BookExportError) {
     let error = HostOutput.write(bytes, to: descriptor)
-    guard error == 0 else { throw BookProblem(sentence: String(cString: strerror(error))) }
+    guard error == 0 else { throw BookExportError(sentence: String(cString: strerror(error))) }
     bytes.removeAll(keepingCapacity: true)
   }
 }
@@ -78,8 +78,8 @@ final class SQLiteBook: BookFile {
   /// The codes of the currencies with an amount beyond 64 bits.
   private var wideCurrencies: Set<String> = []
 
-  init(_ path: String) throws(BookProblem) {
-    do { database = try Database(path) } catch { throw BookProblem(sentence: "\(error)") }
+  init(_ path: String) throws(BookExportError) {
+    do { database = try Database(path) } catch { throw BookExportError(sentence: "\(error)") }
     let columns = Self.names.enumerated().map { place, name in
       let isInteger = BookEntry.integerColumns.contains(place) || name == "amount_minor"
       return name + (isInteger ? " INTEGER" : " TEXT")
@@ -90,11 +90,11 @@ final class SQLiteBook: BookFile {
     try run("CREATE TABLE entries (\(columns.joined(separator: ", ")))")
   }
 
-  private func run(_ text: String, _ values: [Database.Value] = []) throws(BookProblem) {
-    do { try database.run(text, values) } catch { throw BookProblem(sentence: "\(error)") }
+  private func run(_ text: String, _ values: [Database.Value] = []) throws(BookExportError) {
+    do { try database.run(text, values) } catch { throw BookExportError(sentence: "\(error)") }
   }
 
-  func take(_ entry: BookEntry, isNew: Bool) throws(BookProblem) {
+  func take(_ entry: BookEntry, isNew: Bool) throws(BookExportError) {
     guard isNew else { return }
     // SQLite would turn a longer integer into a float.
     let minorUnits = Int64(exactly: entry.change).map { "\($0)" } ?? ""
@@ -103,7 +103,7 @@ final class SQLiteBook: BookFile {
     try run(Self.insertion, cells.map { $0.isEmpty ? .null : .text($0) })
   }
 
-  func finish() throws(BookProblem) {
+  func finish() throws(BookExportError) {
     try run("COMMIT")
     guard !wideCurrencies.isEmpty else { return }
     Terminal.complain(

@@ -152,12 +152,14 @@ struct ExportCommand: ParsableCommand {
       try publish(
         partial, written, after: first, newest, leftOut: max(log.committedSequence, last) - last)
       warn(of: written)
-    } catch let problem as BookProblem {
+    } catch let problem as BookExportError {
       throw failure(.unreadable, "\(output) cannot be written: \(problem.sentence).")
     }
   }
 
-  private var systemProblem: BookProblem { BookProblem(sentence: String(cString: strerror(errno))) }
+  private var systemProblem: BookExportError {
+    BookExportError(sentence: String(cString: strerror(errno)))
+  }
 
   /// The number of entries, the time and the day of the last batch, the zone of the dates, the
   /// earliest date of a movement, and whether balances are asserted.
@@ -185,7 +187,7 @@ struct ExportCommand: ParsableCommand {
       to == .sqlite
       ? try SQLiteBook(Files.absolute(path))
       : TextBook(to, to: descriptor, guardsFormulas: !text.rawText, journal)
-    var (count, problem) = (0, BookProblem?.none)
+    var (count, problem) = (0, BookExportError?.none)
     let reached = try syncpay_audit.run { () throws(AuditError) in
       try log.forEachEntry(through: end.checkpoint.index) { given, index in
         var entry = given
@@ -194,7 +196,7 @@ struct ExportCommand: ParsableCommand {
         if index > first, entry.change != 0 {
           firstDay = min(firstDay, entry.date ?? entry.valueDate ?? day(entry.time.corrected))
         }
-        do throws(BookProblem) { try file.take(entry, isNew: index > first) } catch {
+        do throws(BookExportError) { try file.take(entry, isNew: index > first) } catch {
           problem = error
         }
         return problem == nil ? .proceed : .stop
@@ -236,7 +238,7 @@ struct ExportCommand: ParsableCommand {
       guard rename(path, output) == 0 else { throw systemProblem }
       do { try Files.replace(output + ".manifest", with: manifest.bytes + [0x0a]) } catch {
         unlink(output)
-        throw BookProblem(sentence: Files.reason(of: error))
+        throw BookExportError(sentence: Files.reason(of: error))
       }
     }
     Terminal.endProgress()

@@ -2,7 +2,7 @@ package import Bytes
 package import SegmentLog
 
 /// What is wrong with a segment of format 1, and where.
-package struct FormatOneFault: Error, Hashable, Sendable {
+package struct FormatOneError: Error, Hashable, Sendable {
   /// Offset of the frame in its file.
   package let offset: Int
   /// The index of the batch that is expected there.
@@ -52,7 +52,7 @@ package struct FormatOneReader: ~Copyable {
   /// Begins the next segment. `successor` is the one after it, if there is one.
   package mutating func open(
     _ id: SegmentID, _ bytes: MappedBytes, successor: SegmentID?
-  ) throws(FormatOneFault) {
+  ) throws(FormatOneError) {
     (file, self.successor, offset, end) = (bytes, successor, 0, nil)
     if cluster == nil { due.index = id.firstIndex }
     do throws(Damage) {
@@ -72,7 +72,7 @@ package struct FormatOneReader: ~Copyable {
   }
 
   /// The next batch of the current segment, converted; nil at the segment's end.
-  package mutating func next() throws(FormatOneFault) -> Batch? {
+  package mutating func next() throws(FormatOneError) -> Batch? {
     guard end == nil, let cluster else { return nil }
     do throws(Damage) {
       if offset == byteCount {
@@ -138,7 +138,7 @@ package struct FormatOneReader: ~Copyable {
 
   /// Ends the segment at bytes that are not valid. Throws unless an interrupted write explains
   /// them, by the rules with which a node of format 1 cut such bytes.
-  private mutating func stop(at reason: Damage) throws(FormatOneFault) {
+  private mutating func stop(at reason: Damage) throws(FormatOneError) {
     let isUnwritten =
       switch reason {
       case .batch(.checkMismatch), .batch(.invalidFrame), .batch(.hashMismatch): true
@@ -151,7 +151,7 @@ package struct FormatOneReader: ~Copyable {
     // Before a later segment only the footer can be incomplete.
     let isLast = successor.map { $0.firstIndex == due.index } ?? !hasLaterBatch
     guard isUnwritten, !isSealed, isLast else {
-      throw FormatOneFault(offset: offset, index: due.index, reason: reason)
+      throw FormatOneError(offset: offset, index: due.index, reason: reason)
     }
     end = .torn(byteCount: byteCount - offset)
   }

@@ -13,7 +13,7 @@ package enum Founding: Hashable, Sendable {
 }
 
 /// The result of an attempt to connect to a member.
-package enum MemberTry: Hashable, Sendable {
+package enum ConnectionAttempt: Hashable, Sendable {
   /// No connection came about.
   case failed
   /// A node of this cluster runs at its address and may have a ledger: it is starting, or it has
@@ -26,7 +26,7 @@ package enum MemberTry: Hashable, Sendable {
 }
 
 /// What a node with an empty log knows of the other members.
-struct FoundingGate {
+struct BootstrapGate {
   /// Ticks after the start in which failed attempts do not count: the nodes of a cluster seldom
   /// start at the same moment.
   static let graceTicks = 200
@@ -51,15 +51,17 @@ extension Replica {
   /// Whether only a ledger from another node can end the wait of this one.
   package var isBarredFromFounding: Bool { isEmptyFounder && configuration.founding == .never }
 
-  mutating func take(_ result: MemberTry, of peer: NodeID, into effects: inout [ReplicaEffect]) {
+  mutating func take(
+    _ result: ConnectionAttempt, of peer: NodeID, into effects: inout [ReplicaEffect]
+  ) {
     guard isEmptyFounder, configuration.raft.initial.isVoter(peer) else { return }
     switch result {
     case .failed:
-      guard tick >= founding.failsFrom[peer] ?? FoundingGate.graceTicks else { return }
+      guard tick >= founding.failsFrom[peer] ?? BootstrapGate.graceTicks else { return }
       founding.triedFrom[peer] = tick
     case .undecided:
       founding.triedFrom[peer] = nil
-      founding.failsFrom[peer] = tick + FoundingGate.graceTicks
+      founding.failsFrom[peer] = tick + BootstrapGate.graceTicks
     case .hasLedger: founding.withLedger.insert(peer)
     case .refused:
       guard founding.withLedger.contains(peer), !founding.isRefused else { return }
@@ -71,7 +73,7 @@ extension Replica {
 
   /// Notes a new connection, or with `isUp` false its end.
   mutating func noteFounding(_ peer: NodeID, isUp: Bool, into effects: inout [ReplicaEffect]) {
-    founding.triedFrom[peer] = isUp ? tick + FoundingGate.reportTicks : nil
+    founding.triedFrom[peer] = isUp ? tick + BootstrapGate.reportTicks : nil
     reviewFounding()
     // A greeting shows a ledger by its last change of members. A converted log may have none.
     guard isUp, state.last.index > .zero, membersSequence == .zero else { return }

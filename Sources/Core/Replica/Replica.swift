@@ -69,7 +69,7 @@ package struct Replica {
   var introduced: [NodeID: [UInt8]] = [:]
   /// Whether a peer has proved since the start that this node's data directory is an old copy.
   var isOldCopy = false
-  var founding = FoundingGate()
+  var founding = BootstrapGate()
   /// The last signed change of members that is kept on this node; nil if there is none.
   var succession: MembershipChange?
   /// The tick since which the end of a change of members waits for signatures of the old voters;

@@ -35,7 +35,7 @@ package enum ReplicaInput: Sendable {
   /// known.
   case oldCopy(newerStart: UInt64)
   /// An attempt to connect to a member had this result.
-  case tried(NodeID, MemberTry)
+  case tried(NodeID, ConnectionAttempt)
   /// The connection to the peer broke. Messages sent to it may be lost.
   case peerLost(NodeID)
   /// Whether the disk is short of free space. While it is, no payments are accepted.

@@ -34,7 +34,7 @@ struct PEMBlock {
 }
 
 /// Why a PEM file gives no certificates or no key.
-package enum PEMProblem: Error, Hashable, Sendable, CustomStringConvertible {
+package enum PEMError: Error, Hashable, Sendable, CustomStringConvertible {
   /// It has no block of this kind.
   case missing(String)
   /// The block of this kind cannot be decoded, or has an algorithm that is not supported.
@@ -56,10 +56,10 @@ package enum PEMProblem: Error, Hashable, Sendable, CustomStringConvertible {
 
 extension Certificate {
   /// The certificates of a PEM file in their order, each with its bytes. Other blocks are ignored.
-  package static func read(pem text: String) throws(PEMProblem) -> [(Certificate, der: [UInt8])] {
+  package static func read(pem text: String) throws(PEMError) -> [(Certificate, der: [UInt8])] {
     let blocks = PEMBlock.all(in: text).filter { $0.label == defaultPEMDiscriminator }
     guard !blocks.isEmpty else { throw .missing("certificate") }
-    return try blocks.map { block throws(PEMProblem) in
+    return try blocks.map { block throws(PEMError) in
       guard let der = block.der, let certificate = Certificate(der: der) else {
         throw .unsupported("certificate")
       }
@@ -70,7 +70,7 @@ extension Certificate {
 
 extension Certificate.PrivateKey {
   /// The first private key of a PEM file, and its block alone in the strict form.
-  package static func read(pem text: String) throws(PEMProblem) -> (Self, pem: String) {
+  package static func read(pem text: String) throws(PEMError) -> (Self, pem: String) {
     guard let block = PEMBlock.all(in: text).first(where: { $0.label.hasSuffix("PRIVATE KEY") })
     else { throw .missing("private key") }
     guard !block.label.hasPrefix("ENCRYPTED"), !text.contains("Proc-Type: 4,ENCRYPTED") else {

@@ -217,7 +217,7 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
   package var isEmptyFounder: Bool { replica.isEmptyFounder }
 
   /// Reports the result of an attempt to connect to a member.
-  package mutating func tried(_ peer: NodeID, _ result: MemberTry) {
+  package mutating func tried(_ peer: NodeID, _ result: ConnectionAttempt) {
     if isEmptyFounder { step(.tried(peer, result)) }
   }
 

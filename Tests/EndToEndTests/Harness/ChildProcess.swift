@@ -1,3 +1,4 @@
+import CommandKit
 import Foundation
 import Glibc
 import Synchronization
@@ -8,18 +9,7 @@ enum Binaries {
     if let given = ProcessInfo.processInfo.environment["SYNCPAY_BIN"], !given.isEmpty {
       return given
     }
-    let own = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
-    let positions = [own] + CommandLine.arguments.filter { $0.contains(".xctest") }
-    for position in positions {
-      var directory = URL(fileURLWithPath: position).deletingLastPathComponent()
-      // The executable may be inside a bundle directory.
-      for _ in 0..<4 {
-        let path = directory.appendingPathComponent("syncpayd").path
-        if FileManager.default.isExecutableFile(atPath: path) { return directory.path }
-        directory.deleteLastPathComponent()
-      }
-    }
-    return "."
+    return CommandKit.Files.ownDirectory
   }()
 
   static func path(_ name: String) throws -> String {
@@ -49,45 +39,20 @@ final class ChildProcess: Sendable {
     _ path: String, _ arguments: [String], log: String, errorLog: String? = nil,
     environment: [String: String] = [:]
   ) throws {
-    var actions = posix_spawn_file_actions_t()
-    posix_spawn_file_actions_init(&actions)
-    defer { posix_spawn_file_actions_destroy(&actions) }
-    let mode = O_WRONLY | O_CREAT | O_APPEND
-    posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
-    posix_spawn_file_actions_addopen(&actions, 1, log, mode, 0o644)
-    if let errorLog {
-      posix_spawn_file_actions_addopen(&actions, 2, errorLog, mode, 0o644)
-    } else {
-      posix_spawn_file_actions_adddup2(&actions, 1, 2)
-    }
-    var attributes = posix_spawnattr_t()
-    posix_spawnattr_init(&attributes)
-    defer { posix_spawnattr_destroy(&attributes) }
-    var signals = sigset_t()
-    sigemptyset(&signals)
-    posix_spawnattr_setsigmask(&attributes, &signals)
-    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
     // Nodes must not inherit syncpay settings from the environment of the tests.
     var variables = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("SYNCPAY_") }
     variables.merge(environment) { $1 }
-    var argv = ([path] + arguments).map { strdup($0) } + [nil]
-    var envp = variables.map { strdup("\($0.key)=\($0.value)") } + [nil]
-    defer { for pointer in argv + envp { free(pointer) } }
-    var child: pid_t = 0
-    let result = posix_spawn(&child, path, &actions, &attributes, &argv, &envp)
-    guard result == 0 else { throw HarnessProblem("cannot start \(path): error \(result)") }
-    id = child
-    Self.register(child)
+    id = try CommandKit.ChildProcess.launch(
+      path, arguments, log: log, errorLog: errorLog, environment: variables, isDetached: false)
+    Self.register(id)
   }
 
   /// The exit status, or 128 plus the signal that ended the process. Nil while it runs.
   func poll() -> Int32? {
     status.withLock { status in
       if let status { return status }
-      var raw: Int32 = 0
-      guard waitpid(id, &raw, WNOHANG) == id else { return nil }
-      status = raw & 0x7f == 0 ? (raw >> 8) & 0xff : 128 + (raw & 0x7f)
-      Self.unregister(id)
+      status = CommandKit.ChildProcess.collect(id)
+      if status != nil { Self.unregister(id) }
       return status
     }
   }

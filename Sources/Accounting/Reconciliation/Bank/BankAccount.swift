@@ -4,7 +4,7 @@ package import PaymentFiles
 import PlainText
 
 /// Why nothing can be compared.
-package struct ReconciliationFault: Error, Equatable {
+package struct ReconciliationError: Error, Equatable {
   /// The cause, and the option that decides.
   package let message: String
 
@@ -53,13 +53,13 @@ package struct BankAccount {
   ///   - currency: nil if the files must have only one.
   package static func choose(
     among all: [ReadStatement], numbers: [String], name: String, currency: String?
-  ) throws(ReconciliationFault) -> [ReadStatement] {
+  ) throws(ReconciliationError) -> [ReadStatement] {
     func listed(_ names: [String?]) -> String {
       Set(names.compactMap(\.self)).sorted().prefix(10).joined(separator: ", ")
     }
     var chosen = all.filter { currency == nil || $0.currency ?? currency == currency }
     guard !chosen.isEmpty else {
-      throw ReconciliationFault(
+      throw ReconciliationError(
         "no statement is in \(currency ?? ""); they are in \(listed(all.map(\.currency))).")
     }
     let present = Set(chosen.compactMap(\.account).map(MatchText.plain))
@@ -72,7 +72,7 @@ package struct BankAccount {
       numbers.isEmpty && present.count <= 1 || !wanted.isEmpty && wanted.isSubset(of: present)
         || present.isEmpty
     else {
-      throw ReconciliationFault(
+      throw ReconciliationError(
         "the statements are of \(listed(chosen.map(\.account))). Choose with --bank-account; repeat"
           + " it if formats write one account in several ways.")
     }
@@ -80,7 +80,7 @@ package struct BankAccount {
       !wanted.isEmpty && $0.account.map { !wanted.contains(MatchText.plain($0)) } == true
     }
     guard Set(chosen.compactMap(\.currency)).count <= 1 else {
-      throw ReconciliationFault(
+      throw ReconciliationError(
         "the statements are in \(listed(chosen.map(\.currency))). Choose with --currency.")
     }
     return chosen
@@ -91,12 +91,12 @@ package struct BankAccount {
   package init(
     _ statements: [ReadStatement], in currency: Currency, from: Day?, through: Day?,
     otherCount: Int = 0
-  ) throws(ReconciliationFault) {
+  ) throws(ReconciliationError) {
     let series = StatementSeries(statements.map(\.compared))
     guard let first = from ?? series.days?.lowerBound, let last = through ?? series.days?.upperBound
-    else { throw ReconciliationFault("the statements have no dates: give --from and --through.") }
+    else { throw ReconciliationError("the statements have no dates: give --from and --through.") }
     guard first <= last else {
-      throw ReconciliationFault("the period would be \(first) through \(last).")
+      throw ReconciliationError("the period would be \(first) through \(last).")
     }
     (days, self.currency) = (first...last, currency)
     (problems, notes) = (series.problems, series.notes)
@@ -122,7 +122,7 @@ package struct BankAccount {
       }
       turnover += abs(amount)
       guard turnover < Amount.minorUnitsMax else {
-        throw ReconciliationFault("the amounts are too large.")
+        throw ReconciliationError("the amounts are too large.")
       }
       if entry.date < first { opening = opening.map { $0 + amount } }
       if entry.date > last { closing = closing.map { $0 - amount } }
@@ -152,10 +152,10 @@ package struct BankAccount {
     }
   }
 
-  private func units(_ amount: BankAmount?) throws(ReconciliationFault) -> Int128? {
+  private func units(_ amount: BankAmount?) throws(ReconciliationError) -> Int128? {
     guard let amount else { return nil }
     guard let units = amount.minorUnits(decimals: currency.exponent) else {
-      throw ReconciliationFault(
+      throw ReconciliationError(
         "a statement has \(amount.text(in: currency.code)), which is no amount in \(currency.code)."
       )
     }

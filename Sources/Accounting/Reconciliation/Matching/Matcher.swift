@@ -68,7 +68,7 @@ struct Matcher {
   private var firstProbes: [Int] = []
   /// By entry of the ledger: whether it is linked, or set aside.
   private var isTaken: [Bool]
-  private(set) var links: Links
+  private(set) var links: DisjointSets
   /// What the opening balances differ by, less the earlier entries that are linked; nil if the bank
   /// has no balances. If it is zero, nothing earlier is in transit.
   var carried: Int128?
@@ -76,7 +76,7 @@ struct Matcher {
   init(bank: [BankItem], ledger: [Movement], days: ClosedRange<Day>, window: Int, decimals: Int) {
     (self.bank, self.ledger, self.days, self.window) = (bank, ledger, days, window)
     isTaken = ledger.map { _ in false }
-    links = Links(count: bank.count + ledger.count)
+    links = DisjointSets(count: bank.count + ledger.count)
     for kind in KeyKind.allCases { keys.append(ledger.map { table.add($0.text(of: kind)) }) }
     for (place, item) in bank.enumerated() {
       firstProbes.append(probes.count)
@@ -95,7 +95,7 @@ struct Matcher {
       (ledger[entry].amount, isTaken[entry]) = (-ledger[entry].amount, false)
     }
     for probe in probes.indices { probes[probe].isLinked = false }
-    (links, carried) = (Links(count: bank.count + ledger.count), nil)
+    (links, carried) = (DisjointSets(count: bank.count + ledger.count), nil)
   }
 
   private mutating func add(_ new: Probe) {
@@ -267,7 +267,7 @@ struct Matcher {
 }
 
 /// Sets of entries that belong together, as a disjoint-set forest.
-struct Links {
+struct DisjointSets {
   private var parents: [Int]
   /// Why each was linked first.
   private(set) var reasons: [MatchReason?]

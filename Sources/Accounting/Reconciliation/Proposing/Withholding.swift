@@ -22,7 +22,7 @@ struct Withholding {
   init(_ result: Reconciliation, wanted: [Dated]) {
     self.result = result
     let (bank, places) = (result.bank, Set(wanted.map(\.place)))
-    let loose: LooseEntries = LooseEntries(result)
+    let loose: UnmatchedEntries = UnmatchedEntries(result)
     (strays, proposed) = (DatedAmounts(loose.strays), DatedAmounts(loose.proposed))
     (open, earlier) = (DatedAmounts(loose.open), DatedAmounts(loose.earlier))
     later = DatedAmounts(loose.later)
@@ -86,7 +86,7 @@ struct Withholding {
 
 /// The ledger's entries that are neither matched, nor explained, nor known to be in the bank's
 /// opening balance. Those from proposals have the day that the bank gave them.
-private struct LooseEntries {
+private struct UnmatchedEntries {
   var strays: [Dated] = []
   var proposed: [Dated] = []
   /// Those that were not proposed: the open items, and those before and after the period.

@@ -15,7 +15,7 @@ package struct OriginalEvidence {
   private let hardStatePath: String
 
   /// Reads the files in `directory`. Throws if one of them was changed.
-  package init(in directory: String, _ files: some LogFileSystem) throws(UpgradeProblem) {
+  package init(in directory: String, _ files: some LogFileSystem) throws(UpgradeError) {
     let path = "\(directory)/\(UpgradeLayout.hardState)"
     hardStatePath = path
     do { signed = try SignedCheckpoints(beside: [directory], policyPath: nil, in: files) } catch {
@@ -39,7 +39,7 @@ package struct OriginalEvidence {
 
   /// What the checkpoints state about `log`. Throws if the log ends before a batch that these files
   /// know to be committed.
-  package func statements(about log: OriginalLog, at directory: String) throws(UpgradeProblem)
+  package func statements(about log: OriginalLog, at directory: String) throws(UpgradeError)
     -> [FormatOneStatement]
   {
     if let cluster = log.cluster, let hardState, hardState.cluster != cluster {

@@ -25,8 +25,8 @@ package struct OriginalLog: Sendable {
   /// level of these batches.
   package init(
     _ segments: [Segment], level: Int = 0, in files: some LogFileSystem, meter: ProgressMeter,
-    _ visit: (Segment, ClusterID, Batch) throws(UpgradeProblem) -> Void
-  ) throws(UpgradeProblem) {
+    _ visit: (Segment, ClusterID, Batch) throws(UpgradeError) -> Void
+  ) throws(UpgradeError) {
     var reader = FormatOneReader(compressionLevel: level)
     for (place, segment) in segments.enumerated() {
       let bytes = try upgrading { () throws(FileError) in try files.map(segment.path) }
@@ -57,7 +57,7 @@ package struct OriginalLog: Sendable {
 
   /// The segments in a directory, in order; none if it does not exist.
   package static func segments(in directory: String, _ files: some LogFileSystem)
-    throws(UpgradeProblem)
+    throws(UpgradeError)
     -> [Segment]
   {
     try upgrading { () throws(FileError) in try files.listIfPresent(directory) ?? [] }.compactMap {
@@ -88,7 +88,7 @@ package struct FormatOneStatement: Sendable {
 }
 
 extension LogFault {
-  fileprivate init(_ fault: FormatOneFault, path: String) {
+  fileprivate init(_ fault: FormatOneError, path: String) {
     self.init(
       path: path, offset: UInt64(fault.offset), index: fault.index, reason: fault.reason.sentence)
   }

@@ -33,7 +33,7 @@ struct OriginalsCheck: Sendable {
       return
     }
     let path = names.contains(UpgradeLayout.log) ? "\(directory)/\(UpgradeLayout.log)" : directory
-    do throws(UpgradeProblem) {
+    do throws(UpgradeError) {
       let segments = try OriginalLog.segments(in: path, files)
       guard log.firstIndex <= segments.last?.id.firstIndex ?? LogIndex(1),
         try OriginalLog.segments(in: log.directory, files).first?.id.firstIndex ?? .zero
@@ -58,7 +58,7 @@ struct OriginalsCheck: Sendable {
     _ segments: [OriginalLog.Segment], at path: String, _ log: LogVerification,
     _ translations: inout [LogCheckpoint: LogCheckpoint], _ files: some LogFileSystem,
     _ meter: ProgressMeter
-  ) throws(UpgradeProblem) {
+  ) throws(UpgradeError) {
     let evidence = try OriginalEvidence(in: directory, files)
     if let first = segments.first, first.id.firstIndex > LogIndex(1) {
       throw .fault(.missingStart(of: first))
@@ -100,11 +100,11 @@ struct OriginalsCheck: Sendable {
   /// Compares the batches that the journal still has with their originals.
   private mutating func check(
     _ journal: LogVerification, _ files: some LogFileSystem, _ meter: ProgressMeter
-  ) throws(UpgradeProblem) {
+  ) throws(UpgradeError) {
     let segments = try OriginalLog.segments(in: "\(directory)/\(UpgradeLayout.journal)", files)
     var (isFirst, isAnother) = (true, false)
     _ = try OriginalLog(segments, in: files, meter: meter) {
-      segment, _, batch throws(UpgradeProblem) in
+      segment, _, batch throws(UpgradeError) in
       guard !isAnother, let hash = journal.hash(batch.index) else { return }
       defer { isFirst = false }
       guard hash != batch.header.hash else { return }

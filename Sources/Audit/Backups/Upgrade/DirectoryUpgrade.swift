@@ -41,9 +41,9 @@ package enum DirectoryUpgrade: Hashable, Sendable {
   package init(
     _ path: String, in files: some LogFileSystem, holding heldCount: Int? = nil,
     meter: ProgressMeter, lock: Lock
-  ) throws(UpgradeProblem) {
+  ) throws(UpgradeError) {
     let directory = LogSource.withoutTrailingSlashes(path)
-    do throws(UpgradeProblem) {
+    do throws(UpgradeError) {
       self = try Self.run(directory, files, heldCount, meter, lock)
     } catch {
       guard case .audit(.file(let cause)) = error, cause.isDenied else { throw error }
@@ -54,10 +54,10 @@ package enum DirectoryUpgrade: Hashable, Sendable {
   private static func run(
     _ directory: String, _ files: some LogFileSystem, _ heldCount: Int?, _ meter: ProgressMeter,
     _ lock: Lock
-  ) throws(UpgradeProblem) -> DirectoryUpgrade {
+  ) throws(UpgradeError) -> DirectoryUpgrade {
     var locks: [AnyObject] = []
     defer { withExtendedLifetime(locks) {} }
-    func take(_ paths: some Sequence<String>, isOfNode: Bool = false) throws(UpgradeProblem) {
+    func take(_ paths: some Sequence<String>, isOfNode: Bool = false) throws(UpgradeError) {
       for path in paths.sorted() {
         guard let held = try upgrading({ () throws(FileError) in try lock(path, isOfNode) }) else {
           throw .inUse(path)
@@ -111,7 +111,7 @@ package enum DirectoryUpgrade: Hashable, Sendable {
   /// Whether there is work to do. Throws if the directory is not one that can be converted.
   private static func isNeeded(
     _ directory: String, _ files: some LogFileSystem
-  ) throws(UpgradeProblem) -> Bool {
+  ) throws(UpgradeError) -> Bool {
     do throws(AuditError) {
       let source = try LogSource(directory, in: files)
       try source.requireKnownHardState(in: files)

@@ -23,7 +23,7 @@ struct UpgradeStaging<Files: LogFileSystem> {
   private let links: [SegmentID: ArchiveLink]
 
   /// Reads what lies beside the log, and finds the segments.
-  init(_ directory: String, in files: Files) throws(UpgradeProblem) {
+  init(_ directory: String, in files: Files) throws(UpgradeError) {
     (self.directory, self.files) = (directory, files)
     let names = try upgrading { () throws(FileError) in try files.list(directory) }
     let isWhole = names.contains(UpgradeLayout.log) || names.contains(UpgradeLayout.hardState)
@@ -60,9 +60,9 @@ struct UpgradeStaging<Files: LogFileSystem> {
 
   /// Converts everything, proves the result, and renames `upgrade.partial` to `upgrade.ready`.
   /// `heldCount`: see ``ConvertedReplay``.
-  func run(holding heldCount: Int?, meter: ProgressMeter) throws(UpgradeProblem) -> Conversion {
+  func run(holding heldCount: Int?, meter: ProgressMeter) throws(UpgradeError) -> Conversion {
     discard()
-    do throws(UpgradeProblem) {
+    do throws(UpgradeError) {
       try prepare()
       let result = try convert(holding: heldCount, meter)
       try upgrading { () throws(FileError) in
@@ -89,7 +89,7 @@ struct UpgradeStaging<Files: LogFileSystem> {
   }
 
   /// Creates the directories, and copies the files that both formats need.
-  private func prepare() throws(UpgradeProblem) {
+  private func prepare() throws(UpgradeError) {
     let names = try upgrading { () throws(FileError) in try files.list(directory) }
     let folders = UpgradeLayout.folders.filter(names.contains)
     try upgrading { () throws(FileError) in
@@ -144,7 +144,7 @@ struct UpgradeStaging<Files: LogFileSystem> {
     try files.copyPermissions(of: directory, to: partial)
   }
 
-  private func convert(holding heldCount: Int?, _ meter: ProgressMeter) throws(UpgradeProblem)
+  private func convert(holding heldCount: Int?, _ meter: ProgressMeter) throws(UpgradeError)
     -> Conversion
   {
     let level = log == directory ? Self.archiveLevel : 0
@@ -182,12 +182,12 @@ struct UpgradeStaging<Files: LogFileSystem> {
   private func write(
     _ segments: [OriginalLog.Segment], to target: String, links: [SegmentID: ArchiveLink],
     level: Int, _ meter: ProgressMeter
-  ) throws(UpgradeProblem) -> OriginalLog {
+  ) throws(UpgradeError) -> OriginalLog {
     let sizes = segments.map { (try? files.open($0.path, .read).size()) ?? 0 }
     meter.begin(total: sizes.reduce(0, +), verb: "converted")
     var writer: SegmentWriter<Files>?
     let original = try OriginalLog(segments, level: level, in: files, meter: meter) {
-      segment, cluster, batch throws(UpgradeProblem) in
+      segment, cluster, batch throws(UpgradeError) in
       do throws(LogError) {
         if batch.index == segment.id.firstIndex {
           try writer?.finish()
@@ -221,7 +221,7 @@ struct UpgradeStaging<Files: LogFileSystem> {
   }
 
   /// Throws if the directory is a backup whose own policy does not trust its checkpoint.
-  private func requireSignedBackup() throws(UpgradeProblem) {
+  private func requireSignedBackup() throws(UpgradeError) {
     let path = "\(directory)/\(BackupLayout.checkpointName)"
     guard let rejection = evidence.signed.found.first(where: { $0.path == path })?.rejection else {
       return
@@ -229,7 +229,7 @@ struct UpgradeStaging<Files: LogFileSystem> {
     throw .backup(.unproven(rejection.sentence))
   }
 
-  private func writeHardState() throws(UpgradeProblem) {
+  private func writeHardState() throws(UpgradeError) {
     guard let old = evidence.hardState else { return }
     do throws(LogError) {
       var file = try HardStateFile(

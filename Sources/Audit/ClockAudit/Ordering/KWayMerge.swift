@@ -1,3 +1,5 @@
+public import DequeModule
+
 /// Merges k sorted sources into one totally ordered sequence, with a tournament tree.
 ///
 /// An empty source is represented in the tree by its watermark: it will deliver no event before
@@ -25,7 +27,7 @@ public struct KWayMerge<Element: TimelineElement>: Sendable {
   @usableFromInline var duplicates: UInt64 = 0
   @usableFromInline var held = 0
   @usableFromInline var heldMax = 0
-  @usableFromInline var queues: ContiguousArray<EventQueue<Element>>
+  @usableFromInline var queues: ContiguousArray<Deque<Element>>
   /// Per source: its watermark, or the time of its last event if that is later.
   @usableFromInline var promises: ContiguousArray<Int64>
   /// Per source, its entry in the tree: state and time.
@@ -47,7 +49,7 @@ public struct KWayMerge<Element: TimelineElement>: Sendable {
     var leaves = 1
     while leaves < sourceCount { leaves *= 2 }
     leafStart = leaves
-    queues = .init(repeating: EventQueue(), count: leaves)
+    queues = .init(repeating: Deque(), count: leaves)
     promises = .init(repeating: .min, count: leaves)
     fronts = .init(repeating: .promise, count: leaves)
     frontTimes = .init(repeating: .min, count: leaves)
@@ -62,7 +64,7 @@ public struct KWayMerge<Element: TimelineElement>: Sendable {
   /// begins just after the last returned event's time.
   public mutating func addSource() {
     if sourceCount == leafStart {
-      queues.append(contentsOf: repeatElement(EventQueue(), count: leafStart))
+      queues.append(contentsOf: repeatElement(Deque(), count: leafStart))
       promises.append(contentsOf: repeatElement(.min, count: leafStart))
       fronts.append(contentsOf: repeatElement(.ended, count: leafStart))
       frontTimes.append(contentsOf: repeatElement(.max, count: leafStart))
@@ -107,7 +109,8 @@ public struct KWayMerge<Element: TimelineElement>: Sendable {
     }
     let wasEmpty = queues[source].isEmpty
     precondition(
-      wasEmpty || !(element < queues[source].last), "the events of a source must be in order")
+      wasEmpty || !(element < queues[source][queues[source].count - 1]),
+      "the events of a source must be in order")
     queues[source].append(element)
     held += 1
     heldMax = max(heldMax, held)
@@ -158,14 +161,14 @@ public struct KWayMerge<Element: TimelineElement>: Sendable {
   }
 
   @inlinable mutating func take(_ source: Int) -> Element {
-    let element = queues[source].popFirst()
+    let element = queues[source].removeFirst()
     held -= 1
     if queues[source].isEmpty {
       let promise = max(promises[source], element.timeNanoseconds)
       promises[source] = promise
       setFront(source, promise == .max ? .ended : .promise, promise)
     } else {
-      setFront(source, .event, queues[source].first.timeNanoseconds)
+      setFront(source, .event, queues[source][0].timeNanoseconds)
     }
     return element
   }
@@ -196,8 +199,8 @@ public struct KWayMerge<Element: TimelineElement>: Sendable {
       return leftFront.rawValue < rightFront.rawValue ? left : right
     }
     guard leftFront == .event else { return min(left, right) }
-    let leftEvent = queues[Int(left)].first
-    let rightEvent = queues[Int(right)].first
+    let leftEvent = queues[Int(left)][0]
+    let rightEvent = queues[Int(right)][0]
     if leftEvent < rightEvent { return left }
     return rightEvent < leftEvent ? right : min(left, right)
   }

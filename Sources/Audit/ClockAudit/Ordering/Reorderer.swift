@@ -1,3 +1,4 @@
+public import DequeModule
 public import HeapModule
 
 /// Sorts the events of one source that arrive out of order within a bounded window.
@@ -22,7 +23,7 @@ public struct Reorderer<Element: TimelineElement>: Sendable {
   /// Most events held at once so far. Invariant: at most `capacity + 1`.
   @usableFromInline var heldMax = 0
   /// Events that arrived in order, ascending.
-  @usableFromInline var run = EventQueue<Element>()
+  @usableFromInline var run = Deque<Element>()
   /// Events that arrived out of order.
   @usableFromInline var heap = Heap<Element>()
   /// The time that the source promised. Invariant: `<= watermark`.
@@ -52,7 +53,7 @@ public struct Reorderer<Element: TimelineElement>: Sendable {
     if time < watermark || overflowed != nil {
       if let lateness = lateness(of: element) { return lateness }
     }
-    if run.isEmpty || !(element < run.last) {
+    if run.isEmpty || !(element < run[run.count - 1]) {
       run.append(element)
     } else {
       heap.insert(element)
@@ -75,14 +76,14 @@ public struct Reorderer<Element: TimelineElement>: Sendable {
   /// The next event in order; nil while an earlier event may still arrive.
   @inlinable public mutating func pop() -> Element? {
     guard let fromHeap = heap.min else { return popRun() }
-    guard run.isEmpty || fromHeap < run.first else { return popRun() }
+    guard run.isEmpty || fromHeap < run[0] else { return popRun() }
     guard mayLeave(fromHeap) else { return nil }
     return heap.popMin()
   }
 
   @inlinable mutating func popRun() -> Element? {
-    guard !run.isEmpty, mayLeave(run.first) else { return nil }
-    return run.popFirst()
+    guard !run.isEmpty, mayLeave(run[0]) else { return nil }
+    return run.removeFirst()
   }
 
   @inlinable mutating func mayLeave(_ element: Element) -> Bool {

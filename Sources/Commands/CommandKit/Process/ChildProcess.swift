@@ -78,9 +78,11 @@ package enum ChildProcess {
   /// Starts a program in the background. Its standard input is empty. Its output is appended to the
   /// file `log`. `isDetached`: in its own session, so that it keeps running after this command and
   /// its terminal end. HAZARD: the kernel schedules each session as a group (sched(7), autogroup),
-  /// which changes measurements.
+  /// which changes measurements. `errorLog` takes its standard error, and `environment` replaces
+  /// the variables of this process.
   package static func launch(
-    _ program: String, _ arguments: [String], log: String, isDetached: Bool = true
+    _ program: String, _ arguments: [String], log: String, errorLog: String? = nil,
+    environment: [String: String]? = nil, isDetached: Bool = true
   ) throws(CommandFailure) -> Int32 {
     try requireExecutable(program)
     let output = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o666)
@@ -93,6 +95,9 @@ package enum ChildProcess {
     defer { posix_spawn_file_actions_destroy(&actions) }
     for target: Int32 in [1, 2] { posix_spawn_file_actions_adddup2(&actions, output, target) }
     posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
+    if let errorLog {
+      posix_spawn_file_actions_addopen(&actions, 2, errorLog, O_WRONLY | O_CREAT | O_APPEND, 0o666)
+    }
     // An inherited pipe would keep its reader waiting for as long as the program runs.
     for descriptor in ProcessState.descriptors(of: getpid()) ?? [] where descriptor > 2 {
       posix_spawn_file_actions_addclose(&actions, descriptor)
@@ -108,9 +113,13 @@ package enum ChildProcess {
     let flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | (isDetached ? newSession : 0)
     posix_spawnattr_setflags(&attributes, Int16(flags))
     let words = ([program] + arguments).map { strdup($0) }
-    defer { for word in words { free(word) } }
+    let variables = (environment ?? [:]).map { strdup("\($0.key)=\($0.value)") }
+    defer { for word in words + variables { free(word) } }
     var pid: pid_t = 0
-    let code = posix_spawn(&pid, program, &actions, &attributes, words + [nil], environ)
+    let code =
+      environment == nil
+      ? posix_spawn(&pid, program, &actions, &attributes, words + [nil], environ)
+      : posix_spawn(&pid, program, &actions, &attributes, words + [nil], variables + [nil])
     guard code == 0 else {
       throw CommandFailure(.refused, "\(program) cannot be started: \(systemErrorText(code)).")
     }

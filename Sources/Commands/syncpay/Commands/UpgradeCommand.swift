@@ -43,7 +43,7 @@ struct UpgradeCommand: OperatorCommand {
     HostMemory.keepFreed()
     let before: [String: gid_t] = Self.groups(in: directory)
     let result: DirectoryUpgrade
-    do throws(UpgradeProblem) {
+    do throws(UpgradeError) {
       result = try DirectoryUpgrade(
         directory, in: PosixFileSystem(), meter: Terminal.meter(), lock: HeldLock.take)
     } catch {

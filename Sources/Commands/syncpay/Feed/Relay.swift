@@ -33,7 +33,7 @@ struct Relay<Target: RelayTarget> {
   mutating func run() async throws {
     var (failureCount, failedAt) = (0, EventPosition?.none)
     while !isDone {
-      if HangUp.take() { await reload() }
+      if ReloadSignal.take() { await reload() }
       let delay: RelayDelay
       do {
         try await step()
@@ -42,7 +42,7 @@ struct Relay<Target: RelayTarget> {
         delay = error
       } catch ClientError.unavailable(let cause) {
         delay = RelayDelay(reason: "no node answered: \(cause)")
-      } catch ClientError.refused(401...403, _, _) where HangUp.isPending {
+      } catch ClientError.refused(401...403, _, _) where ReloadSignal.isPending {
         continue
       } catch ClientError.refused(_, let code, let message)
         where hadPosition && ["after_beyond_log", "history_differs", "other_ledger"].contains(code)
@@ -67,7 +67,7 @@ struct Relay<Target: RelayTarget> {
     let pause = max(doubled * Double.random(in: 0.5...1), asked)
     Terminal.complain("\(delay.reason); next try in \(Int(pause / .milliseconds(1))) ms.")
     // A new key or secret may be the cure.
-    while .now < start + (HangUp.isPending ? asked : pause) {
+    while .now < start + (ReloadSignal.isPending ? asked : pause) {
       try await Task.sleep(until: min(start + pause, .now + .milliseconds(100)))
     }
   }
@@ -101,7 +101,7 @@ struct Relay<Target: RelayTarget> {
     guard let stored = position else { return }
     monitor.note(stored.after)
     let page = try await feed.page(after: stored.after, waits: !command.once)
-    guard !HangUp.isPending else { return }
+    guard !ReloadSignal.isPending else { return }
     var start = stored
     start.rights = try rights(of: page, stored: stored.rights)
     // An earlier relay had at most this page in progress.

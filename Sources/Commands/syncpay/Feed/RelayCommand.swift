@@ -59,7 +59,7 @@ struct RelayCommand: OperatorCommand {
   }
 
   func perform() async throws {
-    HangUp.listen()
+    ReloadSignal.listen()
     let (monitor, skipped) = (RelayMonitor(), skip.compactMap(EventPosition.init))
     if let metrics { try await monitor.serve(at: metrics) }
     guard !to.hasPrefix("postgres://"), !to.hasPrefix("postgresql://") else {

@@ -120,7 +120,7 @@ final class WebhookTarget: RelayTarget {
     let plainThrough = page.markedIDsAfter.map { max($0, start.plainIDsThrough ?? .zero) }
     do {
       for (event, position) in zip(page.events, page.positions) {
-        isWhole = !HangUp.isPending
+        isWhole = !ReloadSignal.isPending
         guard isWhole else { break }
         try await deliver(
           event, at: position, isMarked: plainThrough.map { position.sequence > $0 } ?? false)

@@ -154,7 +154,7 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
         (form == .csv ? result.remarks : []).forEach(Terminal.note)
         return result.isExplained
       }
-    } catch let fault as ReconciliationFault { throw CommandFailure(.usage, fault.message) }
+    } catch let fault as ReconciliationError { throw CommandFailure(.usage, fault.message) }
     if !isExplained { throw ExitCode(ExitReason.refused.rawValue) }
   }
 

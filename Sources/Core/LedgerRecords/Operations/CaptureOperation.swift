@@ -26,7 +26,7 @@ extension CaptureOperation: MoneyOperation {
   package static let fieldNames = ["hold", "member", "amount", "final", "reference", "metadata"]
   package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     hold = try StepName("hold", of: fields)
     amount = try fields.decimalAmount()
     isFinal = try fields.flag("final") ?? true

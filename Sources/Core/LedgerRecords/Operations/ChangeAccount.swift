@@ -36,7 +36,7 @@ extension ChangeAccount: EntrylessOperation {
     [OperationRight(role: .accounts, account: account.name, field: "account")]
   }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     account = try fields.account(rules: rules)
     floor = try fields.floor(account.currency)
     if fields["ceiling"] != nil { ceiling = .some(try fields.limit("ceiling", account.currency)) }

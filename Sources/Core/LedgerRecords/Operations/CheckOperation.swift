@@ -35,7 +35,7 @@ extension CheckOperation: EntrylessOperation {
     [OperationRight(role: .readBalances, account: account.name, field: "account")]
   }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     let account = try fields.account(rules: rules)
     var values: [FaultyField: Int128] = [:]
     for field in Self.fields {

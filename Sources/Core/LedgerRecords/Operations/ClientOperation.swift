@@ -42,7 +42,7 @@ public struct ClientOperation: Hashable, Sendable {
   /// Checks a request. Calls `makeID` if it has no id.
   package init(
     _ fields: OperationFields, rules: PaymentRules, makeID: () -> TransactionID
-  ) throws(OperationProblem) {
+  ) throws(OperationError) {
     content = try fields.content(
       of: RequestType.operations, rules: rules)
     valueDate = try fields.day("value_date", upTo: rules.valueDateMax)

@@ -28,7 +28,7 @@ extension ClosePeriod: EntrylessOperation {
     [OperationRight(role: .policy, account: nil, field: "through")]
   }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     guard let through = try fields.day("through", upTo: .last) else { throw .missing("through") }
     self.init(through: through, in: .utc)
     unchangedSince = try fields.integer("unchanged_since", in: 0...UInt64(Int64.max)).map {

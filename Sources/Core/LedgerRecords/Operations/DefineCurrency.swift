@@ -24,7 +24,7 @@ extension DefineCurrency: EntrylessOperation {
 
   /// Only the receiving node compares the code with ISO 4217: a log must have the same outcomes
   /// under every edition of that table.
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     guard let code = try fields.text("currency") else { throw .missing("currency") }
     guard let decimals = try fields.integer("decimals", in: 0...UInt64(Currency.exponentMax))
     else { throw .missing("decimals") }

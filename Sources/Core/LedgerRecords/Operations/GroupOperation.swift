@@ -47,12 +47,12 @@ extension GroupOperation: OperationContent {
   package static func == (left: Self, right: Self) -> Bool { left.payload == right.payload }
   package func hash(into hasher: inout Hasher) { hasher.combine(payload) }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     guard let value = fields.given("operations") else { throw .missing("operations") }
     guard case .objects(let objects) = value, (1...Self.memberCountMax).contains(objects.count)
     else { throw .invalid("operations", "an array of 1 to \(Self.memberCountMax) objects") }
-    members = try objects.enumerated().map { place, member throws(OperationProblem) in
-      do throws(OperationProblem) {
+    members = try objects.enumerated().map { place, member throws(OperationError) in
+      do throws(OperationError) {
         return try member.content(of: RequestType.members, rules: rules)
       } catch { throw .member(place, error) }
     }

@@ -29,7 +29,7 @@ extension HoldOperation: MoneyOperation {
   package var reference: [UInt8]? { payment.reference }
   package var asRequested: Self { Self(payment.asRequested, timeoutSeconds: timeoutSeconds) }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     payment = try PaymentOperation(fields, rules: rules)
     timeoutSeconds = try fields.integer("timeout_seconds", in: 1...Self.timeoutSecondsMax)
       .map { UInt32($0) }

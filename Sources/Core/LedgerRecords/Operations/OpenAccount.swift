@@ -29,7 +29,7 @@ extension OpenAccount: EntrylessOperation {
     [OperationRight(role: .accounts, account: account.name, field: "account")]
   }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     account = try fields.account(rules: rules)
     floor = try fields.floor(account.currency) ?? .byRule
     ceiling = try fields.limit("ceiling", account.currency)

@@ -16,7 +16,7 @@ package protocol OperationContent: Hashable, Sendable {
   static var samples: [Self] { get }
 
   /// Checks a request.
-  init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem)
+  init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError)
   /// Reads what ``encode(into:)`` wrote, and rejects everything else.
   init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
   /// Reads the same in place, and gives each step to `take`.

@@ -46,7 +46,7 @@ package struct OperationFields: Sendable {
   private init(within json: [UInt8]) { (self.json, isMember) = (json, true) }
 
   /// Reads a JSON object.
-  package init(json bytes: borrowing RawSpan) throws(OperationProblem) {
+  package init(json bytes: borrowing RawSpan) throws(OperationError) {
     json = bytes.withUnsafeBytes { [UInt8]($0) }
     var scanner = JSONScanner(bytes, limits: Self.limits)
     let value: JSONValue
@@ -167,7 +167,7 @@ package struct OperationFields: Sendable {
   /// something else.
   package mutating func add(
     _ name: String, _ text: [UInt8], from place: String
-  ) throws(OperationProblem) {
+  ) throws(OperationError) {
     if let value = given(name) {
       if case .text(text) = value { return }
       throw .field(
@@ -182,7 +182,7 @@ package struct OperationFields: Sendable {
   /// Checks the request for an operation of one of these types.
   func content(
     of types: [RequestType], rules: PaymentRules
-  ) throws(OperationProblem) -> any OperationContent {
+  ) throws(OperationError) -> any OperationContent {
     let word = word("type")
     guard let place = types.indices.first(where: { types[$0].word == word }) else {
       throw try text("type") == nil
@@ -199,7 +199,7 @@ package struct OperationFields: Sendable {
   }
 
   private static func unknown(_ given: String, among names: [String], of type: String)
-    -> OperationProblem
+    -> OperationError
   {
     let name = String(given.prefix(100))
     let distances = names.map {
@@ -215,7 +215,7 @@ package struct OperationFields: Sendable {
   // MARK: Values
 
   /// A string; nil if it is absent or null.
-  package func text(_ name: String) throws(OperationProblem) -> [UInt8]? {
+  package func text(_ name: String) throws(OperationError) -> [UInt8]? {
     guard let value = given(name) else { return nil }
     guard case .text(let text) = value else {
       throw .field(name, fault: "not_text", sentence: "Field \(name) must be a JSON string")
@@ -226,7 +226,7 @@ package struct OperationFields: Sendable {
   /// The one of `all` whose name the field has; nil if it is absent or null.
   func choice<Choice>(
     _ field: String, of all: [Choice], _ name: (Choice) -> String
-  ) throws(OperationProblem) -> Choice? {
+  ) throws(OperationError) -> Choice? {
     guard let text = try text(field) else { return nil }
     guard let found = all.first(where: { name($0).utf8.elementsEqual(text) }) else {
       throw .invalid(field, "one of " + all.map(name).joined(separator: ", "))
@@ -235,7 +235,7 @@ package struct OperationFields: Sendable {
   }
 
   /// A whole number; nil if it is absent or null.
-  func integer(_ name: String, in range: ClosedRange<UInt64>) throws(OperationProblem) -> UInt64? {
+  func integer(_ name: String, in range: ClosedRange<UInt64>) throws(OperationError) -> UInt64? {
     guard let value = given(name) else { return nil }
     guard let digits = value.digits, let number = UInt64(Self.whole(digits)),
       range.contains(number)
@@ -254,14 +254,14 @@ package struct OperationFields: Sendable {
   }
 
   /// True or false; nil if it is absent or null.
-  func flag(_ name: String) throws(OperationProblem) -> Bool? {
+  func flag(_ name: String) throws(OperationError) -> Bool? {
     guard let value = given(name) else { return nil }
     guard case .boolean(let flag) = value else { throw .invalid(name, "true or false") }
     return flag
   }
 
   /// A day from 1970 on; nil if it is absent or null.
-  func day(_ name: String, upTo last: Day) throws(OperationProblem) -> Day? {
+  func day(_ name: String, upTo last: Day) throws(OperationError) -> Day? {
     guard let text = try text(name) else { return nil }
     guard let day = Day(text: text), day <= last else {
       throw .invalid(name, "a day such as 2026-11-30, from \(Day.first) to \(last)")
@@ -270,13 +270,13 @@ package struct OperationFields: Sendable {
   }
 
   /// The field `reference`; nil if it is absent, null or empty.
-  func reference() throws(OperationProblem) -> [UInt8]? {
+  func reference() throws(OperationError) -> [UInt8]? {
     let text = try text("reference")
     do { return try PaymentDraft.reference(text) } catch { throw .payment(error) }
   }
 
   /// The field `amount` of an operation that names no currency; nil if it is absent or null.
-  func decimalAmount() throws(OperationProblem) -> DecimalAmount? {
+  func decimalAmount() throws(OperationError) -> DecimalAmount? {
     guard let value = given("amount") else { return nil }
     do { return try DecimalAmount(value.digits ?? []) } catch {
       switch error {
@@ -294,7 +294,7 @@ package struct OperationFields: Sendable {
   }
 
   /// The fields `account` and `currency`.
-  func account(rules: PaymentRules) throws(OperationProblem) -> AccountKey {
+  func account(rules: PaymentRules) throws(OperationError) -> AccountKey {
     let currency = try currency(rules: rules)
     guard let text = try text("account") else { throw .missing("account") }
     guard let name = try? NameText.accountName(text) else {
@@ -306,7 +306,7 @@ package struct OperationFields: Sendable {
   }
 
   /// The field `currency`.
-  func currency(rules: PaymentRules) throws(OperationProblem) -> Currency {
+  func currency(rules: PaymentRules) throws(OperationError) -> Currency {
     guard let currency = rules.currency(try text("currency")) else {
       throw .payment(.currencyUnknown)
     }
@@ -314,7 +314,7 @@ package struct OperationFields: Sendable {
   }
 
   /// The field `floor`; nil if it is absent.
-  func floor(_ currency: Currency) throws(OperationProblem) -> AccountFloor? {
+  func floor(_ currency: Currency) throws(OperationError) -> AccountFloor? {
     guard self["floor"] != nil else { return nil }
     if word("floor") == FieldName("unlimited") { return .unlimited }
     return try limit("floor", currency, or: "\"unlimited\" or null").map(AccountFloor.amount)
@@ -324,7 +324,7 @@ package struct OperationFields: Sendable {
   /// An amount that may be zero or negative; nil if it is absent or null.
   func limit(
     _ name: String, _ currency: Currency, or others: String = "or null"
-  ) throws(OperationProblem) -> Int128? {
+  ) throws(OperationError) -> Int128? {
     guard let value = given(name) else { return nil }
     let digits = value.digits ?? []
     let isNegative = digits.first == UInt8(ascii: "-")
@@ -349,12 +349,12 @@ package struct OperationFields: Sendable {
   }
 
   /// The field `metadata`; nil if it has no pairs.
-  func givenMetadata() throws(OperationProblem) -> Metadata? {
+  func givenMetadata() throws(OperationError) -> Metadata? {
     try metadata().flatMap { $0.isEmpty ? nil : $0 }
   }
 
   /// The field `metadata`; nil if it is absent, and empty if it is null.
-  func metadata() throws(OperationProblem) -> Metadata? {
+  func metadata() throws(OperationError) -> Metadata? {
     guard let value = self["metadata"] else { return nil }
     if case .null = value { return Metadata() }
     guard case .pairs(let pairs) = value, let metadata = Metadata(pairs) else {

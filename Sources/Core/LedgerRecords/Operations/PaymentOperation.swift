@@ -85,7 +85,7 @@ extension PaymentOperation: MoneyOperation {
     return requested
   }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     let balancing = try fields.choice("balancing", of: Balancing.allCases, \.name)
     let isAll = fields.word("amount") == FieldName("all")
     guard balancing != nil || !isAll else {

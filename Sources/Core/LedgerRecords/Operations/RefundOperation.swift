@@ -31,7 +31,7 @@ extension RefundOperation: MoneyOperation {
     payment.member == nil && amount == nil ? GroupOperation.memberCountMax : 1
   }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     payment = try StepName("payment", of: fields)
     (amount, reference) = (try fields.decimalAmount(), try fields.reference())
     metadata = try fields.givenMetadata()

@@ -15,7 +15,7 @@ package struct StepName: Hashable, Sendable {
   package init(_ id: TransactionID, member: Int? = nil) { (self.id, self.member) = (id, member) }
 
   /// Reads the id in `field`, and `member`.
-  init(_ field: String, of fields: OperationFields) throws(OperationProblem) {
+  init(_ field: String, of fields: OperationFields) throws(OperationError) {
     guard let text = try fields.text(field) else { throw .missing(field) }
     guard let id = try? TransactionID(validating: text.span.bytes) else {
       throw .invalid(field, "a transaction id: 1 to 100 visible ASCII characters")

@@ -22,7 +22,7 @@ extension VoidOperation: MoneyOperation {
   package static let fieldNames = ["hold", "member", "reference", "metadata"]
   package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationProblem) {
+  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     hold = try StepName("hold", of: fields)
     (reference, metadata) = (try fields.reference(), try fields.givenMetadata())
   }

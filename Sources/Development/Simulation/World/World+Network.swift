@@ -108,7 +108,7 @@ extension World {
 
   /// Reports an attempt to those of both nodes that have empty logs. A greeting shows a ledger by
   /// its last change of members.
-  private func tried(_ one: Int, _ other: Int, _ result: MemberTry) {
+  private func tried(_ one: Int, _ other: Int, _ result: ConnectionAttempt) {
     for (host, peer) in [(hosts[one], hosts[other]), (hosts[other], hosts[one])]
     where host.process?.node.isEmptyFounder == true {
       guard result != .hasLedger || peer.process?.node.snapshot().membersSequence ?? .zero > .zero

@@ -4,54 +4,16 @@ import NIOCore
 import NIOPosix
 import PlainText
 
-/// Settings of the batches benchmark.
-struct BatchesSettings: Sendable {
-  var clients = [1, 4]
-  var replicas = 3
-  /// Payments per request.
-  var batchEvents = 8192
-  var form = BatchForm.packed
-  var load = PaymentLoad.real
-  /// Connections that make single payments at the same time.
-  var singles = 0
-  /// Nil: as usual for the load.
-  var accounts: Int?
-  /// Whether every account has a floor, which no payment reaches.
-  var hasFloors = false
-  var isWide = false
-  var warmupSeconds = 1.0
-  var runSeconds = 3.0
-  var runs = 3
-  /// Whether each run has its own row.
-  var listsRuns = false
-  var daemon: String?
-  var overrides: [String] = []
-  var hasTLS = false
-  var seed: UInt64 = 1
-
-  static var toy: BatchesSettings {
-    var settings = BatchesSettings()
-    settings.clients = [1, 2]
-    settings.batchEvents = 50
-    settings.singles = 2
-    settings.hasFloors = true
-    settings.accounts = 20
-    settings.warmupSeconds = 0.05
-    settings.runSeconds = 0.2
-    settings.runs = 2
-    return settings
-  }
-}
-
 /// Measures payments per second if clients send thousands of them together.
 struct BatchesBenchmark: Sendable {
-  private let settings: BatchesSettings
+  private let settings: BatchesCommand
   private let workload: Workload
 
-  init(_ settings: BatchesSettings) {
-    var workload = Workload(settings.load, accounts: settings.accounts, seed: settings.seed)
-    workload.hasFloors = workload.hasFloors || settings.hasFloors
-    workload.isWide = settings.isWide
+  init(_ settings: BatchesCommand) {
+    var workload = Workload(
+      settings.payments.load, accounts: settings.payments.accounts, seed: settings.shared.seed)
+    workload.hasFloors = workload.hasFloors || settings.floors
+    workload.isWide = settings.wide
     (self.settings, self.workload) = (settings, workload)
   }
 
@@ -60,8 +22,8 @@ struct BatchesBenchmark: Sendable {
       try await BenchCluster.running(
         workload.completing(
           BenchCluster.Plan(
-            count: settings.replicas, daemon: settings.daemon, hasTLS: settings.hasTLS,
-            overrides: settings.overrides)),
+            count: settings.replicas, daemon: settings.node.daemon, hasTLS: settings.tls,
+            overrides: settings.node.overrides)),
         on: group
       ) { try await measure($0, on: group) }
     }
@@ -73,19 +35,19 @@ struct BatchesBenchmark: Sendable {
     var section = BenchSection(
       name: "batches",
       settings: [
-        .count("replicas", settings.replicas), .count("batch_events", settings.batchEvents),
+        .count("replicas", settings.replicas), .count("batch_events", settings.events),
         .text("form", settings.form.rawValue), .count("singles", settings.singles),
-        .flag("wide", settings.isWide),
-        .flag("tls", settings.hasTLS || settings.load == .real),
-        .count("runs", settings.runs), .real("run_seconds", settings.runSeconds, decimals: 2),
+        .flag("wide", settings.wide),
+        .flag("tls", settings.tls || settings.payments.load == .real),
+        .count("runs", settings.runs), .real("run_seconds", settings.seconds, decimals: 2),
       ] + workload.fields)
     let before = try await NodeState.ask(nodes.addresses, on: group)
     let leaders = zip(nodes.addresses, before).filter(\.1.isLeader).map(\.0)
     let targets = leaders + nodes.addresses.filter { !leaders.contains($0) }
     try await workload.prepare(nodes, on: group)
     var total = 0
-    let (rowCount, runs) = settings.listsRuns ? (settings.runs, 1) : (1, settings.runs)
-    for clients in settings.clients {
+    let (rowCount, runs) = settings.eachRun ? (settings.runs, 1) : (1, settings.runs)
+    for clients in settings.clientCounts {
       total += try await load(targets, clients, seconds: settings.warmupSeconds, on: group).count
       for _ in 0..<rowCount {
         let (row, applied) = try await measure(nodes, targets, clients, runs: runs, on: group)
@@ -114,7 +76,8 @@ struct BatchesBenchmark: Sendable {
       .count("payments_per_second_min", 500_000), .count("turn_cpu_ms_max", 5),
       .count("bytes_per_payment_max", 55),
     ]
-    section.limits = (settings.load == .compact ? ofCompact : []) + [.count("elections_max", 0)]
+    section.limits =
+      (settings.payments.load == .compact ? ofCompact : []) + [.count("elections_max", 0)]
     section.notes.append(
       "Bytes are those of log and index on one replica; a merge of id files briefly takes up to 8 "
         + "more. The limits hold for packed batches of 8,192 and three replicas on two cores.")
@@ -131,7 +94,7 @@ struct BatchesBenchmark: Sendable {
     async let singles = paySingles(targets, runs: runs, on: group)
     for run in 0..<runs {
       Terminal.progress("batches: \(clients) clients, run \(run + 1) of \(runs) …")
-      tallies.append(try await load(targets, clients, seconds: settings.runSeconds, on: group))
+      tallies.append(try await load(targets, clients, seconds: settings.seconds, on: group))
     }
     let cores = meter.read()
     var applied = tallies.reduce(0) { $0 + $1.count }
@@ -170,7 +133,7 @@ struct BatchesBenchmark: Sendable {
     guard settings.singles > 0 else { return nil }
     return try await SingleRequests(
       targets: targets, connections: settings.singles, workload: workload
-    ).measure(runs: runs, seconds: settings.runSeconds, on: group)
+    ).measure(runs: runs, seconds: settings.seconds, on: group)
   }
 
   /// Sends batches without pause, each client one at a time.
@@ -181,7 +144,7 @@ struct BatchesBenchmark: Sendable {
     let generator = LoadGenerator(clients: clients, for: .seconds(seconds))
     _ = try await generator.run { client in
       let target = targets[client.number % targets.count]
-      var batches = workload.requests(to: target, as: settings.form, count: settings.batchEvents)
+      var batches = workload.requests(to: target, as: settings.form, count: settings.events)
       let connection = try await RequestConnection.open(target, on: group.next())
       defer { connection.close() }
       try await client.loop { _ in

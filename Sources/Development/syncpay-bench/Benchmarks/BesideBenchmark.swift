@@ -42,72 +42,24 @@ enum OtherWork: String, Sendable {
   }
 }
 
-/// Settings of the benchmarks `history` and `reads`.
-struct BesideSettings: Sendable {
-  var works: [OtherWork] = []
-  var replicas = 1
-  /// Sealed segments of each node before the measurement.
-  var segments = 2000
-  /// Payments in each of them. More than 64 KiB of the log, so that none has two batches.
-  var segmentEvents = 2048
-  var accounts = 300_000
-  /// Connections that make new payments.
-  var connections = 64
-  /// Measurements without the other work, and as many with it.
-  var pairs = 5
-  var runSeconds = 2.0
-  var daemon: String?
-  var overrides: [String] = []
-  var seed: UInt64 = 1
-
-  /// Old ids again.
-  static var history: BesideSettings {
-    var settings = BesideSettings()
-    settings.works = [.repeats, .batches]
-    return settings
-  }
-
-  /// Long lists.
-  static var reads: BesideSettings {
-    var settings = BesideSettings()
-    settings.works = [.balances, .search, .entries]
-    settings.replicas = 3
-    settings.segments = 200
-    return settings
-  }
-
-  /// The same with tiny sizes.
-  var toy: BesideSettings {
-    var settings = self
-    settings.segments = 3
-    settings.segmentEvents = 50
-    settings.accounts = 100
-    settings.connections = 4
-    settings.pairs = 1
-    settings.runSeconds = 0.2
-    return settings
-  }
-}
-
 /// Measures how long new payments take while a node does other work.
 struct BesideBenchmark: Sendable {
   /// Part of the machine's processor time that lists may take.
   private static let readShare = 0.1
 
-  private let name: String
-  private let settings: BesideSettings
-
-  init(_ name: String, _ settings: BesideSettings) {
-    self.name = name
-    self.settings = settings
-  }
+  let name: String
+  let works: [OtherWork]
+  let replicas: Int
+  /// Sealed segments of each node before the measurement.
+  let segments: Int
+  let settings: BesideOptions
 
   func run() async throws -> BenchSection {
     try await withEventLoops(1) { group in
       try await BenchCluster.running(
         BenchCluster.Plan(
-          count: settings.replicas, daemon: settings.daemon,
-          overrides: ["segment.bytes_max=65536"] + settings.overrides), on: group
+          count: replicas, daemon: settings.node.daemon,
+          overrides: ["segment.bytes_max=65536"] + settings.node.overrides), on: group
       ) { try await measure($0, on: group) }
     }
   }
@@ -118,10 +70,10 @@ struct BesideBenchmark: Sendable {
     var section = BenchSection(
       name: name,
       settings: [
-        .count("replicas", settings.replicas), .count("segments", settings.segments),
-        .count("payments", settings.segments * settings.segmentEvents),
+        .count("replicas", replicas), .count("segments", segments),
+        .count("payments", segments * settings.segmentEvents),
         .count("accounts", settings.accounts), .count("connections", settings.connections),
-        .count("pairs", settings.pairs), .real("run_seconds", settings.runSeconds, decimals: 2),
+        .count("pairs", settings.pairs), .real("run_seconds", settings.seconds, decimals: 2),
       ])
     let before = try await NodeState.ask(nodes.addresses, on: group)
     guard let leader = zip(nodes.addresses, before).first(where: \.1.isLeader)?.0 else {
@@ -129,9 +81,9 @@ struct BesideBenchmark: Sendable {
     }
     let bench = Bench(leader: leader, pids: nodes.pids, group: group)
     // The payments that are sent again must be old, so they come first.
-    if settings.works.contains(.repeats) { _ = try await repeats(bench, seconds: 3) }
+    if works.contains(.repeats) { _ = try await repeats(bench, seconds: 3) }
     try await fill(bench)
-    for work in settings.works {
+    for work in works {
       section.results.append(try await compare(work, bench, nodes.addresses))
     }
     let after = try await NodeState.ask(nodes.addresses, on: group)
@@ -158,13 +110,13 @@ struct BesideBenchmark: Sendable {
   private func fill(_ bench: Bench) async throws {
     let connection = try await RequestConnection.open(bench.leader, on: bench.group.next())
     defer { connection.close() }
-    for segment in 0..<settings.segments {
+    for segment in 0..<segments {
       if segment.isMultiple(of: 50) {
-        Terminal.progress("\(name): segment \(segment) of \(settings.segments) …")
+        Terminal.progress("\(name): segment \(segment) of \(segments) …")
       }
       var batch = requests(ofSegment: segment, to: bench.leader)
       try await batch.pay(over: connection)
-      guard settings.works.contains(.entries) else { continue }
+      guard works.contains(.entries) else { continue }
       _ = try await connection.send(
         "POST /payment", #"{"sender":"\#(OtherWork.listedAccount)","receiver":"other","amount":1}"#)
     }
@@ -173,7 +125,8 @@ struct BesideBenchmark: Sendable {
   /// Requests, the first of which fills this segment. Each stream has other accounts.
   private func requests(ofSegment segment: Int, to leader: NodeAddress) -> BatchRequests {
     BatchRequests(
-      to: leader, count: settings.segmentEvents, accounts: settings.accounts, seed: settings.seed,
+      to: leader, count: settings.segmentEvents, accounts: settings.accounts,
+      seed: settings.shared.seed,
       stream: UInt64(segment))
   }
 
@@ -211,16 +164,16 @@ struct BesideBenchmark: Sendable {
     _ work: OtherWork, _ bench: Bench, perSecond: Double
   ) async throws -> Double {
     switch work {
-    case .repeats: try await repeats(bench, seconds: settings.runSeconds)
-    case .batches: try await repeatBatches(bench, seconds: settings.runSeconds)
+    case .repeats: try await repeats(bench, seconds: settings.seconds)
+    case .batches: try await repeatBatches(bench, seconds: settings.seconds)
     case .balances, .search, .entries:
-      try await read(work, bench, perSecond: perSecond, seconds: settings.runSeconds)
+      try await read(work, bench, perSecond: perSecond, seconds: settings.seconds)
     }
   }
 
   /// Makes new payments, and returns their p99 in milliseconds.
   private func pay(_ bench: Bench) async throws -> Double {
-    try await load(bench, connections: settings.connections, seconds: settings.runSeconds)
+    try await load(bench, connections: settings.connections, seconds: settings.seconds)
       .latency(percentile: 99).seconds * 1e3
   }
 
@@ -236,7 +189,7 @@ struct BesideBenchmark: Sendable {
   private func repeatBatches(_ bench: Bench, seconds: Double) async throws -> Double {
     let generator = LoadGenerator(clients: OtherWork.batches.clientCount, for: .seconds(seconds))
     try await run(generator, bench) { number, connection in
-      var batch = requests(ofSegment: number % settings.segments, to: bench.leader)
+      var batch = requests(ofSegment: number % segments, to: bench.leader)
       try await batch.repeatFirst(over: connection)
     }
     return Double(generator.ended) / seconds
@@ -262,14 +215,14 @@ struct BesideBenchmark: Sendable {
   ) async throws -> LoadFigures {
     try await SingleRequests(
       targets: [bench.leader], connections: connections,
-      workload: Workload(.compact, accounts: settings.accounts, seed: settings.seed),
+      workload: Workload(.compact, accounts: settings.accounts, seed: settings.shared.seed),
       firstStream: firstStream
     ).measure(seconds: seconds, on: bench.group).runs[0]
   }
 
   /// Requests per second that take ``readShare`` of the machine's processor time.
   private func fairRate(of work: OtherWork, _ bench: Bench) async throws -> Double {
-    let seconds = max(settings.runSeconds / 2, 0.1)
+    let seconds = max(settings.seconds / 2, 0.1)
     // The first list costs more: the node arranges all accounts.
     _ = try await read(work, bench, perSecond: .infinity, seconds: seconds)
     let start = bench.nodeSeconds

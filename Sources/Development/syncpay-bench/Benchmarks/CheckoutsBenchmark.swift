@@ -6,47 +6,25 @@ import NIOCore
 import NIOPosix
 import PlainText
 
-/// Settings of the benchmark `checkouts`.
-struct CheckoutsSettings: Sendable {
-  var replicas = 3
-  var rounds = 25
-  /// Checkouts in a list.
-  var listCount = 4000
-  var accounts = 20_000
-  var wantsEntries = true
-  var pageCount = 500
-  var connections = 64
-  var seconds = 4.0
-  var daemon: String?
-  var overrides: [String] = []
-  var seed: UInt64 = 1
-
-  static var toy: CheckoutsSettings {
-    CheckoutsSettings(
-      replicas: 1, rounds: 2, listCount: 20, accounts: 10, pageCount: 3, connections: 2,
-      seconds: 0.2)
-  }
-}
-
 /// Measures checkouts in lists, then pages of customers' entries, then single checkouts.
 struct CheckoutsBenchmark: Sendable {
-  private let settings: CheckoutsSettings
+  private let settings: CheckoutsCommand
   private var workload: Workload
 
-  init(_ settings: CheckoutsSettings) {
+  init(_ settings: CheckoutsCommand) {
     self.settings = settings
-    workload = Workload(.real, accounts: settings.accounts, seed: settings.seed)
+    workload = Workload(.real, accounts: settings.accounts, seed: settings.shared.seed)
     workload.roles += ["capture", "read:events"]
   }
 
   func run() async throws -> BenchSection {
     let plan = BenchCluster.Plan(
-      count: settings.replicas, daemon: settings.daemon, overrides: settings.overrides)
+      count: settings.replicas, daemon: settings.node.daemon, overrides: settings.node.overrides)
     var section = BenchSection(
       name: "checkouts",
       settings: workload.fields + [
         .count("replicas", settings.replicas), .count("rounds", settings.rounds),
-        .count("checkouts_in_a_list", settings.listCount), .flag("entries", settings.wantsEntries),
+        .count("checkouts_in_a_list", settings.listCount), .flag("entries", settings.entries),
         .count("connections", settings.connections),
       ])
     section.results = try await withEventLoops(1) { group in
@@ -67,7 +45,7 @@ struct CheckoutsBenchmark: Sendable {
   ) async throws -> [[Field]] {
     let connection = try await RequestConnection.open(node, on: group.next())
     defer { connection.close() }
-    var random = SeededGenerator(seed: settings.seed)
+    var random = SeededGenerator(seed: settings.shared.seed)
     let lists = (0..<settings.rounds).map { _ in
       (0..<settings.listCount).map { _ in Checkout(accounts: settings.accounts, &random) }
     }
@@ -104,7 +82,7 @@ struct CheckoutsBenchmark: Sendable {
       let connection = try await RequestConnection.open(node, on: group.next())
       defer { connection.close() }
       return try await onThread(of: connection.loop) { () -> Result<Void, any Error> in
-        var random = SeededGenerator(seed: ~settings.seed &- UInt64(client.number) << 32)
+        var random = SeededGenerator(seed: ~settings.shared.seed &- UInt64(client.number) << 32)
         do {
           try await client.loop { _ in
             let checkout = Checkout(accounts: settings.accounts, &random)
@@ -123,7 +101,7 @@ struct CheckoutsBenchmark: Sendable {
   /// One request with the holds, and one with the captures.
   private func requests(for checkouts: [Checkout], to node: NodeAddress) -> [ByteBuffer] {
     let isList = checkouts.count > 1
-    let list = "operations" + (settings.wantsEntries ? "" : "?entries=false")
+    let list = "operations" + (settings.entries ? "" : "?entries=false")
     let parts = [("holds", checkouts.map(\.hold)), ("groups", checkouts.map(\.capture))]
     return parts.map { route, lines in
       let line = "POST /v1/" + (isList ? list : route)

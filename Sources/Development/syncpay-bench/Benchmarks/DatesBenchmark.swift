@@ -3,30 +3,14 @@ import CommandKit
 import LedgerRecords
 import PlainText
 
-/// Settings of the benchmark `dates`.
-struct DatesSettings: Sendable {
-  var operations = 1_000_000
-  var accounts = 10_000
-  var isDated = true
-  /// Requests for a balance.
-  var samples = 200
-  /// How long payments are timed alone, and at least beside trial balances.
-  var seconds = 3.0
-  var daemon: String?
-  var overrides: [String] = []
-  var seed: UInt64 = 1
-
-  static let toy = DatesSettings(operations: 600, accounts: 20, samples: 3, seconds: 0.1)
-}
-
 /// Measures balances on a day, and the trial balance with payments beside it.
 struct DatesBenchmark: Sendable {
   /// The dates ascend over three years, as those of an import do.
   private static let firstDay = Day(18_628)
 
-  private let settings: DatesSettings
+  private let settings: DatesCommand
 
-  init(_ settings: DatesSettings) { self.settings = settings }
+  init(_ settings: DatesCommand) { self.settings = settings }
 
   func run() async throws -> BenchSection {
     var section = BenchSection(
@@ -36,7 +20,7 @@ struct DatesBenchmark: Sendable {
         .flag("dated", settings.isDated), .count("samples", settings.samples),
       ])
     section.results = try await IndexedNode.running(
-      daemon: settings.daemon, overrides: settings.overrides
+      daemon: settings.node.daemon, overrides: settings.node.overrides
     ) { node in
       let rate = try await node.fill(settings.operations, payment)
       let bytes = try await node.metric("index_size_bytes") / Double(settings.operations)
@@ -63,7 +47,7 @@ struct DatesBenchmark: Sendable {
   private func laterDay(_ number: Int) -> Day { .last + -(number % 1000) }
 
   private func balances(_ node: IndexedNode) async throws -> [Field] {
-    var random = SeededGenerator(seed: settings.seed)
+    var random = SeededGenerator(seed: settings.shared.seed)
     var (busy, quiet) = ([Double](), [Double]())
     for _ in 0..<settings.samples {
       let distance = Int.random(in: 0..<1095, using: &random)

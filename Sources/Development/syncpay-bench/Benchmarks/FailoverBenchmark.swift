@@ -16,27 +16,6 @@ enum FailoverCause: String, CaseIterable, Sendable {
   case stopped
 }
 
-/// Settings of the failover benchmark.
-struct FailoverSettings: Sendable {
-  var nodes = BenchCluster.Plan()
-  /// Number of times a leader is killed.
-  var kills = 20
-  var cause = FailoverCause.killed
-  /// Payments that are made in batches while the node is away.
-  var missed = 0
-  /// Number of clients that pay continuously.
-  var clients = 6
-  var seed: UInt64 = 1
-
-  static var toy: FailoverSettings {
-    var settings = FailoverSettings()
-    settings.kills = 2
-    settings.clients = 3
-    settings.missed = 100
-    return settings
-  }
-}
-
 /// Measures the time from the loss of the leader to the next acknowledged payment.
 struct FailoverBenchmark: Sendable {
   /// Pause of a client after each payment. It leaves processor time to the nodes.
@@ -44,11 +23,13 @@ struct FailoverBenchmark: Sendable {
   /// Range of the random wait before each kill. It varies the position between two heartbeats.
   private static let restMilliseconds = 200...400
 
-  private let settings: FailoverSettings
+  private let settings: FailoverCommand
   private let workload: Workload
 
-  init(_ settings: FailoverSettings) {
-    (self.settings, workload) = (settings, Workload(.compact, accounts: nil, seed: settings.seed))
+  init(_ settings: FailoverCommand) {
+    (self.settings, workload) = (
+      settings, Workload(.compact, accounts: nil, seed: settings.shared.seed)
+    )
   }
 
   func run() async throws -> BenchSection {
@@ -90,7 +71,7 @@ struct FailoverBenchmark: Sendable {
   private func killLeaders(
     of nodes: BenchCluster, _ load: LoadGenerator, on group: MultiThreadedEventLoopGroup
   ) async throws -> [FailoverTimes] {
-    var random = SeededGenerator(seed: settings.seed)
+    var random = SeededGenerator(seed: settings.shared.seed)
     var times: [FailoverTimes] = []
     for number in 0..<settings.kills {
       Terminal.progress("failover: kill \(number + 1) of \(settings.kills) …")

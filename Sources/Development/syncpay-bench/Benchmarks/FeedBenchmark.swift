@@ -3,41 +3,17 @@ import NIOCore
 import NIOPosix
 import PlainText
 
-/// Settings of the benchmark `feed`.
-struct FeedSettings: Sendable {
-  var replicas = 3
-  /// Lists of payments in the log before the measurements, and payments in each.
-  var lists = (count: 250, payments: 4000)
-  var accounts = 10_000
-  var rounds = 3
-  var subscribers = 200
-  var connections = 64
-  var runSeconds = 3.0
-  /// Another `syncpay`, whose export is measured too.
-  var baseline: String?
-  var daemon: String?
-  var overrides: [String] = []
-  var seed: UInt64 = 1
-
-  static var toy: FeedSettings {
-    var settings = FeedSettings()
-    (settings.replicas, settings.lists, settings.accounts, settings.rounds) = (1, (2, 50), 10, 1)
-    (settings.subscribers, settings.connections, settings.runSeconds) = (3, 2, 0.2)
-    return settings
-  }
-}
-
 /// Measures catching up with the feed, the delay of an event, and what readers cost payments.
 struct FeedBenchmark: Sendable {
-  private let settings: FeedSettings
+  private let settings: FeedCommand
 
-  init(_ settings: FeedSettings) { self.settings = settings }
+  init(_ settings: FeedCommand) { self.settings = settings }
 
-  private var paymentCount: Int { settings.lists.count * settings.lists.payments }
+  private var paymentCount: Int { settings.listCount * settings.listPayments }
 
   func run() async throws -> BenchSection {
     let plan = BenchCluster.Plan(
-      count: settings.replicas, daemon: settings.daemon, overrides: settings.overrides)
+      count: settings.replicas, daemon: settings.node.daemon, overrides: settings.node.overrides)
     return try await withEventLoops(1) { group in
       try await BenchCluster.running(plan, on: group) { nodes in
         try await measure(at: nodes.addresses[nodes.leader(on: group)], on: group)
@@ -50,9 +26,10 @@ struct FeedBenchmark: Sendable {
   ) async throws -> BenchSection {
     let connection = try await RequestConnection.open(node, on: group.next())
     defer { connection.close() }
-    for list in 0..<settings.lists.count {
+    for list in 0..<settings.listCount {
       var requests = BatchRequests(
-        to: node, count: settings.lists.payments, accounts: settings.accounts, seed: settings.seed,
+        to: node, count: settings.listPayments, accounts: settings.accounts,
+        seed: settings.shared.seed,
         stream: UInt64(list))
       try await requests.pay(over: connection)
     }
@@ -63,7 +40,7 @@ struct FeedBenchmark: Sendable {
         figures[place].values.append(value)
       }
     }
-    let own = Files.client(beside: settings.daemon)
+    let own = Files.client(beside: settings.node.daemon)
     for _ in 0..<settings.rounds {
       add("pages, events/s", try await catchUp(at: node, on: group, within: 600))
       add("syncpay events, events/s", try await rate(of: own, "events", at: node))
@@ -156,7 +133,7 @@ struct FeedBenchmark: Sendable {
   ) async throws -> Double {
     try await SingleRequests(
       targets: [node], connections: settings.connections,
-      workload: Workload(.compact, accounts: settings.accounts, seed: settings.seed)
+      workload: Workload(.compact, accounts: settings.accounts, seed: settings.shared.seed)
     ).measure(seconds: settings.runSeconds, on: group).runs.milliseconds(percentile: 99).median
   }
 

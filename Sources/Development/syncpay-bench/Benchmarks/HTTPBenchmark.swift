@@ -8,48 +8,16 @@ enum LoadTarget: String, CaseIterable, Sendable {
   case all, leader, followers
 }
 
-/// Settings of the HTTP benchmark.
-struct HTTPSettings: Sendable {
-  var connections = [1, 64, 1_000]
-  /// Running nodes; none: a cluster of its own.
-  var addresses: [NodeAddress] = []
-  var nodeCount = 3
-  var daemon: String?
-  var overrides: [String] = []
-  var hasTLS = false
-  var target = LoadTarget.all
-  var load = PaymentLoad.real
-  var form = BatchForm.single
-  /// See ``SingleRequests/consistency``.
-  var consistency: String?
-  /// Nil: as usual for the load.
-  var accounts: Int?
-  var warmupSeconds = 2.0
-  var runSeconds = 5.0
-  var runs = 3
-  var threads = 1
-  var seed: UInt64 = 1
-
-  static var toy: HTTPSettings {
-    var settings = HTTPSettings()
-    settings.connections = [1, 4]
-    settings.accounts = 10
-    settings.warmupSeconds = 0.05
-    settings.runSeconds = 0.2
-    settings.runs = 2
-    return settings
-  }
-}
-
 /// Measures payments per second and latency over HTTP.
 struct HTTPBenchmark: Sendable {
-  private let settings: HTTPSettings
+  private let settings: HTTPCommand
   private let workload: Workload
 
-  init(_ settings: HTTPSettings) {
-    var workload = Workload(settings.load, accounts: settings.accounts, seed: settings.seed)
+  init(_ settings: HTTPCommand) {
+    var workload = Workload(
+      settings.payments.load, accounts: settings.payments.accounts, seed: settings.shared.seed)
     // Only a cluster of its own is prepared. A balance can be read once its account is open.
-    workload.hasFloors = workload.hasFloors || settings.consistency != nil
+    workload.hasFloors = workload.hasFloors || settings.read != nil
     if !settings.addresses.isEmpty { (workload.key, workload.hasFloors) = (nil, false) }
     (self.settings, self.workload) = (settings, workload)
   }
@@ -63,7 +31,7 @@ struct HTTPBenchmark: Sendable {
       return try await measure(settings.addresses, own: nil, on: group)
     }
     let plan = BenchCluster.Plan(
-      count: settings.nodeCount, daemon: settings.daemon, hasTLS: settings.hasTLS,
+      count: settings.nodeCount, daemon: settings.daemon, hasTLS: settings.tls,
       overrides: settings.overrides)
     return try await BenchCluster.running(workload.completing(plan), on: group) { nodes in
       try await workload.prepare(nodes, on: group)
@@ -82,12 +50,12 @@ struct HTTPBenchmark: Sendable {
       let byteCount = own?.logByteCount ?? 0
       let result = try await SingleRequests(
         targets: targets, connections: connections, workload: workload, form: settings.form,
-        consistency: settings.consistency
+        consistency: settings.read
       ).measure(
-        runs: settings.runs, seconds: settings.runSeconds, warmupSeconds: settings.warmupSeconds,
+        runs: settings.runs, seconds: settings.seconds, warmupSeconds: settings.warmup,
         pids: own?.pids ?? [], on: group)
       var row = [.count("connections", connections)] + row(result)
-      if let own, settings.consistency == nil {
+      if let own, settings.read == nil {
         _ = try await NodeState.settled(addresses, on: group)
         let each = Double(own.logByteCount - byteCount) / Double(max(result.counts.acknowledged, 1))
         row.append(.real("bytes_per_payment", each, decimals: 1))
@@ -95,7 +63,7 @@ struct HTTPBenchmark: Sendable {
       section.results.append(row)
       counts.add(result.counts)
     }
-    guard settings.consistency == nil else { return section }
+    guard settings.read == nil else { return section }
     let after = try await NodeState.settled(addresses, on: group)
     section.check(before: before, after: after, counts: counts)
     return section
@@ -105,9 +73,9 @@ struct HTTPBenchmark: Sendable {
     workload.fields + [
       .count("nodes", addresses.count), .flag("own_cluster", settings.addresses.isEmpty),
       .flag("tls", addresses[0].url.hasPrefix("https:")), .text("target", settings.target.rawValue),
-      .text("requests", settings.consistency.map { "\($0) reads" } ?? settings.form.rawValue),
-      .count("runs", settings.runs), .real("run_seconds", settings.runSeconds, decimals: 2),
-      .real("warmup_seconds", settings.warmupSeconds, decimals: 2),
+      .text("requests", settings.read.map { "\($0) reads" } ?? settings.form.rawValue),
+      .count("runs", settings.runs), .real("run_seconds", settings.seconds, decimals: 2),
+      .real("warmup_seconds", settings.warmup, decimals: 2),
       .count("client_threads", settings.threads),
       .text(
         "overrides", settings.overrides.isEmpty ? "none" : settings.overrides.joined(separator: " ")
@@ -139,7 +107,7 @@ struct HTTPBenchmark: Sendable {
   private func row(_ result: LoadResult) -> [Field] {
     let rate = Spread(result.runs.map(\.rate))
     var fields: [Field] = [
-      .real("\(settings.consistency == nil ? "payments" : "reads")_per_second", rate.median),
+      .real("\(settings.read == nil ? "payments" : "reads")_per_second", rate.median),
       .real("min", rate.min), .real("max", rate.max),
     ]
     for (name, percentile) in [

@@ -5,31 +5,11 @@ import HybridTime
 import PlainText
 import ClockAudit
 
-/// Settings of the merge benchmark.
-struct MergeSettings: Sendable {
-  var sourceCounts = [3, 16]
-  /// Total number of events of all sources.
-  var events = 10_000_000
-  var runs = 3
-  /// Whether to also measure `sort -m` with the same number of lines.
-  var comparesWithSort = true
-  var seed: UInt64 = 1
-
-  static var toy: MergeSettings {
-    var settings = MergeSettings()
-    settings.sourceCounts = [3]
-    settings.events = 3_000
-    settings.runs = 2
-    settings.comparesWithSort = true
-    return settings
-  }
-}
-
 /// Merges the events of several sources into one order.
 struct MergeBenchmark: Sendable {
-  private let settings: MergeSettings
+  private let settings: MergeCommand
 
-  init(_ settings: MergeSettings) { self.settings = settings }
+  init(_ settings: MergeCommand) { self.settings = settings }
 
   func run() async throws(CommandFailure) -> BenchSection {
     var section = BenchSection(
@@ -59,7 +39,7 @@ struct MergeBenchmark: Sendable {
     defer { scratch.remove() }
     Terminal.progress("merge: writing the files of \(sources) sources for sort -m …")
     let files = try MergeCase.writeLines(
-      sourceCount: sources, events: settings.events, seed: settings.seed, in: scratch.path)
+      sourceCount: sources, events: settings.events, seed: settings.shared.seed, in: scratch.path)
     var times: [Took] = []
     var memory = 0
     for run in 1...settings.runs {
@@ -86,7 +66,8 @@ struct MergeBenchmark: Sendable {
     for run in 1...settings.runs {
       Terminal.progress("merge: \(sources) sources, run \(run) of \(settings.runs) …")
       var merge = MergeCase(
-        sourceCount: sources, events: settings.events, isJittered: isJittered, seed: settings.seed)
+        sourceCount: sources, events: settings.events, isJittered: isJittered,
+        seed: settings.shared.seed)
       times.append(try took { () throws(CommandFailure) in try merge.run() })
       heldMax = max(heldMax, merge.heldMax)
     }

@@ -4,37 +4,19 @@ import NIOCore
 import NIOPosix
 import PlainText
 
-/// Settings of the benchmark `operations`.
-struct OperationsSettings: Sendable {
-  var replicas = 3
-  var rounds = 30
-  /// Steps in a list; a multiple of six.
-  var steps = 3000
-  var accounts = 10_000
-  var daemon: String?
-  var overrides: [String] = []
-  var seed: UInt64 = 1
-
-  static var toy: OperationsSettings {
-    var settings = OperationsSettings()
-    (settings.replicas, settings.rounds, settings.steps) = (1, 2, 60)
-    return settings
-  }
-}
-
 /// Measures lists of holds with their captures, and of groups of three, beside plain payments.
 struct OperationsBenchmark: Sendable {
   private enum Kind: String, CaseIterable {
     case payments, holds, groups
   }
 
-  private let settings: OperationsSettings
+  private let settings: OperationsCommand
 
-  init(_ settings: OperationsSettings) { self.settings = settings }
+  init(_ settings: OperationsCommand) { self.settings = settings }
 
   func run() async throws -> BenchSection {
     let plan = BenchCluster.Plan(
-      count: settings.replicas, daemon: settings.daemon, overrides: settings.overrides)
+      count: settings.replicas, daemon: settings.node.daemon, overrides: settings.node.overrides)
     return try await withEventLoops(1) { group in
       try await BenchCluster.running(plan, on: group) { nodes in
         let connection = try await RequestConnection.open(nodes.addresses[0], on: group.next())
@@ -45,7 +27,7 @@ struct OperationsBenchmark: Sendable {
   }
 
   private func measure(over connection: RequestConnection) async throws -> BenchSection {
-    var random = SeededGenerator(seed: settings.seed)
+    var random = SeededGenerator(seed: settings.shared.seed)
     var rates: [Kind: [Double]] = [:]
     for round in 0..<settings.rounds {
       for kind in Kind.allCases {

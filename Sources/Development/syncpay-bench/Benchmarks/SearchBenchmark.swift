@@ -2,32 +2,15 @@ import Bytes
 import CommandKit
 import PlainText
 
-/// Settings of the benchmark `search`.
-struct SearchSettings: Sendable {
-  var operations = 1_000_000
-  /// Searches of each kind.
-  var samples = 100
-  /// Pairs of runs with a steady load; 0 for none.
-  var rounds = 3
-  var seconds = 5.0
-  /// Operations a second in these runs.
-  var rate = 10_000
-  var daemon: String?
-  var overrides: [String] = []
-  var seed: UInt64 = 1
-
-  static let toy = SearchSettings(operations: 300, samples: 2, rounds: 1, seconds: 0.2, rate: 200)
-}
-
 /// Measures searches in a long log, and what the index costs under a steady load.
 struct SearchBenchmark: Sendable {
   private static let accountCount = 10_000
   private static let pageCount = 20
   private static let listsPerSecond = 50
 
-  private let settings: SearchSettings
+  private let settings: SearchCommand
 
-  init(_ settings: SearchSettings) { self.settings = settings }
+  init(_ settings: SearchCommand) { self.settings = settings }
 
   func run() async throws -> BenchSection {
     var section = BenchSection(
@@ -36,8 +19,9 @@ struct SearchBenchmark: Sendable {
         .count("operations", settings.operations), .count("samples", settings.samples),
         .count("rounds", settings.rounds), .count("rate", settings.rate),
       ])
-    let row = try await IndexedNode.running(daemon: settings.daemon, overrides: settings.overrides)
-    { node in
+    let row = try await IndexedNode.running(
+      daemon: settings.node.daemon, overrides: settings.node.overrides
+    ) { node in
       let rate = try await node.fill(settings.operations, Self.payment)
       let bytes = try await node.metric("index_size_bytes") / Double(settings.operations)
       return try await searches(node) + [
@@ -59,7 +43,7 @@ struct SearchBenchmark: Sendable {
   }
 
   private func searches(_ node: IndexedNode) async throws -> [Field] {
-    var random = SeededGenerator(seed: settings.seed)
+    var random = SeededGenerator(seed: settings.shared.seed)
     let names = ["rare_ms", "common_ms", "oldest_common_ms", "both_ms", "account_ms"]
     var times = names.map { _ in [Double]() }
     for _ in 0..<settings.samples {
@@ -102,7 +86,7 @@ struct SearchBenchmark: Sendable {
   /// The p99 of single payments beside the load, and the lag of the index after it.
   private func steadyLoad(_ overrides: [String]) async throws -> (time: Double, lag: Double) {
     try await IndexedNode.running(
-      daemon: settings.daemon, overrides: settings.overrides + overrides
+      daemon: settings.node.daemon, overrides: settings.node.overrides + overrides
     ) { node in
       let time = try await node.paymentTime { other in
         let (start, count) = (ContinuousClock.now, settings.rate / Self.listsPerSecond)

@@ -3,36 +3,15 @@ import CommandKit
 import NIOPosix
 import PlainText
 
-/// Settings of the benchmark `statements`.
-struct StatementsSettings: Sendable {
-  var payments = 1_000_000
-  /// Number of small segments; nil for segments of the usual size.
-  var segments: Int?
-  var accounts = 10_000
-  /// Requests of each kind.
-  var samples = 200
-  var daemon: String?
-  var overrides: [String] = []
-  var seed: UInt64 = 1
-
-  static var toy: StatementsSettings {
-    var settings = StatementsSettings()
-    settings.payments = 6000
-    settings.segments = 3
-    settings.samples = 3
-    return settings
-  }
-}
-
 /// Measures reads of the past, for an account that is in every payment and for a quiet one.
 struct StatementsBenchmark: Sendable {
   /// Entries of the quiet account. They are spread evenly over the log.
   private static let quietEntryCount = 200
   private static let pageEntryCount = 100
 
-  private let settings: StatementsSettings
+  private let settings: StatementsCommand
 
-  init(_ settings: StatementsSettings) { self.settings = settings }
+  init(_ settings: StatementsCommand) { self.settings = settings }
 
   /// Payments in a request. With small segments each request fills one.
   private var listCount: Int { settings.segments.map { settings.payments / $0 } ?? 5000 }
@@ -43,7 +22,8 @@ struct StatementsBenchmark: Sendable {
     return try await withEventLoops(1) { group in
       try await BenchCluster.running(
         BenchCluster.Plan(
-          count: 1, daemon: settings.daemon, overrides: small + settings.overrides), on: group
+          count: 1, daemon: settings.node.daemon, overrides: small + settings.node.overrides),
+        on: group
       ) { nodes in
         let connection = try await RequestConnection.open(nodes.addresses[0], on: group.next())
         defer { connection.close() }
@@ -61,7 +41,7 @@ struct StatementsBenchmark: Sendable {
         .count("payments", settings.payments), .count("accounts", settings.accounts),
         .count("samples", settings.samples),
       ])
-    var random = SeededGenerator(seed: settings.seed)
+    var random = SeededGenerator(seed: settings.shared.seed)
     try await fill(over: connection, &random)
     try await nodes.waitForIDFiles()
     for account in ["quiet", "busy"] {

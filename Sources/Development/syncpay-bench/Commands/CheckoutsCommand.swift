@@ -1,7 +1,7 @@
 import ArgumentParser
 
 /// `syncpay-bench checkouts`.
-struct CheckoutsCommand: AsyncParsableCommand {
+struct CheckoutsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "checkouts",
     abstract: "Measure checkouts in lists and singly, and pages of a customer's entries.",
@@ -14,15 +14,22 @@ struct CheckoutsCommand: AsyncParsableCommand {
   @OptionGroup var shared: SharedOptions
 
   @Option(help: "Number of nodes.")
-  var replicas: Int = CheckoutsSettings().replicas
+  var replicas: Int = 3
 
   @Option(help: "Number of lists.")
-  var rounds: Int = CheckoutsSettings().rounds
+  var rounds: Int = 25
 
   @Flag(inversion: .prefixedNo, help: "Whether the answers to lists have the entries.")
   var entries: Bool = true
 
   @OptionGroup var node: NodeOptions
+
+  /// Checkouts in a list.
+  var listCount: Int = 4000
+  var accounts: Int = 20_000
+  var pageCount: Int = 500
+  var connections: Int = 64
+  var seconds: Double = 4
 
   func validate() throws {
     guard (1...7).contains(replicas), (1...500).contains(rounds) else {
@@ -30,11 +37,10 @@ struct CheckoutsCommand: AsyncParsableCommand {
     }
   }
 
-  func run() async throws {
-    var settings = shared.toy ? .toy : CheckoutsSettings(replicas: replicas, rounds: rounds)
-    (settings.daemon, settings.overrides) = (node.daemon, node.overrides)
-    (settings.wantsEntries, settings.seed) = (entries, shared.seed)
-    let benchmark = CheckoutsBenchmark(settings)
-    try await shared.report { [try await benchmark.run()] }
+  mutating func shrink() {
+    (replicas, rounds, listCount, accounts) = (1, 2, 20, 10)
+    (pageCount, connections, seconds) = (3, 2, 0.2)
   }
+
+  func measure() async throws -> BenchSection { try await CheckoutsBenchmark(self).run() }
 }

@@ -13,7 +13,7 @@ struct NodeOptions: ParsableArguments {
 }
 
 /// `syncpay-bench failover`.
-struct FailoverCommand: AsyncParsableCommand {
+struct FailoverCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "failover",
     abstract: "Measure the time from SIGKILL of the leader to the next acknowledged payment.",
@@ -28,7 +28,7 @@ struct FailoverCommand: AsyncParsableCommand {
   @OptionGroup var shared: SharedOptions
 
   @Option(help: "Number of times that the leader is killed.")
-  var kills = FailoverSettings().kills
+  var kills = 20
 
   @Flag(help: "Pause the leader with SIGSTOP instead: its connections stay open.")
   var pause = false
@@ -40,7 +40,7 @@ struct FailoverCommand: AsyncParsableCommand {
   var missed = 0
 
   @Option(name: .customLong("nodes"), help: "Number of nodes.")
-  var nodeCount = FailoverSettings().nodes.count
+  var nodeCount = 3
 
   @Option(
     help: ArgumentHelp(
@@ -49,9 +49,14 @@ struct FailoverCommand: AsyncParsableCommand {
   var configs: String?
 
   @Option(help: "Number of clients that pay continuously.")
-  var clients = FailoverSettings().clients
+  var clients = 6
 
   @OptionGroup var node: NodeOptions
+
+  var cause: FailoverCause { pause ? .paused : stop ? .stopped : .killed }
+  var nodes: BenchCluster.Plan {
+    .init(count: nodeCount, daemon: node.daemon, configs: configs, overrides: node.overrides)
+  }
 
   func validate() throws {
     guard (1...1000).contains(kills), (3...9).contains(nodeCount), (1...1000).contains(clients),
@@ -63,22 +68,11 @@ struct FailoverCommand: AsyncParsableCommand {
     guard !pause || !stop else { throw ValidationError("--pause and --stop cannot be combined.") }
   }
 
-  func run() async throws {
-    var settings = shared.toy ? .toy : FailoverSettings()
-    if !shared.toy {
-      settings.kills = kills
-      settings.missed = missed
-      settings.nodes.count = nodeCount
-      settings.clients = clients
-    }
-    settings.cause = pause ? .paused : stop ? .stopped : .killed
-    settings.nodes.configs = configs
-    settings.nodes.daemon = node.daemon
-    settings.nodes.overrides = node.overrides
-    settings.seed = shared.seed
-    let benchmark = FailoverBenchmark(settings)
-    try await shared.report { [try await benchmark.run()] }
+  mutating func shrink() {
+    (kills, clients, missed, nodeCount) = (2, 3, 100, 3)
   }
+
+  func measure() async throws -> BenchSection { try await FailoverBenchmark(self).run() }
 }
 
 /// `syncpay-bench restart`.
@@ -146,7 +140,7 @@ struct RedundancyCommand: AsyncParsableCommand {
   var seconds = 3.0
 
   @Option(help: "Runs per level.")
-  var runs = HTTPSettings().runs
+  var runs = 3
 
   @OptionGroup var node: NodeOptions
 
@@ -157,18 +151,15 @@ struct RedundancyCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    var settings = shared.toy ? .toy : HTTPSettings()
-    if !shared.toy {
-      (settings.connections, settings.accounts) = ([1, 64], payments.accounts)
-      (settings.warmupSeconds, settings.runSeconds, settings.runs) = (1, seconds, runs)
-    }
+    var settings = try HTTPCommand.parse(["--connections=1,64", "--warmup=1"])
+    (settings.seconds, settings.runs) = (seconds, runs)
     (settings.daemon, settings.overrides) = (node.daemon, node.overrides)
-    (settings.load, settings.seed) = (payments.load, shared.seed)
+    (settings.payments, settings.shared) = (payments, shared)
     try await shared.report {
       var sections: [BenchSection] = []
       for count in [1, 3, 5] {
         settings.nodeCount = count
-        sections.append(try await HTTPBenchmark(settings).run())
+        sections.append(try await settings.sized.measure())
       }
       return sections
     }
@@ -176,7 +167,7 @@ struct RedundancyCommand: AsyncParsableCommand {
 }
 
 /// `syncpay-bench batches`.
-struct BatchesCommand: AsyncParsableCommand {
+struct BatchesCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "batches",
     abstract: "Measure payments per second if clients send thousands of them together.",
@@ -189,16 +180,16 @@ struct BatchesCommand: AsyncParsableCommand {
   @OptionGroup var shared: SharedOptions
 
   @Option(help: "Number of nodes.")
-  var replicas = BatchesSettings().replicas
+  var replicas = 3
 
   @Option(help: "Form of the requests: packed, ndjson, json, or operations (/v1/operations).")
-  var form = BatchesSettings().form
+  var form = BatchForm.packed
 
   @Option(help: "Connections that make single payments at the same time.")
-  var singles = BatchesSettings().singles
+  var singles = 0
 
   @Option(help: "Payments per batch, at most 8192.")
-  var events = BatchesSettings().batchEvents
+  var events = 8192
 
   @OptionGroup var payments: LoadOptions
 
@@ -209,10 +200,10 @@ struct BatchesCommand: AsyncParsableCommand {
   var floors = false
 
   @Option(help: "Seconds per run.")
-  var seconds = BatchesSettings().runSeconds
+  var seconds = 3.0
 
   @Option(help: "Runs per number of clients.")
-  var runs = BatchesSettings().runs
+  var runs = 3
 
   @Option(help: "Number of clients; default: first 1, then 4.")
   var clients: Int?
@@ -224,6 +215,9 @@ struct BatchesCommand: AsyncParsableCommand {
   var tls = false
 
   @OptionGroup var node: NodeOptions
+
+  var clientCounts: [Int] { shared.toy ? [1, 2] : clients.map { [$0] } ?? [1, 4] }
+  var warmupSeconds: Double = 1
 
   func validate() throws {
     guard (1...9).contains(replicas), (1...8192).contains(events),
@@ -237,26 +231,12 @@ struct BatchesCommand: AsyncParsableCommand {
     }
   }
 
-  func run() async throws {
-    var settings = shared.toy ? .toy : BatchesSettings()
-    (settings.form, settings.load, settings.isWide) = (form, payments.load, wide)
-    if !shared.toy {
-      settings.singles = singles
-      settings.listsRuns = eachRun
-      if let clients { settings.clients = [clients] }
-      settings.batchEvents = events
-      settings.accounts = payments.accounts
-      settings.hasFloors = floors
-      settings.runSeconds = seconds
-      settings.runs = runs
-    }
-    settings.replicas = replicas
-    settings.hasTLS = tls
-    (settings.daemon, settings.overrides) = (node.daemon, node.overrides)
-    settings.seed = shared.seed
-    let benchmark = BatchesBenchmark(settings)
-    try await shared.report { [try await benchmark.run()] }
+  mutating func shrink() {
+    (events, singles, floors, eachRun, payments.accounts) = (50, 2, true, false, 20)
+    (warmupSeconds, seconds, runs) = (0.05, 0.2, 2)
   }
+
+  func measure() async throws -> BenchSection { try await BatchesBenchmark(self).run() }
 }
 
 /// Options of the commands that measure new payments beside other work.
@@ -270,13 +250,18 @@ struct BesideOptions: ParsableArguments {
   var segments: Int?
 
   @Option(help: "Number of accounts.")
-  var accounts = BesideSettings().accounts
+  var accounts = 300_000
 
   @Option(help: "Runs without the other work, and as many with it.")
-  var pairs = BesideSettings().pairs
+  var pairs = 5
 
   @Option(help: "Seconds per run.")
-  var seconds = BesideSettings().runSeconds
+  var seconds = 2.0
+
+  /// Payments in a segment. More than 64 KiB of the log, so that none has two batches.
+  var segmentEvents: Int = 2048
+  /// Connections that make new payments.
+  var connections: Int = 64
 
   @OptionGroup var node: NodeOptions
 
@@ -286,24 +271,13 @@ struct BesideOptions: ParsableArguments {
     else { throw ValidationError("A number is out of range.") }
   }
 
-  func run(_ name: String, _ defaults: BesideSettings) async throws {
-    var settings = defaults
-    settings.replicas = replicas ?? defaults.replicas
-    settings.segments = segments ?? defaults.segments
-    settings.accounts = accounts
-    settings.pairs = pairs
-    settings.runSeconds = seconds
-    if shared.toy { settings = settings.toy }
-    settings.daemon = node.daemon
-    settings.overrides = node.overrides
-    settings.seed = shared.seed
-    let benchmark = BesideBenchmark(name, settings)
-    try await shared.report { [try await benchmark.run()] }
+  mutating func shrink() {
+    (segments, segmentEvents, accounts, connections, pairs, seconds) = (3, 50, 100, 4, 1, 0.2)
   }
 }
 
 /// `syncpay-bench history`.
-struct HistoryCommand: AsyncParsableCommand {
+struct HistoryCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "history",
     abstract: "Measure new payments while clients send old ones again.",
@@ -315,11 +289,20 @@ struct HistoryCommand: AsyncParsableCommand {
 
   @OptionGroup var options: BesideOptions
 
-  func run() async throws { try await options.run("history", .history) }
+  var shared: SharedOptions { options.shared }
+
+  mutating func shrink() { options.shrink() }
+
+  func measure() async throws -> BenchSection {
+    try await BesideBenchmark(
+      name: "history", works: [.repeats, .batches], replicas: options.replicas ?? 1,
+      segments: options.segments ?? 2000, settings: options
+    ).run()
+  }
 }
 
 /// `syncpay-bench reads`.
-struct ReadsCommand: AsyncParsableCommand {
+struct ReadsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "reads",
     abstract: "Measure new payments while clients request long lists.",
@@ -332,5 +315,14 @@ struct ReadsCommand: AsyncParsableCommand {
 
   @OptionGroup var options: BesideOptions
 
-  func run() async throws { try await options.run("reads", .reads) }
+  var shared: SharedOptions { options.shared }
+
+  mutating func shrink() { options.shrink() }
+
+  func measure() async throws -> BenchSection {
+    try await BesideBenchmark(
+      name: "reads", works: [.balances, .search, .entries], replicas: options.replicas ?? 3,
+      segments: options.segments ?? 200, settings: options
+    ).run()
+  }
 }

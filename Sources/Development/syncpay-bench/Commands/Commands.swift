@@ -20,7 +20,7 @@ struct LoadOptions: ParsableArguments {
 }
 
 /// `syncpay-bench http`.
-struct HTTPCommand: AsyncParsableCommand {
+struct HTTPCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "http",
     abstract: "Measure payments per second and latency over HTTP.",
@@ -36,7 +36,7 @@ struct HTTPCommand: AsyncParsableCommand {
   @Option(
     help: ArgumentHelp("Numbers of connections, measured one after the other.", valueName: "n,n"),
     transform: { try Self.numbers($0) })
-  var connections = HTTPSettings().connections
+  var connections = [1, 64, 1_000]
 
   @Option(
     name: .customLong("node"),
@@ -45,7 +45,7 @@ struct HTTPCommand: AsyncParsableCommand {
   var addresses: [NodeAddress] = []
 
   @Option(name: .customLong("nodes"), help: "Number of nodes in the new cluster.")
-  var nodeCount = HTTPSettings().nodeCount
+  var nodeCount = 3
 
   @Option(help: "Path of syncpayd; default: next to this program.")
   var daemon: String?
@@ -59,7 +59,7 @@ struct HTTPCommand: AsyncParsableCommand {
   var tls = false
 
   @Option(help: "The nodes that receive the payments: all, leader or followers.")
-  var target = HTTPSettings().target
+  var target = LoadTarget.all
 
   @OptionGroup var payments: LoadOptions
 
@@ -72,16 +72,16 @@ struct HTTPCommand: AsyncParsableCommand {
   var read: String?
 
   @Option(help: "Warm-up seconds before each level is measured.")
-  var warmup = HTTPSettings().warmupSeconds
+  var warmup = 2.0
 
   @Option(help: "Seconds per run.")
-  var seconds = HTTPSettings().runSeconds
+  var seconds = 5.0
 
   @Option(help: "Runs per level.")
-  var runs = HTTPSettings().runs
+  var runs = 3
 
   @Option(help: "Number of client threads.")
-  var threads = HTTPSettings().threads
+  var threads = 1
 
   private static func address(_ text: String) throws -> NodeAddress {
     guard let address = NodeAddress(typed: text) else {
@@ -89,6 +89,8 @@ struct HTTPCommand: AsyncParsableCommand {
     }
     return address
   }
+
+  var form: BatchForm { entries ? .entries : .single }
 
   func validate() throws {
     guard connections.allSatisfy({ (1...60_000).contains($0) }), (1...9).contains(nodeCount),
@@ -100,28 +102,11 @@ struct HTTPCommand: AsyncParsableCommand {
     }
   }
 
-  func run() async throws {
-    var settings = shared.toy ? .toy : HTTPSettings()
-    if !shared.toy {
-      settings.connections = connections
-      settings.nodeCount = nodeCount
-      settings.target = target
-      settings.accounts = payments.accounts
-      settings.warmupSeconds = warmup
-      settings.runSeconds = seconds
-      settings.runs = runs
-      settings.threads = threads
-    }
-    (settings.load, settings.form) = (payments.load, entries ? .entries : .single)
-    settings.consistency = read
-    settings.addresses = addresses
-    settings.daemon = daemon
-    settings.overrides = overrides
-    settings.hasTLS = tls
-    settings.seed = shared.seed
-    let benchmark = HTTPBenchmark(settings)
-    try await shared.report { [try await benchmark.run()] }
+  mutating func shrink() {
+    (connections, payments.accounts, warmup, seconds, runs) = ([1, 4], 10, 0.05, 0.2, 2)
   }
+
+  func measure() async throws -> BenchSection { try await HTTPBenchmark(self).run() }
 
   private static func numbers(_ text: String) throws -> [Int] {
     let parts = text.split(separator: ",", omittingEmptySubsequences: false)
@@ -223,7 +208,7 @@ struct BudgetCommand: AsyncParsableCommand {
 }
 
 /// `syncpay-bench merge`.
-struct MergeCommand: AsyncParsableCommand {
+struct MergeCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "merge",
     abstract: "Measure the merge of many nodes' events into one timeline.",
@@ -236,13 +221,16 @@ struct MergeCommand: AsyncParsableCommand {
   @OptionGroup var shared: SharedOptions
 
   @Option(help: "Total number of events.")
-  var events = MergeSettings().events
+  var events = 10_000_000
 
   @Option(help: "Runs.")
-  var runs = MergeSettings().runs
+  var runs = 3
 
   @Flag(help: "Do not measure sort -m.")
   var withoutSort = false
+
+  var sourceCounts: [Int] { shared.toy ? [3] : [3, 16] }
+  var comparesWithSort: Bool { !withoutSort }
 
   func validate() throws {
     guard (1...1_000_000_000).contains(events), (1...100).contains(runs) else {
@@ -250,15 +238,9 @@ struct MergeCommand: AsyncParsableCommand {
     }
   }
 
-  func run() async throws {
-    var settings = shared.toy ? .toy : MergeSettings()
-    if !shared.toy {
-      settings.events = events
-      settings.runs = runs
-    }
-    settings.seed = shared.seed
-    settings.comparesWithSort = !withoutSort
-    let benchmark = MergeBenchmark(settings)
-    try await shared.report { [try await benchmark.run()] }
+  mutating func shrink() {
+    (events, runs) = (3_000, 2)
   }
+
+  func measure() async throws -> BenchSection { try await MergeBenchmark(self).run() }
 }

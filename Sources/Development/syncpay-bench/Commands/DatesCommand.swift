@@ -1,7 +1,7 @@
 import ArgumentParser
 
 /// `syncpay-bench dates`.
-struct DatesCommand: AsyncParsableCommand {
+struct DatesCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "dates",
     abstract: "Measure balances on a day and the trial balance.",
@@ -14,15 +14,21 @@ struct DatesCommand: AsyncParsableCommand {
   @OptionGroup var shared: SharedOptions
 
   @Option(help: "Number of payments in the log.")
-  var operations: Int = DatesSettings().operations
+  var operations: Int = 1_000_000
 
   @Option(help: "Number of accounts; at most that of the payments.")
-  var accounts: Int = DatesSettings().accounts
+  var accounts: Int = 10_000
 
   @Flag(help: "Give the payments no value dates.")
   var undated = false
 
   @OptionGroup var node: NodeOptions
+
+  var isDated: Bool { !undated }
+  /// Requests for a balance.
+  var samples: Int = 200
+  /// How long payments are timed alone, and at least beside trial balances.
+  var seconds: Double = 3
 
   func validate() throws {
     guard (1000...1_000_000_000).contains(operations), (1...operations).contains(accounts) else {
@@ -30,11 +36,9 @@ struct DatesCommand: AsyncParsableCommand {
     }
   }
 
-  func run() async throws {
-    var settings = shared.toy ? .toy : DatesSettings(operations: operations, accounts: accounts)
-    (settings.daemon, settings.overrides) = (node.daemon, node.overrides)
-    (settings.isDated, settings.seed) = (!undated, shared.seed)
-    let benchmark = DatesBenchmark(settings)
-    try await shared.report { [try await benchmark.run()] }
+  mutating func shrink() {
+    (operations, accounts, samples, seconds) = (600, 20, 3, 0.1)
   }
+
+  func measure() async throws -> BenchSection { try await DatesBenchmark(self).run() }
 }

@@ -1,7 +1,7 @@
 import ArgumentParser
 
 /// `syncpay-bench feed`.
-struct FeedCommand: AsyncParsableCommand {
+struct FeedCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "feed",
     abstract: "Measure the feed: catching up, delay, and the cost for payments.",
@@ -14,15 +14,23 @@ struct FeedCommand: AsyncParsableCommand {
   @OptionGroup var shared: SharedOptions
 
   @Option(help: "Number of accounts.")
-  var accounts: Int = FeedSettings().accounts
+  var accounts: Int = 10_000
 
   @Option(help: "Runs of each measurement.")
-  var rounds: Int = FeedSettings().rounds
+  var rounds: Int = 3
 
   @Option(help: "Another syncpay, whose export is measured too.")
   var baseline: String?
 
   @OptionGroup var node: NodeOptions
+
+  /// Lists of payments in the log before the measurements, and payments in each.
+  var listCount: Int = 250
+  var listPayments: Int = 4000
+  var replicas: Int = 3
+  var subscribers: Int = 200
+  var connections: Int = 64
+  var runSeconds: Double = 3
 
   func validate() throws {
     guard (2...999_999).contains(accounts), (1...100).contains(rounds) else {
@@ -30,12 +38,10 @@ struct FeedCommand: AsyncParsableCommand {
     }
   }
 
-  func run() async throws {
-    var settings = shared.toy ? .toy : FeedSettings()
-    if !shared.toy { (settings.accounts, settings.rounds) = (accounts, rounds) }
-    (settings.daemon, settings.overrides) = (node.daemon, node.overrides)
-    (settings.baseline, settings.seed) = (baseline, shared.seed)
-    let benchmark = FeedBenchmark(settings)
-    try await shared.report { [try await benchmark.run()] }
+  mutating func shrink() {
+    (replicas, listCount, listPayments, accounts, rounds) = (1, 2, 50, 10, 1)
+    (subscribers, connections, runSeconds) = (3, 2, 0.2)
   }
+
+  func measure() async throws -> BenchSection { try await FeedBenchmark(self).run() }
 }

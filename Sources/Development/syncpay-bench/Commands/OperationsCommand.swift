@@ -1,7 +1,7 @@
 import ArgumentParser
 
 /// `syncpay-bench operations`.
-struct OperationsCommand: AsyncParsableCommand {
+struct OperationsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "operations",
     abstract: "Measure holds with captures, and groups, beside payments.",
@@ -13,12 +13,16 @@ struct OperationsCommand: AsyncParsableCommand {
   @OptionGroup var shared: SharedOptions
 
   @Option(help: "Number of nodes.")
-  var replicas: Int = OperationsSettings().replicas
+  var replicas: Int = 3
 
   @Option(help: "Lists of each kind.")
-  var rounds: Int = OperationsSettings().rounds
+  var rounds: Int = 30
 
   @OptionGroup var node: NodeOptions
+
+  /// Steps in a list; a multiple of six.
+  var steps: Int = 3000
+  var accounts: Int = 10_000
 
   func validate() throws {
     guard (1...7).contains(replicas), (1...10_000).contains(rounds) else {
@@ -26,13 +30,9 @@ struct OperationsCommand: AsyncParsableCommand {
     }
   }
 
-  func run() async throws {
-    var settings = shared.toy ? .toy : OperationsSettings()
-    if !shared.toy { (settings.replicas, settings.rounds) = (replicas, rounds) }
-    (settings.daemon, settings.overrides, settings.seed) = (
-      node.daemon, node.overrides, shared.seed
-    )
-    let benchmark = OperationsBenchmark(settings)
-    try await shared.report { [try await benchmark.run()] }
+  mutating func shrink() {
+    (replicas, rounds, steps) = (1, 2, 60)
   }
+
+  func measure() async throws -> BenchSection { try await OperationsBenchmark(self).run() }
 }

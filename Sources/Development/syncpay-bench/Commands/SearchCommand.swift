@@ -1,7 +1,7 @@
 import ArgumentParser
 
 /// `syncpay-bench search`.
-struct SearchCommand: AsyncParsableCommand {
+struct SearchCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "search",
     abstract: "Measure searches, and what their index costs.",
@@ -15,12 +15,18 @@ struct SearchCommand: AsyncParsableCommand {
   @OptionGroup var shared: SharedOptions
 
   @Option(help: "Number of payments in the log.")
-  var operations: Int = SearchSettings().operations
+  var operations: Int = 1_000_000
 
   @Option(help: "Pairs of runs with and without the index; 0 for none.")
-  var rounds: Int = SearchSettings().rounds
+  var rounds: Int = 3
 
   @OptionGroup var node: NodeOptions
+
+  /// Searches of each kind.
+  var samples: Int = 100
+  /// The length of a run with a steady load, and its operations a second.
+  var seconds: Double = 5
+  var rate: Int = 10_000
 
   func validate() throws {
     guard (1000...1_000_000_000).contains(operations), (0...100).contains(rounds) else {
@@ -28,12 +34,9 @@ struct SearchCommand: AsyncParsableCommand {
     }
   }
 
-  func run() async throws {
-    var settings = shared.toy ? .toy : SearchSettings(operations: operations, rounds: rounds)
-    (settings.daemon, settings.overrides, settings.seed) = (
-      node.daemon, node.overrides, shared.seed
-    )
-    let benchmark = SearchBenchmark(settings)
-    try await shared.report { [try await benchmark.run()] }
+  mutating func shrink() {
+    (operations, samples, rounds, seconds, rate) = (300, 2, 1, 0.2, 200)
   }
+
+  func measure() async throws -> BenchSection { try await SearchBenchmark(self).run() }
 }

@@ -1,7 +1,7 @@
 import ArgumentParser
 
 /// `syncpay-bench statements`.
-struct StatementsCommand: AsyncParsableCommand {
+struct StatementsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "statements",
     abstract: "Measure pages of entries, balances in the past and old answers.",
@@ -13,12 +13,16 @@ struct StatementsCommand: AsyncParsableCommand {
   @OptionGroup var shared: SharedOptions
 
   @Option(help: "Number of payments in the log.")
-  var payments: Int = StatementsSettings().payments
+  var payments: Int = 1_000_000
 
   @Option(help: "Spread them over this many small segments, 2,000 to 8,192 in each.")
   var segments: Int?
 
   @OptionGroup var node: NodeOptions
+
+  var accounts: Int = 10_000
+  /// Requests of each kind.
+  var samples: Int = 200
 
   func validate() throws {
     guard (1000...1_000_000_000).contains(payments), segments ?? 1 > 0,
@@ -26,13 +30,9 @@ struct StatementsCommand: AsyncParsableCommand {
     else { throw ValidationError("A number is out of range.") }
   }
 
-  func run() async throws {
-    var settings = shared.toy ? .toy : StatementsSettings()
-    if !shared.toy { (settings.payments, settings.segments) = (payments, segments) }
-    settings.daemon = node.daemon
-    settings.overrides = node.overrides
-    settings.seed = shared.seed
-    let benchmark = StatementsBenchmark(settings)
-    try await shared.report { [try await benchmark.run()] }
+  mutating func shrink() {
+    (payments, segments, samples) = (6000, 3, 3)
   }
+
+  func measure() async throws -> BenchSection { try await StatementsBenchmark(self).run() }
 }

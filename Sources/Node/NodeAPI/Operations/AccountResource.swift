@@ -137,7 +137,7 @@ extension NodeResources {
 extension HTTPProblem {
   var isUnknownCurrency: Bool { code == PaymentProblem.currencyUnknown.code }
 
-  init(_ problem: OperationProblem) {
+  init(_ problem: OperationError) {
     switch problem {
     case .json(let error) where error.reason == .empty:
       self.init(400, "body_empty", "The body is empty; send a JSON object")

@@ -56,7 +56,7 @@ extension Endpoint {
     func read(_ rules: PaymentRules) throws(HTTPProblem) -> ParsedOperation {
       func parse(_ body: borrowing RawSpan) throws(HTTPProblem) -> ParsedOperation {
         try request.party.operation(body, rules: rules, makeID: node.makeTransactionID) {
-          fields throws(OperationProblem) in
+          fields throws(OperationError) in
           for (name, text, place) in given { try fields.add(name, text, from: place) }
         }
       }
@@ -104,13 +104,17 @@ extension Endpoint {
     }
     let run = try await node.operate(
       list.operations, isDry: isDry, wantsEntries: wantsEntries, for: request.party)
-    var answer = await ListAnswer(run, refused: list.refused, for: request.party, isLines: isLines)
-      .beginning()
+    var answer = await BatchResponse(
+      run, refused: list.refused, for: request.party, isLines: isLines
+    )
+    .beginning()
     answer.contentType = request.content.mediaType
     return answer
   }
 
-  private typealias OperationList = (operations: [ClientOperation], refused: [ListAnswer.Refused])
+  private typealias OperationList = (
+    operations: [ClientOperation], refused: [BatchResponse.Refused]
+  )
 
   private static func list(
     of request: EndpointRequest, rules known: PaymentRules, _ node: NodeResources
@@ -126,7 +130,7 @@ extension Endpoint {
           let id = try request.idempotencyKey.id(position: place + 1)
           let operation = try request.party.operation(
             element, rules: rules, makeID: node.makeTransactionID
-          ) { fields throws(OperationProblem) in
+          ) { fields throws(OperationError) in
             guard let id, try fields.text("transaction_id") == nil else { return }
             try fields.add("transaction_id", id, from: "the header Idempotency-Key")
           }.operation
@@ -184,14 +188,14 @@ extension RequestParty {
   /// outside the body.
   fileprivate func operation(
     _ body: borrowing RawSpan, rules: PaymentRules, makeID: () -> TransactionID,
-    complete: (inout OperationFields) throws(OperationProblem) -> Void
+    complete: (inout OperationFields) throws(OperationError) -> Void
   ) throws(HTTPProblem) -> ParsedOperation {
     try rules.admittingRetries { (parsed: ParsedOperation) in
       parsed.hasOwnID ? parsed.operation.id : nil
     } _: { rules throws(HTTPProblem) in
       let operation: ClientOperation
       var hasOwnID = true
-      do throws(OperationProblem) {
+      do throws(OperationError) {
         var fields = try OperationFields(json: body)
         try complete(&fields)
         operation = try ClientOperation(fields, rules: rules) {

@@ -37,7 +37,7 @@ extension Endpoint {
       let statement: Statement = try await read()
       let created = node.wallNanoseconds()
       let text = try await node.readFiles(isLong: true) { _ in
-        Result { () throws(StatementProblem) in try statement.text(form.format, created: created) }
+        Result { () throws(StatementError) in try statement.text(form.format, created: created) }
       }
       switch text {
       case .success(let bytes): return { bytes }

@@ -23,7 +23,7 @@ package struct HTTPAnswer: Hashable {
   /// Whether the server closes the connection after the answer.
   package var closes = false
   /// What follows the body; nil if that is complete.
-  package var stream: AnswerStream?
+  package var stream: ResponseStream?
   /// The server keeps this until the client has taken the body.
   package var unsent: UnsentBytes?
 
@@ -57,7 +57,7 @@ package struct HTTPAnswer: Hashable {
 }
 
 /// The rest of an answer whose length is not known when it begins.
-package enum AnswerStream: Hashable, Sendable {
+package enum ResponseStream: Hashable, Sendable {
   case events(EventStream)
-  case list(ListAnswer)
+  case list(BatchResponse)
 }

@@ -304,7 +304,7 @@ extension DriverLoop: PeerTransportDelegate {
 
   var isEmptyFounder: Bool { driver.isEmptyFounder }
 
-  func tried(_ peer: NodeID, _ result: MemberTry) { driver.tried(peer, result) }
+  func tried(_ peer: NodeID, _ result: ConnectionAttempt) { driver.tried(peer, result) }
 
   func peerConnected(_ peer: NodeID, _ identity: PeerIdentity) {
     environment.scrub.setConnected(peer, true)

@@ -115,7 +115,7 @@ final class HTTPResponder: Sendable {
   }
 
   /// The next piece of a stream, and whether it is the last.
-  func piece(of stream: AnswerStream) async -> (bytes: [UInt8], isLast: Bool) {
+  func piece(of stream: ResponseStream) async -> (bytes: [UInt8], isLast: Bool) {
     await withTaskExecutorPreference(globalConcurrentExecutor) {
       switch stream {
       case .list(let list): return (await list.next(), list.isOver)

@@ -76,7 +76,7 @@ final class RequestHandler: ChannelDuplexHandler {
   /// What follows ``unwritten``, the last piece first.
   private var pieces: [[UInt8]] = []
   /// What follows ``pieces``; nil if the answer ends there.
-  private var stream: AnswerStream?
+  private var stream: ResponseStream?
   /// Keeps ``unwritten`` in the budget of reads.
   private var unsent: UnsentBytes?
   /// Whether the answer goes on when the client has room for it.

@@ -301,7 +301,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
   }
 
   /// Deferred: the node may be in the middle of a step.
-  private func tried(_ peer: NodeID, _ result: MemberTry) {
+  private func tried(_ peer: NodeID, _ result: ConnectionAttempt) {
     if !isClosing { loop.execute { self.delegate?.tried(peer, result) } }
   }
 

@@ -19,7 +19,7 @@ protocol PeerTransportDelegate: AnyObject {
   /// Whether the node may have to begin a new ledger. All members are dialled often then.
   var isEmptyFounder: Bool { get }
   /// An attempt to connect to a member had this result.
-  func tried(_ peer: NodeID, _ result: MemberTry)
+  func tried(_ peer: NodeID, _ result: ConnectionAttempt)
   /// A connection to the peer is established.
   func peerConnected(_ peer: NodeID, _ identity: PeerIdentity)
   /// This node runs on an old copy of its data directory: a peer has presented this node's
@@ -35,5 +35,5 @@ protocol PeerTransportDelegate: AnyObject {
 
 extension PeerTransportDelegate {
   var isEmptyFounder: Bool { false }
-  func tried(_ peer: NodeID, _ result: MemberTry) {}
+  func tried(_ peer: NodeID, _ result: ConnectionAttempt) {}
 }

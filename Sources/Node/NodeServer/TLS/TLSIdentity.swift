@@ -24,7 +24,7 @@ package enum TLSFileProblem: Error, CustomStringConvertible {
   /// A file cannot be read.
   case file(FileError)
   /// A file has no usable certificate or key.
-  case content(path: String, PEMProblem)
+  case content(path: String, PEMError)
   /// A new certificate is not valid now, and the one in use is.
   case notValidNow(path: String, CertificateRefusal)
   /// The TLS library refuses the certificate or the key.
@@ -123,7 +123,7 @@ final class TLSIdentity: Sendable {
     of all: [[UInt8]], _ files: TLSFiles, _ party: CertificateParty?
   ) throws(TLSFileProblem) -> Content {
     func read<Value>(
-      _ position: Int, _ path: String, _ read: (String) throws(PEMProblem) -> Value
+      _ position: Int, _ path: String, _ read: (String) throws(PEMError) -> Value
     ) throws(TLSFileProblem) -> Value {
       do { return try read(String(decoding: all[position], as: UTF8.self)) } catch {
         throw .content(path: path, error)

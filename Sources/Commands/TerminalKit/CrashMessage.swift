@@ -2,7 +2,7 @@ import Glibc
 
 /// Writes one line when the process ends by a trap or an abort. Without it, a release build that
 /// cannot get memory or a thread ends in silence.
-package enum LastWords {
+package enum CrashMessage {
   /// Exit status if memory is exhausted (`EX_OSERR`).
   package static let memoryStatus: Int32 = 71
   /// The start of a line may have the fields of strftime(3).
@@ -22,7 +22,7 @@ package enum LastWords {
     guard earlier.isEmpty else { return }
     for number in [SIGILL, SIGTRAP, SIGABRT, SIGSEGV] {
       var (action, before) = (sigaction(), sigaction())
-      action.__sigaction_handler.sa_handler = { LastWords.handle($0) }
+      action.__sigaction_handler.sa_handler = { CrashMessage.handle($0) }
       action.sa_flags = SA_ONSTACK
       sigaction(number, &action, &before)
       earlier[number] = before

@@ -1,7 +1,7 @@
 package import PlainText
 
 /// Why a request is not an operation. It is not logged.
-package enum OperationProblem: Error, Hashable, Sendable {
+package enum OperationError: Error, Hashable, Sendable {
   /// The text is not JSON.
   case json(JSONError)
   /// It is JSON, but this instead of an object.
@@ -13,13 +13,13 @@ package enum OperationProblem: Error, Hashable, Sendable {
   /// A field is wrong in a way that all routes for payments know.
   case payment(PaymentProblem)
   /// The member of a group at this position is wrong.
-  indirect case member(Int, OperationProblem)
+  indirect case member(Int, OperationError)
 
-  static func invalid(_ field: String, _ expected: String) -> OperationProblem {
+  static func invalid(_ field: String, _ expected: String) -> OperationError {
     .field(field, fault: "invalid", sentence: "Field \(field) must be \(expected)")
   }
 
-  static func missing(_ field: String) -> OperationProblem {
+  static func missing(_ field: String) -> OperationError {
     .field(field, fault: "missing", sentence: "Field \(field) is missing; add it to the request")
   }
 }

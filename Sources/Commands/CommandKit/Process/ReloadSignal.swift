@@ -2,13 +2,13 @@ import Glibc
 import Synchronization
 
 /// SIGHUP, as the request to read files again.
-package enum HangUp {
+package enum ReloadSignal {
   private static let hasArrived = Atomic(false)
 
   /// From now on the signal does not end the program.
   package static func listen() {
     hasArrived.store(false, ordering: .relaxed)
-    signal(SIGHUP) { _ in HangUp.hasArrived.store(true, ordering: .relaxed) }
+    signal(SIGHUP) { _ in ReloadSignal.hasArrived.store(true, ordering: .relaxed) }
   }
 
   /// Whether one has arrived since the last ``take()``.

@@ -2,7 +2,7 @@ import Bytes
 package import SegmentLog
 
 /// Why a directory of format 1 cannot be converted.
-package enum UpgradeProblem: Error, Sendable {
+package enum UpgradeError: Error, Sendable {
   /// The log or the journal is damaged or cut, or does not match a footer or a checkpoint.
   case fault(LogFault)
   /// The hard state, a checkpoint or the policy was changed. The text names the file.
@@ -76,6 +76,6 @@ package enum UpgradeProblem: Error, Sendable {
 }
 
 /// Runs file operations and wraps their error.
-package func upgrading<T>(_ body: () throws(FileError) -> T) throws(UpgradeProblem) -> T {
+package func upgrading<T>(_ body: () throws(FileError) -> T) throws(UpgradeError) -> T {
   do { return try body() } catch { throw .audit(.file(error)) }
 }

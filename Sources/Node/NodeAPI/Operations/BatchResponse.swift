@@ -4,7 +4,7 @@ import Synchronization
 
 /// The answer to a list of operations. It can be thousands of times as long as its request, so it
 /// is made part by part. The next piece is made only when the connection has taken the last one.
-package final class ListAnswer: Sendable {
+package final class BatchResponse: Sendable {
   /// An element of the request that is no operation, with its id if that can be read.
   struct Refused {
     let place: Int
@@ -116,7 +116,7 @@ package final class ListAnswer: Sendable {
   }
 }
 
-extension ListAnswer: Hashable {
-  package static func == (left: ListAnswer, right: ListAnswer) -> Bool { left === right }
+extension BatchResponse: Hashable {
+  package static func == (left: BatchResponse, right: BatchResponse) -> Bool { left === right }
   package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
 }
