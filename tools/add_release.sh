@@ -15,5 +15,5 @@ SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/test.sh --filter Released --filter 
 SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/checks/test_applications.sh -k public_names
 cp data/openapi.json "$scratch/$commit-openapi.json"
 cp "$scratch/$commit"* data/released
-say "Wrote data/released/$commit*. Add the release to Sources/Manual/Releases.md, and raise the"
+say "Wrote data/released/$commit*. Add the release to Sources/Manual/Reference/Upgrading.md, and raise the"
 say "version in Sources/Base/Bytes/Release.swift."

@@ -5,7 +5,7 @@ Usage: tools/pay_batches.py URL PAYMENTS.csv    sends them and prints an outcome
        tools/pay_batches.py --hexdump            prints a request with two payments, byte by byte
 
 It needs only Python's standard library, and shares no code with syncpay: it was written from the
-description of `POST /v1/payments` in the documentation of the HTTP API. The file has a header line
+description of `POST /v1/payments` in Formats.md. The file has a header line
 with the columns transaction_id, sender, receiver and amount, and perhaps currency and reference. If
 there is no answer, run the same command again: the ids prevent that anything is paid twice.
 """
@@ -92,8 +92,10 @@ def unguarded(row: dict[str, str]) -> dict[str, str]:
     """A row without the apostrophes that `syncpay export` puts before formulas."""
     if "processed_by" not in row:
         return row
-    return {name: re.sub("^'(?='*[-=+@])", "", text) if isinstance(text, str) else text
-            for name, text in row.items()}
+    return {
+        name: re.sub("^'(?='*[-=+@])", "", text) if isinstance(text, str) else text
+        for name, text in row.items()
+    }
 
 
 def requests(payments):
@@ -141,8 +143,14 @@ def hexdump():
     """Prints a request with two payments, one line for each field."""
     example = [
         {"transaction_id": "rent-1", "sender": "alice", "receiver": "bob", "amount": "150.75"},
-        {"transaction_id": "rent-2", "sender": "Zoë", "receiver": "bob", "amount": "5",
-         "currency": "JPY", "reference": "May"},
+        {
+            "transaction_id": "rent-2",
+            "sender": "Zoë",
+            "receiver": "bob",
+            "amount": "5",
+            "currency": "JPY",
+            "reference": "May",
+        },
     ]
     lines = [(MAGIC, "magic"), (struct.pack("<I", len(example)), "count")]
     for payment in example:

@@ -52,7 +52,7 @@ def test_a_node_follows_its_chrony_only_with_the_right_certificate(
         "server", f"port {ntp}", f"ntsport {exchange}", f"ntsservercert {own}", "ntsprocesses 0",
         f"ntsserverkey {key}", "local stratum 1", "bindaddress 127.0.0.1", "allow 127.0.0.1",
     )  # fmt: skip
-    guide = (ROOT / "Sources/Manual/Deploy.md").read_text()
+    guide = (ROOT / "Sources/Manual/Guides/Deploy.md").read_text()
     recipe = re.search(r"(?s)# /etc/chrony/conf.d/syncpay.conf\n(.*?)```", guide)[1].splitlines()
     options = recipe[0].split(maxsplit=2)[2]
     log = chronyd(

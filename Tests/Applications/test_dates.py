@@ -216,7 +216,7 @@ def test_node_audit_hledger_and_sql_agree_on_every_month(start, relay, database,
     eventually(
         lambda: database.rows("SELECT 1 FROM syncpay.operations WHERE type = 'close_period'")
     )
-    page = (ROOT / "Sources/Manual/Events.md").read_text()
+    page = (ROOT / "Sources/Manual/Guides/Events.md").read_text()
     relayed = re.search("```sql\n(.*?)```", page, re.DOTALL)[1]
 
     def hledger(name, end):
@@ -523,7 +523,7 @@ def test_moving_in_as_the_page_says(start, database, tmp_path, source):
             for row in database.rows("SELECT * FROM transfers")
         )
     )
-    page = (ROOT / "Sources/Manual/MonthEnd.md").read_text().split("## Moving in")[1]
+    page = (ROOT / "Sources/Manual/Guides/MonthEnd.md").read_text().split("## Migrating")[1]
     *sources, moving = re.findall("```sh\n(.*?)```", page, re.DOTALL)
     cluster = start(1)
     names = {"PATH": f"{BIN}:{ENVIRONMENT['PATH']}", "SYNCPAY_NODES": cluster.urls[0]}

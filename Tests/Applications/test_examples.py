@@ -9,12 +9,12 @@ import pytest
 from conftest import BIN, ENVIRONMENT, OFFLINE, ROOT, run, swift_program
 
 MANUAL = ROOT / "Sources/Manual"
-PAGE = (MANUAL / "Clients.md").read_text()
+PAGE = (MANUAL / "Guides/Clients.md").read_text()
 OUTPUT = ["ann has 65.00", "rejected: insufficient_funds", "order-17 hold", "shipment-17 capture"]
 VARIABLES = {k: v for k, v in ENVIRONMENT.items() if k != "PYTHONPATH"} | OFFLINE
 LINES = [
     line
-    for page in [ROOT / "README.md", *MANUAL.glob("*.md")]
+    for page in [ROOT / "README.md", *MANUAL.rglob("*.md")]
     for line in re.findall(r"(?m)^(?:pip|npm|go|tar) .*/path/to/.*", page.read_text())
 ]
 

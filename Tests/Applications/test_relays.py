@@ -161,7 +161,7 @@ def test_a_signal_leaves_no_half_line(command, length, count, start):
 
 def test_the_manuals_recipe_for_kafka_publishes_each_event_once(start, tmp_path):
     """The broker is the one that librdkafka has for tests."""
-    page = (ROOT / "Sources/Manual/Events.md").read_text()
+    page = (ROOT / "Sources/Manual/Guides/Events.md").read_text()
     [recipe] = [code for code in re.findall("```text\n(.*?)```", page, re.DOTALL) if "kcat" in code]
     cluster, ids = start(1), [f"p{n}" for n in range(40)]
     environment = ENVIRONMENT | {"SYNCPAY_NODES": cluster.urls[0]}

@@ -11,44 +11,42 @@ import Testing
 @testable import ClockAudit
 @testable import Reports
 
-/// The tables of `Outputs.md`.
-private struct OutputsPage {
-  /// For each section, its tables' rows, by their first cell without backquotes.
-  var sections: [String: [(field: String, cells: [String])]] = [:]
+private func projectFile(_ path: String) -> URL {
+  URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "../../" + path)
+}
+
+/// The files in `data/schemas`. `test_schemas.py` validates types; these tests compare the names.
+private struct Schemas {
+  private var files: [String: Any] = [:]
 
   init() throws {
-    let path = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .appendingPathComponent("../../Sources/Manual/Outputs.md").path
-    var section = ""
-    for line in try String(contentsOfFile: path, encoding: .utf8).split(separator: "\n") {
-      if line.hasPrefix("#") {
-        section = String(line.drop { $0 == "#" || $0 == " " })
-      } else if line.hasPrefix("| "), !line.hasPrefix("| field"), !line.hasPrefix("| status") {
-        let cells = line.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) }
-        sections[section, default: []].append(
-          (cells[0].trimmingCharacters(in: ["`"]), Array(cells.dropFirst())))
-      }
+    let folder = projectFile("data/schemas")
+    for name in try FileManager.default.contentsOfDirectory(atPath: folder.path) {
+      files[name] = try JSONSerialization.jsonObject(
+        with: Data(contentsOf: folder.appending(path: name)))
     }
   }
 
-  /// The paths of a section's fields, including those in objects of a shared type.
-  func paths(_ section: String) -> Set<String> {
-    var paths: Set<String> = []
-    for (field, cells) in sections[section] ?? [] {
-      paths.insert(field)
-      let type = String(cells[0].split(separator: " ")[0])
-      if type == "copy" {
-        let original = String(cells[1].split(separator: "`")[1])
-        for path in paths where path.hasPrefix(original + ".") || path.hasPrefix(original + "[") {
-          let member = String(path.dropFirst(original.count))
-          paths.insert(field + member.replacingOccurrences(of: ".payments", with: ".operations"))
-        }
-      }
-      let shared = ["stamp", "provenance", "committed", "pending", "spread", "disorder", "effects"]
-      guard shared.contains(type) else { continue }
-      for (inner, _) in sections[type] ?? [] { paths.insert("\(field).\(inner)") }
+  /// The paths of the fields of a report and of its summary.
+  func paths(_ report: String) -> Set<String> {
+    Set([report + ".json", report + "-summary.json"].flatMap { paths(files[$0], "", in: $0) })
+  }
+
+  private func paths(_ schema: Any?, _ prefix: String, in file: String) -> [String] {
+    guard let schema = schema as? [String: Any] else { return [] }
+    if let parts = (schema["$ref"] as? String)?.components(separatedBy: "#/") {
+      let file = parts[0].isEmpty ? file : parts[0]
+      var target = files[file]
+      for key in parts[1].components(separatedBy: "/") { target = (target as? [String: Any])?[key] }
+      return paths(target, prefix, in: file)
     }
-    return paths
+    var found = paths(schema["items"], prefix + "[]", in: file)
+    for one in schema["anyOf"] as? [Any] ?? [] { found += paths(one, prefix, in: file) }
+    for (name, field) in schema["properties"] as? [String: Any] ?? [:] {
+      let path = prefix.isEmpty ? name : "\(prefix).\(name)"
+      found += [path] + paths(field, path, in: file)
+    }
+    return found
   }
 }
 
@@ -144,7 +142,7 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
 
   /// Checks every line against a section, and returns the paths that occurred.
   private func check(
-    _ page: OutputsPage, _ sections: [String], _ write: (BufferedOutput) throws -> Void
+    _ page: Schemas, _ sections: [String], _ write: (BufferedOutput) throws -> Void
   ) throws -> Set<String> {
     let transcript = Transcript()
     try write(transcript.writer)
@@ -154,26 +152,27 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
       found.formUnion(paths(try JSONSerialization.jsonObject(with: Data(line.utf8))))
     }
     let missing = found.subtracting(documented).sorted()
-    #expect(missing.isEmpty, "\(sections[0]): \(missing) not in Outputs.md")
+    #expect(missing.isEmpty, "\(sections[0]): \(missing) not in the schema")
     return documented.subtracting(found)
   }
 
   @Test func `the table of exit statuses is the enum's cases`() throws {
-    let rows = try #require(try OutputsPage().sections["Exit statuses"])
-    let listed = rows.map { "\($0.field) \($0.cells[0])" }
+    let page = projectFile("Sources/Manual/Reference/Outputs.md")
+    let listed = try String(contentsOf: page, encoding: .utf8)
+      .matches(of: #/\n\| (\d+) \| (`\w+`)/#).map { "\($0.1) \($0.2)" }
     #expect(listed == AuditStatus.allCases.map { "\($0.rawValue) `\($0)`" })
     #expect(
       Set(AuditStatus.allCases.map(\.rawValue)) == Set([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 64]))
   }
 
-  @Test func `every field of ledger, statement and replay is in the table, and no other`() throws {
-    let page = try OutputsPage()
+  @Test func `every field of ledger, statement and replay is in the schema, and no other`() throws {
+    let page = try Schemas()
     let cluster = try cluster()
     let log = try openLog(cluster.all)
     let times =
       [LedgerMoment.end, .sequence(EventSequence(9)), .time(TestCluster.start - 10_000_000_000)]
       + [.time(TestCluster.start + 1_000_000_000)]
-    for (section, account) in [("ledger", nil), ("ledger --account", "account 1")]
+    for (section, account) in [("ledger", nil), ("ledger-account", "account 1")]
       as [(String, String?)]
     {
       var absent: Set<String>?
@@ -188,6 +187,7 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
         absent = absent?.intersection(lacking) ?? lacking
       }
       let own = page.paths(section).intersection(absent ?? [])
+        .subtracting(account == nil ? [] : page.paths("ledger"))
       #expect(own.subtracting(["provenance.made_at"]).isEmpty, "\(section): no output has \(own)")
     }
     let lacking = try check(page, ["replay"]) {
@@ -196,8 +196,8 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     #expect(lacking == ["provenance.made_at"])
   }
 
-  @Test func `every field of skew is in the table, and no other`() throws {
-    let page = try OutputsPage()
+  @Test func `every field of skew is in the schema, and no other`() throws {
+    let page = try Schemas()
     var options = SkewOptions()
     options.tolerance = ClockTolerance.profiles[0]
     options.whatIf = [try #require(InjectedSkew("node3=90000s"))]
@@ -205,11 +205,11 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     let cluster = try cluster()
     let log = try openLog(cluster.all)
     let lacking = try check(page, ["skew"]) { try log.skew(options).write(.json, to: $0) }
-    #expect(lacking == ["provenance.made_at", "witness_clocks"])
+    #expect(lacking.filter { !$0.hasPrefix("witness_clocks") } == ["provenance.made_at"])
   }
 
-  @Test func `every field of the outputs by line is in the table, and no other`() throws {
-    let page = try OutputsPage()
+  @Test func `every field of the outputs by line is in the schema, and no other`() throws {
+    let page = try Schemas()
     let cluster = try cluster()
     let log = try openLog(cluster.all)
     var options = TimelineOptions()

@@ -23,7 +23,7 @@ def test_every_alert_fires_is_silent_and_is_explained():
     assert {(c["alertname"], "exp_alerts" in c) for c in cases} == {
         (name, fires) for name in names for fires in (True, False)
     }
-    page = (ROOT / "Sources/Manual/Troubleshoot.md").read_text()
+    page = (ROOT / "Sources/Manual/Guides/Troubleshoot.md").read_text()
     assert re.findall(r"^### (Syncpay\w+)\n\n\S", page, re.MULTILINE) == names
 
 

@@ -114,7 +114,7 @@ extension EndToEnd {
           try node.pay("own", from: "shop/1", key: shop).json["code"].string == "insufficient_funds"
         )
 
-        let page = SecondReader.repository + "/Sources/Manual/HTTPAPI.md"
+        let page = SecondReader.repository + "/Sources/Manual/Reference/API.md"
         let routes = try String(contentsOfFile: page, encoding: .utf8)
           .matches(of: #/\n\| `GET (\S*\{\w+\}\S*)`/#).map { String($0.1) }
         try #require(routes.count >= 3)

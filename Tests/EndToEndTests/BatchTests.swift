@@ -2,7 +2,7 @@ import BuildInfo
 import Foundation
 import Testing
 
-/// A payment in the packed form, written from HTTPAPI.md and not with the node's code.
+/// A payment in the packed form, written from Formats.md and not with the node's code.
 private struct PackedPayment {
   var id: UInt64
   /// The first bytes of the id. Ids ascend with time if these do.

@@ -23,7 +23,7 @@ private func commands(of program: String) throws -> [String: Set<String>] {
 /// The commands of a program in the first column of `Commands.md`, each with the options that its
 /// rows name.
 private func documentedCommands(of program: String) throws -> [String: Set<String>] {
-  let path = SecondReader.repository + "/Sources/Manual/Commands.md"
+  let path = SecondReader.repository + "/Sources/Manual/Reference/Commands.md"
   var found: [String: Set<String>] = [:]
   for row in try String(contentsOfFile: path, encoding: .utf8).split(separator: "\n")
   where row.hasPrefix("| `\(program) ") {

@@ -6,13 +6,14 @@ import Testing
 /// A page of the documentation whose commands are run.
 private enum GuidePage: String, CaseIterable {
   case readme = "README.md"
-  case start = "Sources/Manual/Start.md"
-  case marketplace = "Sources/Manual/Marketplace.md"
-  case operations = "Sources/Manual/Operations.md"
-  case monthEnd = "Sources/Manual/MonthEnd.md"
-  case security = "Sources/Manual/Security.md"
-  case maintain = "Sources/Manual/Maintain.md"
-  case audit = "Sources/Manual/Audit.md"
+  case start = "Sources/Manual/Guides/Start.md"
+  case marketplace = "Sources/Manual/Guides/Marketplace.md"
+  case recipes = "Sources/Manual/Guides/Recipes.md"
+  case monthEnd = "Sources/Manual/Guides/MonthEnd.md"
+  case security = "Sources/Manual/Guides/Security.md"
+  case backups = "Sources/Manual/Guides/Backups.md"
+  case api = "Sources/Manual/Reference/API.md"
+  case audit = "Sources/Manual/Guides/Audit.md"
 
   /// The page's `sh` blocks in order, except those after `<!-- not run by the test: reason -->`.
   func blocks() throws -> [GuideBlock] {
@@ -155,9 +156,10 @@ private final class GuideCopy: Sendable {
     ports.reduce(text) { $0.replacingOccurrences(of: ":\($1.value)", with: ":\($1.key)") }
   }
 
-  /// Each block gets the variables that the earlier ones have exported.
+  /// Each block gets the variables that the earlier ones have exported, and their functions.
   private static let asOneShell = """
-    exec 2>&1; kept=$PWD/.exported; [ ! -e $kept ] || . $kept; trap 'export -p > $kept' EXIT
+    exec 2>&1; kept=$PWD/.exported; [ ! -e $kept ] || . $kept
+    trap '{ export -p; declare -f; } > $kept' EXIT
 
     """
 

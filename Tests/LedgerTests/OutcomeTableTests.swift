@@ -6,7 +6,7 @@ import Testing
   /// `SYNCPAY_WRITE_DOCS` writes the table.
   @Test func `the manual has every rejection with its cause and cure`() throws {
     let path = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .appendingPathComponent("../../Sources/Manual/LedgerAPI.md").standardized
+      .appendingPathComponent("../../Sources/Manual/Reference/API.md").standardized
     let rows = OutcomeCode.allCases.filter { $0.isRejection && $0 != .idReused }.map { code in
       let rejection = Rejection(code)
       return

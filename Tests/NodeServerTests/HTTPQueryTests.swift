@@ -145,7 +145,7 @@ private func balances(_ query: String) -> Result<BalanceQuery, HTTPProblem> {
   /// To regenerate the table, set SYNCPAY_WRITE_DOCS=1 in the environment.
   @Test func `the page of the API lists every endpoint`() throws {
     let page = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .appending(path: "../../Sources/Manual/HTTPAPI.md").standardized
+      .appending(path: "../../Sources/Manual/Reference/API.md").standardized
     var text = try String(contentsOf: page, encoding: .utf8)
     if ProcessInfo.processInfo.environment["SYNCPAY_WRITE_DOCS"] != nil {
       let start = try #require(text.range(of: "| request | role |")?.lowerBound)

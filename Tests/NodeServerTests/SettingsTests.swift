@@ -226,7 +226,7 @@ import Testing
   /// To regenerate the table, set SYNCPAY_WRITE_DOCS=1 in the environment.
   @Test func `the configuration page lists every setting with its default`() throws {
     let page = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .appending(path: "../../Sources/Manual/Configuration.md").standardized
+      .appending(path: "../../Sources/Manual/Reference/Configuration.md").standardized
     var text = try String(contentsOf: page, encoding: .utf8)
     if ProcessInfo.processInfo.environment["SYNCPAY_WRITE_DOCS"] != nil {
       let start = try #require(text.range(of: "| key |")?.lowerBound)

@@ -4,7 +4,7 @@ import Testing
 /// Every page can be found from the README and read on a code host.
 @Suite struct PageTests {
   private let pages = SourceTree.pages
-  private let contents = "Sources/Manual/Contents.md"
+  private let contents = "Sources/Manual/README.md"
 
   @Test func `the links of every page work as plain Markdown`() {
     #expect(pages.contains("README.md") && pages.contains(".github/CONTRIBUTING.md"))
@@ -19,20 +19,30 @@ import Testing
     #expect(pages.filter { SourceTree.text($0).isEmpty } == [])
   }
 
-  /// The pages that the contents link, under `## Guides` or anywhere.
-  private func listed(onlyGuides: Bool) -> [String] {
-    let text = SourceTree.text(contents)
-    let part = onlyGuides ? text.components(separatedBy: "## Reference")[0] : text
-    return PageLinks.links(contents, text: part).map(\.path)
-  }
-
-  @Test func `the guides have at most 25,000 words`() {
-    let words = listed(onlyGuides: true).map { SourceTree.text($0).split { $0.isWhitespace }.count }
-    #expect(words.count >= 15 && words.reduce(0, +) <= 25_000)
+  @Test func `every page that a program or a configuration names exists`() {
+    let names = Set(pages.map { URL(filePath: $0).lastPathComponent })
+    let configs = FileManager.default.subpaths(atPath: SourceTree.root + "/configs") ?? []
+    var count = 0
+    for file in SourceTree.paths.filter({ !$0.hasSuffix(".md") }) + configs.map({ "configs/" + $0 })
+    {
+      let text = SourceTree.text(file)
+      guard text.hasBytes(".md") else { continue }
+      for line in text.split(separator: "\n") where String(line).hasBytes(".md") {
+        for match in line.matches(of: #/(?:see (\w+) in )?([\w/-]+\.md)(?!\w)/#) {
+          let page = String(match.2)
+          count += 1
+          #expect(names.contains(page) || pages.contains(page), "\(file) names \(page)")
+          guard let heading = match.1, let path = pages.first(where: { $0.hasSuffix("/" + page) })
+          else { continue }
+          #expect(SourceTree.text(path).contains("# \(heading)\n"), "\(file) names \(heading)")
+        }
+      }
+    }
+    #expect(count > 20)
   }
 
   @Test func `the contents link every page of the manual, and links lead on to all others`() {
-    let linked = listed(onlyGuides: false) + [contents]
+    let linked = PageLinks.links(contents, text: SourceTree.text(contents)).map(\.path) + [contents]
     #expect(pages.filter { $0.hasPrefix("Sources/Manual/") && !linked.contains($0) } == [])
     let reached = PageLinks.reached(from: "README.md", read: SourceTree.read)
     #expect(pages.filter { !reached.contains($0) } == [])

@@ -1,6 +1,6 @@
 # Alerts for Prometheus. Give each cluster a job of its own with "syncpay" in its name, and its
 # uploaders one with "bucket" in its name.
-# Sources/Manual/Troubleshoot.md says what to do about each.
+# Sources/Manual/Guides/Troubleshoot.md says what to do about each.
 groups:
   - name: syncpay
     rules:

@@ -1,4 +1,4 @@
-"""Measures on this machine, and writes the tables and plots of Sources/Manual/Benchmarks.md.
+"""Measures on this machine, and writes the tables and plots of Sources/Manual/Reference/Benchmarks.md.
 
 A whole run takes about an hour, and also writes the figures of README.md. Chosen
 sections and a comparison are only printed, so the page always has the figures of one run.
@@ -18,7 +18,7 @@ from . import baseline, checkouts, clocks, failures, payments, readers
 from .lab import ROOT, Failed, Lab, Row, run
 from .page import Table, figure, with_tables
 
-PAGE = "Sources/Manual/Benchmarks.md"
+PAGE = "Sources/Manual/Reference/Benchmarks.md"
 SECTIONS: dict[str, Callable[[Lab], list[Table]]] = {
     "Checkouts": checkouts.checkouts,
     "Single payments": payments.single_payments,

@@ -20,7 +20,7 @@ def accounts(lab: Lab) -> list[Table]:
     return [
         columns(
             rows, case="account", newest_page_ms="newest page", oldest_page_ms="oldest page",
-            past_balance_ms="balance in the past", old_answer_ms="old answer",
+            past_balance_ms="balance in the past", old_answer_ms="old response",
             node_mb="node, MB", stored="`results/`, bytes a payment",
         )
     ]  # fmt: skip

@@ -5,7 +5,7 @@ package import PlainText
 /// A report as a value. It does not depend on an output format, and the renderers do not depend on
 /// a particular report.
 ///
-/// JSON output uses ``JSONObject/json``, which `Outputs.md` documents. All other formats use
+/// JSON output uses ``JSONObject/json``, which `data/schemas` documents. All other formats use
 /// ``sections``.
 package protocol Report: JSONObject {
   /// The heading of the HTML page, and the kind of report.

@@ -25,7 +25,7 @@ struct SyncpayAudit: AsyncParsableCommand {
       date, 6 signatures were not checked, 7 files of another log, 8 a stamp's bound is \
       contradicted (skew --fail-on violation), 9 a newer version wrote a file or a record (every \
       command), 64 invalid command line. The help of each command \
-      lists the statuses that it uses. Outputs.md documents them and every JSON field.
+      lists the statuses that it uses. Outputs.md documents them and the output formats.
 
       Examples:
         syncpay-audit timeline data/node1 data/node2 data/node3

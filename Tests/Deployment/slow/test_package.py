@@ -111,7 +111,9 @@ def test_production_in_ten_minutes_works_as_written(lab, packages, tmp_path):
     )
     (tmp_path / "bin/ssh").chmod(0o755)
     run("cp", *packages.glob("*.deb"), tmp_path / "syncpay.deb")
-    page = (ROOT / "Sources/Manual/Deploy.md").read_text().split("## The image")[0]
+    page = (ROOT / "Sources/Manual/Guides/Deploy.md").read_text().split("## Docker")[0]
+    backups = (ROOT / "Sources/Manual/Guides/Backups.md").read_text()
+    page += backups.split("### A restore drill")[1].split("### On Kubernetes")[0]
     blocks = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
     loss = "apt-get purge -y syncpay; rm -rf /var/lib/syncpay /etc/syncpay /etc/default/syncpay-*"
     blocks.insert(-1, f"for h in $hosts; do ssh root@$h '{loss}'; done\n")

@@ -114,8 +114,8 @@ def test_a_lost_volume_is_replaced_and_all_nodes_are_restored(lab, image, tmp_pa
     listener = socket.create_server(str(tmp_path / "bin/socket"), family=socket.AF_UNIX)
     threading.Thread(target=cluster.serve, args=[listener], daemon=True).start()
     notes = re.findall(r"^  (.*)", cluster.release["info"]["notes"], re.MULTILINE)
-    page = (ROOT / "Sources/Manual/Deploy.md").read_text()
-    replace, restore = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)[-2:]
+    pages = [ROOT / f"Sources/Manual/Guides/{name}.md" for name in ("Deploy", "Backups")]
+    replace, restore = (re.findall(r"(?s)```sh\n(.*?)```", page.read_text())[-1] for page in pages)
 
     def sh(*lines):
         admin = next(line for line in notes if line.startswith("admin()"))

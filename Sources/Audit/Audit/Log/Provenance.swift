@@ -10,7 +10,7 @@ package struct Provenance: Hashable, Sendable {
   package static let toolName = "syncpay-audit"
   /// Version of the program.
   package static let toolVersion = Release.version
-  /// Version of the report format, which is defined by the tables in `Outputs.md`.
+  /// Version of the report format, which is defined by `data/schemas`.
   package static let reportFormat = 1
   /// Name and versions in one line, as every report ends.
   package static var versionLine: String {

@@ -5,7 +5,7 @@ import PlainText
 import Ledger
 import SegmentLog
 
-/// The tables that `syncpay-audit segment` writes. `Outputs.md` describes their columns.
+/// The tables that `syncpay-audit segment` writes. `Analytics.md` describes their columns.
 package enum SegmentTable: String, CaseIterable, Sendable {
   case operations, entries, accounts, steps, ids, clocks, summary
 

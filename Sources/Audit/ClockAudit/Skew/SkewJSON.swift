@@ -6,7 +6,7 @@ import Ledger
 import Reports
 import SegmentLog
 
-/// The report as JSON. `Outputs.md` defines each member.
+/// The report as JSON. `data/schemas/skew.json` defines each member.
 extension SkewReport: Report {
   package var title: (heading: String, kind: String) { ("Clocks and order", "skew report") }
 

@@ -9,7 +9,7 @@ struct AccountsCommand: AsyncParsableCommand {
     commandName: "accounts", abstract: "Open, change and show accounts.",
     discussion: """
       An account is a name and a currency. Money may leave it down to its floor, and arrive up to \
-      its ceiling. LedgerAPI.md has the rules.
+      its ceiling. API.md has the rules.
 
       Example: syncpay accounts open wallets/ann --currency EUR --floor 0
       """,

@@ -8,7 +8,7 @@ extension Endpoint {
   /// Endpoints that close days, and that read by date.
   static let dates = [
     Endpoint(
-      "POST", "/v1/periods/close", for: [.policy], "closes all days up to one, for good",
+      "POST", "/v1/periods/close", for: [.policy], "permanently closes all days up to a date",
       parameters: [dryRun]
     ) {
       request, node async throws(HTTPProblem) in try await operate(ClosePeriod.self, request, node)

@@ -7,10 +7,10 @@ extension APISchema {
   private static let nanoseconds = string("Nanoseconds").with("pattern", "^-?[0-9]+$")
   private static let moment = string("RFC 3339").example("2026-12-27T09:18:34.078639Z")
   private static let cursor = string("The cursor of the next page; null at the end").orNull
-  private static let nodeName = string("The node that answers")
+  private static let nodeName = string("The node that responds")
   private static let consistency = word("The consistency of the read", ["linearizable", "local"])
   private static let pairs = map(string())
-  private static let stepType = word("What the step does", StepType.allCases.map(\.name))
+  private static let stepType = word("The type of the posting", StepType.allCases.map(\.name))
   private static let outcome = word(
     "applied, or the first rule that the operation breaks",
     OutcomeCode.allCases.filter { $0 == .applied || $0.isRejection }.map(\.name))
@@ -32,7 +32,7 @@ extension APISchema {
       "balancing?": string(), "timeout_seconds?": integer(), "hold?": string(),
       "payment?": string(), "final?": boolean(),
       "account?": string("In a rejection, the one at fault"),
-      "member?": integer("Of the original; in a rejected group, the member at fault"),
+      "member?": integer("The referenced leg; in a rejected group, the leg at fault"),
       "floor?": string().orNull, "ceiling?": string().orNull, "state?": string(),
       "expected_version?": integer(), "decimals?": integer(), "entry_count?": integer(),
       "balance_min?": money, "balance_max?": money, "available_min?": money,
@@ -44,16 +44,16 @@ extension APISchema {
     let refunded = object("", ["member": integer(), "refunded": money])
     let member = anyOf([named("Member"), named("Hidden")])
     let hidden = object(
-      "A member or a step of accounts that the client may neither read nor pay from",
+      "A leg or posting of accounts that the client may neither read nor pay from",
       ["hidden": boolean()])
     let operation = asked.adding(
       "An operation with its outcome, or an expiry",
       [
         "transaction_id": string(), "status": word("", ["applied", "rejected"]), "code": outcome,
-        "duplicate": boolean("Whether the request repeated it"),
+        "duplicate": boolean("Whether the request was a retry"),
         "error?": string("Why it was rejected"),
         "field?": string("The field at fault"), "principal?": string("Who sent it"),
-        "operations?": array(member, "The members of a group"),
+        "operations?": array(member, "The legs of a group"),
         "event?": named("Event"),
         "entries": array(named("Entry"), "As far as the client may read them"),
         "steps?": array(member, "In the feed with entries=false"),
@@ -61,7 +61,7 @@ extension APISchema {
         "refunded?": money, "refunded_members?": array(refunded),
       ])
     let entry = sums.adding(
-      "The change of one account by one step, and its sums after that",
+      "The change of one account by one posting, and its sums after that",
       [
         "account": string(), "number": integer("1, 2, 3, … without gaps"), "sequence?": integer(),
         "transaction_id": string(), "type": stepType, "member?": integer(),
@@ -85,7 +85,8 @@ extension APISchema {
     let events = object(
       "A page of the feed",
       [
-        "events": array(named("Operation")), "next": integer("The after to go on with"),
+        "events": array(named("Operation")),
+        "next": integer("The value of after for the next page"),
         "watermark": watermark.orNull,
         "position?": string("The same as next, with the mark of the history; use it as after"),
         "positions?": array(string("The position after each of the events")),
@@ -95,7 +96,7 @@ extension APISchema {
         "position_ids_after?": integer("The webhook-id of later events has their position").orNull,
       ])
     let brief = object(
-      "An operation in a list with entries=false",
+      "An operation in a batch request with entries=false",
       [
         "transaction_id": string(), "status": word("", ["applied", "rejected"]), "code": string(),
         "duplicate": boolean(), "sequence?": integer("Its event; absent in a dry run"),
@@ -103,7 +104,7 @@ extension APISchema {
       ])
     return [
       ("BriefOperation", brief), ("Operation", operation),
-      ("Member", asked.described("A member of a group, or a step")),
+      ("Member", asked.described("A leg of a group, or a posting")),
       ("Hidden", hidden), ("Entry", entry), ("Hold", hold), ("EventPage", events),
       ("EntryPage", object("", ["entries": array(named("Entry")), "next_cursor": cursor])),
       (
@@ -194,7 +195,8 @@ extension APISchema {
       "An entry that moved money",
       [
         "number": integer(), "transaction_id": string(), "date": day, "amount": money,
-        "other_account": string(), "reference?": string("Its own, or its original's"),
+        "other_account": string(),
+        "reference?": string("Its own, or that of the referenced operation"),
         "end_to_end_id?": string("From a pain.001"),
         "payment_information_id?": string("From a pain.001"),
       ])
@@ -228,7 +230,7 @@ extension APISchema {
         "account": string(), "currency": string(), "decimals": integer(), "from": moment,
         "to": moment, "opening": sums, "entries": array(entry), "closing": sums,
         "uncertain": array(entry, "They may truly lie on the other side of from or to"),
-        "undatable_count": integer("Entries that moved money, and whose time no stamp proves"),
+        "undatable_count": integer("Entries that moved money, and whose time no timestamp proves"),
         "open_holds": array(
           object("", ["entry": entry, "remaining": money]),
           "The holds that reserve money at the end; negative if it is the account's"),
@@ -308,7 +310,7 @@ extension APISchema {
         "payments_refused": refusal, "reasons?": array(string()), "consistency": consistency,
       ])
     let status = alive.adding(
-      "The node's state; the manual describes all members",
+      "The node's state; the manual describes its fields",
       [
         "cluster": string(), "payments_refused": refusal, "reasons": array(string()),
         "is_leader": boolean(), "role": word("", ["leader", "follower", "candidate"]),
@@ -395,21 +397,23 @@ extension APISchema {
       "Why a request failed",
       [
         "error": string("What is wrong, and how to correct it"),
-        "code": word("The list grows", ["sender_missing", "role_missing", "outcome_unknown"]),
+        "code": word(
+          "Later releases can add values", ["sender_missing", "role_missing", "outcome_unknown"]),
         "field?": string("The field, parameter or header at fault"), "member?": integer(),
         "account?": string("The account at fault in a rejection"),
         "duplicate?": boolean("True if an earlier request with this id was rejected"),
         "source?": word("A node has written this error, and not a gateway", [HTTPProblem.source]),
         "nearest?": string("With nearest=true: a name like that of an unknown account"),
         "indexed_sequence?": integer("With index_building: the events that the index has"),
-        "last_sequence?": integer("And those that the answer needs"),
+        "last_sequence?": integer("And those that the response needs"),
         "currencies?": array(string(), "Those that an unknown account's name has"),
         "consistency?": consistency,
       ])
     let item = problem.adding(
-      "An element of a list that was not made, or may not have been",
+      "An element of a batch request that was refused, or is in doubt",
       [
-        "status": word("", ["error"]), "http_status": integer("What it would have got alone"),
+        "status": word("", ["error"]),
+        "http_status": integer("The status that a single request would have"),
         "transaction_id?": string(),
       ])
     return ledger + accounts + dates + payments + nodes + cluster + [

@@ -177,7 +177,7 @@ extension Endpoint {
     inputs += parameters.compactMap { APISchema.parameter($0, of: path) }.map { ("query", $0) }
     if EndpointDescription(self)?.isOperation == true {
       let key = APISchema.string(
-        "The id if the body has none; in a list, KEY#N for the Nth element")
+        "The idempotency key, if the body has no id; in a batch request, KEY#N for the Nth element")
       inputs.append(("header", .init("Idempotency-Key?", key.with("pattern", "^[!-~]{1,102}$"))))
     }
     if self === Self.feed[0] {
@@ -208,7 +208,7 @@ extension Endpoint {
           ? "Logged and rejected; code is the outcome, and the id stays rejected"
           : "The state does not allow it: not_applied, after_beyond_log, unchanged, …"
       ),
-      (413, hasBody, "The body or the list is too long"),
+      (413, hasBody, "The body or the batch is too long"),
       (
         414, true, "The path with its query has more than \(EndpointTable.targetByteCountMax) bytes"
       ),
@@ -221,8 +221,8 @@ extension Endpoint {
           : "time_too_uncertain, statement_too_long, statement_unfit"
       ),
       (429, !roles.isEmpty, "too_many_failures: wait Retry-After seconds"),
-      (500, !roles.isEmpty, "log_unreadable, results_unreadable: ask another node"),
-      (503, true, "Send it again, to any node: no_majority, overloaded, outcome_unknown, …"),
+      (500, !roles.isEmpty, "log_unreadable, results_unreadable: try another node"),
+      (503, true, "Retry at any node: no_majority, overloaded, outcome_unknown, …"),
       (507, isOperation || path == "/readyz", "disk_full: nothing was logged"),
     ]
     return all.filter(\.1).map { ($0.0, $0.2) }

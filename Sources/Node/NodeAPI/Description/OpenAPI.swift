@@ -21,7 +21,7 @@ extension Endpoint {
 enum OpenAPI {
   static let introduction =
     "A payment ledger. Any node takes any request. Choose a transaction_id for each operation, and "
-    + "after 503 or a lost answer send the same request to the next node: it takes effect once. "
+    + "after a 503 or a lost response retry at the next node: requests are idempotent. "
     + "Roles count if http.authentication is set; one of those listed is enough."
 
   static let schemas = (APISchema.requests + APISchema.answers).sorted { $0.0 < $1.0 }

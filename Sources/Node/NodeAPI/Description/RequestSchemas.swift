@@ -21,7 +21,7 @@ extension APISchema {
   static let day = string("A day").with("pattern", "^[0-9]{4}-[0-9]{2}-[0-9]{2}$").example(
     "2026-11-30")
   private static let member = integer(
-    "The position of the original in its group", 0...GroupOperation.memberCountMax - 1)
+    "The position of the referenced leg in its group", 0...GroupOperation.memberCountMax - 1)
 
   /// A field of an operation. Null counts as absent, except where the text says what it means.
   private static func field(_ name: String, of type: any OperationContent.Type, _ place: Place)
@@ -34,7 +34,7 @@ extension APISchema {
       case "receiver": Self.name.example("shop")
       case "currency" where type.kind == .defineCurrency:
         currency.described("A code outside ISO 4217").example("PTS")
-      case "hold", "payment": id.described("The transaction id of the original")
+      case "hold", "payment": id.described("The id of the referenced hold or payment")
       case "currency": currency
       case "decimals": integer("Number of decimals", 0...Currency.exponentMax)
       case "amount" where type.kind == .detailedPayment && place == .group:
@@ -122,8 +122,11 @@ extension APISchema {
     ]
     return places.flatMap { place, types in types.map { (title($0, place), operation($0, place)) } }
       + [
-        ("OperationItem", anyOf(all.map { named(title($0, .list)) }, "An operation in a list")),
-        ("GroupMember", anyOf(members.map { named(title($0, .group)) }, "A member of a group")),
+        (
+          "OperationItem",
+          anyOf(all.map { named(title($0, .list)) }, "An operation in a batch request")
+        ),
+        ("GroupMember", anyOf(members.map { named(title($0, .group)) }, "A leg of a group")),
       ]
   }
 
@@ -141,7 +144,7 @@ extension APISchema {
   /// The named schemas of requests.
   static var requests: [(String, APISchema)] {
     let payment = object(
-      "A plain payment. Other members are ignored, unless they ask for another operation",
+      "A plain payment. Other fields are ignored, unless they ask for another operation",
       [
         "sender": name, "receiver": name.example("shop"), "amount": amount,
         "currency?": currency,
@@ -212,16 +215,16 @@ extension APISchema {
       case "to": time.described("Before this corrected time: " + time.text)
       case "at": time.described("The range of the balance at this time: " + time.text)
       case "at_sequence": count.described("The sums after this event; not with at")
-      case "consistency": choice("How new the answer must be", ["linearizable", "local"])
+      case "consistency": choice("How new the response must be", ["linearizable", "local"])
       case "nearest": boolean("Whether a 404 suggests a similar name")
       case "dry_run": boolean("Say what would happen now, and log nothing")
-      case "time": choice("Answer when the stamp's latest time has passed", ["certain"])
+      case "time": choice("Respond when the timestamp's latest time has passed", ["certain"])
       case "currency": currency
       case "account": Self.name
       case "prefix": string("Only accounts that begin with this text")
       case "reference": string("Only \(isSearch ? "operations" : "entries") with this reference")
       case "order": choice("\(isSearch ? "desc" : "asc") by default", ["asc", "desc"])
-      case "limit": integer("Most elements of the page", 1...limitMax)
+      case "limit": integer("The maximum size of the page", 1...limitMax)
       case "cursor": string("next_cursor of the last page, with the same filters")
       case "member": member
       case "node": string("Only what the node with this name received")
@@ -239,8 +242,8 @@ extension APISchema {
           .with("pattern", "^\(types)(,\(types))*$").example("payment,refund")
       case "wait": integer("Seconds to wait if there is no event", 0...Endpoint.feedWaitSecondsMax)
       case "entries" where path == "/v1/operations":
-        boolean("False answers each operation with its id, outcome and sequence alone")
-      case "entries": boolean("False leaves the entries out, and lists steps instead")
+        boolean("False returns each operation with its id, outcome and sequence alone")
+      case "entries": boolean("False leaves the entries out, and lists the postings as steps")
       default: nil
       }
     return (schema ?? searchParameter(name)).map { Field(isRequired ? name : name + "?", $0) }

@@ -7,18 +7,20 @@ extension Endpoint {
   /// Endpoints that make, end and read holds. Those with a suffix come first: an id may contain
   /// slashes.
   static let holds = [
-    Endpoint("POST", "/v1/holds", for: [.pay], "reserves money", parameters: [dryRun]) {
+    Endpoint(
+      "POST", "/v1/holds", for: [.pay], "places a hold, which reserves money", parameters: [dryRun]
+    ) {
       request, node async throws(HTTPProblem) in
       try await operate(HoldOperation.self, request, node)
     },
     Endpoint(
-      "POST", "/v1/holds/{hold}/capture", for: [.pay, .capture], "moves reserved money",
+      "POST", "/v1/holds/{hold}/capture", for: [.pay, .capture], "captures a hold",
       parameters: [dryRun]
     ) { request, node async throws(HTTPProblem) in
       try await operate(CaptureOperation.self, variable: "hold", request, node)
     },
     Endpoint(
-      "POST", "/v1/holds/{hold}/void", for: [.pay, .capture], "releases reserved money",
+      "POST", "/v1/holds/{hold}/void", for: [.pay, .capture], "voids a hold",
       parameters: [dryRun]
     ) { request, node async throws(HTTPProblem) in
       try await operate(VoidOperation.self, variable: "hold", request, node)

@@ -30,13 +30,14 @@ extension Endpoint {
       try await operate(DefineCurrency.self, request, node)
     },
     Endpoint(
-      "POST", "/v1/payments/{payment}/refund", for: [.pay], "moves money back", parameters: [dryRun]
+      "POST", "/v1/payments/{payment}/refund", for: [.pay],
+      "refunds a payment, a capture or a group", parameters: [dryRun]
     ) { request, node async throws(HTTPProblem) in
       try await operate(RefundOperation.self, variable: "payment", request, node)
     },
     Endpoint(
       "POST", "/v1/groups", for: [.pay, .accounts, .capture],
-      "makes up to 64 operations together, or none", parameters: [dryRun]
+      "makes up to 64 operations atomically", parameters: [dryRun]
     ) { request, node async throws(HTTPProblem) in
       try await operate(GroupOperation.self, request, node)
     },

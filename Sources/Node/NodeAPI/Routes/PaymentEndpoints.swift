@@ -13,7 +13,7 @@ extension Endpoint {
     } + [
       Endpoint(
         "POST", "/v1/payments", for: [.pay],
-        "makes one payment and answers with its entries, or makes up to 8,192 payments",
+        "makes one payment and responds with its entries, or makes up to 8,192 payments",
         parameters: [dryRun], contents: BodyContent.payments, payAny)
     ]
 

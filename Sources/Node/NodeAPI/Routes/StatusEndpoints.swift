@@ -22,12 +22,12 @@ extension Endpoint {
     ) { request, node async throws(HTTPProblem) in
       try await status(request, node, fresh: false) { $0.status($1, $2) }
     },
-    Endpoint("GET", "/ping", for: [], "confirms that the node answers", alive),
+    Endpoint("GET", "/ping", for: [], "confirms that the node responds", alive),
     Endpoint("GET", "/config", for: [.operate], "returns the settings that the node runs with") {
       _, node async throws(HTTPProblem) in
       HTTPAnswer(200, node.identity.settings)
     },
-    Endpoint("GET", "/livez", for: [], "confirms that the process answers", alive),
+    Endpoint("GET", "/livez", for: [], "confirms that the process responds", alive),
     Endpoint("GET", "/readyz", for: [], "reports whether the node accepts payments") {
       request, node async throws(HTTPProblem) in
       if let why = node.status.status().unavailability { throw HTTPProblem(notReady: why) }

@@ -54,7 +54,7 @@ extension SettingKey {
     "node.id", .integer(default: nil, 1...1023), "This node's number in the cluster.")
   static let nodeName = SettingKey(
     "node.name", .text(default: ""),
-    "The node's name in answers, which it announces to the cluster. Empty: node<id>. A name that"
+    "The node's name in responses, which it announces to the cluster. Empty: node<id>. A name that"
       + " another member already has is ignored.")
   static let dataDirectory = SettingKey(
     "node.data_directory", .text(default: ""),
@@ -75,7 +75,7 @@ extension SettingKey {
       + " only while the node's log is empty.")
   static let clusterMayFound = SettingKey(
     "cluster.may_found", .boolean(default: true),
-    "Whether this node may help to start a new ledger while its log is empty. Set it to false after"
+    "Whether this node may bootstrap a cluster while its log is empty. Set it to false after"
       + " the cluster's first start: nodes that have lost their data then never start a second one."
   )
   static let peerBind = SettingKey(
@@ -150,7 +150,7 @@ extension SettingKey {
       + " closed.")
   static let httpBodyBytesMax = SettingKey(
     "http.body_bytes_max", .integer(default: 65_536, 1024...1_048_576),
-    "Maximum size of a request body. Larger ones are answered 413.")
+    "Maximum size of a request body. Larger ones get 413.")
   static let httpBatchEventsMax = SettingKey(
     "http.batch_events_max", .integer(default: 8192, 1...8192),
     "Maximum number of payments in one request to POST /v1/payments.")
@@ -160,7 +160,7 @@ extension SettingKey {
   static let httpBatchRequestsMax = SettingKey(
     "http.batch_requests_max", .integer(default: 32, 1...4096),
     "Maximum number of such requests with more than http.body_bytes_max at a time on each listener,"
-      + " because each is kept in memory. More are answered 503 with Retry-After.")
+      + " because each is kept in memory. More get 503 with Retry-After.")
   static let httpConsole = SettingKey(
     "http.console", .boolean(default: true), "Whether the node serves the console at /console.")
   static let httpHostNames = SettingKey(
@@ -175,7 +175,7 @@ extension SettingKey {
     "The keys of metadata that can be searched. None: all keys. A change makes the index again.")
   static let httpFeedReadersMax = SettingKey(
     "http.feed_readers_max", .integer(default: 256, 0...8192),
-    "Maximum number of requests to GET /v1/events at a time, with their streams. More are answered"
+    "Maximum number of requests to GET /v1/events at a time, with their streams. More get"
       + " 503 with Retry-After.")
   static let httpIdleSeconds = SettingKey(
     "http.idle_seconds", .integer(default: 60, 1...3600),
@@ -197,11 +197,11 @@ extension SettingKey {
       + " IDR=20000000000,BTC=100.")
   static let pendingMax = SettingKey(
     "payment.pending_max", .integer(default: 20_000, 1...1_000_000),
-    "Maximum number of requests whose payments wait for their outcome. Further ones are answered"
+    "Maximum number of requests whose payments wait for their outcome. Further ones get"
       + " 503. With requests for many payments, at most 65536 payments wait.")
   static let answerMilliseconds = SettingKey(
     "payment.answer_milliseconds", .integer(default: 5000, 100...60_000),
-    "A payment whose outcome is not known after this time is answered 503: it is in doubt, look it"
+    "A payment whose outcome is not known after this time gets 503: it is in doubt, look it"
       + " up by its id.")
   static let resendMilliseconds = SettingKey(
     "payment.resend_milliseconds", .integer(default: 1000, 50...60_000),
@@ -220,7 +220,7 @@ extension SettingKey {
     "raft.lease_milliseconds", .integer(default: 0, 0...60_000),
     "How long after a round of heartbeats a leader confirms reads without asking a majority. 0: it"
       + " always asks. Less than raft.election_milliseconds_min. It needs a majority that sets it."
-      + " HAZARD: see Leases in Nodes.md.")
+      + " HAZARD: see Leases in Configuration.md.")
   static let batchEvents = SettingKey(
     "batch.events_max", .integer(default: 8192, 1...65_536),
     "Maximum number of events in one batch.")
@@ -292,17 +292,17 @@ extension SettingKey {
   static let timeServerPollMax = SettingKey(
     "time.server_poll_seconds_max", .integer(default: 1024, 1...131_072),
     "Longest interval between two requests to a time server. The interval grows while the age of"
-      + " an answer adds less error than the network path.")
+      + " a response adds less error than the network path.")
   static let timeServe = SettingKey(
     "time.serve", .boolean(default: true),
-    "Whether this node answers NTP requests (UDP) with its corrected time, at the address of its"
+    "Whether this node serves NTP (UDP) with its corrected time, at the address of its"
       + " peer listener.")
   static let timeServePort = SettingKey(
     "time.serve_port", .integer(default: 0, 0...65_535),
     "UDP port for NTP requests. 0: the same number as the peer listener's.")
   static let timeJournal = SettingKey(
     "time.journal", .boolean(default: true),
-    "Whether this node keeps a journal: every answer of a clock source, when its batches arrived"
+    "Whether this node keeps a journal: every response of a clock source, when its batches arrived"
       + " and were committed, refused payments, elections, health.")
   static let journalMegabytes = SettingKey(
     "time.journal_megabytes_max", .integer(default: 1024, 1...1_000_000),
@@ -327,10 +327,10 @@ extension SettingKey {
     "Maximum rate at which corrected time is slewed to a new estimate.")
   static let timeHostBound = SettingKey(
     "time.host_clock_bound_milliseconds", .integer(default: 1000, 1...3_600_000),
-    "Error bound of stamps while no source confirms this host's clock.")
+    "Error bound of timestamps while no source confirms this host's clock.")
   static let timeAheadMax = SettingKey(
     "time.ahead_milliseconds_max", .integer(default: 500, 1...60_000),
-    "Maximum lead of hybrid time over corrected time. Stamps beyond it are refused.")
+    "Maximum lead of hybrid time over corrected time. Timestamps beyond it are refused.")
   static let timeReportSeconds = SettingKey(
     "time.report_seconds", .integer(default: 10, 1...3600),
     "Longest interval between two clock reports of this node in the log. Reports begin one second"
