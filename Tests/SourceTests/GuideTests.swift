@@ -3,7 +3,7 @@ import Testing
 
 /// The pages for developers name files and symbols that exist.
 @Suite struct GuideTests {
-  private static let manual = "Sources/Manual/"
+  private static let manual = "Sources/Manual/Internals/"
   private static let architecture = manual + "Architecture.md"
   private static let pages = [
     architecture, manual + "HowToChange.md", manual + "ThreatModel.md",

@@ -1,4 +1,4 @@
-"""Measures on this machine, and writes the tables and plots of Sources/Manual/Reference/Benchmarks.md.
+"""Measures on this machine, and writes the tables and plots of Benchmarks.md.
 
 A whole run takes about an hour, and also writes the figures of README.md. Chosen
 sections and a comparison are only printed, so the page always has the figures of one run.

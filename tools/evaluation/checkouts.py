@@ -35,5 +35,5 @@ def checkouts(lab: Lab) -> list[Table]:
     rows = figures(lab)
     sides = zip(WORKS, rows["syncpay"], rows["PostgreSQL"], strict=True)
     body = [[work, rate(own), rate(peer)] for work, own, peer in sides]
-    body.insert(1, ["the same, answered with entries", rate(rows["entries"][0]), ""])
+    body.insert(1, ["the same, with entries in the response", rate(rows["entries"][0]), ""])
     return [Table([HEAD, "syncpay", "PostgreSQL"], body)]
