@@ -12,7 +12,8 @@ import Testing
   @Test(arguments: [true, false])
   func `no series of downloads books an entry twice`(isStable: Bool) throws {
     var counts = (proposed: 0, withheld: 0, atEnd: 0)
-    for seed in Self.seeds[0]...Self.seeds[1] {
+    // The first ones have equal amounts that compete for one match.
+    for seed in [1053, 1099, 1120, 1191] + (Self.seeds[0]...Self.seeds[1]) {
       var bank = SeededBank(seed: seed, isStable: isStable)
       var (paid, files, today, isLast) = ([Movement](), [String](), 0, false)
       while !isLast {

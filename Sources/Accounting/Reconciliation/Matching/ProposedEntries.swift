@@ -91,9 +91,12 @@ struct ProposedEntries {
   private mutating func setAsideOpened(_ matcher: inout Matcher) {
     guard var rest = matcher.carried, rest != 0 else { return }
     let first: [Dated] = dated { [day = matcher.days.lowerBound] in $0.day == day }
+    // If the balance is that of the day's end, it also includes the entries that were not proposed.
+    let others: Int128 = matcher.openEntries.lazy.map { [ledger = matcher.ledger] in ledger[$0] }
+      .reduce(0) { $1.date == matcher.days.lowerBound ? $0 + $1.amount : $0 }
     for (place, one) in first.enumerated() {
       rest += one.amount
-      guard rest == 0 else { continue }
+      guard rest == 0 || place == first.count - 1 && rest + others == 0 else { continue }
       (opened, matcher.carried) = (first[...place].map { payments[$0.place] }, 0)
       return remove(Array(first[...place]))
     }

@@ -13,6 +13,8 @@ struct Withholding {
   /// Unmatched entries of the ledger, by how much is known of them. `strays` were proposed, and the
   /// statements should have them. `proposed` ones may be in other statements.
   private let strays, proposed, proposedBatches, open, earlier, later: DatedAmounts
+  /// Entries of the ledger whose match may belong to another one.
+  private let rivals: DatedAmounts
   /// By entry at the bank, an unmatched one of the ledger of which it may be a part.
   private var batches: [Int: Dated] = [:]
   /// What the doubtful entries that the ledger has may repeat.
@@ -25,7 +27,7 @@ struct Withholding {
     let loose: UnmatchedEntries = UnmatchedEntries(result)
     (strays, proposed) = (DatedAmounts(loose.strays), DatedAmounts(loose.proposed))
     (open, earlier) = (DatedAmounts(loose.open), DatedAmounts(loose.earlier))
-    later = DatedAmounts(loose.later)
+    (later, rivals) = (DatedAmounts(loose.later), DatedAmounts(loose.rivals(in: result)))
     proposedBatches = DatedAmounts(
       loose.proposed.filter { MatchText(result.ledger[$0.place].reference).namesBatch })
     repeated = DatedAmounts(
@@ -62,6 +64,7 @@ struct Withholding {
       strays.equal(to: one, within: far), open.equal(to: one, within: far),
       earlier.equal(to: one, within: far), proposed.equal(to: one, within: 2 * window),
       later.equal(to: one, within: month), strays.equal(to: reversed, within: window),
+      rivals.equal(to: one, within: far),
     ].lazy.compactMap(\.self).first
     if let equal { return "the ledger may have it as \(result.ledger[equal.place].id)" }
     if one.amount == result.remainder.earlier { return "the opening balances differ by its amount" }
@@ -121,6 +124,23 @@ private struct UnmatchedEntries {
       } else if one.day < bank.days.lowerBound, !isSettled {
         earlier.append(one)
       }
+    }
+  }
+
+  /// The linked entries that may really be unmatched: there are more of them than the bank has, or
+  /// only the amount links them with an entry that a proposal may have booked on another day.
+  func rivals(in result: Reconciliation) -> [Dated] {
+    let others: DatedAmounts = DatedAmounts(proposed)
+    return result.items.filter { item in
+      if item.status == .uncertain { return item.ledger.count > item.bank.count }
+      guard item.why == MatchReason.amount.rawValue, let place = item.bank.first else {
+        return false
+      }
+      let linked: BankItem = result.bank.items[place]
+      let one: Dated = Dated(place: place, day: linked.date, amount: linked.amount)
+      return others.equal(to: one, within: 2 * result.window) != nil
+    }.flatMap(\.ledger).map {
+      Dated(place: $0, day: result.ledger[$0].date, amount: result.ledger[$0].amount)
     }
   }
 }
