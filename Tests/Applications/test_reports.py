@@ -4,11 +4,23 @@ import csv
 import json
 import os
 import random
+import shutil
 import subprocess
 from decimal import Decimal
 
 import pytest
-from conftest import BIN, Cluster, events, eventually, every_type, group, operate, payment
+from conftest import (
+    BIN,
+    ROOT,
+    Cluster,
+    events,
+    eventually,
+    every_type,
+    group,
+    operate,
+    payment,
+    run,
+)
 
 NAMES = ["ann", "bob", "eve", "shop"]
 MOVING = "payment", "capture", "refund"
@@ -178,3 +190,11 @@ def test_a_range_counts_a_group_as_one(log):
         for name, side in ("least_with_undatable", min), ("greatest_with_undatable", max):
             expected = sum(side(change, 0) for change in changes)
             assert Decimal(row[name]) == Decimal(said[f"balance_{name}"]) == expected
+
+
+def test_a_look_up_does_not_deny_a_payment_in_an_emptied_log(tmp_path):
+    shutil.copytree(ROOT / "data/skewed", tmp_path / "log")
+    for segment in tmp_path.rglob("*.lz4"):
+        segment.write_bytes(b"")
+    said = run(f"{BIN}/syncpay-audit", "find", tmp_path / "log", "--id=top-up-ann", status=2)
+    assert "that could be read" in said

@@ -64,7 +64,7 @@ package struct SearchReport: Sendable {
     }
     statement = CommittedStatement(
       path, of: events.lazy.map(\.index).max() ?? .zero, in: counted, isInUse: isInUse)
-    let isUnread = statement?.pending?.unreadFrom != nil
+    let isUnread = statement == nil || statement?.pending?.unreadFrom != nil
     absence = events.isEmpty ? subject.absence(isUnread: isUnread) : nil
     byteCount = search.byteCount + counted.byteCount
     segmentCount = search.segmentCount
@@ -87,7 +87,9 @@ package struct SearchReport: Sendable {
   }
 
   /// Whether a missing result may be in a batch that cannot be read.
-  package var isIncomplete: Bool { events.isEmpty && statement?.pending?.unreadFrom != nil }
+  package var isIncomplete: Bool {
+    events.isEmpty && (statement == nil || statement?.pending?.unreadFrom != nil)
+  }
 
   /// Writes the report.
   package func write(_ format: ReportFormat, to writer: BufferedOutput) throws(AuditError) {
