@@ -149,7 +149,6 @@ struct WatchedFiles: LogFileSystem {
       try base.sync()
     }
     func truncate(to byteCount: UInt64) throws(FileError) { refuse(.truncate) }
-    func preallocate(_ byteCount: UInt64) throws(FileError) { refuse(.preallocate) }
     func dropCache() {}
     private func refuse(_ operation: FileOperation) {
       Issue.record("an audit must not change files: \(operation)")

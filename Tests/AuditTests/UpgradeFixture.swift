@@ -152,6 +152,5 @@ final class KilledFiles: LogFileSystem {
 
     func size() throws(FileError) -> UInt64 { try base.size() }
     func sync() throws(FileError) {}
-    func preallocate(_ byteCount: UInt64) throws(FileError) {}
   }
 }

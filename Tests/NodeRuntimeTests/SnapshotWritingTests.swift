@@ -171,5 +171,4 @@ private final class FailingFile: LogFile {
     try file.sync()
   }
   func truncate(to byteCount: UInt64) throws(FileError) { try file.truncate(to: byteCount) }
-  func preallocate(_ byteCount: UInt64) throws(FileError) { try file.preallocate(byteCount) }
 }

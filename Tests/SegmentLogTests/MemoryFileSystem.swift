@@ -257,8 +257,6 @@ final class MemoryFile: LogFile {
     try apply(.truncate, .truncate(Int(byteCount)))
   }
 
-  func preallocate(_ byteCount: UInt64) throws(FileError) {}
-
   private func apply(
     _ kind: FileOperation, _ operation: MemoryFileSystem.Operation
   ) throws(FileError) {

@@ -24,7 +24,6 @@ struct FileInMemory: LogFileSystem {
     func size() throws(FileError) -> UInt64 { UInt64(bytes.count) }
     func sync() throws(FileError) { throw readOnly(.sync) }
     func truncate(to byteCount: UInt64) throws(FileError) { throw readOnly(.truncate) }
-    func preallocate(_ byteCount: UInt64) throws(FileError) { throw readOnly(.preallocate) }
   }
 
   let name: String

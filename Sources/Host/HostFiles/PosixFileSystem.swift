@@ -248,10 +248,6 @@ package final class PosixFile: LogFile {
     _ = try retrying(.truncate, path) { Int(ftruncate(descriptor, off_t(byteCount))) }
   }
 
-  /// Does nothing: in measurements, reserving space without growing the file (`fallocate`) did not
-  /// make appending faster.
-  package func preallocate(_ byteCount: UInt64) throws(FileError) {}
-
   /// Maps the file (mmap(2)).
   package func mapped() throws(FileError) -> MappedBytes? { try allBytes() }
 

@@ -83,10 +83,6 @@ package final class CountedFile<Base: LogFile>: LogFile {
     try base.truncate(to: byteCount)
   }
 
-  /// Forwards to the base file.
-  package func preallocate(_ byteCount: UInt64) throws(FileError) {
-    try base.preallocate(byteCount)
-  }
 }
 
 private final class ByteCounter: Sendable {

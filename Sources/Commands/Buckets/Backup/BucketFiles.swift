@@ -125,8 +125,5 @@ package final class BucketFile: LogFile {
   package func truncate(to byteCount: UInt64) throws(FileError) {
     try writable(.truncate).truncate(to: byteCount)
   }
-  package func preallocate(_ byteCount: UInt64) throws(FileError) {
-    try writable(.preallocate).preallocate(byteCount)
-  }
   package func dropCache() { local?.dropCache() }
 }

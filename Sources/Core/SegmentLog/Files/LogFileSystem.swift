@@ -239,9 +239,6 @@ package protocol LogFile: AnyObject, Sendable {
   func sync() throws(FileError)
   /// Truncates the file, or extends it with zeros.
   func truncate(to byteCount: UInt64) throws(FileError)
-  /// Reserves disk space for `byteCount` bytes without changing the visible size. An implementation
-  /// may do nothing.
-  func preallocate(_ byteCount: UInt64) throws(FileError)
   /// Drops the file's durable bytes from the page cache, so that the next reads come from the disk.
   /// An implementation may do nothing.
   func dropCache()

@@ -299,7 +299,7 @@ extension SegmentStore {
     }
     return SegmentStore(
       fileSystem: fileSystem, directory: directory, clusterID: clusterID,
-      preallocateByteCount: options.preallocateByteCount, positions: recovery.positions,
+      positions: recovery.positions,
       recovered: recovery.log, file: file, keys: options.keys)
   }
 }

@@ -22,8 +22,6 @@ package struct RecoveryOptions: Sendable {
   package var knownDurable: LogIndex
   /// Whether the log may begin after index 1, because its first segments were removed.
   package var mayBeginLater: Bool
-  /// Disk space in bytes to reserve for a new segment without growing its visible size; 0 for none.
-  package var preallocateByteCount: UInt64
   /// The last batch that a verified snapshot covers, or nil if there is no snapshot.
   ///
   /// Sealed segments that end at or before it are opened by header and footer alone. The bytes of
@@ -40,7 +38,7 @@ package struct RecoveryOptions: Sendable {
 
   /// Creates options. The defaults are for a log that contains everything from index 1 on.
   package init(
-    knownDurable: LogIndex = .zero, mayBeginLater: Bool = false, preallocateByteCount: UInt64 = 0,
+    knownDurable: LogIndex = .zero, mayBeginLater: Bool = false,
     trustedThrough: LogPoint? = nil, visitedFrom: LogIndex? = nil, keys: RecordKeys = .none
   ) {
     self.visitedFrom = visitedFrom
@@ -48,7 +46,6 @@ package struct RecoveryOptions: Sendable {
     self.trustedThrough = trustedThrough
     self.knownDurable = knownDurable
     self.mayBeginLater = mayBeginLater
-    self.preallocateByteCount = preallocateByteCount
   }
 }
 

@@ -35,12 +35,8 @@ extension SegmentStore {
   private mutating func startSegment(with batch: Batch) throws(LogError) {
     let header = SegmentHeader(clusterID: clusterID, startingWith: batch.header)
     let id = SegmentID(header.firstIndex)
-    let (fileSystem, path, room) = (fileSystem, path(id), preallocateByteCount)
-    file = try files { () throws(FileError) in
-      let file = try fileSystem.open(path, .create)
-      if room > 0 { try file.preallocate(room) }
-      return file
-    }
+    let (fileSystem, path) = (fileSystem, path(id))
+    file = try files { () throws(FileError) in try fileSystem.open(path, .create) }
     isDirectoryDirty = true
     segments.append(
       StoredSegment(summary: SegmentSummary(header: header, lastTerm: lastTerm), seal: nil))

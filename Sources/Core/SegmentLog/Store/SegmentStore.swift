@@ -40,8 +40,6 @@ package struct SegmentStore<FS: LogFileSystem>: ~Copyable {
   let fileSystem: FS
   let directory: String
   let clusterID: ClusterID
-  /// Disk space reserved for a new segment in bytes; 0 for none.
-  let preallocateByteCount: UInt64
   /// The positions of all written batches. Shared with readers.
   package let positions: LogPositions
   /// What opening the log found and changed.
@@ -72,14 +70,13 @@ package struct SegmentStore<FS: LogFileSystem>: ~Copyable {
   static var writeByteCountMax: Int { 4 << 20 }
 
   init(
-    fileSystem: FS, directory: String, clusterID: ClusterID, preallocateByteCount: UInt64,
+    fileSystem: FS, directory: String, clusterID: ClusterID,
     positions: LogPositions, recovered: consuming RecoveredLog, file: FS.File?, keys: RecordKeys
   ) {
     self.keys = keys
     self.fileSystem = fileSystem
     self.directory = directory
     self.clusterID = clusterID
-    self.preallocateByteCount = preallocateByteCount
     self.positions = positions
     self.file = file
     segments = recovered.segments

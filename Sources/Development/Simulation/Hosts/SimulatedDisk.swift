@@ -299,9 +299,6 @@ package final class SimulatedFile: LogFile, @unchecked Sendable {
     change(.truncate(Int(byteCount)))
   }
 
-  /// Does nothing: simulated space needs no reservation.
-  package func preallocate(_ byteCount: UInt64) throws(FileError) {}
-
   private func change(_ change: FileChange) {
     change.apply(to: &disk.inodes[inode].live)
     disk.inodes[inode].unsynced.append(change)
