@@ -23,6 +23,7 @@ extension ScriptedNode {
   func markedIDsAfter() -> EventSequence? { nil }
   func hash(containing sequence: EventSequence) -> Digest256? { nil }
   func appliedEnd() async -> AppliedEnd { AppliedEnd() }
+  func batches(from: EventSequence, through end: AppliedEnd, byteCount: Int) -> [Batch] { [] }
   func batches(after: EventSequence, through end: AppliedEnd, byteCount: Int) -> [Batch] { [] }
 
   func readFiles<Value: Sendable>(

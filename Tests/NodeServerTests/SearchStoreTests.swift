@@ -20,20 +20,13 @@ import Testing
   /// Payments whose references are their numbers modulo `modulus`.
   private func fill(_ sequences: [UInt64], modulus: UInt64) throws {
     let store = try StoreWriter(path, terms: terms)
+    var rows = TermRows()
     for sequence in sequences {
-      let json = Array(
-        (#"{"type":"payment","sender":"a","receiver":"b","amount":1,"#
-          + #""reference":"r\#(sequence % modulus)"}"#)
-          .utf8)
-      let operation = try ClientOperation(
-        OperationFields(json: json.span.bytes), rules: PaymentRules()
-      ) {
-        TransactionID(high: 1, low: sequence)
-      }
-      try store.add(
-        SearchedOperation(operation, isApplied: true, steps: []), at: EventSequence(sequence),
-        Originals())
+      rows.begin(EventSequence(sequence))
+      rows.add(SearchTerm(.account, "a".utf8).hash)
+      rows.add(SearchTerm(.reference, "r\(sequence % modulus)".utf8).hash)
     }
+    try store.add(rows)
     try store.commit()
   }
 

@@ -32,6 +32,11 @@ package struct SearchTerm: Hashable, Sendable {
     self.init(.valueDate, "\(blockSize) \(number / blockSize)".utf8)
   }
 
+  /// The terms of a value date.
+  package static func of(_ valueDate: Day) -> [SearchTerm] {
+    dayBlockSizes.map { SearchTerm(valueDate: valueDate.number, blockSize: $0) }
+  }
+
   /// Whether captures, voids and refunds take it over from their originals.
   package var isText: Bool { kind == .reference || kind == .metadata }
 
@@ -67,11 +72,7 @@ package struct SearchedOperation {
     }
     take(SearchTerm(.type, operation.typeName.utf8))
     take(isApplied ? .applied : .rejected)
-    if let day = operation.valueDate {
-      for size in SearchTerm.dayBlockSizes {
-        take(SearchTerm(valueDate: day.number, blockSize: size))
-      }
-    }
+    for term in operation.valueDate.map(SearchTerm.of) ?? [] { take(term) }
     if let new = operation.content.definedCurrency { take(SearchTerm(.currency, new.code.utf8)) }
     if operation.isGroup { SearchTerm.forEachText(of: operation.content, take) }
     for (place, member) in operation.members.enumerated() where !hiddenMembers.contains(place) {

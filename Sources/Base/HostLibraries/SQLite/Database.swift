@@ -110,12 +110,7 @@ package final class Database {
   package func run(
     _ text: String, _ values: [Value] = [], _ take: (Row) throws -> Bool = { _ in true }
   ) throws {
-    var prepared = statements[text]
-    if prepared == nil {
-      try require(library.prepare(handle, text, -1, &prepared, nil))
-      statements[text] = prepared
-    }
-    guard let statement = prepared else { return }
+    guard let statement = try prepared(text) else { return }
     defer { _ = library.reset(statement) }
     for (place, value) in zip(Int32(1)..., values) {
       try require(bind(value, to: place, of: statement))
@@ -128,6 +123,33 @@ package final class Database {
       case let status: return try require(status)
       }
     }
+  }
+
+  /// Runs a statement without a result once for each row, with its number and its range of `bytes`
+  /// as the two values. Precondition: no range is empty.
+  package func run(_ text: String, rows: [(number: Int, blob: Range<Int>)], in bytes: [UInt8])
+    throws
+  {
+    guard let statement = try prepared(text) else { return }
+    try bytes.withUnsafeBytes { bytes in
+      for (number, blob) in rows {
+        precondition(!blob.isEmpty && blob.upperBound <= bytes.count)
+        defer { _ = library.reset(statement) }
+        try require(library.bindInteger(statement, 1, number))
+        try require(
+          library.bindBlob(
+            statement, 2, bytes.baseAddress?.advanced(by: blob.lowerBound), Int32(blob.count), -1))
+        if case let status = library.step(statement), status != 101 { try require(status) }
+      }
+    }
+  }
+
+  private func prepared(_ text: String) throws(SQLiteError) -> Handle? {
+    if let known = statements[text] { return known }
+    var new: Handle?
+    try require(library.prepare(handle, text, -1, &new, nil))
+    statements[text] = new
+    return new
   }
 
   /// The last -1 is SQLITE_TRANSIENT: SQLite copies the bytes.

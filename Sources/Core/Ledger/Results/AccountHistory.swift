@@ -48,6 +48,22 @@ package struct AccountHistory: Sendable {
     return entries.reversed()
   }
 
+  /// The entries of a range of events, in order. It takes whole rows at a time.
+  fileprivate mutating func entries(
+    in events: ClosedRange<EventSequence>
+  ) throws(DerivedFileProblem) -> [ArraySlice<Entry>] {
+    var (rows, position) = ([ArraySlice<Entry>](), EntryPosition.sequence(events.upperBound))
+    while try lastEntry(by: position) != nil, let row = cached?.entries {
+      let start: Int = partition(row.count) { row[$0].sequence < events.lowerBound }
+      rows.append(row[start..<max(start, partition(row.count) { position.includes(row[$0]) })])
+      guard start == 0, row[0].number > 1 || row[0].sequence > events.lowerBound else { break }
+      position =
+        row[0].number > 1
+        ? .number(row[0].number - 1) : .sequence(EventSequence(row[0].sequence.rawValue - 1))
+    }
+    return rows.reversed()
+  }
+
   /// The sums after an event.
   package mutating func sums(
     after sequence: EventSequence
@@ -154,6 +170,27 @@ package struct RejectionHistory: Sendable {
       last = EventSequence(sequence.rawValue - 1)
     }
     return found.reversed()
+  }
+
+  /// The same as ``decisions(in:)`` in values of a fixed size: the credit of each step, and the
+  /// outcome of each event that has no steps.
+  package mutating func stepsAndOutcomes(in events: ClosedRange<EventSequence>)
+    throws(DerivedFileProblem) -> (steps: [Entry], outcomes: [(EventSequence, isApplied: Bool)])
+  {
+    let rows: [ArraySlice<Entry>] = try history.entries(in: events)
+    var (steps, outcomes) = ([Entry](), [(EventSequence, isApplied: Bool)]())
+    steps.reserveCapacity(rows.reduce(0) { $0 + $1.count })
+    for row in rows {
+      for entry in row {
+        if entry.step != nil {
+          steps.append(entry)
+        } else {
+          let code: OutcomeCode? = Rejection(storedWord: Int64(clamping: entry.minorUnits))?.code
+          outcomes.append((entry.sequence, code ?? .applied == .applied))
+        }
+      }
+    }
+    return (steps, outcomes)
   }
 
   /// The steps of an event in order, each as its credit. The sums of these mean nothing. A plain

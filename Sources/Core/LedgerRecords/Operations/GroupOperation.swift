@@ -78,7 +78,14 @@ extension GroupOperation: OperationContent {
   package static func readSteps(
     from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
   ) throws(DecodeError) {
-    _ = try read(&reader, in: bytes) { type, place, reader throws(DecodeError) in
+    _ = try readStepsAndTexts(from: &reader, in: bytes, take)
+  }
+
+  /// Like `readSteps`, and returns where the group's own texts are.
+  static func readStepsAndTexts(
+    from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
+  ) throws(DecodeError) -> (reference: RecordRange, metadata: RecordRange) {
+    try read(&reader, in: bytes) { type, place, reader throws(DecodeError) in
       try type.readSteps(from: &reader, in: bytes) { step in
         var step = step
         step.member = place

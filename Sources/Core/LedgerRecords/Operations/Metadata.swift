@@ -38,13 +38,21 @@ package struct Metadata: Hashable, Sendable {
   /// Copies what ``check(_:in:)`` has found; nil if that is empty.
   init?(_ checked: RecordRange, in bytes: borrowing RawSpan) {
     guard !checked.isEmpty else { return nil }
-    var (reader, pairs) = (ByteReader(checked.range), [Pair]())
-    while let key = try? Self.text(&reader, in: bytes),
-      let value = try? Self.text(&reader, in: bytes)
-    {
-      pairs.append(Pair(key: key.array(in: bytes), value: value.array(in: bytes)))
+    var pairs: [Pair] = []
+    Self.forEachPair(checked, in: bytes) {
+      pairs.append(Pair(key: $0.array(in: bytes), value: $1.array(in: bytes)))
     }
     self.pairs = pairs
+  }
+
+  /// Calls `take` with each key and value of checked metadata, in place.
+  package static func forEachPair(
+    _ checked: RecordRange, in bytes: borrowing RawSpan, _ take: (RecordRange, RecordRange) -> Void
+  ) {
+    var reader: ByteReader = ByteReader(checked.range)
+    while let key = try? text(&reader, in: bytes), let value = try? text(&reader, in: bytes) {
+      take(key, value)
+    }
   }
 
   /// Reads metadata in place, and returns the range of the pairs.

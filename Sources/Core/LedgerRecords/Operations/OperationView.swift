@@ -18,6 +18,8 @@ package struct OperationView: Sendable {
   /// The ``OperationScope``; empty if there is none.
   package private(set) var scope = RecordRange()
   package private(set) var valueDate: Day?
+  /// The texts that a group has beside those of its legs; each is empty if there is none.
+  package private(set) var groupTexts = (reference: RecordRange(), metadata: RecordRange())
   /// What follows the envelope.
   let content: RecordRange
   /// Whether a step asks for `"all"`.
@@ -67,7 +69,7 @@ package struct OperationView: Sendable {
     if isDated { valueDate = try Day(from: &reader, in: bytes) }
     content = RecordRange(reader.offset..<reader.end)
     var (isAll, isValid, level) = (false, true, isDated ? FeatureLevel.dates : FeatureLevel.first)
-    try type.readSteps(from: &reader, in: bytes) { step in
+    func check(_ step: OperationStep) {
       (isAll, level) = (isAll || step.isAll, max(level, step.featureLevel))
       if kind == .detailedPayment {
         let isPlain =
@@ -75,6 +77,11 @@ package struct OperationView: Sendable {
         isValid = (!isPlain || isDated) && step.minorUnits > 0
       }
       take(step)
+    }
+    if kind == .group {
+      groupTexts = try GroupOperation.readStepsAndTexts(from: &reader, in: bytes, check)
+    } else {
+      try type.readSteps(from: &reader, in: bytes, check)
     }
     (asksForAll, stepsLevel) = (isAll, level)
     guard reader.isAtEnd, isValid else {

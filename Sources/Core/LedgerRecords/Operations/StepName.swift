@@ -63,6 +63,15 @@ package struct StepName: Hashable, Sendable {
     (metadata ?? Metadata()).encode(into: &writer)
   }
 
+  /// Hashes a text id at once: an array would hash each byte by itself.
+  package func hash(into hasher: inout Hasher) {
+    switch id.form {
+    case .compact: hasher.combine(id)
+    case .text(let text): text.withUnsafeBytes { hasher.combine(bytes: $0) }
+    }
+    hasher.combine(member ?? -1)
+  }
+
   /// For people.
   package var text: String { id.text + (member.map { " (member \($0))" } ?? "") }
 

@@ -31,6 +31,9 @@ package protocol FeedResource: AccountResource {
   /// Reads about `byteCount` bytes of batches up to `end`. They begin with the last one that lies
   /// wholly at or before the event `after`, if there is one. Reads files.
   func batches(after: EventSequence, through end: AppliedEnd, byteCount: Int) throws -> [Batch]
+
+  /// The same, beginning with the batch that has the event `first`.
+  func batches(from first: EventSequence, through end: AppliedEnd, byteCount: Int) throws -> [Batch]
 }
 
 /// An operation that the ledger has decided, or an expiry that took effect.
@@ -96,8 +99,6 @@ struct FeedWindow: Sendable {
   /// The event before its first one.
   let after: EventSequence
   private(set) var events: [FeedEvent] = []
-  /// The changes of the rule `books.zone`, which are no events of the feed.
-  private(set) var zones: [(sequence: EventSequence, zone: BookZone)] = []
   /// The position at the end of each batch, ascending. Only a batch with events has a mark.
   private var ends: [FeedPosition] = []
   /// The first event of the first batch.
@@ -142,8 +143,7 @@ struct FeedWindow: Sendable {
     }
     guard let header = read.0.last else { return }
     first = read.0[0].firstSequence
-    let (records, cut, changes) = read.1
-    zones = changes
+    let (records, cut) = read.1
     end = AppliedEnd(index: header.index, sequence: cut ?? max(header.lastSequence, after))
     guard let start = records.first?.sequence else { return }
     events = try await Self.decide(records, in: [start...end.sequence], node)
@@ -165,10 +165,9 @@ struct FeedWindow: Sendable {
 
   /// The records after an event. `cut`: the last one's event, if the window ends early.
   private static func records(of batches: [Batch], after: EventSequence) throws -> (
-    records: [Candidate], cut: EventSequence?, zones: [(EventSequence, BookZone)]
+    records: [Candidate], cut: EventSequence?
   ) {
     var (found, stepCount, byteCount) = ([Candidate](), 0, 0)
-    var zones: [(EventSequence, BookZone)] = []
     found.reserveCapacity(min(batches.dropFirst().reduce(0) { $0 + $1.header.count }, stepCountMax))
     for batch in batches where batch.header.lastSequence > after {
       let (bytes, index) = (batch.records, batch.header.index)
@@ -186,17 +185,15 @@ struct FeedWindow: Sendable {
           stepCount += logged.operation.content.stepCountMax
           byteCount += record.body.count
           guard stepCount < stepCountMax, byteCount < recordByteCountMax else {
-            return (found, sequence, zones)
+            return (found, sequence)
           }
         } else if record.kind == .expiry, case .expiry(let expiry) = try LogEvent(record, in: span)
         {
           found.append(.expiry(expiry, sequence, index))
-        } else if record.kind == .zone {
-          zones.append((sequence, try ZoneChange(record.body, in: span).zone))
         }
       }
     }
-    return (found, nil, zones)
+    return (found, nil)
   }
 
   /// The operations of single events, which ascend.

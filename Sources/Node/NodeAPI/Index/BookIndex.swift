@@ -22,26 +22,6 @@ package final class BookIndex: Sendable {
   /// An index that lacks more events leaves the disk's whole reserve to payments.
   private static let shortLagCountMax: UInt64 = 1 << 20
 
-  /// The index is slower than so many events a second. On few cores it would only delay them.
-  private static let burstRateMin = System.coreCount < 4 ? 30_000.0 : .infinity
-
-  /// Whether events arrive faster than that.
-  private struct BurstWatch {
-    private var last: (sequence: EventSequence, time: ContinuousClock.Instant)?
-    private var isBurst = false
-
-    mutating func sees(_ end: EventSequence) -> Bool {
-      let (now, before) = (ContinuousClock.now, last ?? (end, .now))
-      if now - before.time >= .milliseconds(500) {
-        let count = Double(end.rawValue) - Double(before.sequence.rawValue)
-        isBurst = count > burstRateMin * ((now - before.time) / .seconds(1))
-        last = nil
-      }
-      last = last ?? (end, now)
-      return isBurst
-    }
-  }
-
   private struct Progress {
     /// The last event that readers find in the store; nil while there is none.
     var committed: EventSequence?
@@ -169,13 +149,17 @@ package final class BookIndex: Sendable {
     var (written, hasChanges) = (committed, false)
     progress.withLock { ($0.committed, $0.written, $0.reached) = (committed, written, committed) }
     var wakings = wakings.stream.makeAsyncIterator()
-    var (burst, ahead) = (BurstWatch(), Task<FeedWindow, any Error>?.none)
+    let indexer: Indexer = Indexer(store, terms: terms, node: node, thread: writers)
+    var ahead: Task<IndexWindow, any Error>?
     while !Task.isCancelled {
       store.keepFree(keptByteCount(isFarBehind: state.lagCount > Self.shortLagCountMax))
-      let givesWay =
-        burst.sees(node.publishedEnd().sequence) && progress.withLock { $0.wanted <= $0.reached }
-      let window: FeedWindow? = givesWay ? nil : try await advance(store, &ahead)
-      if let window, !window.events.isEmpty || !window.zones.isEmpty { hasChanges = true }
+      let end: AppliedEnd = node.publishedEnd()
+      let window: IndexWindow? = try await next(after: store.state.sequence, through: end, &ahead)
+      if let window {
+        try await indexer.add(window)
+        hasChanges =
+          hasChanges || window.zone != nil || window.operations.contains { $0.outcome != .retry }
+      }
       let (reached, now) = (store.state.sequence, progress.withLock { $0 })
       guard !now.isDamaged else { throw StoreDamage() }
       try store.checkFiles()
@@ -192,93 +176,26 @@ package final class BookIndex: Sendable {
         $0.byteCount = byteCount
         if !hasChanges { $0.failure = nil }
       }
-      // While few events arrive, they are read once a second.
-      if !hasRead || reached >= now.wanted && reached >= node.publishedEnd().sequence {
+      // Events are read once a second, unless they fill windows or a read waits for them.
+      if !hasRead || reached >= now.wanted && reached >= end.sequence {
         await wakings.next()
       }
     }
   }
 
-  /// Adds the next window of the log, and returns it; nil if there is no further event. `ahead`
-  /// reads the window after it meanwhile.
-  private func advance(_ store: StoreWriter, _ ahead: inout Task<FeedWindow, any Error>?)
-    async throws -> FeedWindow?
-  {
-    let (after, end) = (store.state.sequence, node.publishedEnd())
+  /// The next window of the log; nil if there is no further event. `ahead` reads the one after it
+  /// meanwhile. So the log itself is the index's queue, and two windows are in memory at most.
+  private func next(
+    after: EventSequence, through end: AppliedEnd, _ ahead: inout Task<IndexWindow, any Error>?
+  ) async throws -> IndexWindow? {
     guard after < end.sequence else { return nil }
-    func read(after sequence: EventSequence) -> Task<FeedWindow, any Error> {
-      Task { try await self.window(after: sequence, through: end) }
+    func read(after sequence: EventSequence) -> Task<IndexWindow, any Error> {
+      Task { try await IndexWindow.read(after: sequence, through: end, terms: terms, from: node) }
     }
-    let window = try await (ahead.take() ?? read(after: after)).value
-    guard window.end.sequence > after, let mark = window.mark(of: window.end.sequence) else {
-      return nil
-    }
-    if window.end.sequence < end.sequence { ahead = read(after: window.end.sequence) }
-    var done = after
-    for (sequence, change) in window.calendarChanges + [(window.end.sequence, { _ in })] {
-      try await add(window.events(after: done, through: sequence), to: store)
-      let old = store.state.calendar
-      change(&store.state.calendar)
-      if store.state.calendar.zone != old.zone { try await redate(store, from: old, at: sequence) }
-      done = sequence
-    }
-    if terms.isOn { try await addTerms(of: window.events, to: store) }
-    (store.state.sequence, store.state.mark) = (window.end.sequence, mark)
+    let window: IndexWindow = try await (ahead.take() ?? read(after: after)).value
+    guard window.end > after else { return nil }
+    if window.end < end.sequence { ahead = read(after: window.end) }
     return window
-  }
-
-  private func window(after: EventSequence, through end: AppliedEnd) async throws -> FeedWindow {
-    let window = try await FeedWindow(after: after, through: end, from: node)
-    return window
-  }
-
-  private func addTerms(of events: [FeedEvent], to store: StoreWriter) async throws {
-    for part in FeedEvent.parts(of: events) {
-      let originals = try await node.originals(of: part)
-      try await writers.runBelowPayments {
-        for event in part where event.expired == nil {
-          let (operation, isApplied) = (event.logged.operation, event.rejection == nil)
-          try store.add(
-            SearchedOperation(operation, isApplied: isApplied, steps: event.steps),
-            at: event.logged.sequence, originals)
-          if isApplied { try store.addLabels(of: operation) }
-        }
-      }
-    }
-  }
-
-  /// With `old`, it moves the events from their days in that calendar.
-  private func add(
-    _ events: ArraySlice<FeedEvent>, to store: StoreWriter, from old: BookCalendar? = nil
-  ) async throws {
-    guard !events.isEmpty else { return }
-    try await writers.runBelowPayments {
-      let calendar = store.state.calendar
-      for event in events where !event.steps.isEmpty {
-        let (day, oldDay) = (event.day(in: calendar), old.map(event.day))
-        let time = event.logged.stamp.correctedNanoseconds
-        for step in event.steps where day != oldDay {
-          if let oldDay { try store.add(step, on: oldDay, time: time, takesBack: true) }
-          try store.add(step, on: day, time: time)
-        }
-      }
-    }
-  }
-
-  /// Moves the events of the days that were open, after the offsets have changed at an event.
-  private func redate(_ store: StoreWriter, from old: BookCalendar, at sequence: EventSequence)
-    async throws
-  {
-    let times = try await node.withLedger(isLong: false) { $0.times }
-    let start = old.closings.last.map { ($0.through + -1).start }
-    let events = try await node.readFiles(isLong: true) { _ in
-      try times?.events(from: start, to: nil)
-    }
-    store.state.redated = sequence
-    guard let first = events?.lowerBound else { return }
-    try await forEachWindow(after: EventSequence(first.rawValue - 1), through: sequence) {
-      try await add($0, to: store, from: old)
-    }
   }
 
   /// Calls `take` with the events in a range that the index has read before.
@@ -289,7 +206,7 @@ package final class BookIndex: Sendable {
     var after = first
     while after < last {
       try Task.checkCancellation()
-      let window = try await window(after: after, through: node.publishedEnd())
+      let window = try await FeedWindow(after: after, through: node.publishedEnd(), from: node)
       guard window.end.sequence > after else { throw ReadProblem.busy(retryAfterSeconds: 1) }
       try await take(window.events(after: after, through: last))
       after = window.end.sequence
@@ -376,25 +293,5 @@ extension FeedEvent {
   func day(in calendar: BookCalendar) -> Day {
     (expired == nil ? logged.operation.valueDate : nil)
       ?? calendar.day(of: logged.sequence, time: logged.stamp.correctedNanoseconds)
-  }
-}
-
-extension FeedWindow {
-  /// The events that change the calendar, ascending.
-  fileprivate var calendarChanges: [(EventSequence, (inout BookCalendar) -> Void)] {
-    var changes: [(EventSequence, (inout BookCalendar) -> Void)] = []
-    for (sequence, zone) in zones { changes.append((sequence, { $0.zone = zone })) }
-    for event in events where event.steps.isEmpty && event.rejection == nil {
-      let logged = event.logged
-      guard logged.operation.content.closing != nil else { continue }
-      changes.append(
-        (
-          logged.sequence,
-          {
-            $0.take(logged.operation, at: logged.sequence, time: logged.stamp.correctedNanoseconds)
-          }
-        ))
-    }
-    return changes.sorted { $0.0 < $1.0 }
   }
 }

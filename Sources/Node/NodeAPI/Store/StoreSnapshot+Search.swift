@@ -29,9 +29,7 @@ extension StoreSnapshot {
     if usable.isEmpty { usable = [SearchTerm.typeNames.map { SearchTerm(.type, $0.utf8) }] }
     let groups = usable.map { terms in
       let words = terms.map { term in
-        var word: [UInt8] = []
-        term.appendWord(at: start, to: &word)
-        return word
+        withUnsafeBytes(of: SearchTerm.word(term.hash, at: start)) { Array($0) }
       }
       return Array("(".utf8) + words.joined(separator: "OR ".utf8) + ")".utf8
     }

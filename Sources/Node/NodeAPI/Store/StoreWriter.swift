@@ -1,5 +1,5 @@
-package import Books
-package import Bytes
+import Books
+import Bytes
 package import Ledger
 import HostLibraries
 
@@ -8,28 +8,33 @@ import HostLibraries
 ///
 /// `@unchecked Sendable`: its owner makes one call at a time, and waits for its end.
 package final class StoreWriter: @unchecked Sendable {
-  private struct Key: Hashable {
-    let account: AccountKey
-    let day: Day
-  }
-
+  /// What is not written yet of one account on one day.
   private struct Change {
+    let slot: Int
+    let day: Day
     var received: Int128 = 0
     var sent: Int128 = 0
     /// Ascending, except where a new zone has moved events.
     var displaced: [UInt64] = []
   }
 
-  /// Most changes and displaced events in memory, about 30 MB. Then they are written.
+  /// Most changes and displaced events in memory, and most accounts, about 50 MB. Then they are
+  /// written.
   private static let pendingCountMax = 150_000
 
   /// Most bytes of words in one transaction.
-  private static let wordByteCountMax = 8 << 20
+  private static let wordByteCountMax = 16 << 20
 
   private var files: StoreFiles
   private let terms: IndexedTerms
   private let database: Database
-  private var pending: [Key: Change] = [:]
+  private var pending: [Change] = []
+  /// The places in ``pending``, by slot and day.
+  private var places: [Int: Int] = [:]
+  /// By slot, the place that was used last. Most steps are of the same day, and need no look-up.
+  private var lastPlaces: [Int] = []
+  /// A slot is valid until the next ``makeRoom()``.
+  var accounts: AccountSlots = AccountSlots()
   private var displacedCount = 0
   private var isInTransaction = false
   private var wordByteCount = 0
@@ -97,20 +102,13 @@ package final class StoreWriter: @unchecked Sendable {
     isInTransaction = true
   }
 
-  /// Makes an operation searchable. Precondition: the terms are on, and events ascend.
-  package func add(
-    _ operation: SearchedOperation, at sequence: EventSequence, _ originals: Originals
-  ) throws {
-    var words: [UInt8] = []
-    words.reserveCapacity(128)
-    operation.forEachTerm(originals) {
-      if terms.has($0) { $0.appendWord(at: sequence.rawValue, to: &words) }
-    }
+  /// Makes operations searchable. Precondition: the terms are on, and events ascend.
+  func add(_ rows: TermRows) throws {
     try begin()
     try database.run(
-      "INSERT INTO terms (rowid, words) VALUES (?, ?)",
-      [.integer(Int(sequence.rawValue)), .blob(words)])
-    wordByteCount += words.count
+      "INSERT INTO terms (rowid, words) VALUES (?, ?)", rows: rows.rows,
+      in: rows.words.withUnsafeBytes { Array($0) })
+    wordByteCount += 8 * rows.words.count
   }
 
   /// Notes the metadata that an applied operation gives accounts. Precondition: the terms are on.
@@ -127,21 +125,36 @@ package final class StoreWriter: @unchecked Sendable {
     }
   }
 
-  /// Adds a step on a day, or takes it back from there. `time`: the corrected time of its event.
-  package func add(_ step: NamedEntry, on day: Day, time: Int64, takesBack: Bool = false) throws {
-    guard step.entry.type.movesMoney else { return }
-    let units = takesBack ? -step.entry.minorUnits : step.entry.minorUnits
-    // Readers check the day of an event, so it may stay listed under an earlier one.
-    let isDisplaced = !takesBack && !usualTimes(of: day..<day + 1).contains(time)
-    func note(_ change: inout Change, received: Int128, sent: Int128) {
-      (change.received, change.sent) = (change.received + received, change.sent + sent)
-      if isDisplaced { change.displaced.append(step.entry.sequence.rawValue) }
+  /// Adds a step between two of the ``accounts`` on a day, or with a negative amount takes it back.
+  /// `displaced` is its event, if that has a time outside ``usualTimes(of:)``.
+  func add(_ units: Int128, between slots: (Int, Int), on day: Day, displaced: EventSequence?) {
+    let (sender, receiver) = (place(of: slots.0, on: day), place(of: slots.1, on: day))
+    pending[sender].sent += units
+    pending[receiver].received += units
+    guard let displaced else { return }
+    for place in [sender, receiver] { pending[place].displaced.append(displaced.rawValue) }
+    displacedCount += 2
+  }
+
+  private func place(of slot: Int, on day: Day) -> Int {
+    while lastPlaces.count <= slot { lastPlaces.append(-1) }
+    if case let last = lastPlaces[slot], last >= 0, pending[last].day == day { return last }
+    let key: Int = day.number << 32 | slot
+    let place: Int = places[key] ?? pending.count
+    if place == pending.count {
+      places[key] = place
+      pending.append(Change(slot: slot, day: day))
     }
-    note(&pending[Key(account: step.sender, day: day), default: Change()], received: 0, sent: units)
-    note(
-      &pending[Key(account: step.receiver, day: day), default: Change()], received: units, sent: 0)
-    if isDisplaced { displacedCount += 2 }
-    if pending.count + displacedCount / 16 >= Self.pendingCountMax { try writePending() }
+    lastPlaces[slot] = place
+    return place
+  }
+
+  /// Writes the changes and forgets the accounts, if they take too much memory.
+  func makeRoom() throws {
+    guard max(accounts.keys.count, pending.count + displacedCount / 16) >= Self.pendingCountMax
+    else { return }
+    try writePending()
+    accounts = AccountSlots()
   }
 
   /// Shows all that was added to readers, with ``state``.
@@ -157,25 +170,27 @@ package final class StoreWriter: @unchecked Sendable {
   private func writePending() throws {
     try begin()
     hasWrittenSums = true
-    var rest = pending.sorted {
-      $0.key.account == $1.key.account ? $0.key.day < $1.key.day : $0.key.account < $1.key.account
+    let keys: [AccountKey] = accounts.keys
+    var rest: ArraySlice<Change> = pending.sorted {
+      $0.slot == $1.slot ? $0.day < $1.day : keys[$0.slot] < keys[$1.slot]
     }[...]
-    (pending, displacedCount) = ([:], 0)
-    while let first = rest.first?.key {
+    for change in pending { lastPlaces[change.slot] = -1 }
+    (pending, places, displacedCount) = ([], [:], 0)
+    while let first = rest.first {
       let block = first.day.number >> StoreFormat.blockShift
       let row = rest.prefix {
-        $0.key.day.number >> StoreFormat.blockShift == block && $0.key.account == first.account
+        $0.day.number >> StoreFormat.blockShift == block && $0.slot == first.slot
       }
-      try write(row, of: first.account, block: block)
+      try write(row, of: keys[first.slot], block: block)
       rest = rest.dropFirst(row.count)
     }
   }
 
   private func write(
-    _ changes: ArraySlice<(key: Key, value: Change)>, of account: AccountKey, block: Int
+    _ changes: ArraySlice<Change>, of account: AccountKey, block: Int
   ) throws {
     let key = StoreFormat.key(account)
-    var days = changes.map { (day: $0.key.day, received: $0.value.received, sent: $0.value.sent) }
+    var days = changes.map { (day: $0.day, received: $0.received, sent: $0.sent) }
     try database.run(
       "SELECT bytes FROM sums WHERE (name, decimals, code, block) = (?, ?, ?, ?)",
       key + [.integer(block)]
@@ -197,8 +212,8 @@ package final class StoreWriter: @unchecked Sendable {
     }
     try database.run(
       "REPLACE INTO sums VALUES (?, ?, ?, ?, ?)", key + [.integer(block), .blob(writer.bytes)])
-    for (place, change) in changes where !change.displaced.isEmpty {
-      try write(displaced: change.displaced.sorted(), of: account, on: place.day)
+    for change in changes where !change.displaced.isEmpty {
+      try write(displaced: change.displaced.sorted(), of: account, on: change.day)
     }
   }
 

@@ -27,6 +27,12 @@ extension NodeGateway: FeedResource {
     try environment.reader.header(containing: sequence)?.hash
   }
 
+  func batches(from first: EventSequence, through end: AppliedEnd, byteCount: Int) throws -> [Batch]
+  {
+    guard let index = try environment.reader.index(containing: first) else { return [] }
+    return try environment.reader.batches(from: index, byteLimit: byteCount, through: end.index)
+  }
+
   func batches(after: EventSequence, through end: AppliedEnd, byteCount: Int) throws -> [Batch] {
     let reader = environment.reader
     guard after < end.sequence else {
