@@ -19,7 +19,10 @@ import Testing
     #expect(section.failures.isEmpty)
     let json = try await printed(section)
     #expect(json.results.compactMap { $0["clients"] as? Int } == [1, 2])
-    for row in json.results { #expect(try row.number("payments_per_second") > 0) }
+    for row in json.results {
+      #expect(try row.number("indexed_per_second") > 0)
+      #expect(try row.number("indexed_per_second") <= row.number("payments_per_second"))
+    }
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))

@@ -34,7 +34,6 @@ SECTIONS: dict[str, Callable[[Lab], list[Table]]] = {
     "Accounts": readers.accounts,
     "Dates": readers.dates,
     "Search": readers.search,
-    "Holds and groups": readers.operations,
     "The feed": readers.feed,
     "Beside other work": readers.beside,
     "Audits": readers.audits,
@@ -64,14 +63,9 @@ def headlines(lab: Lab) -> Table:
         {name: figure(rows[place]["rate"]) for name, rows in payments.singles(lab).items()}
         for place in (0, 1)
     )
-    lab.section = "Batches"
-    full = {name: figure(rows[-1]["rate"]) for name, rows in payments.sizes(lab).items()}
-    compact = payments.forms(lab)["--load compact"][0]["rate"]
     lab.section = "Failover"
     gap = failures.killed(lab)[0]["median_ms"]
     peer_gap = figure(statistics.median(failures.etcd_killed(lab)))
-    lab.section = "Audits"
-    verify = next(row["seconds"] for row in readers.reports(lab) if row["report"] == "verify")
     others = "etcd {etcd} writes, PostgreSQL {PostgreSQL}".format_map
     even = f"{many['PostgreSQL, no busy account']} if no account is busy"
     rows = [
@@ -79,12 +73,9 @@ def headlines(lab: Lab) -> Table:
             [f"{work}, a second", figure(mine["rate"]), f"PostgreSQL {figure(other['rate'])}"]
             for work, mine, other in zip(checkouts.WORKS, own, peer, strict=True)
         ),
-        ["payments a second in batches", full["syncpay"], f"PostgreSQL {full['PostgreSQL']}"],
-        ["the same with ids of 16 bytes, short names and nothing else", compact, ""],
         ["single payments a second, 64 clients", many["syncpay"], f"{others(many)} ({even})"],
         ["the same with one client", one["syncpay"], others(one)],
         ["from a killed leader to the next payment, median", f"{gap} ms", f"etcd {peer_gap} ms"],
-        ["an audit verifies 10 million payments", f"{figure(verify)} s", ""],
     ]
     return Table(["", "syncpay", "others"], rows)
 

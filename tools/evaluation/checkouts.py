@@ -13,7 +13,7 @@ WORKS = ["checkouts in lists", "pages of entries", "single checkouts, 64 clients
 def on_syncpay(lab: Lab, *options: object) -> list[Row]:
     """One row for each of the works."""
     rows = lab.bench("checkouts", *options, *["--toy"] * lab.is_quick)
-    return [row | {"rate": row["per_second"]} for row in rows]
+    return [row | {"rate": row["indexed_per_second"]} for row in rows]
 
 
 def on_postgres(lab: Lab) -> list[Row]:

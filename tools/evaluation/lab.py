@@ -114,7 +114,7 @@ class Lab:
         for row in rows:
             if row["other_statuses"] != "none" or row["connection_errors"]:
                 raise Failed(f"requests of {row['connections']} clients failed: {row}")
-            row["rate"] = row.get("reads_per_second") or row["payments_per_second"]
+            row["rate"] = row.get("reads_per_second") or row["indexed_per_second"]
             row["p50_ms"], row["p99_ms"] = row["p50_us"] / 1000, row["p99_us"] / 1000
         return rows
 
@@ -122,7 +122,7 @@ class Lab:
         """Batches of one client on a new cluster: one row."""
         seconds = self.batch_seconds
         (row,) = self.bench("batches", "--clients", 1, "--seconds", seconds, *self.load, *options)
-        row["rate"] = row["payments_per_second"]
+        row["rate"] = row["indexed_per_second"]
         row["p50_ms"], row["p99_ms"] = row["batch_p50_ms"], row["batch_p99_ms"]
         return [row]
 

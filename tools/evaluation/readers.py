@@ -67,11 +67,6 @@ def search(lab: Lab) -> list[Table]:
     ]  # fmt: skip
 
 
-def operations(lab: Lab) -> list[Table]:
-    rows = lab.whole("operations")
-    return [columns(rows, kind="NDJSON", steps_per_second="steps a second", ratio="ratio")]
-
-
 def feed(lab: Lab) -> list[Table]:
     return [columns(lab.whole("feed", "--rounds", 1), figure="figure", median="value")]
 
@@ -102,15 +97,5 @@ def reports(lab: Lab) -> list[Row]:
 
 
 def audits(lab: Lab) -> list[Table]:
-    paths = [
-        row | {"path": f"`{name}`: {row['path']}"}
-        for name in ("replay", "verify")
-        for row in lab.whole(name, "--runs", 3)
-    ]
-    lookups = [row | {"lookup": f"{row['lookup']}, {row['cache']}"} for row in lab.whole("lookup")]
     named = [row | {"report": f"`{row['report']}`"} for row in reports(lab)]
-    return [
-        columns(named, report="report", seconds="seconds", resident_mb="memory, MB"),
-        columns(paths, path="work", events_per_second="events a second"),
-        columns(lookups, lookup="look-up", p50_us="p50, µs", p99_us="p99, µs"),
-    ]
+    return [columns(named, report="report", seconds="seconds", resident_mb="memory, MB")]

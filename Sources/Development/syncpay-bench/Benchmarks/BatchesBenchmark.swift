@@ -89,16 +89,17 @@ struct BatchesBenchmark: Sendable {
     on group: MultiThreadedEventLoopGroup
   ) async throws -> (row: [Field], applied: Int) {
     var tallies: [LoadFigures] = []
-    let meter = CoreMeter(nodes: nodes.pids)
     let memory = nodes.residentByteCount
-    async let singles = paySingles(targets, runs: runs, on: group)
-    for run in 0..<runs {
-      Terminal.progress("batches: \(clients) clients, run \(run + 1) of \(runs) …")
-      tallies.append(try await load(targets, clients, seconds: settings.seconds, on: group))
+    let ((cores, single), share) = try await NodeState.indexing(nodes.addresses, on: group) {
+      let meter = CoreMeter(nodes: nodes.pids)
+      async let singles = paySingles(targets, runs: runs, on: group)
+      for run in 0..<runs {
+        Terminal.progress("batches: \(clients) clients, run \(run + 1) of \(runs) …")
+        tallies.append(try await load(targets, clients, seconds: settings.seconds, on: group))
+      }
+      return (meter.read(), try await singles)
     }
-    let cores = meter.read()
     var applied = tallies.reduce(0) { $0 + $1.count }
-    let single = try await singles
     applied += single?.counts.acknowledged ?? 0
     // The longest turn of any node's event loop, and the most processor time in one.
     let turn = try await NodeState.greatest(
@@ -122,6 +123,7 @@ struct BatchesBenchmark: Sendable {
         .count("node_mb_after", nodes.residentByteCount >> 20),
         .real("turn_max_ms", turn * 1000, decimals: 1),
         .real("turn_cpu_max_ms", work * 1000, decimals: 1),
+        .real("indexed_per_second", rate.median * share),
       ], applied
     )
   }

@@ -31,8 +31,11 @@ struct CheckoutsBenchmark: Sendable {
       try await BenchCluster.running(workload.completing(plan), on: group) { nodes in
         try await workload.prepare(nodes, on: group)
         let leader = nodes.addresses[try await nodes.leader(on: group)]
-        return try await listsAndPages(at: leader, on: group)
-          + [try await singles(at: nodes.addresses, on: group)]
+        let rows: [[Field]] = try await listsAndPages(at: leader, of: nodes.addresses, on: group)
+        let (figures, share) = try await NodeState.indexing(nodes.addresses, on: group) {
+          try await singles(at: nodes.addresses, on: group)
+        }
+        return rows + [row("singles", figures, share: share)]
       }
     }
     section.notes.append(
@@ -41,7 +44,7 @@ struct CheckoutsBenchmark: Sendable {
   }
 
   private func listsAndPages(
-    at node: NodeAddress, on group: any EventLoopGroup
+    at node: NodeAddress, of nodes: [NodeAddress], on group: any EventLoopGroup
   ) async throws -> [[Field]] {
     let connection = try await RequestConnection.open(node, on: group.next())
     defer { connection.close() }
@@ -50,11 +53,13 @@ struct CheckoutsBenchmark: Sendable {
       (0..<settings.listCount).map { _ in Checkout(accounts: settings.accounts, &random) }
     }
     let requests = lists.map { self.requests(for: $0, to: node) }
-    let paying = LoadGenerator(clients: 1, requests: lists.count)
-    _ = try await paying.run {
-      try await $0.loop { try await send(requests[$0], settings.listCount, over: connection) }
+    let (paid, share) = try await NodeState.indexing(nodes, on: group) {
+      let paying = LoadGenerator(clients: 1, requests: lists.count)
+      _ = try await paying.run {
+        try await $0.loop { try await send(requests[$0], settings.listCount, over: connection) }
+      }
+      return paying.takeFigures()
     }
-    let paid = paying.takeFigures()
     let reading = LoadGenerator(clients: 1, requests: settings.pageCount)
     _ = try await reading.run {
       try await $0.loop { number in
@@ -68,12 +73,12 @@ struct CheckoutsBenchmark: Sendable {
         return 1
       }
     }
-    return [row("lists", paid), row("pages", reading.takeFigures())]
+    return [row("lists", paid, share: share), row("pages", reading.takeFigures(), share: 1)]
   }
 
   private func singles(
     at nodes: [NodeAddress], on group: any EventLoopGroup
-  ) async throws -> [Field] {
+  ) async throws -> LoadFigures {
     let warmup = Duration.seconds(settings.seconds / 4)
     let load = LoadGenerator(
       clients: settings.connections, for: warmup + .seconds(settings.seconds))
@@ -95,7 +100,7 @@ struct CheckoutsBenchmark: Sendable {
     try await Task.sleep(for: warmup)
     _ = load.takeFigures()
     _ = try await done
-    return row("singles", load.takeFigures())
+    return load.takeFigures()
   }
 
   /// One request with the holds, and one with the captures.
@@ -126,10 +131,11 @@ struct CheckoutsBenchmark: Sendable {
     return count
   }
 
-  private func row(_ work: String, _ figures: LoadFigures) -> [Field] {
-    [.text("work", work), .real("per_second", figures.rate)]
-      + [50, 99].map {
-        .real("p\($0)_ms", figures.latency(percentile: Double($0)).seconds * 1000, decimals: 2)
-      }
+  private func row(_ work: String, _ figures: LoadFigures, share: Double) -> [Field] {
+    let times: [Field] = [50, 99].map {
+      .real("p\($0)_ms", figures.latency(percentile: Double($0)).seconds * 1000, decimals: 2)
+    }
+    let indexed: Field = .real("indexed_per_second", figures.rate * share)
+    return [.text("work", work), .real("per_second", figures.rate)] + times + [indexed]
   }
 }

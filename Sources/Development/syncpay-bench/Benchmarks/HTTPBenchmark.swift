@@ -48,17 +48,20 @@ struct HTTPBenchmark: Sendable {
     var counts = LoadCounts()
     for connections in settings.connections {
       let byteCount = own?.logByteCount ?? 0
-      let result = try await SingleRequests(
-        targets: targets, connections: connections, workload: workload, form: settings.form,
-        consistency: settings.read
-      ).measure(
-        runs: settings.runs, seconds: settings.seconds, warmupSeconds: settings.warmup,
-        pids: own?.pids ?? [], on: group)
+      let (result, share) = try await NodeState.indexing(own?.addresses ?? [], on: group) {
+        try await SingleRequests(
+          targets: targets, connections: connections, workload: workload, form: settings.form,
+          consistency: settings.read
+        ).measure(
+          runs: settings.runs, seconds: settings.seconds, warmupSeconds: settings.warmup,
+          pids: own?.pids ?? [], on: group)
+      }
       var row = [.count("connections", connections)] + row(result)
       if let own, settings.read == nil {
         _ = try await NodeState.settled(addresses, on: group)
         let each = Double(own.logByteCount - byteCount) / Double(max(result.counts.acknowledged, 1))
         row.append(.real("bytes_per_payment", each, decimals: 1))
+        row.append(.real("indexed_per_second", Spread(result.runs.map(\.rate)).median * share))
       }
       section.results.append(row)
       counts.add(result.counts)

@@ -46,12 +46,7 @@ struct IndexedNode: Sendable {
       Terminal.progress("operation \(first) of \(count) …")
       try await make(first..<min(first + Self.listCount, count), operation)
     }
-    let request = ByteBuffer(string: "GET /v1/periods HTTP/1.1\r\nHost: bench\r\n\r\n")
-    while try await connection.ask(request, within: .seconds(60)).status == 503 {
-      guard try await metric("index_stopped") == 0 else {
-        throw CommandFailure(.refused, "the node's index does not go on.")
-      }
-    }
+    try await NodeState.untilIndexed(cluster.addresses, on: group)
     let seconds = (ContinuousClock.now - start).seconds
     try await cluster.waitForIDFiles()
     return Double(count) / seconds

@@ -65,6 +65,39 @@ struct NodeState: Equatable, Sendable {
     throw CommandFailure(.refused, "\(address.url) is not ready after 600 s.")
   }
 
+  /// Waits until every node can search all acknowledged operations.
+  static func untilIndexed(_ addresses: [NodeAddress], on group: any EventLoopGroup) async throws {
+    try await withThrowingDiscardingTaskGroup { tasks in
+      for address in addresses { tasks.addTask { try await untilIndexed(address, on: group) } }
+    }
+  }
+
+  private static func untilIndexed(_ node: NodeAddress, on group: any EventLoopGroup) async throws {
+    let path: String = "/v1/periods?consistency=linearizable"
+    while true {
+      let status: Int = try await get(path, from: node, on: group.next(), within: 60).status
+      // Releases without an index do not have this route.
+      if status == 200 || status == 404 { return }
+      guard status == 503, try await greatest("syncpay_index_stopped", of: [node], on: group) == 0
+      else {
+        throw CommandFailure(.refused, "The index of \(node.url) is unavailable (\(status)).")
+      }
+    }
+  }
+
+  /// Runs a load, and waits for the nodes' indexes. `share` is the load's part of the whole time,
+  /// so a rate multiplied by it includes indexing.
+  static func indexing<Value>(
+    _ addresses: [NodeAddress], on group: any EventLoopGroup, _ load: () async throws -> Value
+  ) async throws -> (Value, share: Double) {
+    try await untilIndexed(addresses, on: group)
+    let start: ContinuousClock.Instant = .now
+    let value: Value = try await load()
+    let loaded: Duration = .now - start
+    try await untilIndexed(addresses, on: group)
+    return (value, loaded / (ContinuousClock.now - start))
+  }
+
   /// Requests the states of several nodes, one after the other.
   static func ask(
     _ addresses: [NodeAddress], on group: any EventLoopGroup
@@ -88,13 +121,13 @@ struct NodeState: Equatable, Sendable {
   }
 }
 
-/// Sends a GET request on a new connection. The answer must arrive within 5 seconds.
+/// Sends a GET request on a new connection.
 private func get(
-  _ path: String, from address: NodeAddress, on loop: any EventLoop
+  _ path: String, from address: NodeAddress, on loop: any EventLoop, within seconds: Int64 = 5
 ) async throws -> (status: Int, body: [UInt8]) {
   let connection = try await RequestConnection.open(address, on: loop)
   defer { connection.close() }
   let text = "GET \(path) HTTP/1.1\r\nHost: \(address.authority)\r\nConnection: close\r\n\r\n"
-  let answer = try await connection.ask(ByteBuffer(string: text), within: .seconds(5))
+  let answer = try await connection.ask(ByteBuffer(string: text), within: .seconds(seconds))
   return (answer.status, answer.body)
 }
