@@ -210,6 +210,7 @@ def test_stored_operations_keep_their_answers_and_digests(commit, removed, start
     said = (tmp_path / "node0.log").read_text()
     assert removed or not any(word in said for word in ("snapshot=none", "skipped", "missing"))
     assert len(expected["answers"]) > 2400
+    expected["answers"].get("/v1/periods", {}).pop("today", None)  # The day of the recording.
     for path, old in expected["answers"].items():
         assert keeps(old, read(http, path)), path
     answers = http.post("/v1/operations", json=expected["sent"]).json()

@@ -54,7 +54,7 @@ def test_every_report_satisfies_its_schema(start, tmp_path):
         ("consistency old proof --policy=policy", []),
     ]:  # fmt: skip
         command = [f"{BIN}/syncpay-audit", *line.split(), *inputs, "--format=json"]
-        done = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path)
+        done = subprocess.run(command, check=False, capture_output=True, text=True, cwd=tmp_path)
         assert done.returncode == 0, (line, done.stderr)
         report = "ledger-account" if line.startswith("ledger --account") else command[1]
         for name, text in (report, done.stdout), (f"{report}-summary", done.stderr):

@@ -177,6 +177,7 @@ def test_duckdb_reads_every_value_exactly(made, command, tmp_path):
     manifest = json.loads((out / "manifest.json").read_text())
     other = json.loads((tmp_path / "entries.csv.manifest").read_text())
     own = {"format", "file", "sha256", "last_time", "events_left_out", "zone"}
+    own |= {"signs", "asserted_through"}  # These concern hledger journals.
     assert all(manifest[key] == other[key] for key in set(other) - own)
     files = {str(path.relative_to(out)): path.read_bytes() for path in out.rglob("*.parquet")}
     assert {file["file"]: file["sha256"] for file in manifest["files"]} == {
