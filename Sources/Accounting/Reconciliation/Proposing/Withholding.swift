@@ -27,7 +27,8 @@ struct Withholding {
     let loose: UnmatchedEntries = UnmatchedEntries(result)
     (strays, proposed) = (DatedAmounts(loose.strays), DatedAmounts(loose.proposed))
     (open, earlier) = (DatedAmounts(loose.open), DatedAmounts(loose.earlier))
-    (later, rivals) = (DatedAmounts(loose.later), DatedAmounts(loose.rivals(in: result)))
+    later = DatedAmounts(loose.later)
+    rivals = DatedAmounts(UnmatchedEntries.rivals(in: result, proposed: proposed))
     proposedBatches = DatedAmounts(
       loose.proposed.filter { MatchText(result.ledger[$0.place].reference).namesBatch })
     repeated = DatedAmounts(
@@ -129,16 +130,15 @@ private struct UnmatchedEntries {
 
   /// The linked entries that may really be unmatched: there are more of them than the bank has, or
   /// only the amount links them with an entry that a proposal may have booked on another day.
-  func rivals(in result: Reconciliation) -> [Dated] {
-    let others: DatedAmounts = DatedAmounts(proposed)
-    return result.items.filter { item in
+  static func rivals(in result: Reconciliation, proposed: DatedAmounts) -> [Dated] {
+    result.items.filter { item in
       if item.status == .uncertain { return item.ledger.count > item.bank.count }
       guard item.why == MatchReason.amount.rawValue, let place = item.bank.first else {
         return false
       }
       let linked: BankItem = result.bank.items[place]
       let one: Dated = Dated(place: place, day: linked.date, amount: linked.amount)
-      return others.equal(to: one, within: 2 * result.window) != nil
+      return proposed.equal(to: one, within: 2 * result.window) != nil
     }.flatMap(\.ledger).map {
       Dated(place: $0, day: result.ledger[$0].date, amount: result.ledger[$0].amount)
     }

@@ -2,24 +2,21 @@ import Books
 import Bytes
 import Ledger
 import NIOPosix
+import Synchronization
 
 /// Adds windows of the log to the store, while the node serves and in a rebuild alike.
 ///
-/// `@unchecked Sendable`: its owner makes one call at a time, and waits for its end.
-final class Indexer: @unchecked Sendable {
-  /// Most holds in each of the two generations whose texts are remembered.
-  private static let holdCountMax: Int = 32_768
+/// Its owner makes one call at a time, as ``StoreWriter`` requires.
+final class Indexer: Sendable {
   /// Most referenced operations in memory at once. A group may have 60 KB.
   private static let originalCountMax: Int = 512
   private static let rejected: UInt64 = SearchTerm.rejected.hash
 
-  let store: StoreWriter
+  private let store: StoreWriter
   private let terms: IndexedTerms
   private let node: any FeedResource
   private let thread: NIOThreadPool
-  /// The hashes of the texts of open holds, so that most captures need not read them again.
-  private var recentHolds: [StepName: [UInt64]] = [:]
-  private var olderHolds: [StepName: [UInt64]] = [:]
+  private let holds: Mutex<RecentHolds> = Mutex(RecentHolds())
 
   init(_ store: StoreWriter, terms: IndexedTerms, node: any FeedResource, thread: NIOThreadPool) {
     (self.store, self.terms, self.node, self.thread) = (store, terms, node, thread)
@@ -130,7 +127,9 @@ final class Indexer: @unchecked Sendable {
   /// For each leg, the hashes of the texts that it takes from the referenced hold or payment.
   private func inheritedTexts(in window: IndexWindow) async throws -> [[UInt64]?] {
     guard !window.legs.isEmpty else { return [] }
-    var texts: [[UInt64]?] = try await thread.runBelowPayments { self.recentTexts(in: window) }
+    var texts: [[UInt64]?] = try await thread.runBelowPayments {
+      self.holds.withLock { $0.texts(in: window) }
+    }
     let missing: [Int] = texts.indices.filter { texts[$0] == nil }
     for start in stride(from: 0, to: missing.count, by: Self.originalCountMax) {
       let places: ArraySlice<Int> = missing[start...].prefix(Self.originalCountMax)
@@ -149,9 +148,19 @@ final class Indexer: @unchecked Sendable {
     }
     return texts
   }
+}
 
-  /// The same from memory; nil where the referenced operation must be read.
-  private func recentTexts(in window: IndexWindow) -> [[UInt64]?] {
+/// The hashes of the texts of open holds, so that most captures need not read them again.
+private struct RecentHolds {
+  /// Most holds in each of the two generations.
+  private static let holdCountMax: Int = 32_768
+
+  private var recentHolds: [StepName: [UInt64]] = [:]
+  private var olderHolds: [StepName: [UInt64]] = [:]
+
+  /// Remembers the window's holds. Returns the hashes that each leg inherits, or nil where the
+  /// referenced operation must be read.
+  mutating func texts(in window: IndexWindow) -> [[UInt64]?] {
     var texts: [[UInt64]?] = Array(repeating: [], count: window.legs.count)
     let hashes: [UInt64] = window.hashes
     for one in window.operations where one.outcome == .applied {
