@@ -92,10 +92,8 @@ def unguarded(row: dict[str, str]) -> dict[str, str]:
     """A row without the apostrophes that `syncpay export` puts before formulas."""
     if "processed_by" not in row:
         return row
-    return {
-        name: re.sub("^'(?='*[-=+@])", "", text) if isinstance(text, str) else text
-        for name, text in row.items()
-    }
+    return {name: re.sub("^'(?='*[-=+@])", "", text) if isinstance(text, str) else text
+            for name, text in row.items()}
 
 
 def requests(payments):
@@ -143,14 +141,8 @@ def hexdump():
     """Prints a request with two payments, one line for each field."""
     example = [
         {"transaction_id": "rent-1", "sender": "alice", "receiver": "bob", "amount": "150.75"},
-        {
-            "transaction_id": "rent-2",
-            "sender": "Zoë",
-            "receiver": "bob",
-            "amount": "5",
-            "currency": "JPY",
-            "reference": "May",
-        },
+        {"transaction_id": "rent-2", "sender": "Zoë", "receiver": "bob", "amount": "5",
+         "currency": "JPY", "reference": "May"},
     ]
     lines = [(MAGIC, "magic"), (struct.pack("<I", len(example)), "count")]
     for payment in example:
