@@ -292,3 +292,17 @@ def test_recorded_proposals_exports_and_rows_are_recognized(start, tmp_path):
     assert http.get("/v1/accounts").json()["accounts"] == before
     other = (recorded / "transfers.xml").read_text().replace("BBAN", "BGNR", 1)
     assert "scheme" in cli(cluster, "pay", "--file", "-", input=other, status=64)
+
+
+def test_an_entry_that_the_ledger_has_months_away_is_withheld(start, tmp_path):
+    cluster = start(1)
+    operate(cluster.http(), [
+        mirrored(-5000, "2025-03-01", "cheques"), mirrored(-400, "2025-12-01", "fees"),
+        mirrored(-7000, "2025-12-01", "supplier", reference="Invoice 77812"),
+    ])  # fmt: skip
+    rows = "-50,Cheque", "-70,Paid invoice 77812", "-4,Fee"
+    (tmp_path / "july").write_text("Date,Amount,Text" + "".join(f"\n2025-07-09,{r}" for r in rows))
+    words = "--account=bank", "--as=json", f"--propose={tmp_path}/new", tmp_path / "july"
+    report = json.JSONDecoder().raw_decode(cli(cluster, "reconcile", *words, status=1))[0]
+    assert [one["amount"] for one in report["withheld"]] == ["-50.00", "-70.00"]
+    assert ",4.00," in (tmp_path / "new").read_text()

@@ -50,7 +50,8 @@ import Testing
     ("Date,Amount (EUR),Currency;@,9,EUR;@,2,USD", "9 2"),
     ("Date,Amount,Currency;@,9,EUR;@,2,USD", "9 | 2"),
     ("Date,Text,Amount;@,Interest on balance,9;@,Low balance fee,-2", "9 -2"),
-    ("Date,Amount;13/11/25,9;14/11/25,2", "9 2"),
+    ("Date,Amount;13/11/25,9;14/11/25,2", "9 2"), ("Date,Amount;@,$9;@,$(2);@,(1) $", "9 -2 -1"),
+    ("Date,Amount,Balance;@,+9,9;@,2,7;@,+1,8", "9 -2 1"),
   ])
   func `a file with one reading, or with balances that confirm one, is read`(
     rows: String, amounts: String
@@ -66,6 +67,9 @@ import Testing
     ),
     ("Date,Amount,Type;@,9,Sale;@,2,Interest", "signs amount", "9 2"),
     ("Date,Amount,Type,Balance;@,9,X,1;@,2,Y,3;@,4,Y,7", "word debit=x", "-9 2 4"),
+    ("Date,Amount;@,+9;@,2", "word debit=", "9 -2"),
+    ("Date,Text,Amount;@,a,9;@,b,-2;@,Net change,7", "word skip=net change", "9 -2"),
+    ("Date,Text,Amount,Outcome;@,a,9,X;@,b,-2,Y", "word booked=x;word unbooked=y", "9"),
     ("Date,Amount,No;@,9,-;@,2,", "column sign=3", "-9 2"),
     ("Date,Amount,Type;@,9,Debit;@,-2,Credit", "written credit=negative", "-9 2"),
     ("Date,Debit,Credit;@,9,;@,-2,", "written debit=positive", "-9 2"),

@@ -42,6 +42,12 @@ import Testing
     #expect(try request(file("03.04.2026")).contains("2026-04-03"))
   }
 
+  @Test func `a file has day and month in one order`() throws {
+    let message = refusal(file("30/11/2026") + "u,a,b,5,EUR,11/30/2026\n") { $0.dateColumn = "6" }
+    #expect(message.hasPrefix("line 3") && message.contains("another order"))
+    #expect(try request(file("30/11/2026") + "u,a,b,6,EUR,Nov 30 2026\n").contains("2026-11-30"))
+  }
+
   @Test func `only the option makes it read the column, and the warning says so`() throws {
     #expect(try !request(file("2026-11-30"), column: nil).contains("value_date"))
     let warnings = try opened(file("2026-11-30"), column: nil).survey.warnings

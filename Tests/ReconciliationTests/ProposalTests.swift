@@ -86,6 +86,22 @@ import Testing
     #expect(paid.count == 2)
   }
 
+  @Test func `a late booking with an old date is not taken for its twin`() throws {
+    let paid = try Scene(statement(days: 1...10, [(3, -5, "fee"), (9, -7, "x")]), ledger: [])
+      .proposed()
+    let later = statement(days: 11...20, opening: -12, [(3, -5, "fee")])
+    let more = try Scene(later, ledger: paid).proposed()
+    #expect(more.map(\.amount) == [500])
+    #expect(try Scene(later, ledger: paid + more).proposed().isEmpty)
+  }
+
+  @Test func `an equal fee of an earlier statement is proposed if both are given`() throws {
+    let files = [4, 5].map { statement(days: $0...$0, opening: 20 - 5 * $0, [($0, -5, "fee")]) }
+    let paid = try Scene(files[1], ledger: []).proposed()
+    #expect(try Scene(files[0], ledger: paid).proposed().isEmpty)
+    #expect(try Scene(files: files, ledger: paid).proposed().count == 1)
+  }
+
   @Test func `the same fee is proposed in each month, also without balances`() throws {
     let paid = try Scene(csv("01-31,-4,fee"), ledger: []).proposed()
     #expect(try Scene(csv("02-28,-4,fee"), ledger: paid).proposed().count == 1)

@@ -6,6 +6,8 @@ struct CellReader {
   var options: ReadingOptions
   /// The first amount of the file that can be read under one decimal mark only.
   private(set) var evidence: (mark: DecimalMark, line: Int, text: [UInt8])?
+  /// The first date that shows whether the file writes the day or the month first.
+  private var firstDate: (order: DateOrder, line: Int, text: [UInt8])?
 
   init(_ options: ReadingOptions) { self.options = options }
 
@@ -21,7 +23,7 @@ struct CellReader {
 
   /// The payment of a row; without an id if the row has none. Most cells stay as they are, so they
   /// are changed in place.
-  func payment(_ written: consuming FileRow) throws(FileFault) -> ReadPayment {
+  mutating func payment(_ written: consuming FileRow) throws(FileFault) -> ReadPayment {
     var row = consume written
     let (line, isExported) = (row.line, row.isExported)
     var kept: [UInt8]?
@@ -44,6 +46,7 @@ struct CellReader {
       }
       if let date = row.date {
         let day = date.isBlank ? "" : try WrittenDate.day(date.trimmed, today: options.today)
+        try requireOneOrder(date.trimmed, line: line)
         row.date = Cell(bytes: Array(day.utf8))
       }
       if let symbol = row.symbol, !row.isSymbolMereWord || row.currency == nil {
@@ -58,6 +61,15 @@ struct CellReader {
       throw fault
     }
     return ReadPayment(row: row, currencies: options.currencies)
+  }
+
+  private mutating func requireOneOrder(_ text: [UInt8], line: Int) throws(FileFault) {
+    guard let order = WrittenDate.order(shownBy: text) else { return }
+    firstDate = firstDate ?? (order, line, text)
+    guard let first = firstDate, first.order != order else { return }
+    throw FileFault(
+      "the date \(text.shown) has its day and month in another order than \(first.text.shown) in"
+        + " line \(first.line). Write all dates like 2026-11-30.")
   }
 
   /// Whether a cell of CSV begins as a formula with a guard does.

@@ -38,8 +38,8 @@ package struct Reconciliation {
     var inStatements: Int128 = 0
   }
 
-  let bank: BankAccount
-  let mirror: Mirror
+  package let bank: BankAccount
+  package let mirror: Mirror
   /// The mirror's movements with the bank's sign, by date.
   let ledger: [Movement]
   let window: Int

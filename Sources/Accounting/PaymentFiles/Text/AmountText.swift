@@ -31,8 +31,13 @@ package struct AmountText {
     }
     var around = (text[..<first] + text[(last + 1)...]).filter { !$0.isBlank }
     var isNegative = true
-    if around.first == UInt8(ascii: "("), around.last == UInt8(ascii: ")") {
-      around = around.dropFirst().dropLast()
+    if text[..<first].contains(UInt8(ascii: "(")), text[last...].contains(UInt8(ascii: ")")),
+      let open = around.firstIndex(of: UInt8(ascii: "(")),
+      let close = around.firstIndex(of: UInt8(ascii: ")")), open < close
+    {
+      // The symbol may stand inside or outside the parentheses.
+      around.remove(at: close)
+      around.remove(at: open)
     } else if let sign = around.firstIndex(of: UInt8(ascii: "-")) {
       around.remove(at: sign)
     } else {

@@ -55,6 +55,15 @@ enum WrittenDate {
     days(text, order).first { (0...Day.last.number).contains($0) }.map { Day($0) }
   }
 
+  /// The order of a date such as 30/11/2026, in which only the size of the day shows it.
+  static func order(shownBy text: [UInt8]) -> DateOrder? {
+    guard !text.prefix(3).allSatisfy(\.isDigit), case let date = withoutTime(text),
+      DateOrder.mdy.isUsual(for: date)
+    else { return nil }
+    let possible: [DateOrder] = [.dmy, .mdy].filter { day(date, $0) != nil }
+    return possible.count == 1 ? possible[0] : nil
+  }
+
   /// Whether a text has the digits of a date, and at most the name of a month besides.
   static func mayBeDay(_ text: [UInt8]) -> Bool {
     text.count(where: \.isDigit) >= 3 && withoutTime(text).count { $0 >= 0x41 } <= 9

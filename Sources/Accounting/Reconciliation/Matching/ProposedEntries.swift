@@ -14,7 +14,7 @@ struct ProposedEntries {
 
   /// Those that are not linked.
   private(set) var payments: [Payment]
-  /// Those of the period's first day that the opening balance includes.
+  /// Those of the period's first days that the opening balance includes.
   private var opened: [Payment] = []
   /// The entries at the bank on the days of the payments, and their parts, by stem.
   private var probes: [String: [Int]] = [:]
@@ -99,6 +99,18 @@ struct ProposedEntries {
       guard rest == 0 || place == first.count - 1 && rest + others == 0 else { continue }
       (opened, matcher.carried) = (first[...place].map { payments[$0.place] }, 0)
       return remove(Array(first[...place]))
+    }
+    // A late booking with an old date extends the period into that of an earlier statement, whose
+    // other entries this one lacks.
+    let all: [Dated] = dated { [days = matcher.days] in days.contains($0.day) }.sorted {
+      $0.day < $1.day
+    }
+    rest = matcher.carried ?? 0
+    for (place, one) in all.enumerated() {
+      rest += one.amount
+      guard rest == 0, probes[payments[one.place].stem] == nil else { continue }
+      (opened, matcher.carried) = (all[...place].map { payments[$0.place] }, 0)
+      return remove(Array(all[...place]))
     }
   }
 

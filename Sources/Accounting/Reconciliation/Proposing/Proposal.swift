@@ -33,7 +33,7 @@ package struct Proposal {
     fileprivate var number = 0
     fileprivate let item: BankItem
     /// Those of the entry, or of one of its parts.
-    fileprivate let amount: Int128
+    package let amount: Int128
     fileprivate let details: BankDetails
 
     package var id: String { stem + String(number) }
@@ -58,7 +58,10 @@ package struct Proposal {
   private var numbers: [String: Int] = [:]
 
   /// `checked`: the ids of the bank's entries that a person has found to be new.
-  package init(_ reconciliation: Reconciliation, checked: Set<String> = []) {
+  /// `distant`: the account's entries outside the days that were compared.
+  package init(
+    _ reconciliation: Reconciliation, checked: Set<String> = [], distant: [Movement] = []
+  ) {
     (mirror, currency) = (reconciliation.mirror, reconciliation.bank.currency)
     used = Set(mirror.movements.map(\.id))
     let ids = ProposalID(account: mirror.name, currency: currency)
@@ -72,7 +75,8 @@ package struct Proposal {
       withhold(item, -open.difference, "it is \(open.status.rawValue): \(open.why)")
     }
     guard !wanted.isEmpty else { return }
-    let rule: Withholding = Withholding(reconciliation, wanted: wanted.map(\.dated))
+    let rule: Withholding = Withholding(
+      reconciliation, wanted: wanted.map(\.dated), distant: distant)
     for (one, details) in wanted {
       let item: BankItem = reconciliation.bank.items[one.place]
       if let why = rule.reason(for: one, isChecked: checked.contains(item.id)) {

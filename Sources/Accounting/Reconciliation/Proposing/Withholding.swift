@@ -19,15 +19,20 @@ struct Withholding {
   private var batches: [Int: Dated] = [:]
   /// What the doubtful entries that the ledger has may repeat.
   private let repeated: DatedAmounts
+  private let distant: DistantEntries
 
   /// `wanted`: the candidates, with their places among the bank's entries.
-  init(_ result: Reconciliation, wanted: [Dated]) {
+  init(_ result: Reconciliation, wanted: [Dated], distant: [Movement]) {
     self.result = result
     let (bank, places) = (result.bank, Set(wanted.map(\.place)))
     let loose: UnmatchedEntries = UnmatchedEntries(result)
     (strays, proposed) = (DatedAmounts(loose.strays), DatedAmounts(loose.proposed))
     (open, earlier) = (DatedAmounts(loose.open), DatedAmounts(loose.earlier))
     later = DatedAmounts(loose.later)
+    let outside: Set<UInt64> = Set(
+      (loose.earlier + loose.later).map { result.ledger[$0.place].number })
+    self.distant = DistantEntries(
+      distant + result.mirror.movements.filter { outside.contains($0.number) }, result)
     rivals = DatedAmounts(UnmatchedEntries.rivals(in: result, proposed: proposed))
     proposedBatches = DatedAmounts(
       loose.proposed.filter { MatchText(result.ledger[$0.place].reference).namesBatch })
@@ -67,7 +72,11 @@ struct Withholding {
       later.equal(to: one, within: month), strays.equal(to: reversed, within: window),
       rivals.equal(to: one, within: far),
     ].lazy.compactMap(\.self).first
-    if let equal { return "the ledger may have it as \(result.ledger[equal.place].id)" }
+    if let same = equal.map({ result.ledger[$0.place] })
+      ?? distant.entry(like: one, item.entry.details)
+    {
+      return "the ledger may have it as \(same.id)"
+    }
     if one.amount == result.remainder.earlier { return "the opening balances differ by its amount" }
     let isBatch: Bool = item.entry.isBatch
     let mayBeBatch: Bool = isBatch || !item.entry.details.namesOnePayment

@@ -56,10 +56,11 @@ struct MirrorReader {
     return all.compactMap { $0["through"]?.text.flatMap { Day(text: $0.utf8) } }.sorted()
   }
 
-  /// The entries with these dates, and the balance before them.
-  func movements(in currency: Currency, _ days: ClosedRange<Day>) async throws -> (
-    opening: Int128, all: [Movement]
-  ) {
+  /// The wanted entries with these dates, and the balance before these dates.
+  func movements(
+    in currency: Currency, _ days: ClosedRange<Day>,
+    where isWanted: (Movement) -> Bool = { _ in true }
+  ) async throws -> (opening: Int128, all: [Movement]) {
     func units(_ value: JSONDocument?) throws -> Int128 {
       guard let units = value?.text.flatMap({ Amount.units(of: $0, decimals: currency.exponent) })
       else { throw Self.unreadable }
@@ -70,6 +71,7 @@ struct MirrorReader {
       ("through", "\(days.upperBound)"), ("limit", "10000"), consistency,
     ]
     var (all, cursor, dates) = ([Movement](), String?.none, [String: Day]())
+    var sum: Int128 = 0
     while true {
       let page = try await reader.get("/v1/movements", query + [("cursor", cursor)])
       for row in page["movements"]?.elements ?? [] {
@@ -84,7 +86,8 @@ struct MirrorReader {
         )
         one.endToEndID = row["end_to_end_id"]?.text ?? ""
         one.batchID = row["payment_information_id"]?.text ?? ""
-        all.append(one)
+        sum += one.amount
+        if isWanted(one) { all.append(one) }
       }
       guard all.count <= Self.countMax else {
         throw CommandFailure(
@@ -96,11 +99,24 @@ struct MirrorReader {
       cursor = try TransactionPage(page).cursor(after: cursor)
       guard cursor == nil else { continue }
       let opening = try units(page["opening"])
-      guard all.reduce(opening, { $0 + $1.amount }) == (try units(page["closing"])) else {
+      guard opening + sum == (try units(page["closing"])) else {
         throw CommandFailure(.refused, "the account changed while it was read: run it again.")
       }
       return (opening, all)
     }
+  }
+
+  /// The entries that were not compared, and that have the amount of a proposed payment.
+  func distantMovements(of result: Reconciliation, like proposal: Proposal) async throws
+    -> [Movement]
+  {
+    guard !proposal.payments.isEmpty else { return [] }
+    let amounts: Set<Int128> = Set(proposal.payments.map { $0.amount * result.mirror.sign.factor })
+    let known: Set<UInt64> = Set(result.mirror.movements.map(\.number))
+    let first: Day = result.mayHaveEarlierInTransit ? .first : result.bank.days.upperBound
+    return try await movements(in: result.bank.currency, first ... .last) {
+      amounts.contains($0.amount) && !known.contains($0.number)
+    }.all
   }
 
   /// Renumbers the payments whose ids were rejected, and withholds those paid with changes.

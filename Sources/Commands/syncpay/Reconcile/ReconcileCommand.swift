@@ -197,6 +197,10 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
       Terminal.note("\(path) is not written, because the sign is in doubt.")
       return proposal.withheld
     }
+    let distant: [Movement] = try await ledger.distantMovements(of: result, like: proposal)
+    if !distant.isEmpty {
+      proposal = Proposal(result, checked: Set(proposeAnyway), distant: distant)
+    }
     try await ledger.avoidUsedIDs(in: &proposal)
     try write(proposal.csv(other: against), to: path)
     if let first = proposal.withheld.first {

@@ -192,9 +192,10 @@ struct TableReader {
       let middle: Set<String> = Set(entries.dropFirst().dropLast().lazy.flatMap(words))
       let special: Set<String> = Set(text).subtracting(middle)
       let isPair: Bool = !special.isDisjoint(with: words(entries[otherEnd]))
-      // Among three rows, or among equal amounts, such a sum is often chance.
+      // Among three rows of one direction, or among equal amounts, such a sum is often chance.
+      let isNet: Bool = end > 0 && entries[0].amount.isNegative != entries[1].amount.isNegative
       let isRare: Bool =
-        (entries.count > 3 || rows.statement.opening != nil)
+        (entries.count > 3 || isNet || rows.statement.opening != nil)
         && entries.count { $0.amount == own.amount } == 1
       guard isPair || isRare && !special.isEmpty else { continue }
       throw FileFault(line: own.line, roles.refusal(line, Self.sumDoubt))

@@ -47,6 +47,8 @@ struct TableRoles {
   private func isTitled(_ column: ColumnWords) -> Bool {
     let title: String = columns.word(column.place)
     return title.contains("statu") || title.hasSuffix("pending")
+      || column.all.count > 1
+        && ["result", "outcome", "ergebnis", "esito"].contains(where: title.hasPrefix)
   }
 
   private func hasStatuses(_ column: ColumnWords) -> Bool {

@@ -11,6 +11,8 @@ struct TableSigns {
   private var isNegativeCredit: Questions.Answer = .known(false)
   /// Whether only credits have a word such as CR after them.
   private var areUnmarkedDebits: Bool = false
+  /// Whether amounts without a sign are debits, in a file where others have a plus sign.
+  private var areBareDebits: Questions.Answer = .known(false)
   private let isSigned: Bool
   /// For debits, credits and fees: whether an ordinary one is written with a minus sign.
   private var isNegated: [StatementField: Questions.Answer] = [:]
@@ -40,11 +42,30 @@ struct TableSigns {
     let named: [Int] = [columns.places[.sign]].compactMap(\.self)
     let candidates: [ColumnWords] = (named + (options.columns[.sign] == nil ? columns.texts : []))
       .map { ColumnWords($0, of: lines) }.filter(mayGiveDirections)
-    guard let column = candidates.first(where: isUnderstood) ?? candidates.first else { return }
+    guard let column = candidates.first(where: isUnderstood) ?? candidates.first else {
+      askBareAmounts(lines, &questions)
+      return
+    }
     ask(column, &questions)
     for line in lines where line.mayBeEntry || line.date != nil && !line.row[place].isEmpty {
       askWord(of: line.row, in: column, &questions)
     }
+  }
+
+  private func hasPlus(_ line: TableLine) -> Bool {
+    line.row[columns.places[.amount]].contains(UInt8(ascii: "+"))
+  }
+
+  private mutating func askBareAmounts(_ lines: [TableLine], _ questions: inout Questions) {
+    guard !isSigned, !areUnmarkedDebits, let place = columns.places[.amount],
+      lines.contains(where: { $0.mayBeEntry && hasPlus($0) }),
+      let bare = lines.first(where: { $0.mayBeEntry && $0.amount ?? .zero != .zero && !hasPlus($0) }
+      )
+    else { return }
+    areBareDebits = questions.ask(
+      stated: nil, line: bare.row.line,
+      "\(columns.name(place)) has \(bare.row[place].shown), and other amounts with a plus sign. If"
+        + " those without a sign are debits, say --word debit=; otherwise --signs amount.")
   }
 
   private mutating func askSigns(
@@ -168,7 +189,8 @@ struct TableSigns {
     let amount: BankAmount = line.amount ?? .zero
     guard !line.isMarked else { return amount }
     guard isColumnUsed(answers), let isDebit = isDebit[BankWords.key(line.row[place])] else {
-      return areUnmarkedDebits || options.signs == .reversed ? -amount : amount
+      let isBareDebit: Bool = (areUnmarkedDebits || areBareDebits(answers)) && !hasPlus(line)
+      return isBareDebit || options.signs == .reversed ? -amount : amount
     }
     return isDebit(answers) || isNegativeCredit(answers) ? -amount : amount
   }
@@ -189,7 +211,7 @@ struct TableSigns {
     for (field, answer) in isNegated { layout.areNegative[field] = answer(answers) }
     if isNegated[.fee] != nil { layout.fees = areFeesSeparate(answers) ? .separate : .included }
     guard let place, isColumnUsed(answers) else {
-      if areUnmarkedDebits { layout.state("", as: .debit) }
+      if areUnmarkedDebits || areBareDebits(answers) { layout.state("", as: .debit) }
       if isSigned, !areUnmarkedDebits { layout.signs = layout.signs ?? .amount }
       if layout.signs == nil { layout.columns[.sign] = options.columns[.sign] }
       return

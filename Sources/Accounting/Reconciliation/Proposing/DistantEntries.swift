@@ -1,0 +1,51 @@
+import LedgerRecords
+import PaymentFiles
+
+/// The ledger's entries beyond the days that were compared. One of them may be a cheque that was
+/// cashed months later, or a payment that was booked late.
+struct DistantEntries {
+  private struct Key: Hashable {
+    let text: Int
+    let amount: Int128
+  }
+
+  /// An older entry needs its reference too.
+  private static let transitDayCountMax: Int = 366
+
+  private var table: KeyTable = KeyTable()
+  /// By their ids and references, and their amounts with the bank's sign.
+  private var named: [Key: Movement] = [:]
+  /// For each amount, the last entry that may still be in transit.
+  private var earlier: [Int128: Movement] = [:]
+
+  init(_ all: [Movement], _ result: Reconciliation) {
+    for one in all where ProposalID.parts(of: one.id) == nil {
+      let isEarlier: Bool = one.date < result.bank.days.lowerBound
+      guard !isEarlier || result.mayHaveEarlierInTransit else { continue }
+      let amount: Int128 = one.amount * result.mirror.sign.factor
+      if isEarlier, earlier[amount]?.date ?? .first <= one.date { earlier[amount] = one }
+      for text in [one.id, one.endToEndID, one.reference] where text.utf8.contains(where: \.isDigit)
+      {
+        if let key = table.add(text) { named[Key(text: key, amount: amount)] = one }
+      }
+    }
+  }
+
+  /// An entry that may be the same as one at the bank.
+  func entry(like one: Dated, _ details: BankDetails) -> Movement? {
+    if let found = earlier[one.amount], found.date + Self.transitDayCountMax >= one.day {
+      return found
+    }
+    guard !named.isEmpty else { return nil }
+    return details.searchedTexts.map(MatchText.init)
+      .flatMap { table.keys(in: $0) + [table.key($0)].compactMap(\.self) }
+      .compactMap { named[Key(text: $0, amount: one.amount)] }.first
+  }
+}
+
+extension Reconciliation {
+  /// False if the opening balances show that the bank has booked all other earlier entries.
+  package var mayHaveEarlierInTransit: Bool {
+    unmatched.carried != 0 && (bank.closing == nil || remainder.earlier != 0)
+  }
+}
