@@ -163,6 +163,16 @@ def test_a_look_up_gives_the_amount_of_a_sweep_and_of_an_expiry(log):
         assert_rows(log, [event], "find", f"--sequence={event['event']['sequence']}")
 
 
+def test_a_look_up_of_an_account_has_its_expiries(log):
+    def found(*words):
+        return [row["sequence"] for row in audit(log, "find", *words)[0]]
+
+    for name in NAMES:
+        own = [one["event"]["sequence"] for one in log.events if name in accounts(log, one)]
+        assert found(f"--account={name}", "--limit=999") == own
+        assert found(f"--account={name}", "--limit=2", "--newest-first") == own[:-3:-1]
+
+
 def test_the_ledger_of_an_account_has_its_movements(log):
     for name in *NAMES, "late":
         entries = [

@@ -87,6 +87,14 @@ private func pay(_ sender: String, _ receiver: String, _ amount: Int) throws -> 
 }
 
 @Suite struct EffectsTests {
+  @Test func `a currency is defined before its first use in any order`() throws {
+    var script = Script()
+    let payment = try pay("a", "b", 1)
+    try script.send("d", at: -9000, node: 2, DefineCurrency(payment.sender.currency))
+    try script.send("p", at: -8900, payment)
+    #expect(try script.report("node2=+250ms").effects?.operations.changedCount == 0)
+  }
+
   @Test func `each kind of change is named with its cause and its amount`() throws {
     var script = Script()
     var wallet = OpenAccount(try pay("ann", "shop", 1).sender)

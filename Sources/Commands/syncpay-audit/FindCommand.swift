@@ -17,10 +17,10 @@ struct FindCommand: ParsableCommand {
 
       --id finds all payments with this id, starting with the one that decided the outcome. --time \
       finds the first event in the log with this corrected time or a later one. --account finds \
-      the payments from or to this account.
+      the operations and expiries of this account.
 
       The indexes do not say whether the ledger applied or rejected a payment: timeline shows the \
-      outcome. If a balancing operation or an expiry is found, the log is replayed for its \
+      outcome. The log is replayed for expiries, and to give a balancing operation its \
       amount. A time without zone is UTC, and a date means its beginning in UTC.
 
       With any other filter it replays the certainly committed log, and finds the operations that \

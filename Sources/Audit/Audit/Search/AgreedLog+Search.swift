@@ -47,14 +47,29 @@ extension AgreedLog {
   }
 
   /// Replays the log up to the last of some events, and gives them their outcomes and steps.
-  func replayed(_ given: [FoundEvent]) throws(AuditError) -> [FoundEvent] {
+  /// The record of an expiry names no account, so only a replay finds those of `account`. They are
+  /// appended. `isCut`: no events after the given ones are wanted.
+  func replayed(_ given: [FoundEvent], addingExpiriesOf account: [UInt8]?, isCut: Bool)
+    throws(AuditError) -> [FoundEvent]
+  {
     let places = Dictionary(zip(given.map(\.sequence), given.indices)) { $1 }
     var (found, reader) = (given, EventRowReader())
-    _ = try replay(through: given.map(\.index).max() ?? .zero, listing: .stepped) {
-      _, records, outcomes, ledger in
+    let last: LogIndex = given.map(\.index).max() ?? .zero
+    _ = try replay(through: account == nil || isCut ? last : lastIndex, listing: .stepped) {
+      header, records, outcomes, ledger in
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
         let row = reader.row(of: event, in: records, ledger)
+        if event.record.kind == .expiry, let place = base.place(header.index),
+          row.steps.contains(where: { $0.sender.name == account || $0.receiver.name == account })
+        {
+          found.append(
+            FoundEvent(
+              sequence: event.sequence, index: header.index,
+              segment: base.segments[place.segment].id, stamp: event.stamp(in: records),
+              record: records.extracting(event.record.bytes).withUnsafeBytes { [UInt8]($0) },
+              outcome: event.outcome.code, row: row))
+        }
         guard let place = places[event.sequence] else { continue }
         (found[place].row, found[place].outcome) = (row, event.outcome.code)
       }
@@ -64,7 +79,28 @@ extension AgreedLog {
   }
 }
 
+extension SegmentSearch {
+  /// The account that was searched, if expiries of its holds may belong among the found events.
+  /// `lacksOlder`: the search has not reached its earliest operations.
+  func accountWithExpiries(_ subject: SearchSubject, _ found: [FoundEvent], lacksOlder: Bool)
+    -> [UInt8]?
+  {
+    guard case .account(let name) = subject, let last = found.last else { return nil }
+    if found.contains(where: \.canExpire) { return name }
+    guard lacksOlder else { return nil }
+    var search: SegmentSearch = self
+    return (try? search.find(.expiry(from: last.sequence), limit: 1))?.isEmpty == false ? name : nil
+  }
+}
+
 extension FoundEvent {
+  fileprivate var canExpire: Bool {
+    let bytes: [UInt8] = record
+    let operation: ClientOperation? = try? Record(firstOf: bytes.span.bytes)
+      .detailedOperation(in: bytes.span.bytes)
+    return operation?.members.contains { ($0 as? HoldOperation)?.timeoutSeconds != nil } ?? false
+  }
+
   /// Whether its record alone would mislead: it has a limit instead of its amount, or is an expiry.
   var needsReplay: Bool {
     let bytes = record

@@ -35,16 +35,21 @@ package struct SearchReport: Sendable {
   ) throws(AuditError) {
     var search = try SegmentSearch(path, in: files)
     // One more than requested, to know whether there are more.
-    let found = try search.find(
+    var found = try search.find(
       subject, limit: limit == .max ? limit : limit + 1, newestFirst: newestFirst)
-    var events = Array(found.prefix(limit))
     let counted = ByteCountingFiles(files)
+    let expiring: [UInt8]? = search.accountWithExpiries(
+      subject, found, lacksOlder: newestFirst && found.count > limit)
     // A look-up also works in a part of a log, which cannot be replayed and has no outcomes.
-    if events.contains(where: \.needsReplay),
-      let replayed = try? AgreedLog([path], in: counted, isInUse: isInUse).replayed(events)
+    if expiring != nil || found.prefix(limit).contains(where: \.needsReplay),
+      let replayed = try? AgreedLog([path], in: counted, isInUse: isInUse)
+        .replayed(found, addingExpiriesOf: expiring, isCut: !newestFirst && found.count > limit)
     {
-      events = replayed
+      found = replayed.sorted {
+        newestFirst ? $0.sequence > $1.sequence : $0.sequence < $1.sequence
+      }
     }
+    let events = Array(found.prefix(limit))
     self.events = events
     self.limit = limit
     hasMore = found.count > limit
@@ -221,6 +226,7 @@ extension SearchSubject {
     case .account(let name): (isUnread ? AccountAbsence.unread : .unknown).sentence(name)
     case .id(let id): "Transaction id '\(id.text)' is in no payment of this log\(end)"
     case .sequence(let sequence): "Event \(sequence.rawValue) is not in this log\(end)"
+    case .expiry: "No expiry is in this log\(end)"
     case .time(let time): "No event at \(TimeText.exact(time)) or later is in this log\(end)"
     }
   }

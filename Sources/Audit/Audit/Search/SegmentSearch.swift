@@ -15,6 +15,8 @@ package enum SearchSubject: Hashable, Sendable {
   case time(Int64)
   /// Every payment from or to this account. UTF-8.
   case account([UInt8])
+  /// The first expiry of a hold from an event on. No index has expiries.
+  case expiry(from: EventSequence)
 }
 
 /// An event found by a search.
@@ -156,7 +158,7 @@ package struct SegmentSearch<Files: LogFileSystem> {
         throw .missingSegment(expected: next, found: successor)
       }
     }
-    var stretches = try stretches(of: subject, in: &lookup)
+    var stretches = try stretches(of: subject, id, in: &lookup)
     if newestFirst { stretches.reverse() }
     var found: [FoundEvent] = []
     for stretch in stretches where found.count < limit {
@@ -183,7 +185,8 @@ package struct SegmentSearch<Files: LogFileSystem> {
   }
 
   private func stretches(
-    of subject: SearchSubject, in lookup: inout SegmentLookup<CountedFile<Files.File>>
+    of subject: SearchSubject, _ segment: SegmentID,
+    in lookup: inout SegmentLookup<CountedFile<Files.File>>
   ) throws(LogError) -> [ClosedRange<EventSequence>] {
     switch subject {
     case .id(let id): try lookup.stretches(of: .id(id.indexedBytes))
@@ -192,6 +195,8 @@ package struct SegmentSearch<Files: LogFileSystem> {
         try lookup.stretches(of: .account(name))
           + lookup.stretches(of: .account(ClientOperation.unnamedAccounts)))
     case .sequence(let sequence): [sequence...sequence]
+    case .expiry(let start):
+      [max(start, try firstSequence(segment, isLast: false) ?? start)...EventSequence(.max)]
     case .time(let time): try lookup.stretch(atOrAfter: time).map { [$0] } ?? []
     }
   }
@@ -237,7 +242,7 @@ extension SearchSubject {
   /// Whether at most one event can match.
   var isOne: Bool {
     switch self {
-    case .sequence, .time: true
+    case .sequence, .time, .expiry: true
     case .id, .account: false
     }
   }
@@ -249,6 +254,7 @@ extension SearchSubject {
   ) -> Bool {
     switch self {
     case .sequence(let wanted): return sequence == wanted
+    case .expiry(let start): return record.kind == .expiry && sequence >= start
     case .time(let time):
       guard let stamp = try? record.stamp(in: records) else { return false }
       return stamp.reading.correctedNanoseconds >= time

@@ -46,6 +46,7 @@ struct Reordering {
         logical: order == .hlc ? stamp.hybrid.logical : 0)
     }
     keys.sortNearlySorted()
+    Self.defineFirst(&keys, operations, log)
     times = keys.map(\.time)
     let indexes: [Int] = keys.map(\.index)
     keys = []
@@ -53,6 +54,29 @@ struct Reordering {
     positions = indexes
     for (position, index) in indexes.enumerated() { positions[index] = position }
     try operations.apply(inOrder: indexes, batchEnds: batchEnds, seed: seed, to: &other)
+  }
+
+  /// Moves the definition of each currency before its first use. Whatever its clock says, a node
+  /// logs no operation in a currency that it does not know.
+  private static func defineFirst(
+    _ keys: inout [Key], _ operations: RecordedOperations, _ log: ReplayResults
+  ) {
+    var waiting: ArraySlice<Int> = log.definitions.values.sorted()[...]
+    guard !waiting.isEmpty else { return }
+    let all: Set<Int> = Set(waiting)
+    var (placed, ordered) = (Set<Int>(), [Key]())
+    ordered.reserveCapacity(keys.count)
+    for key in keys where !all.contains(key.index) || placed.insert(key.index).inserted {
+      waiting = waiting.drop(while: placed.contains)
+      let accounts: [AccountKey] =
+        key.index > waiting.first ?? .max ? operations.operation(key.index).content.accounts : []
+      for index in accounts.compactMap({ log.definitions[$0.currency] })
+      where index < key.index && placed.insert(index).inserted {
+        ordered.append(Key(time: key.time, index: index, era: key.era, logical: key.logical))
+      }
+      ordered.append(key)
+    }
+    keys = ordered
   }
 
   /// Number of accounts with another final balance.

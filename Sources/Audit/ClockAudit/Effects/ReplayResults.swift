@@ -44,6 +44,8 @@ struct ReplayResults {
   let accounts: AccountNumbers
   private(set) var all: [Result] = []
   private(set) var expiryCount: Int = 0
+  /// The position of the operation that has defined a currency.
+  private(set) var definitions: [Currency: Int] = [:]
   private var postings: [Posting] = []
   private var calendar: BookCalendar = BookCalendar()
   /// The number in `accounts` for each of the ledger's numbers, or −1.
@@ -88,6 +90,11 @@ struct ReplayResults {
         result.balances = (
           balance(accounts.number(of: paid.sender)), balance(accounts.number(of: paid.receiver))
         )
+      }
+      if event.record.kind == .defineCurrency, result.code == .applied,
+        let definition = event.operation(in: records)?.content as? DefineCurrency
+      {
+        definitions[definition.currency] = all.count
       }
       all.append(result)
     }
