@@ -1,6 +1,7 @@
 """A backup that reports success can be restored, and is the right one."""
 
 import datetime
+import hashlib
 import json
 import shutil
 import signal
@@ -10,7 +11,7 @@ import urllib.parse
 import pytest
 import test_buckets
 from conftest import eventually
-from stores import proxy, refusal
+from stores import KEY, SECRET, proxy, refusal
 
 site = test_buckets.site
 BRIEF = {"AWS_MAX_ATTEMPTS": "2"}
@@ -46,6 +47,35 @@ def test_a_restore_needs_only_the_log_and_the_newest_manifest(site):
     assert s.restore()["events"] == end
 
 
+def test_a_longer_piece_of_another_writer_replaces_a_lost_one(site):
+    s = site()
+    for id in "abcd":
+        s.cluster.pay(id)
+        s.back_up()
+    first, lost, third, _ = s.bucket.names("/pieces/")
+    joined = s.bucket[first] + s.bucket[lost] + s.bucket[third]
+    stem = first.rsplit("-", 2)[0]
+    s.bucket[f"{stem}-{len(joined)}-{hashlib.sha256(joined).hexdigest()}"] = joined
+    del s.bucket[lost]
+    assert s.restore()["events"] == s.histories()[0]["last_sequence"]
+
+
+def test_uploads_go_on_while_an_early_renewal_hangs(site, tmp_path):
+    s = site()
+    end = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=30)
+    keys = {"Version": 1, "AccessKeyId": KEY, "SecretAccessKey": SECRET}
+    (tmp_path / "keys").write_text(json.dumps(keys | {"Expiration": end.isoformat()}))
+    script = f"cd {tmp_path}; cat keys && rm keys || while [ ! -e go ]; do touch on; sleep 1; done"
+    (tmp_path / "config").write_text(f"[default]\ncredential_process = sh -c '{script}'\n")
+    s.variables |= {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""}
+    follower = s.follow(AWS_CONFIG_FILE=str(tmp_path / "config"))
+    eventually((tmp_path / "on").exists, 60)
+    s.cluster.pay("meanwhile")
+    count = s.sequence()
+    eventually(lambda: follower.sequence() >= count)
+    (tmp_path / "go").touch()
+
+
 def test_forks_that_write_at_the_same_moment_get_separate_histories(site, store):
     old, new = site(), site()
     old.back_up()
@@ -66,6 +96,9 @@ def test_forks_that_write_at_the_same_moment_get_separate_histories(site, store)
         assert "history-2 begins" in old.back_up(AWS_ENDPOINT_URL=seen.url)
     for one, id in zip(old.histories(), ["new19", "old"], strict=True):
         assert f",{id}," in old.run("syncpay-audit", "timeline", one["history"], "--format=csv")
+    old.cluster.pay("last")
+    old.back_up()
+    assert "two forks" in old.restore(status=64)
 
 
 def test_a_restore_says_how_old_it_is_and_knows_a_downloaded_bucket(site):
@@ -86,7 +119,9 @@ def test_a_first_upload_must_be_readable_and_needs_no_manifest_to_be_protected(s
     s, denied = site(), refusal(403, "AccessDenied")
     with proxy(store, lambda one, go: denied if "Range" in one.headers else go()) as seen:
         s.back_up(status=1, AWS_ENDPOINT_URL=seen.url)
-    del s.bucket[s.bucket.names("/history-")[0]]
+    for key in s.bucket.names("/history-"):
+        assert s.restore()["events"] > 0
+        del s.bucket[key]
     s.cluster.replace(restores=False)
     eventually(lambda: s.cluster.ask("/v1/checkpoint").is_success)
     assert "--new-ledger" in s.back_up(status=1)

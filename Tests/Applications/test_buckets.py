@@ -235,7 +235,7 @@ def test_histories_whose_order_and_times_disagree_need_a_url(site):
     s.back_up()
     s.cluster.pay("later")
     s.back_up()
-    newest, older = s.bucket.names("/history-1/")
+    newest, older, _ = s.bucket.names("/history-1/")
     s.bucket[older.replace("history-1", "history-2")] = s.bucket[older]
     assert "has later events" in s.restore(status=64)
     s.verify(url=f"s3://{s.bucket.name}/{newest}")

@@ -159,7 +159,8 @@ package final class AttachedBackups: Sendable {
         try sink(bytes, start)
       }
     } check: { copy throws(FileError) in
-      for piece in pieces {
+      // The search that has cut a piece has checked its whole object.
+      for piece in pieces where !piece.isCut {
         guard try Self.has(piece, in: copy) else {
           throw failure(folder.change(of: piece.object), piece)
         }

@@ -70,6 +70,11 @@ extension BucketHistory {
     if let other = earlier.last(where: { $0.newest?.timeNanoseconds ?? 0 > time }) {
       throw .settings("\(last.url) began last, but \(other.url) has later events. \(advice)")
     }
+    for other in earlier where try last.began(before: other.newest?.timeNanoseconds ?? 0) {
+      throw .settings(
+        "two forks of the log were written at the same time: \(other.summary), and"
+          + " \(last.summary). \(advice)")
+    }
     return (last, earlier)
   }
 

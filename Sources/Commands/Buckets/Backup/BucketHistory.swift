@@ -140,6 +140,16 @@ package struct BucketHistory: Sendable {
     return nil
   }
 
+  /// Whether it has an intact manifest from before a time, in nanoseconds since 1970.
+  func began(before time: Int64) throws(BucketError) -> Bool {
+    var manifest: BucketManifest? = chain.first?.manifest
+    while let known = manifest, known.timeNanoseconds >= time {
+      guard let earlier = known.base ?? known.previous else { return false }
+      manifest = try unlessDamaged { () throws(BucketError) in try folder.manifest(earlier) }
+    }
+    return manifest != nil
+  }
+
   /// The checkpoint that a reader finds now. Another writer may have added it.
   package func storedCheckpoint() throws(BucketError) -> LogCheckpoint? {
     guard let object = try folder.firstManifest(of: number) else { return nil }
@@ -213,5 +223,10 @@ package struct BucketHistory: Sendable {
     chain = kept + [(try folder.store(manifest.bytes, stem: stem), manifest)]
     pieces.add(new)
     (self.policy, self.succession, isRepaired) = (policy, succession, false)
+    // Only manifests have signatures, so a history must never depend on a single one.
+    guard next == 1 else { return }
+    try add(
+      [], through: note, checkpoint, timeNanoseconds: timeNanoseconds, policy: policy,
+      succession: succession)
   }
 }

@@ -40,9 +40,11 @@ extension ClusterFolder {
   private func hash(after piece: LogPiece) throws(BucketError) -> Digest256? {
     var (rest, hash) = ([UInt8](), Digest256?.none)
     var place: Int = piece.range.lowerBound == 0 ? SegmentHeader.byteCount : 0
+    var leftCount: Int = piece.range.count
     let done: Void? = try unlessDamaged { () throws(BucketError) in
       try check(piece.object) { part in
-        rest += part
+        rest += part.prefix(max(leftCount, 0))
+        leftCount -= part.count
         while place + BatchHeader.byteCount <= rest.count,
           let header = try? BatchHeader.decode(at: place, in: rest.span.bytes)
         {
@@ -82,6 +84,11 @@ extension ClusterFolder {
         && candidates.count { $0.segment == candidates[0].segment } == 1
       var next: LogPiece? = isOnly ? candidates[0] : nil
       for one in candidates where next == nil && hash != nil {
+        if try self.hash(after: one) == hash { next = one }
+      }
+      // Another writer's pieces end at other batches.
+      for one in next == nil && hash != nil ? open.compactMap({ $0.cut(at: end.offset) }) : []
+      where next == nil {
         if try self.hash(after: one) == hash { next = one }
       }
       guard let next else { return nil }

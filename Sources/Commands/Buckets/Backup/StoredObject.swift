@@ -59,7 +59,7 @@ package struct LogPiece: Hashable, Sendable {
   package let object: StoredObject
   package let segment: SegmentID
   /// Where its bytes are in the file.
-  package let range: Range<Int>
+  package private(set) var range: Range<Int>
 
   /// Nil if the object is something else.
   package init?(_ object: StoredObject) {
@@ -74,6 +74,16 @@ package struct LogPiece: Hashable, Sendable {
       return nil
     }
   }
+
+  /// Its bytes up to an offset in the file; nil if that is not inside it.
+  func cut(at end: Int) -> LogPiece? {
+    guard range.dropFirst().contains(end) else { return nil }
+    var shorter: LogPiece = self
+    shorter.range = range.lowerBound..<end
+    return shorter
+  }
+
+  var isCut: Bool { range.count < object.byteCount }
 
   /// Whether it is the whole file of a sealed segment.
   package var isSealed: Bool { object.stem == StoredObject.stem(of: segment) }

@@ -49,8 +49,8 @@ final class CredentialSource: Sendable {
   private static let byteCountMax: Int = 64 << 10
 
   private let settings: BucketSettings
-  /// The last ones, and when they are renewed. The lock is held meanwhile, so that many threads
-  /// cause one renewal.
+  /// The last ones, and when they are renewed. If they are no longer valid, the lock is held during
+  /// the renewal, so that many threads cause only one.
   private let last: Mutex<(credentials: Credentials, due: Int64)?> = Mutex(nil)
 
   init(_ settings: BucketSettings) { self.settings = settings }
@@ -59,13 +59,19 @@ final class CredentialSource: Sendable {
   func current(at now: Int64, replacing refused: Credentials? = nil) throws(BucketError)
     -> Credentials
   {
-    try last.withLock { last throws(BucketError) in
+    var expiring: Credentials?
+    defer { if let known = expiring { HostThread.detached { self.renewEarly(known, at: now) } } }
+    return try last.withLock { last throws(BucketError) in
       if let last, now < last.due, last.credentials != refused { return last.credentials }
+      if let known = last?.credentials, known != refused, let end = known.expiry, now < end - 2 {
+        last?.due = end - 2
+        expiring = known
+        return known
+      }
       do throws(BucketError) {
-        let (new, isFetched) = try read()
-        let due: Int64? = new.expiry.map { max($0 - Self.marginSeconds, now + ($0 - now) / 2) }
-        last = (new, isFetched ? due ?? .max : .min)
-        return new
+        let new: (credentials: Credentials, due: Int64) = try renewed(at: now)
+        last = new
+        return new.credentials
       } catch {
         // While their file is being written, or their service is away, the last ones stay.
         guard let known = last?.credentials else { throw error }
@@ -78,6 +84,21 @@ final class CredentialSource: Sendable {
         return known
       }
     }
+  }
+
+  /// Requests go on with the valid credentials meanwhile, however long their service takes.
+  private func renewEarly(_ known: Credentials, at now: Int64) {
+    let new: (credentials: Credentials, due: Int64)? = try? renewed(at: now)
+    last.withLock { last in
+      guard let old = last, old.credentials == known else { return }
+      last = new ?? (known, min(old.due, now + 10))
+    }
+  }
+
+  private func renewed(at now: Int64) throws(BucketError) -> (Credentials, due: Int64) {
+    let (new, isFetched) = try read()
+    let due: Int64? = new.expiry.map { max($0 - Self.marginSeconds, now + ($0 - now) / 2) }
+    return (new, isFetched ? due ?? .max : .min)
   }
 
   /// Those that are not fetched are read for each request, because their file may be replaced.
