@@ -109,6 +109,7 @@ quick=("${release[@]}" --scratch-path .build/quick.swiftpm -Xswiftc -DSYNCPAY_QU
 # build_kind KIND ARGUMENT...: builds the kind quick, release or debug. Sets BIN to the directory of
 # its programs, to which .build/KIND links.
 build_kind() {
+  tools/verify_receipt.sh
   case $1 in
     quick)
       # The packages of the tests can bring newer C headers. If they came after this build, SwiftPM

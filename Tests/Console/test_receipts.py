@@ -1,8 +1,8 @@
 """The verifier in the console, and its copy that works offline."""
 
 import base64
-import os
 import re
+import subprocess
 
 import httpx
 from acts import card, click, get, pay, post, syncpay, visit
@@ -10,14 +10,6 @@ from Applications.conftest import ROOT, eventually
 from playwright.sync_api import expect
 
 OFFLINE = ROOT / "tools/verify_receipt.html"
-
-
-def test_the_offline_verifier_has_the_consoles_code():
-    code = (ROOT / "Sources/Node/Console/Web/evidence.js").read_text()
-    head, _, tail = re.split(r"(?<=evidence.js\n)|(?=// End of)", OFFLINE.read_text(), maxsplit=2)
-    if os.environ.get("SYNCPAY_WRITE_DOCS"):
-        OFFLINE.write_text(head + code + tail)
-    assert OFFLINE.read_text() == head + code + tail, "run it with SYNCPAY_WRITE_DOCS=1"
 
 
 def test_a_receipt_verifies_under_the_pinned_policy_and_not_for_another_payment(start, page):
@@ -43,6 +35,7 @@ def test_a_receipt_verifies_under_the_pinned_policy_and_not_for_another_payment(
 
 
 def offline(page, **files):
+    subprocess.run([ROOT / "tools/verify_receipt.sh"], check=True)
     page.goto(OFFLINE.as_uri())
     for name, text in sorted(files.items(), key=lambda pair: pair[0] == "receipt"):
         data = text if isinstance(text, bytes) else text.encode()
@@ -107,9 +100,7 @@ def test_offline_a_receipt_shows_its_outcome_and_cannot_hide_a_rejection(start, 
     request = {"transaction_id": "poor", "sender": "wallet", "receiver": "shop", "amount": "1"}
     assert httpx.post(url + "/v1/payments", json=request).status_code > 400
     policy = eventually(lambda: get(url, "/v1/trust-policy").text)
-    plain, void, poor = (
-        get(url, f"/v1/receipts/{id}").text for id in ("plain", "void", "poor")
-    )
+    plain, void, poor = (get(url, f"/v1/receipts/{id}").text for id in ("plain", "void", "poor"))
     assert "the ledger applied it" in offline(page, receipt=plain, policy=policy)
     assert "void of 0.07 USD from ann to zoë" in offline(page, receipt=void, policy=policy)
     assert offline(page, receipt=poor, policy=policy).startswith(
