@@ -91,6 +91,7 @@ let core: [Target] = [
 let host: [Target] = [
   library("HostFiles", ["CHost", "SegmentLog"]),
   library("Certificates", ["Bytes", crypto, cryptoExtras, x509, asn1]),
+  library("SmallHTTP", [nioCore, nioHTTP1]),
 ]
 
 let accounting: [Target] = [
@@ -144,8 +145,8 @@ let node: [Target] = [
     [
       "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
       "Ledger", "Replica", "Trust", "OldPayments", "HostFiles", "Certificates", "Telemetry",
-      "NodeRuntime", "NodeAPI", nioCore, nioPosix, nioHTTP1, nioSSL, x509, httpClient, lifecycle,
-      logging, configuration,
+      "SmallHTTP", "NodeRuntime", "NodeAPI", nioCore, nioPosix, nioHTTP1, nioSSL, x509, httpClient,
+      lifecycle, logging, configuration,
     ]),
 ]
 
@@ -191,7 +192,7 @@ let commands: [Target] = [
       "CHost", "BuildInfo", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog",
       "ClockSync", "LedgerRecords", "Trust", "HostFiles", "Certificates", "Books", "PaymentFiles",
       "Reconciliation", "Audit", "Backups", "Telemetry", "CommandKit", "ClusterKit", "Buckets",
-      x509, arguments, crypto, nioCore, nioPosix, nioHTTP1,
+      "SmallHTTP", x509, arguments, crypto, nioCore, nioPosix, nioHTTP1,
     ]),
   command(
     "syncpay-audit",

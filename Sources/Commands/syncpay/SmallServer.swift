@@ -2,6 +2,7 @@ import CommandKit
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import SmallHTTP
 
 /// A command's HTTP server for short texts. It has one thread, so each request is answered before
 /// the next one.
@@ -40,8 +41,12 @@ struct SmallServer {
         channel.eventLoop.makeCompletedFuture {
           try channel.pipeline.syncOperations.configureHTTPServerPipeline()
           try channel.pipeline.syncOperations.addHandlers([
-            NIOHTTPServerRequestAggregator(maxContentLength: bodyByteCountMax),
-            IdleStateHandler(readTimeout: .seconds(90)), Handler(respond),
+            IdleStateHandler(readTimeout: .seconds(90)),
+            SmallHTTPHandler(bodyByteCountMax: bodyByteCountMax) { method, path, body in
+              let answer: Answer =
+                body.map { respond(method, path, $0) } ?? Answer(413, "the body is too long")
+              return (answer.status, ["Content-Type": answer.type], Array(answer.text.utf8))
+            },
           ])
         }
       }
@@ -51,35 +56,4 @@ struct SmallServer {
     }
     return channel
   }
-}
-
-/// Answers the requests of one connection.
-private final class Handler: ChannelInboundHandler {
-  typealias InboundIn = NIOHTTPServerRequestFull
-  typealias OutboundOut = HTTPServerResponsePart
-
-  private let respond: SmallServer.Respond
-
-  init(_ respond: @escaping SmallServer.Respond) { self.respond = respond }
-
-  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    let request = unwrapInboundIn(data)
-    let answer = respond(
-      request.head.method.rawValue, String(request.head.uri.prefix { $0 != "?" }),
-      request.body.map { String(buffer: $0) } ?? "")
-    let body = ByteBuffer(string: answer.text)
-    let head = HTTPResponseHead(
-      version: request.head.version, status: HTTPResponseStatus(statusCode: answer.status),
-      headers: ["content-type": answer.type, "content-length": "\(body.readableBytes)"])
-    context.write(wrapOutboundOut(.head(head)), promise: nil)
-    context.write(wrapOutboundOut(.body(.byteBuffer(body))), promise: nil)
-    context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
-    if !request.head.isKeepAlive { context.close(promise: nil) }
-  }
-
-  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    if event is IdleStateHandler.IdleStateEvent { context.close(promise: nil) }
-  }
-
-  func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
 }

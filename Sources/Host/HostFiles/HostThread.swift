@@ -33,11 +33,7 @@ package enum HostThread {
   package static func beside(
     _ work: @escaping @Sendable () -> Void, isAlone: Bool = false
   ) -> @Sendable () -> Void {
-    guard !isAlone, HostProcessors.count > 1, let thread = thread(work) else {
-      work()
-      return {}
-    }
-    return { pthread_join(thread, nil) }
+    joined(isAlone || HostProcessors.count < 2 ? nil : thread(work), orElse: work)
   }
 
   /// Starts long work on another thread (``beginLongWork()``), and returns a function that waits
@@ -49,6 +45,11 @@ package enum HostThread {
       beginLongWork()
       work()
     }
+    return joined(started, orElse: work)
+  }
+
+  private static func joined(_ started: pthread_t?, orElse work: () -> Void) -> @Sendable () -> Void
+  {
     guard let started else {
       work()
       return {}

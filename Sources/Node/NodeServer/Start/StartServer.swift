@@ -4,6 +4,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NodeAPI
+import SmallHTTP
 
 /// Reports a long start: in the log, and at the node's HTTP address until the node serves there.
 /// `/livez` answers 200, and everything else 503 with the progress.
@@ -56,7 +57,7 @@ final class StartServer: @unchecked Sendable {
           connections.append(channel)
           let pipeline = channel.pipeline.syncOperations
           try pipeline.configureHTTPServerPipeline()
-          try pipeline.addHandler(Handler(server: self))
+          try pipeline.addHandler(SmallHTTPHandler { _, path, _ in self.answer(to: path) })
           try tls?.protect(pipeline)
         }
       }.bind(host: http.host, port: http.port)
@@ -77,47 +78,17 @@ final class StartServer: @unchecked Sendable {
     }
   }
 
-  private func answer(to path: Substring) -> (HTTPResponseStatus, [UInt8]) {
-    if path == "/livez" { return (.ok, (["status": "ok", "node_id": name] as JSONMembers).bytes) }
+  private func answer(to path: String) -> (status: Int, headers: HTTPHeaders, body: [UInt8]) {
+    var headers: HTTPHeaders = ["Content-Type": "application/json", "Connection": "close"]
+    if path == "/livez" {
+      return (200, headers, (["status": "ok", "node_id": name] as JSONMembers).bytes)
+    }
+    headers.add(name: "Retry-After", value: "1")
     let report = progress.report
     let body: JSONMembers = [
       "error": "This node is starting: \(report.text)", "code": "starting",
       "percent": report.percent, "seconds_left": report.secondsLeft, "source": HTTPProblem.source,
     ]
-    return (.serviceUnavailable, body.bytes)
-  }
-
-  /// Answers one request, and closes the connection.
-  private final class Handler: ChannelInboundHandler {
-    typealias InboundIn = HTTPServerRequestPart
-    typealias OutboundOut = HTTPServerResponsePart
-
-    private let server: StartServer
-    private var request: HTTPRequestHead?
-
-    init(server: StartServer) { self.server = server }
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-      let part = unwrapInboundIn(data)
-      if case .head(let head) = part { request = head }
-      guard case .end = part, let request else { return }
-      let (status, body) = server.answer(to: request.uri.prefix { $0 != "?" })
-      var headers: HTTPHeaders = [
-        "Content-Type": "application/json", "Content-Length": "\(body.count)",
-        "Connection": "close",
-      ]
-      if status != .ok { headers.add(name: "Retry-After", value: "1") }
-      let head = HTTPResponseHead(version: .http1_1, status: status, headers: headers)
-      context.write(wrapOutboundOut(.head(head)), promise: nil)
-      if request.method != .HEAD {
-        context.write(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(bytes: body)))), promise: nil)
-      }
-      context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
-      context.close(promise: nil)
-    }
-
-    func errorCaught(context: ChannelHandlerContext, error: any Error) {
-      context.close(promise: nil)
-    }
+    return (503, headers, body.bytes)
   }
 }
