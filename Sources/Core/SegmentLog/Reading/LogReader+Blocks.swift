@@ -1,4 +1,5 @@
 package import Bytes
+import Synchronization
 
 /// Successive records of one batch.
 package struct BatchPart: Sendable {
@@ -29,60 +30,118 @@ package struct BatchPart: Sendable {
   }
 }
 
-extension LogReader {
-  /// Length of a frame's header, and its flags: independent blocks with checksums, and the content
-  /// size.
-  private static var frameHead: (byteCount: Int, flags: UInt8) { (15, 0x78) }
+/// Decodes the blocks that one thread reads. Making a decoder costs more than a short block.
+package final class BlockDecoder {
+  fileprivate var frames: FrameDecompressor = FrameDecompressor()
 
-  /// Returns the records of the block that contains an event; nil if the log does not contain it.
-  ///
-  /// They are checked by the block's checksum, not by the batch's hash: that would take the whole
-  /// batch. If the block is damaged, or the frame has another layout, it does read the whole batch.
-  package func part(containing sequence: EventSequence) throws(LogError) -> BatchPart? {
-    let part = try reading { () throws(LogError) -> BatchPart? in
-      guard var found = try search(sequence, stepByteCountMax: Self.searchByteCount) else {
-        return nil
-      }
-      let (header, frame) = (found.header, found.offset + UInt64(BatchHeader.byteCount))
-      let size = BlockLayout(count: header.count, byteCount: header.recordsByteCount)
-        .recordsPerBlock
-      let number = Int(sequence.rawValue - header.firstSequence.rawValue) / size
-      let end = frame + UInt64(header.frameByteCount)
-      var decompressor = FrameDecompressor()
-      guard let bytes = try Self.headerAndBlock(number, in: frame..<end, &found.window),
-        decompressor.decompress(headerAndBlock: bytes.span.bytes)
-      else { return nil }
-      return BatchPart(
-        header, from: number * size, count: min(size, header.count - number * size),
-        records: Array(decompressor.output))
-    }
-    if let part { return part }
-    return try batch(containing: sequence).flatMap(BatchPart.init)
+  package init() {}
+}
+
+/// Where the blocks of a batch are in its file. Finding a block takes a read for each one before
+/// it, so readers keep what they have found.
+struct BlockPlaces {
+  /// A position of the log. The generation changes when the log is cut.
+  struct Key: Hashable {
+    let generation, serial, offset: UInt64
   }
 
-  /// The header of a frame, followed by one block; nil if the frame has no such block.
-  private static func headerAndBlock(
-    _ number: Int, in frame: Range<UInt64>, _ window: inout ReadWindow<FS.File>
-  ) throws(LogError) -> [UInt8]? {
+  /// So many are kept, in about 3 MB.
+  static let countMax: Int = 4096
+  /// Length of a frame's header, and its flags: independent blocks with checksums, and the content
+  /// size.
+  private static let frameHead: (byteCount: Int, flags: UInt8) = (15, 0x78)
+
+  let header: BatchHeader
+  private let head: [UInt8]
+  private let end: UInt64
+  /// The offsets of the first blocks.
+  private(set) var starts: [UInt64]
+
+  /// Nil if the frame has another layout.
+  init?(_ header: BatchHeader, at offset: UInt64, _ window: inout ReadWindow<some LogFile>)
+    throws(LogError)
+  {
+    let frame: UInt64 = offset + UInt64(BatchHeader.byteCount)
+    let range: Range<Int> = try window.load(frame, count: Self.frameHead.byteCount)
+    (self.header, head) = (header, Array(window.bytes[range]))
+    guard head.count == Self.frameHead.byteCount, head[4] == Self.frameHead.flags else {
+      return nil
+    }
+    (starts, end) = ([frame + UInt64(head.count)], frame + UInt64(header.frameByteCount))
+  }
+
+  /// The header of the frame, followed by one block; nil if the frame has no such block.
+  mutating func headerAndBlock(_ number: Int, _ window: inout ReadWindow<some LogFile>)
+    throws(LogError) -> [UInt8]?
+  {
+    let end: UInt64 = end
     func read(_ offset: UInt64, _ count: Int) throws(LogError) -> ArraySlice<UInt8>? {
-      guard offset + UInt64(count) <= frame.upperBound else { return nil }
+      guard offset + UInt64(count) <= end else { return nil }
       let range = try window.load(offset, count: count)
       return range.count == count ? window.bytes[range] : nil
     }
-    guard let head = try read(frame.lowerBound, frameHead.byteCount).map(Array.init),
-      head[4] == frameHead.flags
-    else { return nil }
     window.stepByteCount = 0
-    var (offset, byteCount) = (frame.lowerBound + UInt64(frameHead.byteCount), 0)
-    for _ in 0...number {
-      offset += UInt64(byteCount)
+    while starts.count < number + 2, let offset = starts.last {
       // The top bit says whether the block is compressed. Zero ends the frame, and a block of up to
       // 16 bytes is the end of a record.
       guard let word = try read(offset, 4)?.reversed().reduce(0, { $0 << 8 | Int($1) }),
         word & 0x7fff_ffff > 16
       else { return nil }
-      byteCount = word & 0x7fff_ffff + BlockLayout.overheadByteCount
+      starts.append(offset + UInt64(word & 0x7fff_ffff + BlockLayout.overheadByteCount))
     }
-    return try read(offset, byteCount).map { head + $0 }
+    return try read(starts[number], Int(starts[number + 1] - starts[number])).map { head + $0 }
+  }
+}
+
+extension LogReader {
+  /// Returns the records of the block that contains an event; nil if the log does not contain it.
+  ///
+  /// They are checked by the block's checksum, not by the batch's hash: that would take the whole
+  /// batch. If the block is damaged, or the frame has another layout, it does read the whole batch.
+  package func part(containing sequence: EventSequence, with decoder: BlockDecoder = BlockDecoder())
+    throws(LogError) -> BatchPart?
+  {
+    let part = try reading { () throws(LogError) -> BatchPart? in
+      guard case (let key, var places, var window)? = try blocks(containing: sequence) else {
+        return nil
+      }
+      let (header, knownCount) = (places.header, places.starts.count)
+      let size = BlockLayout(count: header.count, byteCount: header.recordsByteCount)
+        .recordsPerBlock
+      let number = Int(sequence.rawValue - header.firstSequence.rawValue) / size
+      guard let bytes = try places.headerAndBlock(number, &window),
+        decoder.frames.decompress(headerAndBlock: bytes.span.bytes)
+      else { return nil }
+      if size < header.count, places.starts.count > knownCount {
+        blockPlaces.withLock { [key, places] all in
+          if all.count >= BlockPlaces.countMax { all.removeAll(keepingCapacity: true) }
+          all[key] = places
+        }
+      }
+      return BatchPart(
+        header, from: number * size, count: min(size, header.count - number * size),
+        records: Array(decoder.frames.output))
+    }
+    if let part { return part }
+    return try batch(containing: sequence).flatMap(BatchPart.init)
+  }
+
+  private func blocks(containing sequence: EventSequence) throws(LogError) -> (
+    BlockPlaces.Key, BlockPlaces, ReadWindow<FS.File>
+  )? {
+    let generation: UInt64 = positions.generation
+    guard sequence > .zero, case .place(let place) = try closest({ positions.lookup(sequence) })
+    else { return nil }
+    let key: BlockPlaces.Key = BlockPlaces.Key(
+      generation: generation, serial: place.serial, offset: place.offset)
+    if let known = blockPlaces.withLock({ $0[key] }), known.header.firstSequence <= sequence,
+      sequence <= known.header.lastSequence
+    {
+      return (key, known, ReadWindow(file: try file(of: place), end: place.end, stepByteCount: 0))
+    }
+    guard var found = try search(sequence, stepByteCountMax: Self.searchByteCount),
+      let places = try BlockPlaces(found.header, at: found.offset, &found.window)
+    else { return nil }
+    return (key, places, found.window)
   }
 }

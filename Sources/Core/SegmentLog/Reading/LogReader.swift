@@ -27,6 +27,8 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
   private let openFiles = Mutex<[OpenFile]>([])
   /// Positions of the indexes of sealed segments.
   let lookups = Mutex(LookupCache())
+  /// The long batches that were read last, by their positions.
+  let blockPlaces: Mutex<[BlockPlaces.Key: BlockPlaces]> = Mutex([:])
 
   /// Creates a reader of the log in `directory`. Its writer maintains `positions`.
   package init(_ fileSystem: FS, directory: String, positions: LogPositions) {
@@ -115,7 +117,7 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
 
   /// Looks up a position. Restores the segment's positions first if they were evicted. If its
   /// footer is damaged, the result is the segment's beginning.
-  private func closest(
+  func closest(
     _ lookup: () -> LogPositions.Lookup
   ) throws(LogError) -> LogPositions.Lookup {
     let known = lookup()

@@ -168,40 +168,35 @@ private struct BalanceAtTime: Sendable {
 }
 
 extension NodeResources {
-  /// Reads the results of an account at positions, which ascend.
-  private func read<Value: Sendable>(
-    _ key: AccountKey, at positions: [EntryPosition],
-    _ body: @escaping @Sendable ([Entry?], inout OperationReader) throws -> Value
-  ) async throws(HTTPProblem) -> Value {
-    let made = try await withLedger { $0.history(of: key, at: positions) }
-    return try await readFiles(isLong: true) { reader in
-      guard var history = made else { throw DerivedFileProblem.damaged }
-      return try body(
-        positions.reversed().map { try history.lastEntry(by: $0) }.reversed(), &reader)
-    }
-  }
-
   /// The sums of an account after each of these events, which ascend.
   func sums(
     of key: AccountKey, after sequences: [EventSequence]
   ) async throws(HTTPProblem) -> [AccountSums] {
-    try await read(key, at: sequences.map { .sequence($0) }) { entries, _ in
-      entries.map { $0?.sums ?? AccountSums() }
+    let made: AccountHistory? = try await withLedger {
+      $0.history(of: key, at: sequences.map { .sequence($0) })
+    }
+    return try await readFiles(isLong: true) { _ in
+      guard var history = made else { throw DerivedFileProblem.damaged }
+      return try sequences.reversed().map { try history.sums(after: $0) }.reversed()
     }
   }
 
   func entries(
     _ numbers: some RandomAccessCollection<UInt64> & Sendable, of key: AccountKey
   ) async throws(HTTPProblem) -> [LoggedEntry] {
-    let found = try await read(key, at: numbers.map { .number($0) }) { entries, reader in
-      try zip(numbers, entries).map { number, entry in
-        guard let entry, entry.number == number else { throw DerivedFileProblem.damaged }
-        return (entry: entry, record: try reader.operation(at: entry.sequence))
-      }
+    let made: AccountHistory? = try await withLedger {
+      $0.history(of: key, at: numbers.map { .number($0) })
     }
+    let all: [UInt64] = Array(numbers)
+    // Each entry of a quiet account costs a block of the log, so two threads share a page.
+    let half: Int = (8...Self.shortLookupCountMax).contains(all.count) ? all.count / 2 : 0
+    async let first = records(all[..<half], in: made)
+    let second = await records(all[half...], in: made)
+    let found: [EntryRecord] = try await first.get() + second.get()
     var stepped: [NamedEntry?] = found.map { _ in nil }
     if found.contains(where: { $0.entry.step != nil }) {
-      stepped = try await withLedger(isLong: true) { ledger in found.map { ledger.named($0.entry) }
+      stepped = try await withLedger(isLong: found.count > Self.shortLookupCountMax) { ledger in
+        found.map { ledger.named($0.entry) }
       }
     }
     return zip(found, stepped).map { found, stepped in
@@ -211,6 +206,27 @@ extension NodeResources {
         ?? NamedEntry(found.entry, sender: accounts.first ?? key, receiver: accounts.last ?? key)
       return LoggedEntry(named: named, logged: found.record.logged, moment: found.record.moment)
     }
+  }
+
+  private typealias EntryRecord = (
+    entry: Entry, record: (logged: LoggedOperation, moment: PaymentMoment)
+  )
+
+  private func records(_ numbers: ArraySlice<UInt64>, in made: AccountHistory?) async -> Result<
+    [EntryRecord], HTTPProblem
+  > {
+    guard !numbers.isEmpty else { return .success([]) }
+    do {
+      let found: [EntryRecord] = try await readFiles(isLong: true) { reader in
+        var history: AccountHistory? = made
+        return try numbers.reversed().map { number in
+          guard let entry = try history?.lastEntry(by: .number(number)), entry.number == number
+          else { throw DerivedFileProblem.damaged }
+          return (entry, try reader.operation(at: entry.sequence))
+        }
+      }
+      return .success(found.reversed())
+    } catch { return .failure(error) }
   }
 
   /// The numbers of the entries that may be on a page, among the first `count`.

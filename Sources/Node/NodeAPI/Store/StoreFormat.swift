@@ -93,6 +93,8 @@ enum StoreFormat {
     CREATE VIRTUAL TABLE terms
     USING fts5(words, content='', detail=none, columnsize=0, tokenize=ascii)
     """,
+    // More terms in memory mean fewer merges. The default is 1 MiB.
+    "INSERT INTO terms (terms, rank) VALUES ('hashsize', 8388608)",
     // The accounts that have ever had a pair of metadata, by its hash.
     """
     CREATE TABLE labels (pair INTEGER, name BLOB, decimals INTEGER, code BLOB,

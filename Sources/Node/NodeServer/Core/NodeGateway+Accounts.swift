@@ -37,7 +37,8 @@ extension NodeGateway: AccountResource {
     isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
   ) async throws(ReadProblem) -> Value {
     let work: @Sendable () throws -> Value = { [environment] in
-      var reader = OperationReader { try environment.reader.part(containing: $0) }
+      lazy var decoder: BlockDecoder = BlockDecoder()
+      var reader = OperationReader { try environment.reader.part(containing: $0, with: decoder) }
       return try body(&reader)
     }
     func read() async throws -> Value {
