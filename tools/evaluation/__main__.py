@@ -35,7 +35,6 @@ SECTIONS: dict[str, Callable[[Lab], list[Table]]] = {
     "Dates": readers.dates,
     "Search": readers.search,
     "The feed": readers.feed,
-    "Beside other work": readers.beside,
     "Audits": readers.audits,
 }
 ANCHORS = {heading.lower().replace(" ", "-"): heading for heading in SECTIONS}

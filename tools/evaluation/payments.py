@@ -52,18 +52,17 @@ def single_payments(lab: Lab) -> list[Table]:
 
 def sizes(lab: Lab) -> dict[str, list[Row]]:
     counts = [1, 16, 256, 8192]
+    send = partial(lab.batches, "--form", "ndjson", "--events")
     return lab.in_turn(
         {
-            "syncpay": lambda: [lab.batches("--events", n)[0] | {"size": n} for n in counts],
+            "syncpay": lambda: [send(n)[0] | {"size": n} for n in counts],
             "PostgreSQL": partial(on_postgres, lab, [(1, count) for count in counts]),
         }
     )
 
 
 def forms(lab: Lab) -> dict[str, list[Row]]:
-    options = [
-        "--form ndjson", "--form operations", "--clients 4", "--singles 16", "--load compact",
-    ]  # fmt: skip
+    options = ["--form operations", "--form ndjson --wide", "--form ndjson --singles 16"]
     return lab.in_turn({option: partial(lab.batches, *option.split()) for option in options})
 
 

@@ -1,4 +1,4 @@
-"""The sections on accounts, the feed, work beside payments, and audits."""
+"""The sections on accounts, dates, search, the feed and audits."""
 
 from .lab import Lab, Row
 from .page import Table
@@ -27,16 +27,11 @@ def accounts(lab: Lab) -> list[Table]:
 
 
 def dates(lab: Lab) -> list[Table]:
-    cases = [(size, 10_000, more) for more in ([], ["--undated"]) for size in (1, 10)]
-    cases.append((1, 1_000_000, []))
     rows = [
-        row | {"case": f"{millions} million{', undated' * len(more)}", "accounts": count}
-        for millions, count, more in cases
-        for row in lab.whole(
-            "dates", "--operations", millions * 10**6, "--accounts", count, *more,
-            "--set", "search.enabled=false",
-        )
-    ]  # fmt: skip
+        row | {"case": "1 million", "accounts": count}
+        for count in (10_000, 1_000_000)
+        for row in lab.whole("dates", "--operations", 10**6, "--accounts", count)
+    ]
     return [
         columns(
             rows, case="payments", accounts="accounts", busy_balance_ms="busy account on a day",
@@ -69,27 +64,6 @@ def search(lab: Lab) -> list[Table]:
 
 def feed(lab: Lab) -> list[Table]:
     return [columns(lab.whole("feed", "--rounds", 1), figure="figure", median="value")]
-
-
-def beside(lab: Lab) -> list[Table]:
-    works = {
-        "balances": "4 list 300,000 balances, 10,000 in a page",
-        "search": "8 search for the payments of an unknown account",
-        "entries": "6 read pages of entries",
-        "repeats": "16 send old payments again",
-        "batches": "4 send old batches of 2,048 payments again",
-    }
-    rows = [
-        row | {"work": works[row["work"]]}
-        for name in ("reads", "history")
-        for row in lab.whole(name, "--pairs", 3, "--seconds", 1)
-    ]
-    return [
-        columns(
-            rows, work="other clients", alone_p99_ms="p99 alone, ms",
-            beside_p99_ms="beside them, ms", ratio="ratio",
-        )
-    ]  # fmt: skip
 
 
 def reports(lab: Lab) -> list[Row]:
