@@ -245,6 +245,16 @@ enum Rules {
 
   // MARK: - Names and words
 
+  /// The formatter does not check comments and literals.
+  static let columnCountMax = 100
+
+  static func wideLines(_ file: SourceFile) -> [String] {
+    file.lines.enumerated().compactMap { number, line in
+      line.count > columnCountMax
+        ? "\(file.place(number + 1)): \(line.count) columns; wrap it" : nil
+    }
+  }
+
   static let folderFileCountMax = 30
 
   /// Folders with too many files, and files whose name says nothing but that there is more.

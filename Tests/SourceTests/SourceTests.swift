@@ -78,6 +78,8 @@ import Testing
     expectNone(files.flatMap(Rules.longFile))
   }
 
+  @Test func `lines have at most 100 columns`() { expectNone(files.flatMap(Rules.wideLines)) }
+
   @Test func `folders have at most 30 files, and files are named after their content`() {
     expectNone(Rules.folders(SourceTree.paths))
   }
@@ -193,7 +195,8 @@ import Testing
     #expect(Rules.longFile(file("a()\nb()\nc()\n")).isEmpty)
   }
 
-  @Test func `a full folder is found`() {
+  @Test func `a wide line and a full folder are found`() {
+    #expect(Rules.wideLines(file("// " + String(repeating: "a", count: 98))).count == 1)
     let paths = (0...30).map { "Sources/Core/Raft/A\($0).swift" }
     #expect(Rules.folders(paths).count == 1 && Rules.folders(Array(paths.dropLast())).isEmpty)
     #expect(Rules.folders(["Sources/Core/Raft/A+More.swift"]).count == 1)
