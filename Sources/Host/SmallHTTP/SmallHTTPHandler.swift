@@ -25,7 +25,15 @@ package final class SmallHTTPHandler: ChannelInboundHandler {
     case .body(let bytes):
       body?.append(contentsOf: bytes.readableBytesView)
       if body?.count ?? 0 > bodyByteCountMax { body = nil }
-    case .end: if let request { respond(to: request, context) }
+    case .end: if let request = request.take() { respond(to: request, context) }
+    }
+    // A server that reads bodies refuses a long one at once, and drops its rest.
+    let announced: Int = request?.headers.first(name: "Content-Length").flatMap { Int($0) } ?? 0
+    if bodyByteCountMax > 0, body == nil || announced > bodyByteCountMax,
+      let request = request.take()
+    {
+      body = nil
+      respond(to: request, context)
     }
   }
 
