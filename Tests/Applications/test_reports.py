@@ -16,6 +16,7 @@ from conftest import (
     events,
     eventually,
     every_type,
+    flip,
     group,
     operate,
     payment,
@@ -161,6 +162,18 @@ def test_a_look_up_gives_the_amount_of_a_sweep_and_of_an_expiry(log):
     sweeps = [one for one in log.events if "balancing" in one]
     for event in *sweeps[:5], log.events[-1]:
         assert_rows(log, [event], "find", f"--sequence={event['event']['sequence']}")
+
+
+def test_a_look_up_says_that_its_replay_failed(start):
+    cluster = start(1, "segment.bytes_max=65536")
+    cluster.fill(5)
+    operate(cluster.http(), [payment("ann", "bob", type="hold", timeout_seconds=1)])
+    cluster.back_up()
+    backup = cluster.directory / "backup"
+    flip(min(backup.glob("log/*.lz4")))
+    for format in "table", "json", "csv":
+        words = "find", backup, "--account=ann", f"--format={format}"
+        assert "expiries may be missing" in run(f"{BIN}/syncpay-audit", *words, status=2)
 
 
 def test_a_look_up_of_an_account_has_its_expiries(log):

@@ -61,7 +61,7 @@ extension AgreedLog {
       while let event = events.next(in: records, of: ledger) {
         let row = reader.row(of: event, in: records, ledger)
         if event.record.kind == .expiry, let place = base.place(header.index),
-          row.steps.contains(where: { $0.sender.name == account || $0.receiver.name == account })
+          let account, row.steps.contains(where: { $0.concerns(account) })
         {
           found.append(
             FoundEvent(
@@ -89,7 +89,7 @@ extension SegmentSearch {
     if found.contains(where: \.canExpire) { return name }
     guard lacksOlder else { return nil }
     var search: SegmentSearch = self
-    return (try? search.find(.expiry(from: last.sequence), limit: 1))?.isEmpty == false ? name : nil
+    return (try? search.find(.expiry(from: last.sequence), limit: 1))?.isEmpty == true ? nil : name
   }
 }
 

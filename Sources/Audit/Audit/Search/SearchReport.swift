@@ -14,6 +14,8 @@ package struct SearchReport: Sendable {
   package let hasMore: Bool
   /// Why nothing was found, as a sentence; nil if something was found.
   package let absence: String?
+  /// Why a replay failed that the result needed; nil if there was none.
+  private var replayError: AuditError?
   private let limit: Int
   /// Number of bytes read from the log's files.
   package let byteCount: UInt64
@@ -41,13 +43,12 @@ package struct SearchReport: Sendable {
     let expiring: [UInt8]? = search.accountWithExpiries(
       subject, found, lacksOlder: newestFirst && found.count > limit)
     // A look-up also works in a part of a log, which cannot be replayed and has no outcomes.
-    if expiring != nil || found.prefix(limit).contains(where: \.needsReplay),
-      let replayed = try? AgreedLog([path], in: counted, isInUse: isInUse)
-        .replayed(found, addingExpiriesOf: expiring, isCut: !newestFirst && found.count > limit)
-    {
-      found = replayed.sorted {
-        newestFirst ? $0.sequence > $1.sequence : $0.sequence < $1.sequence
-      }
+    if expiring != nil || found.prefix(limit).contains(where: \.needsReplay) {
+      do throws(AuditError) {
+        found = try AgreedLog([path], in: counted, isInUse: isInUse)
+          .replayed(found, addingExpiriesOf: expiring, isCut: !newestFirst && found.count > limit)
+          .sorted { newestFirst ? $0.sequence > $1.sequence : $0.sequence < $1.sequence }
+      } catch { replayError = error }
     }
     let events = Array(found.prefix(limit))
     self.events = events
@@ -93,7 +94,16 @@ package struct SearchReport: Sendable {
 
   /// Whether a missing result may be in a batch that cannot be read.
   package var isIncomplete: Bool {
-    events.isEmpty && (statement == nil || statement?.pending?.unreadFrom != nil)
+    // A log without its first segments is a valid input. The warning says what it cannot show.
+    if let replayError, replayError.status != .cut { return true }
+    return events.isEmpty && (statement == nil || statement?.pending?.unreadFrom != nil)
+  }
+
+  private var warning: String? {
+    replayError.map {
+      "The log could not be replayed, so expiries may be missing, and a balancing operation "
+        + "shows its limit instead of its amount. \($0)"
+    }
   }
 
   /// Writes the report.
@@ -127,8 +137,10 @@ package struct SearchReport: Sendable {
           "unsealed_segments": unsealedCount,
           "bytes_read": byteCount,
         ]
-        try writer.line(found + (statement?.json ?? [:]) + ["provenance": provenance])
+        let warned: JSONMembers = warning == nil ? found : found + ["warning": warning]
+        try writer.line(warned + (statement?.json ?? [:]) + ["provenance": provenance])
       } else {
+        if let warning { try writer.line(warning) }
         if let absence { try writer.line(absence) }
         if hasMore { try writer.line("Stopped at --limit \(limit): there are more events.") }
         let unsealed =
