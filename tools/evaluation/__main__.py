@@ -72,9 +72,17 @@ def headlines(lab: Lab) -> Table:
             [f"{work}, a second", figure(mine["rate"]), f"PostgreSQL {figure(other['rate'])}"]
             for work, mine, other in zip(checkouts.WORKS, own, peer, strict=True)
         ),
-        ["single payments a second, 64 clients", many["syncpay"], f"{others(many)} ({even})"],
+        [
+            "single payments a second with `POST /payment`, 64 clients",
+            many["syncpay"],
+            f"{others(many)} ({even})",
+        ],
         ["the same with one client", one["syncpay"], others(one)],
-        ["from a killed leader to the next payment, median", f"{gap} ms", f"etcd {peer_gap} ms"],
+        [
+            "from a killed leader to the next payment (short ids and names), median",
+            f"{gap} ms",
+            f"etcd {peer_gap} ms",
+        ],
     ]
     return Table(["", "syncpay", "others"], rows)
 
