@@ -126,10 +126,11 @@ def present(fields, **readers): return {name: read(fields) for name, read in rea
 def open_account(f): return currency(f) | {"account": string(f), "floor": floor(f), "ceiling": ceiling(f), "metadata": metadata(f)}
 def change_account(f):
     return currency(f) | {"account": string(f)} | present(f, floor=floor, ceiling=ceiling, state=lambda f: [
-        "open", "frozen", "closed"][f.number("B")], metadata=metadata, expected_version=Fields.varint)
+        "open", "frozen", "closed", "receive_only"][f.number("B")], metadata=metadata, expected_version=Fields.varint)
+def force(is_forced): return {"force": True} if is_forced else {}
 def detailed_payment(f):
     event = {**currency(f), "sender": string(f), "receiver": string(f), "minor_units": f.varint(),
-             "balancing": [None, "sender", "receiver", "both"][f.number("B")], "all": f.number("B") == 1}
+             "balancing": [None, "sender", "receiver", "both", None][mark := f.number("B")], "all": f.number("B") == 1} | force(mark == 4)
     return event | present(f, reference=string) | {"metadata": metadata(f)}
 def member(mark): return {"member": mark - 1} if mark else {}
 def original(f, name):
@@ -146,9 +147,11 @@ def zone(f): return {"zone": string(f), "offset": f.signed(), "changes": [[f.var
 def expiry(f): return {"stamp": f.stamp(), "hold_sequence": (hold := f.varint()) >> 7} | member(hold & 127)
 OPERATIONS = {4: ("open_account", open_account), 12: ("change_account", change_account), 13: ("define_currency", currency),
               14: ("payment", detailed_payment), 15: ("hold", lambda f: detailed_payment(f) | {"timeout_seconds": f.varint()}),
-              16: ("capture", lambda f: original(f, "hold") | present(f, amount=decimal) | {"final": f.number("B") == 1}),
+              16: ("capture", lambda f: original(f, "hold") | present(f, amount=decimal) | {"final": (flags := f.number("B")) & 1 == 1} | force(flags & 2)),
+              24: ("adjust_hold", lambda f: original(f, "hold") | present(f, amount=decimal) | {"timeout_seconds": f.varint()}),
               17: ("void", lambda f: original(f, "hold")),
-              18: ("refund", lambda f: original(f, "payment") | present(f, amount=decimal, reference=string)), 19: ("group", group),
+              18: ("refund", lambda f: original(f, "payment") | force((flags := f.number("B")) & 2) | ({"amount": decimal(f)} if flags & 1 else {})
+                   | present(f, reference=string)), 19: ("group", group),
               23: ("close_period", lambda f: {"through": day(f)} | zone(f) | ({"unchanged_since": f.varint()} if f.at < len(f.data) else {}))}
 KINDS = {1: ("payment", payment), 2: ("clock_report", clock_report), 3: ("beacon", lambda f: {"stamp": f.stamp()}),
          5: ("members", membership), 6: ("policy", lambda f: {"stamp": f.stamp(), "key": f.number("H"), "value": f.signed()}),

@@ -313,7 +313,7 @@ def outcome(record, sequence, text):
     """Verifies a receipt's outcome (OutcomeTree.md). Returns its code and a line for each step."""
     body, signatures = note(text)
     heads = [line.split(" ") for line in body.split("\n")[3:] if line.startswith("outcomes ")]
-    if not heads or record[3] not in (1, 4, *range(12, 20), 23):
+    if not heads or record[3] not in (1, 4, *range(12, 20), 23, 24):
         return None, []
     size, root = int(heads[0][1]), base64.b64decode(heads[0][2], validate=True)
     parts = [raw for name, mark, raw in signatures if (name, mark) == ("syncpay/outcome", b"out1")]
@@ -342,8 +342,8 @@ def outcome(record, sequence, text):
         decimals = rest.read(1)[0]
         code = rest.read(rest.read(1)[0]) if head[0] & 128 else rest.read(3)[::-1]
         names = [rest.read(*struct.unpack("<H", rest.read(2))).decode() for _ in range(2)]
-        name = ("payment", "hold", "capture", "void", "expiry", "refund")[kind]
-        amount = decimal.Decimal(f"{moved if kind in (0, 2, 5) else abs(held)}E-{decimals}")
+        name = ("payment", "hold", "capture", "void", "expiry", "refund", "adjust_hold")[kind]
+        amount = decimal.Decimal(f"{moved if kind in (0, 2, 5, 6) else abs(held)}E-{decimals}")
         steps.append(f"{name} of {amount:f} {code.decode()} from {names[0]!r} to {names[1]!r}")
     return statement[0], steps
 

@@ -103,11 +103,7 @@ def described(value, path=""):
 
 
 # Patterns of a release, and later ones that match all that they do.
-TYPES = "(open_account|change_account|define_currency|"
-TYPES += "payment|hold|capture|void|refund|group|expiry)"
-LATER_TYPES = TYPES.replace("group", "group|close_period")
 WIDER = {
-    f"^{TYPES}(,{TYPES})*$": f"^{LATER_TYPES}(,{LATER_TYPES})*$",
     "^[A-Z]{3}$": "^[A-Z][A-Z0-9_]{1,14}$",
     r"^[0-9]{1,19}(\.[0-9]{1,4})?$": r"^[0-9]{1,31}(\.[0-9]{1,18})?$",
     r"^-?[0-9]{1,19}(\.[0-9]{1,4})?$": r"^-?[0-9]{1,31}(\.[0-9]{1,18})?$",
@@ -125,7 +121,11 @@ def breaks(old, new):
             other > value if limit == "max" else other < value for other in later
         )
         if path.endswith("/pattern"):
-            is_wider = later == [WIDER.get(value)]
+            is_wider = later == [WIDER.get(value)] or value in [
+                other.replace(new_types, "")
+                for other in later
+                for new_types in ("|adjust_hold", "|close_period|adjust_hold")
+            ]
         elif path.endswith("/exclusiveMinimum"):
             is_wider = (path.replace("exclusiveMinimum", "minimum"), value) in after
         if not is_wider:

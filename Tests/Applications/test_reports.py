@@ -43,6 +43,9 @@ def random_operations(rng):
             payment(name, other, amount, type="hold", balancing="sender", reference="h"),
             {"type": "capture", "amount": rng.choice(["1", "99", None]), "final": False, **hold},
             {"type": "void", **hold},
+            {"type": "adjust_hold", "amount": amount, **hold},
+            {"type": "adjust_hold", "timeout_seconds": 1, **hold},
+            {"type": "capture", "amount": amount, "force": True, **hold},
             {"type": "refund", "amount": rng.choice(["1", "99", None]), **paid},
             {"type": "change_account", "account": name, "floor": f"-{amount}0"},
             *[{"type": "check", "account": name, "balance_min": "-999"}] * bool(position),
@@ -148,7 +151,12 @@ def test_the_timeline_has_every_row_under_every_filter(log, shows_all):
 
 
 def test_a_search_finds_what_the_node_finds(log):
-    for name, value in ("from", "2020-01-01"), ("status", "rejected"), ("reference", "h"):
+    for name, value in (
+        ("from", "2020-01-01"),
+        ("status", "rejected"),
+        ("type", "adjust_hold"),
+        ("reference", "h"),
+    ):
         expected, query = [], {name: value, "order": "asc"}
         while query.get("cursor", "") is not None:
             page = log.http().get("/v1/operations", params=query).json()

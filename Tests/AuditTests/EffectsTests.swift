@@ -164,7 +164,8 @@ private func pay(_ sender: String, _ receiver: String, _ amount: Int) throws -> 
         case 5: RandomOperations.conditional(payment, using: &random)
         default: RandomOperations.referring(to: earlier.suffix(20), payment, using: &random)
         }
-      var operation = ClientOperation(id: payment.id, content)
+      var operation = ClientOperation(
+        id: payment.id, RandomOperations.forCards(content, payment, using: &random))
       if number % 5 == 0 {
         operation = RandomOperations.dated(
           operation, today: Day(at: time), zones: [.utc], using: &random)

@@ -224,7 +224,7 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     }
     // Tests/Applications/test_reports.py has rows with these.
     let ofOperations: Set = [
-      "hold", "member", "operation_type", "original_member", "payment", "value_date",
+      "force", "hold", "member", "operation_type", "original_member", "payment", "value_date",
     ]
     #expect(timeline == ofOperations.union(["provenance.made_at"]))
     let id = try #require(SearchSubject(id: "with-reference"))
@@ -235,7 +235,7 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
         ).write(.json, to: $0)
       }
     }
-    #expect(find == ["provenance.made_at"])
+    #expect(find == ["warning", "provenance.made_at"])
     let journal = try openLog([cluster.data(1) + "/journal"])
     let measurements = try check(page, ["measurements"]) {
       try journal.writeMeasurements(.json, to: $0, showsProvenance: true)

@@ -221,3 +221,23 @@ def test_the_books_open_down_to_entries_and_are_closed(start, page):
     with page.expect_download() as download:
         click(page, "Download")
     assert "<td>first" in download.value.path().read_text()
+
+
+def test_an_order_has_its_raise_and_its_late_clearing(start, page):
+    url = start(1).urls[0]
+    post(url, "/v1/holds", "stay", sender="ann", receiver="hotel", amount="100")
+    visit(page, url, "operation", id="stay")
+    click(page, "Adjust…")
+    run("sh", "-c", confirm(page, amount="140", timeout_seconds="600"), env={"PATH": f"{BIN}:/bin"})
+    visit(page, url, "account", name="ann")
+    click(page, "Block spending…")
+    assert "accounts block" in confirm(page)
+    assert get(url, "/v1/accounts/ann").json()["state"] == "receive_only"
+    post(url, "/v1/holds/stay/capture", "room", amount="130")
+    post(url, "/v1/holds/stay/capture", "minibar", amount="25", force=True)
+    visit(page, url, "order", id="stay")
+    story = "adjust hold.*new total.*140.00.*released the other 10.00130.00.*forced25.00"
+    expect(card(page, "What happened")).to_contain_text(re.compile(story))
+    expect(page.locator(".figures")).to_contain_text("Reserved140.00 USDCaptured155.00")
+    visit(page, url, "operations", force="true")
+    expect(page.locator(".operations > li")).to_have_count(1)

@@ -49,6 +49,8 @@ def test_offline_every_type_verifies_and_no_change_does(start, page):
     made = pay(url, None, amount=5, currency="JPY")["transaction_id"]
     post(url, "/v1/accounts", "open", account="zoë", currency="KWD")
     post(url, "/v1/holds", "hold", sender="ann", receiver="shop", amount="0.07")
+    post(url, "/v1/holds/hold/adjust", "lower", amount="0.05")
+    pay(url, "forced", force=True)
     post(url, "/v1/holds/hold/capture", "capture")
     pay(url, "sweep", sender="shop", amount="9", balancing="sender")
     post(url, "/v1/currencies", "token", currency="WETH", decimals=18)
@@ -64,6 +66,8 @@ def test_offline_every_type_verifies_and_no_change_does(start, page):
         made: "paymentAmount5 JPY",
         "open": "open_accountCurrencyKWDAccountzoë",
         "hold": "holdAmount0.07 USDFromannToshop",
+        "lower": "adjust_holdOfholdAppliedadjust_hold of 0.05 USD",
+        "forced": "paymentAmount10.00 USD, forced",
         "capture": "captureOfhold",
         "wide": f"holdAmount{wide} WETHFromannToshopAppliedhold of {wide} WETH from ann",
         "wide-void": f"voidOfwideAppliedvoid of {wide} WETH",

@@ -8,6 +8,7 @@ private enum GuidePage: String, CaseIterable {
   case readme = "README.md"
   case start = "Sources/Manual/Guides/Start.md"
   case marketplace = "Sources/Manual/Guides/Marketplace.md"
+  case cards = "Sources/Manual/Guides/Cards.md"
   case recipes = "Sources/Manual/Guides/Recipes.md"
   case monthEnd = "Sources/Manual/Guides/MonthEnd.md"
   case security = "Sources/Manual/Guides/Security.md"

@@ -24,6 +24,20 @@ import Testing
     "'type':'capture','hold':'\(id)'\(rest)"
   }
 
+  private static func adjust(_ id: Int, _ amount: String) -> String {
+    "'type':'adjust_hold','hold':'\(id)','amount':'\(amount)'"
+  }
+
+  private static func extend(_ id: Int, _ seconds: Int) -> String {
+    "'type':'adjust_hold','hold':'\(id)','timeout_seconds':\(seconds)"
+  }
+
+  private static let force = ",'force':true"
+
+  private static func clear(_ id: Int, _ amount: String, _ rest: String = "") -> String {
+    capture(id, ",'amount':'\(amount)'\(force)\(rest)")
+  }
+
   private static func void(_ id: Int, _ rest: String = "") -> String {
     "'type':'void','hold':'\(id)'\(rest)"
   }
@@ -69,6 +83,45 @@ import Testing
       (capture(5, ",'amount':10,'final':false"), .applied, 21, 1), (void(5), .applied, 21, 21),
       (group(pay("ab", "22"), pay("ba", "22")), .insufficientFunds, 21, 21),
       (group(pay("ba", "22"), pay("ab", "43"), pay("ba", "1")), .applied, 1, 1),
+    ],
+    "adjustments": [
+      (hold("ab", "60"), .applied, 100, 40), (adjust(2, "101"), .insufficientFunds, 100, 40),
+      (adjust(2, "100"), .applied, 100, 0), (adjust(4, "9"), .holdUnknown, 100, 0),
+      (capture(2, ",'amount':10,'final':false"), .applied, 90, 0),
+      (adjust(2, "10"), .belowCaptured, 90, 0), (adjust(2, "1.001"), .amountTooPrecise, 90, 0),
+      (set("b", "'state':'frozen','ceiling':40"), .applied, 90, 0),
+      (adjust(2, "30"), .applied, 90, 70), (extend(2, 9), .applied, 90, 70),
+      (adjust(2, "31"), .accountFrozen, 90, 70), (set("b", "'state':'open'"), .applied, 90, 70),
+      (adjust(2, "41"), .aboveCeiling, 90, 70),
+      (group(adjust(2, "40"), capture(2)), .applied, 60, 60),
+      (extend(2, 9), .holdCaptured, 60, 60), (hold("cd", "1"), .applied, 60, 60),
+      (adjust(17, "92233720368547758.08"), .balanceOverflow, 60, 60),
+      (adjust(17, "92233720368547758.07"), .applied, 60, 60), (capture(17), .applied, 60, 60),
+      (clear(17, "0.01"), .balanceOverflow, 60, 60),
+    ],
+    "forced postings": [
+      (hold("ab", "60"), .applied, 100, 40), (set("a", "'state':'frozen'"), .applied, 100, 40),
+      (set("b", "'ceiling':0"), .applied, 100, 40),
+      (clear(2, "10", ",'final':false"), .applied, 90, 40),
+      (clear(2, "95", ",'final':false"), .applied, -5, -5),
+      (capture(2, force), .holdCaptured, -5, -5),
+      (clear(2, "5"), .applied, -10, -10), (pay("ab", "1", force), .applied, -11, -11),
+      (refund(6), .accountFrozen, -11, -11), (refund(6, force), .applied, 84, 84),
+      (refund(6, force), .aboveRefundable, 84, 84), (refund(9, force), .applied, 85, 85),
+      (group(hold("ca", "1")), .accountFrozen, 85, 85), (hold("cd", "1"), .applied, 85, 85),
+      (void(15), .applied, 85, 85), (set("d", "'state':'closed'"), .applied, 85, 85),
+      (clear(15, "1"), .accountClosed, 85, 85), (pay("ad", "1", force), .accountClosed, 85, 85),
+    ],
+    "blocked spending": [
+      (hold("ab", "60"), .applied, 100, 40),
+      (set("a", "'state':'receive_only'"), .applied, 100, 40),
+      (pay("ab", "1"), .accountFrozen, 100, 40), (hold("ab", "1"), .accountFrozen, 100, 40),
+      (adjust(2, "61"), .accountFrozen, 100, 40),
+      (refund(0, ",'amount':1"), .accountFrozen, 100, 40),
+      (pay("za", "5"), .applied, 105, 45), (adjust(2, "50"), .applied, 105, 55),
+      (capture(2, ",'amount':10,'final':false"), .applied, 95, 55), (void(2), .applied, 95, 95),
+      (refund(10), .applied, 105, 105), (clear(2, "70"), .applied, 35, 35),
+      (void(2), .holdVoided, 35, 35),
     ],
     "states": [
       (hold("ab", "60"), .applied, 100, 40), (set("b", "'state':'closed'"), .holdsOpen, 100, 40),
@@ -248,6 +301,32 @@ import Testing
     let counts = pair.ledger.holdCounts
     #expect(pair.model.events.last?.code == .holdExpired)
     #expect(counts.openCount == 0 && counts.endedCounts == [.expired: 1])
+  }
+
+  @Test(arguments: [false, true])
+  func `a new timeout replaces the queued one`(reloads: Bool) throws {
+    var pair = try pair()
+    let id = StepID(EventSequence(3), member: nil)
+    func deadline(after request: String) throws -> Int64? {
+      try pair.apply(try bytes([request], from: pair.model.events.count))
+      if reloads { pair.ledger = try LedgerState(pieces: pair.ledger.image().pieces()) }
+      let (due, next) = (pair.ledger.dueHolds(by: .max, limit: 9), pair.ledger.nextDeadline)
+      #expect(due == (next == nil ? [] : [id]))
+      let now = pair.now.latestNanoseconds
+      return next.map { ($0 - now) / 1_000_000_000 }
+    }
+    #expect(try deadline(after: Self.hold("ab", "5", ",'timeout_seconds':10")) == 10)
+    #expect(try [50, 5, 50].map { try deadline(after: Self.extend(2, $0)) } == [50, 5, 50])
+    pair.now.reading.rawNanoseconds += 20_000_000_000
+    var proposed = ByteWriter()
+    HoldExpiry(stamp: pair.now, hold: id).encode(into: &proposed)
+    try pair.apply(proposed.bytes)
+    #expect(try deadline(after: Self.adjust(2, "6")) == 30)
+    pair.now.reading.status = .unsynchronized
+    #expect(try deadline(after: Self.extend(2, 7)) == nil)
+    pair.now.reading.status = .synchronized
+    #expect(try deadline(after: Self.adjust(2, "4")) == 7)
+    #expect(try deadline(after: Self.clear(2, "9")) == nil)
   }
 
   @Test func `the rule of the cluster bounds the open holds`() throws {

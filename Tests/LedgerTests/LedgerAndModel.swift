@@ -98,6 +98,7 @@ struct LedgerAndModel: ~Copyable {
     for (id, step) in model.steps {
       let facts = try archive.facts(of: id.sequence).first { $0.id == id }
       try #require(Int128(facts?.usedUnits ?? 0) == step.used, "seed \(seed), \(id.sequence)")
+      try #require(facts?.minorUnits ?? step.amount == step.amount, "seed \(seed), \(id.sequence)")
       try #require(facts?.state ?? .open == step.state, "seed \(seed), \(id.sequence)")
     }
     let movements = model.events.flatMap(\.lines).count { $0.type.movesMoney }
@@ -191,6 +192,10 @@ struct RandomBatches {
     if widens, refers, roll % 10 == 3 {
       operation = ClientOperation(
         id: payment.id, RandomOperations.conditional(payment, using: &random))
+    }
+    if refers {
+      var own = SeededGenerator(seed: count)
+      operation.content = RandomOperations.forCards(operation.content, payment, using: &own)
     }
     if let today, roll % 3 == 1 {
       operation = RandomOperations.dated(

@@ -100,7 +100,7 @@ func operation(
   /// The outcomes that need a hold or a refund.
   private static let referringCodes: Set<OutcomeCode> = [
     .holdUnknown, .holdCaptured, .holdVoided, .holdExpired, .amountTooPrecise, .aboveHold,
-    .paymentUnknown, .aboveRefundable, .holdsFull, .holdsOpen,
+    .paymentUnknown, .aboveRefundable, .holdsFull, .holdsOpen, .belowCaptured,
   ]
 
   @Test(arguments: [1, 2, 3] as [UInt64])
@@ -115,9 +115,9 @@ func operation(
       try pair.apply(try batches.next() + pair.passTime(using: &batches.random))
     }
     try pair.compare()
-    // The tables of `HoldTests` have these three.
+    // The tables of `HoldTests` have these.
     let missing = Self.referringCodes.subtracting(pair.model.events.map(\.code))
-    #expect(missing.isSubset(of: [.holdsFull, .holdsOpen, .amountTooPrecise]))
+    #expect(missing.isSubset(of: [.holdsFull, .holdsOpen, .amountTooPrecise, .belowCaptured]))
   }
 
   @Test func `the model finds a fast loop that ignores ceilings`() throws {

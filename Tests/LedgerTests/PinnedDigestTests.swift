@@ -66,6 +66,7 @@ import Testing
     let missing = Set(OutcomeCode.allCases).subtracting(outcomes.map(\.code))
     let later: Set<OutcomeCode> = [
       .checkFailed, .currenciesFull, .periodClosed, .periodNotOver, .zoneDiffers, .periodChanged,
+      .belowCaptured,
     ]
     #expect(missing == later.union([.balanceOverflow, .accountsFull]))
     #expect(ledger.oldTransactionCount > 0 || !pin.evicts)

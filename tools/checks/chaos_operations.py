@@ -29,7 +29,7 @@ class StoryError(Exception):
 class Customer:
     """One client. `address` draws the host and the port of a node.
 
-    `mints`: it also uses what needs feature level 6.
+    `mints`: it also uses what needs feature levels 6 and 7.
     """
 
     def __init__(
@@ -142,6 +142,28 @@ class Customer:
             back = self.make({"type": "refund", "payment": original, "metadata": {"why": "test"}})
             self.note(back, sender, receiver, amount)
 
+    def use_card(self) -> None:
+        """Raises a hold, blocks the wallet, clears more than was held, and refunds all."""
+        top_up = self.make(payment("bank", self.wallet, 9))
+        self.note(top_up, "bank", self.wallet, 9)
+        hold = self.make(payment(self.wallet, self.shop, 5) | {"type": "hold"})
+        adjust = {"type": "adjust_hold", "hold": hold}
+        state = {"type": "change_account", "account": self.wallet}
+        self.make(adjust | {"amount": 10}, "insufficient_funds")
+        self.make(adjust | {"amount": 8, "timeout_seconds": 86_400})
+        self.make(state | {"state": "receive_only"})
+        self.make(adjust | {"amount": 9}, "account_frozen")
+        self.make(adjust | {"amount": 7, "timeout_seconds": 1})
+        time.sleep(self.random.choice([0, 0, 0, 1.05]))
+        for amount in 12, 3:
+            sale = self.make({"type": "capture", "hold": hold, "amount": amount, "force": True})
+            self.note(sale, self.wallet, self.shop, amount)
+            back = self.make({"type": "refund", "payment": sale})
+            self.note(back, self.shop, self.wallet, amount)
+        back = self.make({"type": "refund", "payment": top_up, "force": True})
+        self.note(back, self.wallet, "bank", 9)
+        self.make(state | {"state": "open"})
+
     def close_day(self) -> None:
         """Dates a payment and its refund, and closes their day. Only one client may do this."""
         self.day += datetime.timedelta(days=1)
@@ -174,6 +196,7 @@ class Customer:
                 self.buy()
                 if self.mints:
                     self.mint()
+                    self.use_card()
                 if self.closes:
                     self.close_day()
             self.check_totals()

@@ -109,6 +109,29 @@ def a_duplicate_window_is_logged(cluster: Cluster) -> None:
     require(done.returncode == 0, f"policy set: {done}")
 
 
+def card_operations_are_refused(cluster: Cluster) -> None:
+    """No node logs an adjustment, a forced posting or a block that an old member does not know."""
+    commands = [
+        ["adjust", "absent", "--amount=1"],
+        ["pay", "--from=a", "--to=b", "--amount=1", "--force"],
+        ["accounts", "block", "absent"],
+    ]
+    for node in cluster.running() if cluster.old_level < 7 else []:
+        for words in commands:
+            done = cluster.ask_at(node, *words)
+            reason = f"has level {cluster.old_level}"
+            is_named = node.programs == cluster.old or reason in done.stderr
+            require(done.returncode != 0 and is_named, f"{words} at {node.name}: {done}")
+
+
+def card_operations_are_applied(cluster: Cluster) -> None:
+    """They work once all members have their level."""
+    customer = cluster.new_customer()
+    customer.open()
+    customer.use_card()
+    customer.check_totals()
+
+
 def every_type_is_applied(cluster: Cluster) -> None:
     """Accounts, currencies, holds, captures, voids, groups and refunds work under this leader."""
     if not cluster.customers:
@@ -167,6 +190,7 @@ WHILE_MIXED: list[Check] = [
     a_long_address_is_refused,
     an_account_is_refused,
     a_duplicate_window_is_refused,
+    card_operations_are_refused,
     every_type_is_applied,
     checkpoints_cover_no_outcomes,
     the_level_stays,
@@ -177,6 +201,7 @@ AFTER_FINALIZE: list[Check] = [
     an_old_node_cannot_join,
     a_long_address_is_logged,
     a_floor_holds,
+    card_operations_are_applied,
     a_duplicate_window_is_logged,
     checkpoints_cover_outcomes,
 ]

@@ -88,6 +88,7 @@ type Event struct {
 	Account         string  `json:"account,omitzero"`
 	Member          *int    `json:"member,omitzero"`
 	Field           string  `json:"field,omitzero"`
+	Force           bool    `json:"force,omitzero"`
 	Balancing       string  `json:"balancing,omitzero"`
 	TimeoutSeconds  int     `json:"timeout_seconds,omitzero"`
 	Final           *bool   `json:"final,omitzero"`

@@ -36,6 +36,7 @@ const (
 	CodePeriodNotOver            = "period_not_over"
 	CodeZoneDiffers              = "zone_differs"
 	CodePeriodChanged            = "period_changed"
+	CodeBelowCaptured            = "below_captured"
 )
 
 // The codes of a [RefusedError] that applications usually handle. There are more, which name an

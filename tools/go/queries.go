@@ -217,15 +217,21 @@ type Search struct {
 	Includes []string
 	// The first and the last value date that the client gave, both inclusive.
 	ValueDateFrom, ValueDateThrough string
+	// OnlyForced selects the operations with a forced posting.
+	OnlyForced bool
 }
 
 // Operations yields the logged operations that pass all filters, also rejected ones.
 func (c *Client) Operations(ctx context.Context, s Search) iter.Seq2[Event, error] {
+	force := ""
+	if s.OnlyForced {
+		force = "true"
+	}
 	return pages[Event](
 		ctx, c, "/v1/operations", s.Metadata, "reference", s.Reference, "account", s.Account,
 		"currency", s.Currency, "original", s.Original, "type", strings.Join(s.Types, ","),
 		"includes", strings.Join(s.Includes, ","), "value_date_from", s.ValueDateFrom,
-		"value_date_through", s.ValueDateThrough,
+		"value_date_through", s.ValueDateThrough, "force", force,
 		"status", s.Status, "from", timeText(s.From), "to", timeText(s.To), "order", order(s.OldestFirst),
 	)
 }

@@ -22,9 +22,9 @@ var rejections = strings.Fields(`transaction_id_reused balance_overflow same_acc
 	account_closed above_ceiling account_exists version_differs balance_not_zero currency_exists
 	hold_unknown hold_captured hold_voided hold_expired amount_too_precise above_hold payment_unknown
 	above_refundable holds_full holds_open check_failed currencies_full period_closed period_not_over
-	zone_differs period_changed`)
+	zone_differs period_changed below_captured`)
 
-var stepTypes = []string{"payment", "hold", "capture", "void", "expiry", "refund"}
+var stepTypes = []string{"payment", "hold", "capture", "void", "expiry", "refund", "adjust_hold"}
 
 // cursor reads fields one after the other. After the end it gives zeros.
 type cursor struct {
@@ -75,7 +75,7 @@ func (c *cursor) signed(count uint64) *big.Int {
 func (c *cursor) request() (id string, plain *Step) {
 	head := c.take(6)
 	kind, flags, clock := head[3], head[4], head[5]
-	if kind != 1 && kind != 4 && kind != 23 && (kind < 12 || kind > 19) {
+	if kind != 1 && kind != 4 && kind != 23 && kind != 24 && (kind < 12 || kind > 19) {
 		return "", nil
 	}
 	c.varint()

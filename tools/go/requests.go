@@ -22,6 +22,8 @@ type Payment struct {
 	Metadata  Metadata `json:"metadata,omitzero"`
 	// ValueDate is the day on which it is booked.
 	ValueDate string `json:"value_date,omitzero"`
+	// Force ignores floors, ceilings, and the states frozen and receive_only.
+	Force bool `json:"force,omitzero"`
 }
 
 // Hold reserves money.
@@ -47,6 +49,20 @@ type Capture struct {
 	Reference string   `json:"reference,omitzero"`
 	Metadata  Metadata `json:"metadata,omitzero"`
 	ValueDate string   `json:"value_date,omitzero"`
+	// Force lets it take more than remains, also from a frozen account or after the hold's end.
+	Force bool `json:"force,omitzero"`
+}
+
+// AdjustHold changes the amount or the timeout of an open hold.
+type AdjustHold struct {
+	Hold   string `json:"hold"`
+	Member *int   `json:"member,omitzero"`
+	// Amount is the new total, including what was captured.
+	Amount Amount `json:"amount,omitzero"`
+	// TimeoutSeconds counts from this operation.
+	TimeoutSeconds int      `json:"timeout_seconds,omitzero"`
+	Reference      string   `json:"reference,omitzero"`
+	Metadata       Metadata `json:"metadata,omitzero"`
 }
 
 // Void releases a hold.
@@ -66,6 +82,7 @@ type Refund struct {
 	Reference string   `json:"reference,omitzero"`
 	Metadata  Metadata `json:"metadata,omitzero"`
 	ValueDate string   `json:"value_date,omitzero"`
+	Force     bool     `json:"force,omitzero"`
 }
 
 // Check is a member of a group that rejects the group unless the account meets all that is given.
@@ -102,7 +119,7 @@ type ChangeAccount struct {
 	Currency string `json:"currency,omitzero"`
 	Floor    Amount `json:"floor,omitzero"`
 	Ceiling  Amount `json:"ceiling,omitzero"`
-	// State is "open", "frozen" or "closed".
+	// State is "open", "receive_only", "frozen" or "closed".
 	State           string   `json:"state,omitzero"`
 	Metadata        Metadata `json:"metadata,omitzero"`
 	ExpectedVersion *uint64  `json:"expected_version,omitzero"`
@@ -131,6 +148,7 @@ func (r CloseUnchangedPeriod) own() (string, Request) { return "close_period", r
 func (r Payment) own() (string, Request)        { return "payment", r }
 func (r Hold) own() (string, Request)           { return "hold", r }
 func (r Capture) own() (string, Request)        { return "capture", r }
+func (r AdjustHold) own() (string, Request)     { return "adjust_hold", r }
 func (r Void) own() (string, Request)           { return "void", r }
 func (r Refund) own() (string, Request)         { return "refund", r }
 func (r Check) own() (string, Request)          { return "check", r }

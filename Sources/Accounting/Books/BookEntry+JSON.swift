@@ -59,6 +59,7 @@ extension BookEntry: JSONRepresentable {
         json.string(cell)
       }
     }
+    json.member(isForced: isForced)
     json.member("value_date", valueDate?.description)
     json.member("date", date?.description)
   }

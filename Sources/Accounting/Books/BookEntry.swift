@@ -33,6 +33,7 @@ package struct BookEntry: Sendable {
   /// See `PaymentMoment.logTime`.
   var logTime: Int64 = .min
 
+  package var isForced: Bool = false
   /// The date that the client gave.
   package var valueDate: Day?
   /// Its day in the books, where a ``BookCalendar`` was asked.
@@ -58,7 +59,7 @@ package struct BookEntry: Sendable {
     (change, sums) = (entry.change, BookSums(entry.sums))
     time = (corrected, moment.earliest, moment.latest)
     logTime = moment.logTime
-    if let step = entry.step, step.heldChange != 0 {
+    if let step = entry.step, step.heldChange != 0 || step.type == .hold {
       let id = expired ?? StepID(entry.sequence, member: step.member)
       let content = operation?.content.members.dropFirst(step.member ?? 0).first
       let used = content?.references.first?.name
@@ -69,7 +70,7 @@ package struct BookEntry: Sendable {
     if let expired { original = (nil, expired.sequence, expired.member) }
     guard let operation, entry.type != .expiry else { return }
     original = operation.original(of: entry).map { ($0.id, nil, $0.member) }
-    (id, valueDate) = (operation.id.text, operation.valueDate)
+    (id, valueDate, isForced) = (operation.id.text, operation.valueDate, operation.isForced(entry))
     reference = String(
       decoding: operation.reference(member: entry.step?.member) ?? [], as: UTF8.self)
     metadata = operation.content.metadata?.texts ?? []

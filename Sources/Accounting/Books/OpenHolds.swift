@@ -43,12 +43,15 @@ package struct OpenHolds: Sendable {
     if entry.type == StepType.hold.name, let id = held.id { (made, names[id]) = (entry, name) }
     if made != nil { reserved += abs(remaining) }
     sums[name] = (made, remaining)
-    if remaining == 0, let id = made?.held?.id { (sums[name], names[id]) = (nil, nil) }
+    // A balancing hold that reserves nothing may be raised later.
+    if remaining == 0, held.change != 0, let id = made?.held?.id {
+      (sums[name], names[id]) = (nil, nil)
+    }
   }
 
   /// The oldest first.
   package var all: [OpenHold] {
     sums.values.compactMap { made, remaining in made.map { OpenHold($0, remaining) } }
-      .sorted { $0.entry.number < $1.entry.number }
+      .filter { $0.remaining != 0 }.sorted { $0.entry.number < $1.entry.number }
   }
 }

@@ -54,7 +54,7 @@ package struct PlainJournal {
       ?? String(TimeText.text(nanoseconds: time).prefix(10))
     return "\n\(date) (\(entry.sequence)) "
       + "\(Self.escaped(entry.id, keeping: "/"))\(note)  ; step:\(entry.type)"
-      + tags.joined() + "\n" + postings.joined()
+      + (entry.isForced ? ", force:true" : "") + tags.joined() + "\n" + postings.joined()
   }
 
   /// All but letters, digits, `_.-@` and `keeping` as `%` and the hexadecimal digits of each byte.

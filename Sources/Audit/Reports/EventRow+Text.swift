@@ -42,10 +42,10 @@ extension TextLine {
       append(", \(step.entry.type.name) of \(original.text)")
     }
     if let member = row.member { append(", member \(member)") }
-    // Other rows have the date in their text.
-    if let day = operation.valueDate, row.movement != nil || record.isPayment && row.moved != nil {
-      append(", dated \(day)")
-    }
+    // Other rows have these in their text.
+    guard row.movement != nil || record.isPayment && row.moved != nil else { return }
+    append(row.content(of: operation).forceText)
+    if let day = operation.valueDate { append(", dated \(day)") }
   }
 }
 
@@ -55,7 +55,7 @@ extension CSVLine {
     "kind", "transaction_id", "sender", "receiver", "amount", "currency", "reference", "text",
   ]
   /// The columns of ``details(_:_:in:)``.
-  package static let detailColumns = ["value_date", "hold", "payment"]
+  package static let detailColumns = ["value_date", "hold", "payment", "force"]
 
   /// Appends the content of a row. Events other than payments also have a text.
   package mutating func event(
@@ -97,7 +97,7 @@ extension CSVLine {
       field(Amount.text(minorUnits: units, currency: currency))
     } else {
       let part = (content as? CaptureOperation)?.amount ?? (content as? RefundOperation)?.amount
-      field(part?.text ?? "")
+      field((part ?? (content as? AdjustHold)?.amount)?.text ?? "")
     }
     field((currency ?? content?.definedCurrency)?.code ?? "")
   }
@@ -114,5 +114,6 @@ extension CSVLine {
     field(operation?.valueDate?.description ?? "")
     field(text: original?.mayBePayment == true ? "" : id?.text ?? "")
     field(text: original?.mayBePayment == true ? id?.text ?? "" : "")
+    field(operation.map(row.content)?.members.contains { $0.isForced } == true ? "true" : "")
   }
 }

@@ -73,6 +73,8 @@ package struct EventRow: Sendable {
       json.members(ofSteps: steps, as: .number)
       json.member(original.mayBePayment ? "payment" : "hold", utf8: original.id.bytes)
       json.member("original_member", original.name.member)
+      json.member("timeout_seconds", content.newTimeoutSeconds)
+      json.member(isForced: content.isForced)
       json.member("reference", utf8: content.reference)
       content.metadata?.write(to: &json)
     } else {
@@ -99,6 +101,11 @@ extension Record {
 extension OperationContent {
   /// The accounts and the amount that a payment or a hold asks for.
   var transfer: PaymentOperation? { asPayment ?? (self as? HoldOperation)?.payment }
+
+  /// The timeout that it gives a hold.
+  package var newTimeoutSeconds: UInt32? {
+    (self as? HoldOperation)?.timeoutSeconds ?? (self as? AdjustHold)?.timeoutSeconds
+  }
 
   /// Whether its record has only the limit of an amount, which the ledger has chosen.
   package var isBalancing: Bool { members.contains { $0.transfer?.balancing != nil } }

@@ -134,10 +134,12 @@ extension LedgerClient {
     reference: String? = nil, metadata: [String: String] = [:], original: String? = nil,
     account: String? = nil, currency: String? = nil, types: [String] = [], including: [String] = [],
     isApplied: Bool? = nil, from start: String? = nil, to end: String? = nil,
-    valueDateFrom: String? = nil, valueDateThrough: String? = nil, isNewestFirst: Bool = true
+    valueDateFrom: String? = nil, valueDateThrough: String? = nil, onlyForced: Bool = false,
+    isNewestFirst: Bool = true
   ) -> LedgerList<LedgerEvent> {
     let query: Query = [
       ("includes", including.isEmpty ? nil : including.joined(separator: ",")),
+      ("force", onlyForced ? "true" : nil),
       ("value_date_from", valueDateFrom), ("value_date_through", valueDateThrough),
       ("reference", reference), ("original", original), ("account", account),
       ("currency", currency),

@@ -24,7 +24,7 @@ public struct LedgerAccount: Hashable, Sendable {
   public let name, currency: String
   /// Its sums.
   public let sums: AccountFigures
-  /// `open`, `frozen` or `closed`.
+  /// `open`, `receive_only`, `frozen` or `closed`.
   public let state: String
   /// 1 after opening; each change adds 1.
   public let version: Int
@@ -51,7 +51,7 @@ public struct LedgerEntry: Hashable, Sendable {
   public let account, currency: String
   /// An account numbers its entries 1, 2, 3, … without gaps.
   public let number: Int
-  /// What the step does: `payment`, `hold`, `capture`, `void`, `expiry` or `refund`.
+  /// What the step does: `payment`, `hold`, `adjust_hold`, `capture`, `void`, `expiry` or `refund`.
   public let type: String
   /// The account with the step's other entry.
   public let otherAccount: String
@@ -131,6 +131,10 @@ public struct LedgerEvent: Hashable, Sendable {
   public var isApplied: Bool { code == "applied" }
   /// Whether this is the answer to a repetition.
   public var isDuplicate: Bool { document["duplicate"]?.bool == true }
+  /// Whether it is forced, or a group with a forced leg.
+  public var isForced: Bool {
+    (document["operations"]?.elements ?? [document]).contains { $0["force"]?.bool == true }
+  }
   /// Why it was rejected, as a sentence.
   public var error: String? { document["error"]?.text }
   /// What it moved, reserved or released.

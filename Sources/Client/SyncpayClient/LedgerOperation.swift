@@ -60,6 +60,13 @@ public struct LedgerOperation: Sendable {
     return dated
   }
 
+  /// The same payment, capture or refund, which ignores floors, ceilings and blocked accounts.
+  public func forced() -> LedgerOperation {
+    var forced: LedgerOperation = self
+    forced.fields = fields.setting(["force"], to: .bool(true))
+    return forced
+  }
+
   var body: JSONDocument { fields.setting(["transaction_id"], to: .string(id)) }
 
   /// Moves money. With `balancing`, `amount` is the most to move, and nil is all.
@@ -108,6 +115,20 @@ public struct LedgerOperation: Sendable {
       [
         "hold": hold.json, "member": member?.json, "amount": amount?.json, "final": .bool(isFinal),
         "reference": reference?.json, "metadata": metadata?.json,
+      ])
+  }
+
+  /// Gives an open hold a new total, which includes what was captured, or a timeout from now on.
+  public static func adjustHold(
+    _ hold: String, member: Int? = nil, amount: ExactAmount? = nil, timeoutSeconds: Int? = nil,
+    reference: String? = nil, metadata: [String: String]? = nil
+  ) -> LedgerOperation {
+    Self(
+      "adjust_hold",
+      [
+        "hold": hold.json, "member": member?.json, "amount": amount?.json,
+        "timeout_seconds": timeoutSeconds?.json, "reference": reference?.json,
+        "metadata": metadata?.json,
       ])
   }
 
@@ -200,6 +221,16 @@ public struct LedgerOperation: Sendable {
         "ceiling": ceiling?.json, "state": state?.rawValue.json, "metadata": metadata?.json,
         "expected_version": expectedVersion?.json,
       ])
+  }
+
+  /// Sets an account's state to `receive_only`. Changing its state to `open` undoes that.
+  public static func blockSpending(
+    _ account: String, currency: String? = nil, expectedVersion: Int? = nil
+  ) -> LedgerOperation {
+    var change: LedgerOperation = changeAccount(
+      account, currency: currency, expectedVersion: expectedVersion)
+    change.fields = change.fields.setting(["state"], to: "receive_only")
+    return change
   }
 
   /// Closes all days up to and including one, for good.

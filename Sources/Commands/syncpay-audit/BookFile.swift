@@ -24,6 +24,7 @@ protocol BookFile: AnyObject {
 final class TextBook: BookFile {
   private let format: ExportCommand.Format
   private let guardsFormulas: Bool
+  private let hasForce: Bool
   private let descriptor: Int32
   private var bytes: [UInt8] = []
   private var journal: PlainJournal
@@ -31,14 +32,13 @@ final class TextBook: BookFile {
 
   init(
     _ format: ExportCommand.Format, to descriptor: Int32, guardsFormulas: Bool,
-    _ journal: PlainJournal
+    hasForce: Bool, _ journal: PlainJournal
   ) {
-    self.journal = journal
+    (self.journal, self.hasForce) = (journal, hasForce)
     (self.format, self.descriptor, self.guardsFormulas) = (format, descriptor, guardsFormulas)
     if format == .csv {
-      bytes +=
-        ((BookEntry.columns + ["metadata"] + BookEntry.dateColumns).joined(separator: ",") + "\r\n")
-        .utf8
+      let names: [String] = BookEntry.columns + ["metadata"] + BookEntry.dateColumns
+      bytes += (names.joined(separator: ",") + (hasForce ? ",force\r\n" : "\r\n")).utf8
     }
     if format == .hledger { bytes += PlainJournal.header.utf8 }
   }
@@ -48,10 +48,9 @@ final class TextBook: BookFile {
     switch format {
     case .hledger: bytes += journal.text(entry).utf8
     case .csv:
-      bytes +=
-        entry.csv(guardsFormulas: guardsFormulas, more: [entry.metadataText] + entry.dateCells) + [
-          0x0d, 0x0a,
-        ]
+      var more: [String] = [entry.metadataText] + entry.dateCells
+      if hasForce { more.append(entry.isForced ? "true" : "") }
+      bytes += entry.csv(guardsFormulas: guardsFormulas, more: more) + [0x0d, 0x0a]
     case .ndjson, .sqlite:
       json.removeAll()
       entry.export(to: &json)
@@ -70,7 +69,7 @@ final class TextBook: BookFile {
 /// An export as a database of SQLite, with the table `entries`.
 final class SQLiteBook: BookFile {
   private static let names =
-    BookEntry.columns + ["amount_minor", "metadata"] + BookEntry.dateColumns
+    BookEntry.columns + ["amount_minor", "metadata"] + BookEntry.dateColumns + ["force"]
   private static let insertion =
     "INSERT INTO entries VALUES (\(names.map { _ in "?" }.joined(separator: ", ")))"
 
@@ -99,7 +98,8 @@ final class SQLiteBook: BookFile {
     // SQLite would turn a longer integer into a float.
     let minorUnits = Int64(exactly: entry.change).map { "\($0)" } ?? ""
     if minorUnits.isEmpty { wideCurrencies.insert(entry.account.currency.code) }
-    let cells = entry.cells + [minorUnits, entry.metadataText] + entry.dateCells
+    var cells = entry.cells + [minorUnits, entry.metadataText] + entry.dateCells
+    cells.append(entry.isForced ? "true" : "")
     try run(Self.insertion, cells.map { $0.isEmpty ? .null : .text($0) })
   }
 

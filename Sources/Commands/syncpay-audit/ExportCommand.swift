@@ -55,6 +55,9 @@ struct ExportCommand: ParsableCommand {
   )
   var signs: Signs = .ledger
 
+  @Flag(help: "In CSV, add the column force.")
+  var forceColumn: Bool = false
+
   @OptionGroup var zone: ZoneOption
   @OptionGroup var text: TextOptions
 
@@ -186,7 +189,7 @@ struct ExportCommand: ParsableCommand {
     let file: any BookFile =
       to == .sqlite
       ? try SQLiteBook(Files.absolute(path))
-      : TextBook(to, to: descriptor, guardsFormulas: !text.rawText, journal)
+      : TextBook(to, to: descriptor, guardsFormulas: !text.rawText, hasForce: forceColumn, journal)
     var (count, problem) = (0, BookExportError?.none)
     let reached = try syncpay_audit.run { () throws(AuditError) in
       try log.forEachEntry(through: end.checkpoint.index) { given, index in

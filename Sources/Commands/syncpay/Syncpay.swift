@@ -27,7 +27,8 @@ struct Syncpay: AsyncParsableCommand {
         name: "Application",
         subcommands: [
           AccountsCommand.self, CurrenciesCommand.self, PayCommand.self, HoldCommand.self,
-          CaptureCommand.self, VoidCommand.self, RefundCommand.self, GroupCommand.self,
+          AdjustCommand.self, CaptureCommand.self, VoidCommand.self, RefundCommand.self,
+          GroupCommand.self,
           BalanceCommand.self, HoldsCommand.self, ShowCommand.self, FindCommand.self,
           TransactionsCommand.self, EventsCommand.self, RelayCommand.self,
         ]),

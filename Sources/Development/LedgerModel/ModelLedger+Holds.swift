@@ -11,7 +11,7 @@ extension ModelLedger {
     /// The sender and the receiver.
     package let accounts: [AccountKey]
     /// What it reserved or moved, minor units.
-    package let amount: Int128
+    package var amount: Int128
     /// What was captured or refunded of it.
     package var used: Int128 = 0
     /// Of a hold.
@@ -105,21 +105,52 @@ extension ModelLedger {
     guard let text = amount?.text else { return step.amount - step.used }
     let decimals = step.accounts[0].currency.exponent
     guard text.drop(while: { $0 != "." }).count <= decimals + 1 else { return nil }
-    return Amount.units(of: text, decimals: decimals) ?? .max
+    return min(Amount.units(of: text, decimals: decimals) ?? .max, Amount.minorUnitsMax + 1)
+  }
+
+  mutating func adjust(_ change: AdjustHold, _ scope: OperationScope?) -> Fault? {
+    let paying: OperationScope? = scope.map { OperationScope(paying: $0.paying, capturing: []) }
+    if let fault = fault(of: find(change.hold)?.step, paying) { return fault }
+    guard case (let id, var hold)? = find(change.hold),
+      let total = change.amount == nil ? hold.amount : asked(change.amount, of: hold)
+    else { return (.amountTooPrecise, nil) }
+    if change.amount != nil, total <= hold.used { return (.belowCaptured, nil) }
+    let (keys, more) = (hold.accounts, total - hold.amount)
+    if more > 0, let fault = fault(from: keys[0], to: keys[1], more) { return fault }
+    if more > 0, total > keys[0].currency.minorUnitsMax { return (.balanceOverflow, nil) }
+    post(.adjustHold, keys, moved: 0, held: more)
+    hold.amount = total
+    if let seconds = change.timeoutSeconds {
+      (hold.timeoutSeconds, hold.start) = (Int64(seconds), clock)
+    }
+    set(id, hold)
+    return nil
   }
 
   mutating func capture(_ capture: CaptureOperation, _ scope: OperationScope?) -> Fault? {
-    if let fault = fault(of: find(capture.hold)?.step, scope) { return fault }
+    if let fault = fault(of: find(capture.hold)?.step, scope),
+      fault.0 == .holdUnknown || !capture.isForced || capture.amount == nil
+    {
+      return fault
+    }
     guard var (id, hold) = find(capture.hold), let moved = asked(capture.amount, of: hold) else {
       return (.amountTooPrecise, nil)
     }
-    let left = hold.amount - hold.used - moved
-    if left < 0 { return (.aboveHold, nil) }
-    if accounts[hold.accounts[0]]?.status == .frozen { return (.accountFrozen, .sender) }
-    if accounts[hold.accounts[1]]?.status == .frozen { return (.accountFrozen, .receiver) }
+    let (keys, before) = (hold.accounts, hold.state == .open ? hold.amount - hold.used : 0)
+    if !capture.isForced {
+      if moved > before { return (.aboveHold, nil) }
+      if accounts[keys[0]]?.status == .frozen { return (.accountFrozen, .sender) }
+      if accounts[keys[1]]?.status == .frozen { return (.accountFrozen, .receiver) }
+    } else if moved > before {
+      if let fault = fault(from: keys[0], to: keys[1], moved - before, isForced: true) {
+        return fault
+      }
+      if hold.used + moved > keys[0].currency.minorUnitsMax { return (.balanceOverflow, nil) }
+    }
+    let after: Int128 = capture.isFinal ? 0 : max(before - moved, 0)
     hold.used += moved
-    if capture.isFinal || left == 0 { hold.state = .captured }
-    post(.capture, hold.accounts, moved: moved, held: -moved - (capture.isFinal ? left : 0))
+    if hold.state == .open, after == 0 { hold.state = .captured }
+    post(.capture, keys, moved: moved, held: after - before)
     set(id, hold)
     id = present
     set(id, Step(type: .capture, accounts: hold.accounts, amount: moved))
@@ -162,7 +193,11 @@ extension ModelLedger {
       guard let amount = asked(refund.amount, of: step) else { return (.amountTooPrecise, nil) }
       if amount > step.amount - step.used { return (.aboveRefundable, nil) }
       if amount == 0 { continue }
-      if let fault = fault(from: step.accounts[1], to: step.accounts[0], amount) { return fault }
+      if let fault = fault(
+        from: step.accounts[1], to: step.accounts[0], amount, isForced: refund.isForced)
+      {
+        return fault
+      }
       post(.refund, step.accounts.reversed(), moved: amount)
       step.used += amount
       total += amount

@@ -211,6 +211,7 @@ package struct ModelLedger {
     case .changeAccount: return fault(change(typed()))
     case .defineCurrency: return fault(define(typed(DefineCurrency.self).currency))
     case .hold: return hold(typed())
+    case .adjustHold: return adjust(typed(), whole.scope)
     case .capture: return capture(typed(), whole.scope)
     case .void: return void(typed(VoidOperation.self).hold, whole.scope)
     case .refund: return refund(typed(), whole.scope)
@@ -281,7 +282,11 @@ package struct ModelLedger {
 
   private mutating func pay(_ payment: PaymentOperation) -> Fault? {
     let amount = amount(of: payment)
-    if let fault = fault(from: payment.sender, to: payment.receiver, amount) { return fault }
+    if let fault = fault(
+      from: payment.sender, to: payment.receiver, amount, isForced: payment.isForced)
+    {
+      return fault
+    }
     post(.payment, payment.accounts, moved: amount)
     set(present, Step(type: .payment, accounts: payment.accounts, amount: amount))
     return nil
@@ -321,7 +326,9 @@ package struct ModelLedger {
   }
 
   /// Why an amount cannot be moved or held. If it can, it counts toward the turnover.
-  mutating func fault(from: AccountKey, to: AccountKey, _ amount: Int128) -> Fault? {
+  mutating func fault(from: AccountKey, to: AccountKey, _ amount: Int128, isForced: Bool = false)
+    -> Fault?
+  {
     if from == to { return (.sameAccount, nil) }
     if hasOtherDecimals(from.currency) { return (.exponentMismatch, nil) }
     let parties = [(from, FaultyField.sender), (to, .receiver)]
@@ -329,10 +336,12 @@ package struct ModelLedger {
       return (.unknownAccount, party)
     }
     for (key, party) in parties {
-      if accounts[key]?.status == .frozen { return (.accountFrozen, party) }
+      let blocked: [AccountStatus?] = party == .sender ? [.frozen, .receiveOnly] : [.frozen]
+      if blocked.contains(accounts[key]?.status), !isForced { return (.accountFrozen, party) }
       if accounts[key]?.status == .closed { return (.accountClosed, party) }
     }
     if amount == 0 { return nil }
+    if isForced { return addTurnover(amount, from.currency) }
     let sender = accounts[from] ?? Account()
     let left = sender.balance - sender.last.heldOut - amount
     switch sender.floor {
@@ -345,9 +354,13 @@ package struct ModelLedger {
     {
       return (.aboveCeiling, nil)
     }
-    guard from.currency.isWide || amount >= 1 << 63 else { return nil }
-    turnovers[from.currency.code, default: 0] += amount
-    return "\(turnovers[from.currency.code] ?? 0)".count > 38 ? (.balanceOverflow, nil) : nil
+    return addTurnover(amount, from.currency)
+  }
+
+  private mutating func addTurnover(_ amount: Int128, _ currency: Currency) -> Fault? {
+    guard currency.isWide || amount >= 1 << 63 else { return nil }
+    turnovers[currency.code, default: 0] += amount
+    return "\(turnovers[currency.code] ?? 0)".count > 38 ? (.balanceOverflow, nil) : nil
   }
 }
 

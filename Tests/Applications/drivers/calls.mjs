@@ -68,6 +68,9 @@ test("every type is applied, and every read gives it back", async () => {
   assert.equal((await client.account("chain")).balance, "9.000000000000000001");
   assert.equal((await client.hold("h")).remaining, "34.50");
   assert.equal((await all(client.holds({ account: ann, currency }))).length, 1);
+  assert.equal((await client.send(s.adjustHold({ hold: "h", amount: 45 }))).amount, "45.00");
+  assert.equal((await client.dryRun(pay({ amount: 999, force: true }))).code, "applied");
+  assert.deepEqual(await all(client.operations({ force: true })), []);
   assert.equal((await client.send(s.voidHold({ hold: "h" }))).type, "void");
   assert.equal(await client.hold("none"), null);
   assert.equal((await client.dryRun(pay({ amount: 999 }))).code, "insufficient_funds");

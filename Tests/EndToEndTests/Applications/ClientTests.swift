@@ -84,6 +84,22 @@ extension EndToEnd {
       }
     }
 
+    @Test func `a hold is raised, and cleared from a blocked account`() async throws {
+      try await withCluster(nodes: 1) { cluster in
+        try await LedgerClient.with(options(cluster.nodes[0])) { client in
+          let hold = LedgerOperation.hold(5, from: "a", to: "b")
+          let results = await client.send([
+            hold, .adjustHold(hold.id, amount: 7), .blockSpending("a"),
+            .capture(hold.id, amount: 9).forced(), .payment(1, from: "a", to: "b"),
+          ])
+          #expect(
+            results.map(kind) == repeatElement("applied", count: 4) + ["rejected account_frozen"])
+          let forced = try await client.operations(onlyForced: true).all
+          #expect(forced.map(\.isForced) == [true])
+        }
+      }
+    }
+
     @Test func `a list without entries has the outcomes`() async throws {
       try await withCluster(nodes: 1) { cluster in
         try await LedgerClient.with(options(cluster.nodes[0])) { client in

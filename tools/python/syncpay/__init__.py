@@ -5,6 +5,7 @@ from .client import AsyncClient, Client
 from .errors import InDoubt, Refused, Rejected, SyncpayError, Unavailable, Unproven
 from .operations import (
     Operation,
+    adjust_hold,
     capture,
     change_account,
     check,
@@ -37,7 +38,7 @@ __all__ = [
     "Account", "AsyncClient", "BalanceRange", "Branch", "Client", "Currency", "Entry", "Event",
     "Hold", "InDoubt", "Movement", "Movements", "Operation", "Receipt", "Refused", "Rejected",
     "Statement", "StatementLine", "Sums", "SyncpayError", "Total", "Trial", "TrialBalance",
-    "TrialBalanceRow", "Unavailable", "Unproven", "capture", "change_account", "check",
-    "close_period", "define_currency", "group", "hold", "open_account", "payment", "refund",
-    "split", "verify_receipt", "void",
+    "TrialBalanceRow", "Unavailable", "Unproven", "adjust_hold", "capture", "change_account",
+    "check", "close_period", "define_currency", "group", "hold", "open_account", "payment",
+    "refund", "split", "verify_receipt", "void",
 ]  # fmt: skip

@@ -361,6 +361,7 @@ class Calls:
         includes: Sequence[str] = (),
         value_date_from: Day | None = None,
         value_date_through: Day | None = None,
+        only_forced: bool = False,
     ) -> Listing[Event]:
         """The logged operations that pass all given filters, also rejected ones.
 
@@ -373,7 +374,7 @@ class Calls:
         return self._pages(
             "/v1/operations", Event.read, reference=reference, original=original, account=account,
             currency=currency, type=wanted or None, status=status, order=order,
-            includes=included or None,
+            includes=included or None, force="true" if only_forced else None,
             value_date_from=day_text(value_date_from) if value_date_from else None,
             value_date_through=day_text(value_date_through) if value_date_through else None,
             **{"from": _time(start), "to": _time(end)}, **_pairs(metadata),

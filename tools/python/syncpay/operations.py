@@ -81,11 +81,15 @@ def payment(
     reference: str | None = None,
     metadata: Metadata | None = None,
     balancing: Balancing | None = None,
+    force: bool = False,
 ) -> Operation:
-    """Moves money. With `balancing`, `amount` is the most to move, and may be "all"."""
+    """Moves money. With `balancing`, `amount` is the most to move, and may be "all".
+
+    `force` ignores floors, ceilings, and the states frozen and receive_only.
+    """
     return _make(
         "payment", metadata, sender=sender, receiver=receiver, amount=_exact(amount),
-        currency=currency, reference=reference, balancing=balancing,
+        currency=currency, reference=reference, balancing=balancing, force=force or None,
     )  # fmt: skip
 
 
@@ -116,11 +120,31 @@ def capture(
     final: bool = True,
     reference: str | None = None,
     metadata: Metadata | None = None,
+    force: bool = False,
 ) -> Operation:
-    """Moves what the hold with this id has reserved: `amount`, or all that remains."""
+    """Moves what the hold with this id has reserved: `amount`, or all that remains.
+
+    With `force`, it may take more, also from a frozen account or after the hold has ended.
+    """
     return _make(
         "capture", metadata, hold=hold, amount=_exact(amount), member=member, final=final,
-        reference=reference,
+        reference=reference, force=force or None,
+    )  # fmt: skip
+
+
+def adjust_hold(
+    hold: str,
+    amount: Amount | None = None,
+    *,
+    member: int | None = None,
+    timeout_seconds: int | None = None,
+    reference: str | None = None,
+    metadata: Metadata | None = None,
+) -> Operation:
+    """Gives an open hold a new total, which includes what was captured, or a timeout from now."""
+    return _make(
+        "adjust_hold", metadata, hold=hold, amount=_exact(amount), member=member,
+        timeout_seconds=timeout_seconds, reference=reference,
     )  # fmt: skip
 
 
@@ -142,11 +166,12 @@ def refund(
     member: int | None = None,
     reference: str | None = None,
     metadata: Metadata | None = None,
+    force: bool = False,
 ) -> Operation:
     """Moves money back along the payment, capture or group with this id."""
     return _make(
         "refund", metadata, payment=payment, amount=_exact(amount), member=member,
-        reference=reference,
+        reference=reference, force=force or None,
     )  # fmt: skip
 
 
@@ -229,7 +254,7 @@ def change_account(
     *,
     floor: Amount | EllipsisType | None = ...,
     ceiling: Amount | EllipsisType | None = ...,
-    state: Literal["open", "frozen", "closed"] | None = None,
+    state: Literal["open", "frozen", "closed", "receive_only"] | None = None,
     metadata: Metadata | None = None,
     expected_version: int | None = None,
 ) -> Operation:

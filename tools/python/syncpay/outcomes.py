@@ -15,9 +15,9 @@ CODES = {1: "applied", 2: "duplicate"} | dict(enumerate((
     "hold_unknown", "hold_captured", "hold_voided", "hold_expired", "amount_too_precise",
     "above_hold", "payment_unknown", "above_refundable", "holds_full", "holds_open",
     "check_failed", "currencies_full", "period_closed", "period_not_over", "zone_differs",
-    "period_changed",
+    "period_changed", "below_captured",
 ), 16))  # fmt: skip
-TYPES = ("payment", "hold", "capture", "void", "expiry", "refund")
+TYPES = ("payment", "hold", "capture", "void", "expiry", "refund", "adjust_hold")
 
 
 @dataclass(frozen=True)
@@ -79,7 +79,7 @@ def read_statement(statement: bytes) -> tuple[str, tuple[Step, ...]]:
             moved, held, decimals, code = struct.unpack("<qqB3s", rest.read(20))
             code = code[::-1]
         names = [rest.read(*struct.unpack("<H", rest.read(2))).decode() for _ in range(2)]
-        units = moved if kind in ("payment", "capture", "refund") else abs(held)
+        units = abs(held) if kind in ("hold", "void", "expiry") else moved
         amount = Decimal(f"{units}E-{decimals}")
         steps.append(Step(kind, names[0], names[1], amount, code.decode()))
     return CODES.get(statement[0], f"code {statement[0]}"), tuple(steps)

@@ -15,7 +15,7 @@ from .outcomes import Step, proven_statement, read_statement, sha256, tree_root
 # The kinds of keys (C2SP signed-note).
 LOG, WITNESS = 1, 4
 # The kinds of records: a plain payment, and the operations with an envelope.
-PAYMENT, ENVELOPED = 1, {4, *range(12, 20), 23}
+PAYMENT, ENVELOPED = 1, {4, *range(12, 20), 23, 24}
 # Lines among the signatures: a witness's under the first three lines alone, and the outcome.
 PLAIN, OUTCOME = "— syncpay/plain/", "— syncpay/outcome "
 

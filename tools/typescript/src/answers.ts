@@ -55,6 +55,7 @@ export interface Trial {
   reference?: string;
   metadata?: Metadata;
   value_date?: string;
+  force?: boolean;
   /** The id of what is captured, voided or has expired; that of what is refunded. */
   hold?: string;
   payment?: string;

@@ -45,6 +45,8 @@ export interface Search extends CallOptions, Period {
   /** The first and the last value date that the client gave, both inclusive. */
   value_date_from?: string;
   value_date_through?: string;
+  /** Only operations with a forced posting. */
+  force?: true;
   status?: "applied" | "rejected";
 }
 

@@ -25,6 +25,7 @@ export { type AccountOptions, Client, type Search, type Time } from "./client.js
 export { InDoubt, Refused, Rejected, SyncpayError, Unavailable, Unproven } from "./errors.js";
 export type { CallOptions, ClientOptions } from "./nodes.js";
 export {
+  adjustHold,
   capture,
   changeAccount,
   check,

@@ -6,14 +6,15 @@ import type { Fields, Metadata } from "./answers.js";
 import { known, namesOf, optionHint, plain, refuseMisplaced } from "./options.js";
 
 const texts = "reference metadata value_date";
-const transfer = `sender receiver amount currency balancing timeout_seconds ${texts}`;
+const transfer = `sender receiver amount currency balancing force timeout_seconds ${texts}`;
 const terms = "account currency floor ceiling metadata";
 const fieldNames: Record<string, string | undefined> = {
   payment: transfer,
   hold: transfer,
-  capture: `hold member amount final ${texts}`,
+  capture: `hold member amount final force ${texts}`,
+  adjust_hold: `hold member amount timeout_seconds ${texts}`,
   void: `hold member amount ${texts}`,
-  refund: `payment member amount ${texts}`,
+  refund: `payment member amount force ${texts}`,
   check: "account currency entry_count balance_min balance_max available_min available_max",
   group: `operations ${texts}`,
   open_account: terms,
@@ -116,6 +117,11 @@ interface Dated extends Texts {
   value_date?: string;
 }
 
+interface Posting extends Dated {
+  /** Ignores floors, ceilings and blocked accounts. A capture may exceed or outlast its hold. */
+  force?: boolean;
+}
+
 interface Transfer {
   sender: string;
   receiver: string;
@@ -131,7 +137,7 @@ interface OfAccount {
 }
 
 /** Moves money. */
-export function payment(fields: Transfer & Dated): Operation {
+export function payment(fields: Transfer & Posting): Operation {
   return make("payment", fields, arguments[1]);
 }
 
@@ -142,9 +148,16 @@ export function hold(fields: Transfer & Texts & { timeout_seconds?: number }): O
 
 /** Moves what the hold with this id has reserved: `amount`, or all that remains. */
 export function capture(
-  fields: Dated & { hold: string; member?: number; amount?: Amount; final?: boolean },
+  fields: Posting & { hold: string; member?: number; amount?: Amount; final?: boolean },
 ): Operation {
   return make("capture", fields, arguments[1]);
+}
+
+/** Gives an open hold a new total, which includes what was captured, or a timeout from now on. */
+export function adjustHold(
+  fields: Texts & { hold: string; member?: number; amount?: Amount; timeout_seconds?: number },
+): Operation {
+  return make("adjust_hold", fields, arguments[1]);
 }
 
 /** Releases the hold with this id. */
@@ -154,7 +167,7 @@ export function voidHold(fields: Texts & { hold: string; member?: number }): Ope
 
 /** Moves money back along the payment, capture or group with this id. */
 export function refund(
-  fields: Dated & { payment: string; member?: number; amount?: Amount },
+  fields: Posting & { payment: string; member?: number; amount?: Amount },
 ): Operation {
   return make("refund", fields, arguments[1]);
 }
@@ -190,7 +203,7 @@ export function changeAccount(
   fields: OfAccount & {
     floor?: Amount | null;
     ceiling?: Amount | null;
-    state?: "open" | "frozen" | "closed";
+    state?: "open" | "frozen" | "closed" | "receive_only";
     metadata?: Metadata;
     expected_version?: number;
   },

@@ -5,6 +5,7 @@ package struct SearchTerm: Hashable, Sendable {
   /// HAZARD: stored indexes have hashes of these numbers.
   package enum Kind: UInt8, Sendable {
     case reference, metadata, original, account, currency, type, status, memberType, valueDate
+    case force
   }
 
   /// The values of the kind `type`.
@@ -16,6 +17,7 @@ package struct SearchTerm: Hashable, Sendable {
   /// A value date has a term for each aligned block of so many days that contains it. So any range
   /// of days takes few terms.
   static let dayBlockSizes: [Int] = [4096, 256, 16, 1]
+  package static let forced: SearchTerm = SearchTerm(.force, "true".utf8)
   package static let applied = SearchTerm(.status, "applied".utf8)
   package static let rejected = SearchTerm(.status, "rejected".utf8)
 
@@ -77,6 +79,7 @@ package struct SearchedOperation {
     if operation.isGroup { SearchTerm.forEachText(of: operation.content, take) }
     for (place, member) in operation.members.enumerated() where !hiddenMembers.contains(place) {
       note(member.accounts)
+      if member.isForced { take(.forced) }
       if operation.isGroup { take(SearchTerm(.memberType, type(of: member).name.utf8)) }
       SearchTerm.forEachText(of: member, take)
       for reference in member.references {

@@ -98,7 +98,7 @@ extension FoundEvent {
     let bytes: [UInt8] = record
     let operation: ClientOperation? = try? Record(firstOf: bytes.span.bytes)
       .detailedOperation(in: bytes.span.bytes)
-    return operation?.members.contains { ($0 as? HoldOperation)?.timeoutSeconds != nil } ?? false
+    return operation?.members.contains { $0.newTimeoutSeconds != nil } ?? false
   }
 
   /// Whether its record alone would mislead: it has a limit instead of its amount, or is an expiry.

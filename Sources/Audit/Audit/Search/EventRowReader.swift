@@ -3,7 +3,7 @@ package import Reports
 
 /// Makes the rows of replayed events. To name the hold of an expiry, it must have seen every event.
 package struct EventRowReader {
-  /// The open holds that can expire. The record of an expiry has only its hold's place in the log.
+  /// The open holds. The record of an expiry has only its hold's place in the log.
   private var ids: [StepID: TransactionID] = [:]
   private var places: [StepName: StepID] = [:]
 
@@ -27,7 +27,7 @@ package struct EventRowReader {
   private mutating func note(_ entry: Entry, of operation: ClientOperation) {
     let member = entry.step?.member
     let content = operation.members[member ?? 0]
-    if entry.type == .hold, (content as? HoldOperation)?.timeoutSeconds != nil {
+    if entry.type == .hold {
       let place = StepID(entry.sequence, member: member)
       (ids[place], places[StepName(operation.id, member: member)]) = (operation.id, place)
     } else if !ids.isEmpty, entry.type == .void || (content as? CaptureOperation)?.isFinal == true,

@@ -103,8 +103,9 @@ extension Reordering {
     }
     var flows: [Flow: (log: Int128, other: Int128)] = [:]
     func add(_ postings: ArraySlice<ReplayResults.Posting>, isLog: Bool) {
-      for one in postings where one.type.movesMoney || one.type == .hold {
-        let flow: Flow = Flow(sender: one.sender, receiver: one.receiver, isHold: one.type == .hold)
+      for one in postings where one.type != .void {
+        let flow: Flow = Flow(
+          sender: one.sender, receiver: one.receiver, isHold: !one.type.movesMoney)
         if isLog {
           flows[flow, default: (0, 0)].log += one.minorUnits
         } else {

@@ -96,8 +96,8 @@ struct Reordering {
       let postings = near < index ? log.postings(at: near) : other.postings(at: positions[near])
       return postings.contains {
         gains == (near > index)
-          ? $0.type.movesMoney && $0.receiver == account || $0.type == .void && $0.sender == account
-          : $0.sender == account && $0.type != .void && $0.type != .capture
+          ? $0.type.movesMoney && $0.receiver == account || $0.releases && $0.sender == account
+          : $0.sender == account && !$0.releases && $0.type != .capture
       }
     }
     for distance in 1...min(positions.count, 100_000) {

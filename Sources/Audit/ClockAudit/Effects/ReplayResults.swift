@@ -19,10 +19,13 @@ final class AccountNumbers {
 struct ReplayResults {
   /// What an operation moved, reserved or released between two accounts.
   struct Posting: Equatable {
+    /// Negative if it lowers a hold.
     let minorUnits: Int128
     let sender: Int32
     let receiver: Int32
     let type: StepType
+
+    var releases: Bool { type == .void || minorUnits < 0 }
   }
 
   struct Result {
@@ -118,7 +121,8 @@ struct ReplayResults {
       if entry.side == .credit {
         postings.append(
           Posting(
-            minorUnits: entry.statedUnits, sender: numbers[entries[next - 1].account],
+            minorUnits: entry.type == .adjustHold ? entry.step?.heldChange ?? 0 : entry.statedUnits,
+            sender: numbers[entries[next - 1].account],
             receiver: numbers[account], type: entry.type))
       }
       next += 1

@@ -44,6 +44,9 @@ package struct SearchOptions: ParsableArguments {
     transform: Day.typed)
   private var valueDateThrough: Day?
 
+  @Flag(help: "Only those with a forced posting.")
+  private var force: Bool = false
+
   @Option(help: "Only applied ones, or only rejected ones.")
   private var status: String?
 
@@ -58,9 +61,9 @@ package struct SearchOptions: ParsableArguments {
 
   /// The parameters of `GET /v1/operations` that are given.
   package func query() throws -> [(String, String?)] {
-    let named = [
+    let named: [(String, String?)] = [
       ("reference", reference), ("original", original), ("account", account),
-      ("currency", currency),
+      ("currency", currency), ("force", force ? "true" : nil),
       ("type", type), ("status", status), ("from", from), ("to", end.text), ("includes", includes),
       ("value_date_from", valueDateFrom?.description),
       ("value_date_through", valueDateThrough?.description),
@@ -100,6 +103,7 @@ package struct SearchOptions: ParsableArguments {
     filter.require(.original, original?.utf8)
     filter.require(.account, account.map { NameText.trimmed($0).utf8 })
     filter.require(.currency, currency?.utf8)
+    if force { filter.clauses.append([.forced]) }
     filter.require(.status, status?.utf8)
     (filter.from, filter.to) = (try from.map(time), try end.text.map(time))
     guard [nil, "applied", "rejected"].contains(status) else {

@@ -15,7 +15,8 @@ struct AccountsCommand: AsyncParsableCommand {
       """,
     subcommands: [
       AccountsOpen.self, AccountsShow.self, AccountsList.self, AccountsSet.self,
-      AccountsFreeze.self, AccountsClose.self, AccountsReopen.self, AccountsEntries.self,
+      AccountsBlock.self, AccountsFreeze.self, AccountsClose.self, AccountsReopen.self,
+      AccountsEntries.self,
       AccountsTotals.self,
     ], defaultSubcommand: AccountsList.self)
 }
@@ -117,6 +118,17 @@ struct AccountsSet: OperatorCommand {
   func perform() async throws { try await change.make(limits.fields(), amounts: limits.amounts) }
 }
 
+/// `syncpay accounts block`.
+struct AccountsBlock: OperatorCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    commandName: "block", abstract: "Stop spending from an account, with the state receive_only.",
+    discussion: OperationOptions.discussion)
+
+  @OptionGroup var change: AccountChange
+
+  func perform() async throws { try await change.make([("state", "receive_only")]) }
+}
+
 /// `syncpay accounts freeze`.
 struct AccountsFreeze: OperatorCommand {
   static let configuration = CommandConfiguration(
@@ -142,7 +154,7 @@ struct AccountsClose: OperatorCommand {
 /// `syncpay accounts reopen`.
 struct AccountsReopen: OperatorCommand {
   static let configuration = CommandConfiguration(
-    commandName: "reopen", abstract: "Open a frozen or closed account again.",
+    commandName: "reopen", abstract: "Open a blocked, frozen or closed account again.",
     discussion: OperationOptions.discussion)
 
   @OptionGroup var change: AccountChange

@@ -84,6 +84,49 @@ struct StepTexts: ParsableArguments {
   }
 }
 
+/// The option that forces a payment, a capture or a refund.
+struct ForceOption: ParsableArguments {
+  @Flag(help: "Ignore floors, ceilings, and the states frozen and receive_only.")
+  var force: Bool = false
+
+  var field: (String, JSONDocument?) { ("force", force ? .bool(true) : nil) }
+}
+
+/// `syncpay adjust`.
+struct AdjustCommand: OperatorCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    commandName: "adjust", abstract: "Change the amount or the timeout of a hold.",
+    discussion: OperationOptions.discussion)
+
+  @OptionGroup var hold: OriginalName
+
+  @Option(help: "The hold's new total, including what was captured.")
+  var amount: String?
+
+  @Option(help: "Seconds from now after which the hold expires.")
+  var timeoutSeconds: UInt32?
+
+  @OptionGroup var texts: StepTexts
+  @OptionGroup var amounts: AmountOptions
+  @OptionGroup var operation: OperationOptions
+
+  func validate() throws {
+    guard amount != nil || timeoutSeconds != nil else {
+      throw ValidationError("give --amount or --timeout-seconds.")
+    }
+  }
+
+  func perform() async throws {
+    let fields: [(String, JSONDocument?)] = [
+      hold.field, ("amount", amount.map { .string($0) }),
+      ("timeout_seconds", timeoutSeconds.map { .number(String($0)) }),
+    ]
+    try await operation.make(
+      "POST", "/v1/holds/\(hold.original.queryEncoded)/adjust", fields + texts.fields(),
+      amounts: amounts, original: hold.original)
+  }
+}
+
 /// `syncpay capture`.
 struct CaptureCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
@@ -100,13 +143,17 @@ struct CaptureCommand: OperatorCommand {
 
   @OptionGroup var texts: StepTexts
   @OptionGroup var date: DateOption
+  @OptionGroup var force: ForceOption
   @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
     try await operation.make(
       "POST", "/v1/holds/\(hold.original.queryEncoded)/capture",
-      [date.field, hold.field, ("amount", amount.map { .string($0) }), ("final", .bool(!notFinal))]
+      [
+        date.field, force.field, hold.field, ("amount", amount.map { .string($0) }),
+        ("final", .bool(!notFinal)),
+      ]
         + texts.fields(),
       amounts: amounts, original: hold.original)
   }
@@ -141,13 +188,15 @@ struct RefundCommand: OperatorCommand {
 
   @OptionGroup var texts: StepTexts
   @OptionGroup var date: DateOption
+  @OptionGroup var force: ForceOption
   @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
     try await operation.make(
       "POST", "/v1/payments/\(payment.original.queryEncoded)/refund",
-      [date.field, payment.field, ("amount", amount.map { .string($0) })] + texts.fields(),
+      [date.field, force.field, payment.field, ("amount", amount.map { .string($0) })]
+        + texts.fields(),
       amounts: amounts,
       original: payment.original)
   }

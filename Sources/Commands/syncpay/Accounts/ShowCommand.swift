@@ -37,8 +37,20 @@ struct ShowCommand: OperatorCommand {
         let answer = try await reader.answer("/v1/holds/" + id.queryEncoded, query, or: [403, 404])
         if answer.isSuccess, let hold = answer.body { holds.append(hold) }
       }
-      let (later, isComplete) = try await steps(after: operation, naming: holds, reader)
-      return (holds, later, isComplete)
+      let (ends, isComplete) = try await steps(after: operation, naming: holds, reader)
+      // An adjustment may change no sum, and a forced capture may follow the hold's end.
+      let query: [(String, String?)] = [("original", id), ("order", "asc"), ("limit", "1000")]
+      let page: JSONDocument? = try await reader.answer(
+        "/v1/operations", query, or: [400, 403, 404, 405, 503]
+      ).body
+      let known: Set<JSONDocument?> = Set(ends.map { $0["sequence"] })
+      let others: [JSONDocument] = steps(of: page?["operations"]).filter {
+        !known.contains($0["sequence"])
+      }
+      let later: [JSONDocument] = (ends + others).sorted {
+        $0["sequence"]?.integer ?? 0 < $1["sequence"]?.integer ?? 0
+      }
+      return (holds, later, isComplete && page?["next_cursor"] ?? .null == .null)
     }
     guard reading.nodes.format == .table else {
       let whole = operation.setting(["holds"], to: .array(holds))
@@ -54,6 +66,23 @@ struct ShowCommand: OperatorCommand {
       reading.nodes.show(later, columns: names + ["amount", "currency"])
     }
     if !isComplete { Terminal.note("More may have followed; see the entries of its accounts.") }
+  }
+
+  /// The applied steps among some events that name one of the holds.
+  private func steps(of events: JSONDocument?) -> [JSONDocument] {
+    var found: [JSONDocument] = []
+    for event in events?.elements ?? [] where event["status"] == "applied" {
+      for step in event["operations"]?.elements ?? [event] where step["hold"]?.text == id {
+        let fields = ["type", "member", "amount", "currency", "final", "force"].map {
+          ($0, step[$0])
+        }
+        let place = [
+          ("sequence", event["event"]?["sequence"]), ("transaction_id", event["transaction_id"]),
+        ]
+        found.append(JSONDocument(present: place + fields))
+      }
+    }
+    return found
   }
 
   /// The applied captures, voids and expiries of the holds, from the feed.
@@ -73,16 +102,10 @@ struct ShowCommand: OperatorCommand {
       ]
       let page = try await reader.answer("/v1/events", query, or: [403]).body
       guard let next = page?["next"]?.integer else { break }
-      for event in page?["events"]?.elements ?? [] where event["status"] == "applied" {
-        for step in event["operations"]?.elements ?? [event] where step["hold"]?.text == id {
-          let fields = ["type", "member", "amount", "currency", "final"].map { ($0, step[$0]) }
-          let place = [
-            ("sequence", event["event"]?["sequence"]), ("transaction_id", event["transaction_id"]),
-          ]
-          found.append(JSONDocument(present: place + fields))
-        }
+      found += steps(of: page?["events"])
+      let endedCount = found.count {
+        ["void", "expiry"].contains($0["type"]?.text) || $0["final"]?.bool == true
       }
-      let endedCount = found.count { $0["type"] != "capture" || $0["final"]?.bool == true }
       guard next > after, endedCount < holds.count else { return (found, true) }
       after = next
     }

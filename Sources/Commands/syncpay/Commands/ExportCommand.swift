@@ -43,6 +43,9 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
   @Flag(help: "Add the column value_date.")
   var dates = false
 
+  @Flag(help: "In CSV, add the column force.")
+  var forceColumn: Bool = false
+
   func validate() throws {
     guard nodes.format == .table else {
       throw ValidationError("--output csv or --output ndjson chooses the form.")
@@ -65,13 +68,15 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
 
   /// `reached` is called with the cursor after each page.
   private func export(_ reached: (String?) -> Void) async throws {
-    var (count, datedCount, ids) = (0, 0, ExportIDs())
+    var (count, datedCount, forcedCount, ids) = (0, 0, 0, ExportIDs())
     func write(_ rows: [ExportRow]) {
       var lines: [UInt8] = []
       // Balancing may have moved nothing, and no file can pay that.
       for var row in rows where row.movesMoney {
         row.distinguish(from: &ids)
-        row.append(as: output, guardsFormulas: !rawText, hasDates: dates, to: &lines)
+        row.append(
+          as: output, guardsFormulas: !rawText, hasDates: dates, hasForce: forceColumn, to: &lines)
+        if row.isForced { forcedCount += 1 }
         if row.isDated { datedCount += 1 }
         count += 1
       }
@@ -80,7 +85,9 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
     }
     try await nodes.read { reader in
       if output == .csv, cursor == nil {
-        Terminal.data(ExportRow.columns.dropLast(dates ? 0 : 1).joined(separator: ","))
+        Terminal.data(
+          ExportRow.columns.dropLast(dates ? 0 : 1).joined(separator: ",")
+            + (forceColumn ? ",force" : ""))
       }
       if try await exportFeed(reader, write, reached) { return }
       var next = cursor
@@ -98,6 +105,9 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
       } while next != nil
     }
     Terminal.note("\(count) payment\(count == 1 ? "" : "s").")
+    if output == .csv, !forceColumn, forcedCount > 0 {
+      Terminal.note("warning: \(forcedCount) of them were forced; --force-column shows which.")
+    }
     if !dates, datedCount > 0 {
       Terminal.note("warning: the value dates of \(datedCount) are left out; --dates adds them.")
     } else if dates, datedCount < count {

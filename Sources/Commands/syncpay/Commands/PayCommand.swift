@@ -73,12 +73,13 @@ struct PayCommand: OperatorCommand {
   @OptionGroup(title: "With --file") var fileOptions: FileOptions
 
   @OptionGroup var date: DateOption
+  @OptionGroup var force: ForceOption
 
   mutating func validate() throws {
     currency = currency.map { NameText.trimmed($0).uppercased() }
     guard file == nil else {
       guard [receiver, amount, id, reference].allSatisfy({ $0 == nil }), balancing == nil,
-        metadata.isEmpty, date.date == nil
+        metadata.isEmpty, date.date == nil, !force.force
       else {
         throw ValidationError("with --file, the file says what is paid.")
       }
@@ -136,7 +137,8 @@ struct PayCommand: OperatorCommand {
     let order = PaymentOrder(
       id: id ?? TransactionID.random().text, sender: sender, receiver: receiver, amount: amount,
       currency: currency, reference: reference)
-    guard balancing == nil, metadata.isEmpty, date.date == nil, !fileOptions.dryRun else {
+    guard balancing == nil, metadata.isEmpty, date.date == nil, !force.force, !fileOptions.dryRun
+    else {
       var body = order.body
       if amount == Self.all { body = body.setting(["amount"], to: .string(amount)) }
       return try await nodes.operate(
@@ -144,7 +146,7 @@ struct PayCommand: OperatorCommand {
         JSONDocument(
           present: (body.members ?? []).map { ($0.name, $0.value) } + [
             ("balancing", balancing.map { .string($0.name) }),
-            ("metadata", try JSONDocument(metadata: metadata)), date.field,
+            ("metadata", try JSONDocument(metadata: metadata)), date.field, force.field,
           ]), id: id, isDry: fileOptions.dryRun)
     }
     await nodes.warnOfNewAccounts([order.body], at: "/v1/payments")

@@ -31,6 +31,7 @@ struct ExportRow {
   private var seconds = "", sequence = "", node = "", type = "payment"
   private var valueDate = ""
   private var isMember = false
+  private(set) var isForced: Bool = false
 
   var isDated: Bool { !valueDate.isEmpty }
 
@@ -47,6 +48,7 @@ struct ExportRow {
     (amount, currency, reference) = (text("amount"), text("currency"), text("reference"))
     (seconds, node, valueDate) = (text("timestamp"), text("processed_by"), text("value_date"))
     (sequence, isMember) = (row["event"]?["sequence"]?.text ?? "", row["member"] != nil)
+    isForced = row["force"]?.bool == true
     if let step = row["step"]?.integer { distinguish(step: step) }
   }
 
@@ -67,12 +69,15 @@ struct ExportRow {
   }
 
   /// Appends it as one line.
-  func append(as form: FileForm, guardsFormulas: Bool, hasDates: Bool, to bytes: inout [UInt8]) {
+  func append(
+    as form: FileForm, guardsFormulas: Bool, hasDates: Bool, hasForce: Bool, to bytes: inout [UInt8]
+  ) {
     guard form == .ndjson else {
       for value in Self.values.dropLast(hasDates ? 0 : 1) {
         Escaping.appendCSV(self[keyPath: value.path], guardsFormula: guardsFormulas, to: &bytes)
         bytes.append(UInt8(ascii: ","))
       }
+      if hasForce { bytes += (isForced ? "true," : ",").utf8 }
       return bytes[bytes.count - 1] = 0x0a
     }
     var json = JSONWriter(capacity: 256)
@@ -89,6 +94,7 @@ struct ExportRow {
         json.string(text)
       }
     }
+    json.member(isForced: isForced)
     json.endObject()
     json.endLine()
     bytes += json.bytes
@@ -125,6 +131,7 @@ extension ExportRow {
       switch key.range.count {
       case 4 where key.equals("type", in: bytes): type = text()
       case 4 where key.equals("code", in: bytes): guard text() == "applied" else { return false }
+      case 5 where key.equals("force", in: bytes): isForced = value == .boolean(true)
       case 5 where key.equals("event", in: bytes) && value == .object:
         try readPlace(&scanner, bytes)
       case 5 where key.equals("steps", in: bytes) && value == .array:

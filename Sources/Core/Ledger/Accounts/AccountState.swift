@@ -7,11 +7,12 @@ package struct AccountState: Hashable, Sendable, BitwiseCopyable {
   /// Number of open holds from or to it. A hold may reserve nothing.
   package internal(set) var openHoldCount: UInt32 = 0
 
-  /// Rejects an account that takes no part in payments.
-  func checkOpen(as party: FaultyField) throws(Rejection) {
+  /// Rejects an account whose state does not allow the step.
+  func checkOpen(as party: FaultyField, for step: OperationStep) throws(Rejection) {
     switch terms.status {
     case .open: return
-    case .frozen: throw Rejection(.accountFrozen, of: party)
+    case .receiveOnly where party == .receiver || step.action == .capture: return
+    case .frozen, .receiveOnly: if !step.isForced { throw Rejection(.accountFrozen, of: party) }
     case .closed: throw Rejection(.accountClosed, of: party)
     }
   }

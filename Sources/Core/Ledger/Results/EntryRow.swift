@@ -31,7 +31,7 @@ struct EntryRow: Sendable {
   static func room(for entry: Entry) -> Int {
     let held = entry.step?.heldChange ?? 0
     let isNarrow = Int64(exactly: entry.minorUnits) != nil && Int64(exactly: held) != nil
-    return isNarrow ? 43 : entryByteCountMax
+    return isNarrow && entry.type != .adjustHold ? 43 : entryByteCountMax
   }
 
   /// The event of the first entry.

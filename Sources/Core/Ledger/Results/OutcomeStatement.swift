@@ -12,7 +12,7 @@ package struct OutcomeStatement: Hashable, Sendable {
     package let sender: AccountKey
     /// The account with the credit.
     package let receiver: AccountKey
-    /// What moved, minor units.
+    /// What moved, or the total of an adjusted hold; minor units.
     package let minorUnits: Int128
     /// The change of what is held, minor units.
     package let heldChange: Int128
@@ -27,12 +27,13 @@ package struct OutcomeStatement: Hashable, Sendable {
     package init(_ named: NamedEntry) {
       let step = named.entry.step
       (type, member, heldChange) = (named.entry.type, step?.member, step?.heldChange ?? 0)
-      (sender, receiver, minorUnits) = (named.sender, named.receiver, named.entry.minorUnits)
+      (sender, receiver, minorUnits) = (named.sender, named.receiver, named.entry.provenUnits)
     }
 
     /// What it moved, reserved or released, as a decimal number.
     package var amount: String {
-      let units = type.movesMoney ? minorUnits : Int128(clamping: heldChange.magnitude)
+      let units =
+        type.movesMoney || type == .adjustHold ? minorUnits : Int128(clamping: heldChange.magnitude)
       return String(
         decoding: Amount.formatted(minorUnits: units, exponent: sender.currency.exponent),
         as: UTF8.self)
@@ -108,6 +109,10 @@ package struct OutcomeStatement: Hashable, Sendable {
   }
 }
 
+extension Entry {
+  fileprivate var provenUnits: Int128 { type == .adjustHold ? statedUnits : minorUnits }
+}
+
 extension ByteWriter {
   /// The bit of a step's first byte that marks its wide form.
   fileprivate static let wideStep: UInt8 = 0x80
@@ -154,7 +159,7 @@ extension LedgerState {
       for (slot, entry) in overlay.entries where entry.side == .credit {
         let sender = entry.step?.sender ?? overlay.number(of: overlay.entries[0].slot)
         writer.step(
-          entry.type, entry.step?.member, entry.minorUnits, entry.step?.heldChange ?? 0,
+          entry.type, entry.step?.member, entry.provenUnits, entry.step?.heldChange ?? 0,
           accounts.currency(sender), accounts.name(sender),
           accounts.name(overlay.number(of: slot)))
       }

@@ -6,7 +6,7 @@ extension Overlay {
     _ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState
   ) throws(Rejection) {
     let amount = balanced(step, between: parties)
-    try check(amount, between: parties, over: ledger)
+    try check(amount, of: step, between: parties, over: ledger)
     guard openHoldCount(over: ledger) < ledger.cluster.policy[.openHoldsMax] else {
       throw Rejection(.holdsFull)
     }
@@ -20,20 +20,50 @@ extension Overlay {
     set(hold)
   }
 
-  /// It checks no limit: the hold has reserved the money.
+  /// Only a raise checks limits and states, like a new hold of the difference.
+  mutating func adjust(
+    _ step: OperationStep, of original: Original?, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    var hold: StepFacts = try usableHold(step, of: original, over: ledger)
+    let parties: Pair = parties(of: hold, over: ledger)
+    let currency: Currency = slots[parties.sender].currency
+    let total: Int128 = try asked(step, currency) ?? hold.minorUnits
+    guard step.part == nil || total > hold.usedUnits else { throw Rejection(.belowCaptured) }
+    let change: Int128 = total - hold.minorUnits
+    if change > 0 {
+      try check(change, of: step, between: parties, over: ledger)
+      guard total <= currency.minorUnitsMax else { throw Rejection(.balanceOverflow) }
+    }
+
+    post(.adjustHold, 0, between: parties, heldChange: change, holdTotal: total)
+    hold.minorUnits = total
+    if step.timeoutSeconds > 0 {
+      hold.replaceTimeout(step.timeoutSeconds, at: ledger.batchTime.proven?.latest)
+    }
+    set(hold)
+  }
+
+  /// It checks no limit: the hold has reserved the money, or the capture is forced.
   mutating func capture(
     _ step: OperationStep, of original: Original?, over ledger: borrowing LedgerState
   ) throws(Rejection) {
-    var hold = try openHold(step, of: original, over: ledger)
+    var hold = try usableHold(step, of: original, over: ledger)
     let parties = parties(of: hold, over: ledger)
-    let moved = try asked(step, of: hold, slots[parties.sender].currency, else: .aboveHold)
-    try slots[parties.sender].state?.checkOpen(as: .sender)
-    try slots[parties.receiver].state?.checkOpen(as: .receiver)
+    let (currency, remaining) = (slots[parties.sender].currency, hold.remainingUnits)
+    let moved = try asked(step, currency) ?? remaining
+    guard moved <= remaining || step.isForced else { throw Rejection(.aboveHold) }
+    try slots[parties.sender].state?.checkOpen(as: .sender, for: step)
+    try slots[parties.receiver].state?.checkOpen(as: .receiver, for: step)
+    if moved > remaining {
+      guard hold.usedUnits + moved <= currency.minorUnitsMax else {
+        throw Rejection(.balanceOverflow)
+      }
+      try addTurnover(moved - remaining, in: currency, over: ledger)
+    }
 
-    let remaining = hold.remainingUnits
-    let ends = step.isFinal || moved == remaining
+    let ends = hold.state == .open && (step.isFinal || moved >= remaining)
     post(
-      .capture, moved, between: parties, heldChange: ends ? -remaining : -moved,
+      .capture, moved, between: parties, heldChange: ends ? -remaining : -min(moved, remaining),
       holdCount: ends ? -1 : 0)
     hold.usedUnits += moved
     if ends { hold.state = .captured }
@@ -41,8 +71,8 @@ extension Overlay {
     set(newFacts(.capture, moved, between: parties))
   }
 
-  /// The open hold that a step names.
-  mutating func openHold(
+  /// The hold that a step names. It is open, unless the step is a forced capture with an amount.
+  mutating func usableHold(
     _ step: OperationStep, of original: Original?, over ledger: borrowing LedgerState
   ) throws(Rejection) -> StepFacts {
     guard let original,
@@ -50,11 +80,15 @@ extension Overlay {
       hold.type == .hold
     else { throw Rejection(.holdUnknown) }
     let (sender, receiver) = parties(of: hold, over: ledger)
-    if let scope,
-      !scope.mayEndHold(from: name(of: sender, over: ledger), to: name(of: receiver, over: ledger))
-    {
-      throw Rejection(.holdUnknown)
+    if let scope {
+      let payer: [UInt8] = name(of: sender, over: ledger)
+      let isAllowed: Bool =
+        step.action == .adjustHold
+        ? scope.mayPay(from: payer)
+        : scope.mayEndHold(from: payer, to: name(of: receiver, over: ledger))
+      guard isAllowed else { throw Rejection(.holdUnknown) }
     }
+    if step.isForced, step.part != nil { return hold }
     switch hold.state {
     case .open: return hold
     case .captured: throw Rejection(.holdCaptured)

@@ -6,7 +6,7 @@ extension Overlay {
     _ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState
   ) throws(Rejection) {
     let amount = balanced(step, between: parties)
-    try check(amount, between: parties, over: ledger)
+    try check(amount, of: step, between: parties, over: ledger)
 
     openIfNew(parties.sender, over: ledger)
     openIfNew(parties.receiver, over: ledger)
@@ -34,7 +34,8 @@ extension Overlay {
 
   /// Checks the rules of every payment, hold and refund, in their order, and counts its amount.
   mutating func check(
-    _ amount: Int128, between parties: Pair, over ledger: borrowing LedgerState
+    _ amount: Int128, of step: OperationStep, between parties: Pair,
+    over ledger: borrowing LedgerState
   ) throws(Rejection) {
     let found = (slots[parties.sender].state, slots[parties.receiver].state)
     let (from, to) = (found.0 ?? AccountState(), found.1 ?? AccountState())
@@ -45,12 +46,14 @@ extension Overlay {
       guard found.0 != nil else { throw Rejection(.unknownAccount, of: .sender) }
       guard found.1 != nil else { throw Rejection(.unknownAccount, of: .receiver) }
     }
-    try from.checkOpen(as: .sender)
-    try to.checkOpen(as: .receiver)
-    guard from.floorAllows(amount, needsFunds: ledger.cluster.needsFunds) else {
+    try from.checkOpen(as: .sender, for: step)
+    try to.checkOpen(as: .receiver, for: step)
+    guard step.isForced || from.floorAllows(amount, needsFunds: ledger.cluster.needsFunds) else {
       throw Rejection(.insufficientFunds)
     }
-    guard !checksLimits(of: parties.receiver, over: ledger) || to.ceilingAllows(amount) else {
+    guard
+      step.isForced || !checksLimits(of: parties.receiver, over: ledger) || to.ceilingAllows(amount)
+    else {
       throw Rejection(.aboveCeiling)
     }
     try checkRoom(for: (found.0 == nil ? 1 : 0) + (found.1 == nil ? 1 : 0), over: ledger)
@@ -70,9 +73,10 @@ extension Overlay {
     for var facts in refunded.reversed() {
       let (receiver, sender) = parties(of: facts, over: ledger)
       if ledger.canary.contains(.refundsAgain) { facts.usedUnits = 0 }
-      let units = try asked(step, of: facts, slots[sender].currency, else: .aboveRefundable)
+      let units = try asked(step, slots[sender].currency) ?? facts.remainingUnits
+      guard units <= facts.remainingUnits else { throw Rejection(.aboveRefundable) }
       guard units > 0 else { continue }
-      do { try check(units, between: (sender, receiver), over: ledger) } catch {
+      do { try check(units, of: step, between: (sender, receiver), over: ledger) } catch {
         guard step.originalMember == nil,
           ledger.cluster.policy[.featureLevel] >= FeatureLevel.originalMembers
         else { throw error }
@@ -109,15 +113,10 @@ extension Overlay {
       .filter { $0.type != .hold }
   }
 
-  /// The minor units that a capture or a refund asks of its original. More than remains is
-  /// rejected with `code`.
-  func asked(
-    _ step: OperationStep, of original: StepFacts, _ currency: Currency, else code: OutcomeCode
-  ) throws(Rejection) -> Int128 {
-    let remaining = original.remainingUnits
-    guard let part = step.part else { return remaining }
+  /// The amount of a step in the minor units of its original; nil if it has none.
+  func asked(_ step: OperationStep, _ currency: Currency) throws(Rejection) -> Int128? {
+    guard let part = step.part else { return nil }
     guard let units = part.minorUnits(of: currency) else { throw Rejection(.amountTooPrecise) }
-    guard units <= remaining else { throw Rejection(code) }
     return units
   }
 }

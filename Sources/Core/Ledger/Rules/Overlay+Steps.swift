@@ -38,6 +38,7 @@ extension Overlay {
     over ledger: borrowing LedgerState
   ) throws(Rejection) {
     let step = decoded.stated
+    isForced = isForced || step.isForced
     var original: Original?
     if !step.original.isEmpty {
       original =
@@ -48,7 +49,8 @@ extension Overlay {
     case .pay: try pay(step, between: slots(of: decoded, in: records, over: ledger), over: ledger)
     case .hold: try hold(step, between: slots(of: decoded, in: records, over: ledger), over: ledger)
     case .capture: try capture(step, of: original, over: ledger)
-    case .void: release(try openHold(step, of: original, over: ledger), as: .voided, over: ledger)
+    case .adjustHold: try adjust(step, of: original, over: ledger)
+    case .void: release(try usableHold(step, of: original, over: ledger), as: .voided, over: ledger)
     case .refund: try refund(step, of: original, over: ledger)
     case .openAccount: try openAccount(step.decoded(in: records), over: ledger)
     case .changeAccount: try change(step.decoded(in: records), over: ledger)

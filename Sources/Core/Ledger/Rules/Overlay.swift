@@ -45,6 +45,8 @@ struct Overlay: Sendable {
   /// The change of the number of open holds.
   private var holdCountChange = 0
 
+  /// Whether a step of the operation is forced.
+  var isForced: Bool = false
   /// The last day that the operation closes.
   var closedThrough: Day?
   /// The position of the present member in its group; nil outside a group.
@@ -60,7 +62,7 @@ struct Overlay: Sendable {
   /// Drops all changes, and keeps the memory.
   mutating func reset(for sequence: EventSequence) {
     (self.sequence, member, scope, holdCountChange) = (sequence, nil, nil, 0)
-    closedThrough = nil
+    (closedThrough, isForced) = (nil, false)
     slots.removeAll(keepingCapacity: true)
     entries.removeAll(keepingCapacity: true)
     steps.removeAll(keepingCapacity: true)
@@ -198,14 +200,14 @@ struct Overlay: Sendable {
   /// hold, −1 if it ends one.
   mutating func post(
     _ type: StepType, _ minorUnits: Int128, between parties: Pair, heldChange: Int128 = 0,
-    holdCount: Int = 0
+    holdCount: Int = 0, holdTotal: Int128 = 0
   ) {
     let step =
       type == .payment && member == nil
       ? nil
       : EntryStep(
         type, member: member, sender: number(of: parties.sender),
-        receiver: number(of: parties.receiver), heldChange: heldChange)
+        receiver: number(of: parties.receiver), heldChange: heldChange, holdTotal: holdTotal)
     func post(_ side: EntrySide, to slot: Int) {
       guard var state = slots[slot].state else { preconditionFailure("the account is open") }
       state.sums.post(side, minorUnits, step)
@@ -236,6 +238,7 @@ extension LedgerState {
   /// Takes the changes of an overlay.
   mutating func commit(_ overlay: borrowing Overlay) {
     if let day = overlay.closedThrough { cluster.closedThrough = day }
+    if overlay.isForced { forcedCount += 1 }
     for currency in overlay.currencies { currencyList.insert(currency) }
     for (currency, total) in overlay.turnovers { turnovers[currency] = total }
     for slot in overlay.opened {

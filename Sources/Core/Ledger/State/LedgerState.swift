@@ -61,6 +61,8 @@ package struct LedgerState: ~Copyable, Sendable {
   var evictsSteps = false
   /// Number of holds that have ended since this ledger was created or loaded.
   var endedHoldCounts: [HoldState: UInt64] = [:]
+  /// Number of applied operations with a forced step, since the ledger was created or loaded.
+  package internal(set) var forcedCount: UInt64 = 0
   /// The time of the current or last batch.
   var batchTime = BatchTime()
   /// Of the current batch: its earliest corrected time, and the number of movements before it.

@@ -1,6 +1,6 @@
 /// The deadlines of holds, as a binary heap with the earliest first.
 struct DeadlineQueue: Sendable {
-  struct Deadline: Comparable {
+  struct Deadline: Comparable, Hashable {
     let nanoseconds: Int64
     let hold: StepID
 
@@ -16,7 +16,7 @@ struct DeadlineQueue: Sendable {
   /// Invariant: no element is earlier than its parent.
   private(set) var all: [Deadline]
 
-  init(_ deadlines: [Deadline] = []) { all = deadlines.sorted() }
+  init(_ deadlines: Set<Deadline> = []) { all = deadlines.sorted() }
 
   var count: Int { all.count }
   var first: Deadline? { all.first }

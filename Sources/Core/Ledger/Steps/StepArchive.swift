@@ -110,8 +110,9 @@ extension LedgerState {
         if last.segment != segment, evictsSteps { add(facts, at: sequence) }
       }
       facts.segment = segment
+      let openCount: Int = steps.openHoldCount
       steps.set(facts)
-      if facts.state != .open { endedHoldCounts[facts.state, default: 0] += 1 }
+      if steps.openHoldCount < openCount { endedHoldCounts[facts.state, default: 0] += 1 }
     }
   }
 

@@ -25,8 +25,9 @@ package enum HoldState: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 /// What later operations need to know of a hold, or of a payment or capture that may be refunded.
 package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
   /// What it reserved or moved, minor units.
-  package let minorUnits: Int128
-  /// What was captured of a hold, or refunded of another step. Invariant: at most ``minorUnits``.
+  package internal(set) var minorUnits: Int128
+  /// What was captured of a hold, or refunded of another step. Invariant: at most ``minorUnits``,
+  /// except in a hold that has ended, of which forced captures may take more.
   package internal(set) var usedUnits: Int128 = 0
   /// The operation, or the member of a group.
   package let id: StepID
@@ -77,6 +78,15 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
     deadline = Int64(clamping: Int128(latest) + Int128(timeoutSeconds) * 1_000_000_000)
   }
 
+  /// Starts a new timeout. Without `latest`, it waits for a stamp that proves the time.
+  mutating func replaceTimeout(_ seconds: UInt32, at latest: Int64?) {
+    (timeoutSeconds, deadline) = (seconds, .max)
+    if let latest { startTimeout(at: latest) }
+  }
+
+  /// Whether it is an open hold whose timeout has not started.
+  var awaitsTime: Bool { isOpenHold && timeoutSeconds > 0 && deadline == .max }
+
   /// Most bytes that ``write(to:)`` writes.
   static var byteCountMax: Int {
     3 * ByteOutput.varintByteCountMax + 2 * ByteOutput.varint128ByteCountMax + 22
@@ -117,16 +127,20 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
     let id = StepID(rawValue: try reader.varint(in: bytes))
     let (sender, receiver) = (try reader.varint(in: bytes), try reader.varint(in: bytes))
     let (units, used) = (try reader.varint128(in: bytes), try reader.varint128(in: bytes))
-    guard max(sender, receiver) < accountCount, used >= 0, used <= units,
-      units <= Amount.minorUnitsMax,
+    guard max(sender, receiver) < accountCount, min(used, units) >= 0,
+      max(used, units) <= Amount.minorUnitsMax,
       id.member ?? 0 < GroupOperation.memberCountMax, max(segment, revision) <= UInt32.max
     else { throw .invalidField("ledger.step", offset: reader.offset) }
     self.init(
       StepType.allCases[Int(number)], id: id, sender: Int(sender), receiver: Int(receiver),
       minorUnits: units)
     (usedUnits, self.segment, self.revision) = (used, UInt32(segment), UInt32(revision))
+    if type == .hold {
+      let ending: UInt8 = try reader.choice(upTo: HoldState.expired.rawValue, in: bytes)
+      state = HoldState.allCases[Int(ending)]
+    }
+    guard remainingUnits >= 0 else { throw .invalidField("ledger.step", offset: reader.offset) }
     guard type == .hold else { return }
-    state = HoldState.allCases[Int(try reader.choice(upTo: HoldState.expired.rawValue, in: bytes))]
     timeoutSeconds = try reader.integer(UInt32.self, in: bytes)
     madeNanoseconds = try reader.integer(Int64.self, in: bytes)
     deadline = try reader.integer(Int64.self, in: bytes)

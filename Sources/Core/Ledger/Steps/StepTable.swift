@@ -40,7 +40,7 @@ struct StepTable: Sendable {
 
   /// Ascending. None is empty.
   private var chunks: [Chunk] = []
-  /// The deadlines of the open holds, and of some that have ended.
+  /// The deadlines of the open holds, perhaps repeated, and some that have ended or were replaced.
   private var deadlines = DeadlineQueue()
   /// The holds whose timeouts wait for a stamp that proves the time.
   private var unstarted: [StepID] = []
@@ -163,8 +163,8 @@ struct StepTable: Sendable {
     if openHoldCount == 1 { firstOpen = facts.id.sequence }
     guard facts.timeoutSeconds > 0 else { return }
     if let deadline = facts.deadlineNanoseconds {
-      if old?.deadlineNanoseconds == nil { deadlines.insert(.init(deadline, facts.id)) }
-    } else if old == nil {
+      if old?.deadlineNanoseconds != deadline { deadlines.insert(.init(deadline, facts.id)) }
+    } else if old?.awaitsTime != true {
       unstarted.append(facts.id)
     }
   }
@@ -205,12 +205,17 @@ struct StepTable: Sendable {
   /// The earliest deadline of an open hold, after ``tidy()``.
   var nextDeadline: Int64? { deadlines.first?.nanoseconds }
 
-  /// Forgets the deadlines of ended holds: the earliest ones, and all if they are many.
+  private func isCurrent(_ deadline: DeadlineQueue.Deadline) -> Bool {
+    self[deadline.hold].map { $0.isOpenHold && $0.deadlineNanoseconds == deadline.nanoseconds }
+      ?? false
+  }
+
+  /// Forgets the deadlines that no longer apply: the earliest ones, and all if they are many.
   mutating func tidy() {
     if deadlines.count > 2 * openHoldCount + 1024 {
-      deadlines = DeadlineQueue(deadlines.all.filter { self[$0.hold]?.isOpenHold == true })
+      deadlines = DeadlineQueue(Set(deadlines.all.filter(isCurrent)))
     }
-    while let first = deadlines.first, self[first.hold]?.isOpenHold != true {
+    while let first = deadlines.first, !isCurrent(first) {
       deadlines.removeFirst()
     }
     if unstarted.count > 2 * openHoldCount + 1024 {
@@ -226,7 +231,7 @@ struct StepTable: Sendable {
     var due: [StepID] = []
     deadlines.visitInOrder { next in
       guard next.nanoseconds <= time, due.count < limit else { return false }
-      if self[next.hold]?.isOpenHold == true { due.append(next.hold) }
+      if isCurrent(next), due.last != next.hold { due.append(next.hold) }
       return true
     }
     return due

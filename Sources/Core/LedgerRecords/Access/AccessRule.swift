@@ -24,6 +24,8 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
   case accounts = 10
   /// Capture and void the holds whose receiver is in the rule's scope.
   case capture = 11
+  /// Force the payments, captures and refunds that other roles allow.
+  case force = 12
 
   /// Orders by number.
   public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
@@ -42,6 +44,7 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
     case .access: "access"
     case .accounts: "accounts"
     case .capture: "capture"
+    case .force: "force"
     }
   }
 
@@ -49,7 +52,7 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
   public var hasScope: Bool {
     switch self {
     case .pay, .readBalances, .readEvents, .accounts, .capture: true
-    case .audit, .backup, .operate, .member, .policy, .access: false
+    case .audit, .backup, .operate, .member, .policy, .access, .force: false
     }
   }
 

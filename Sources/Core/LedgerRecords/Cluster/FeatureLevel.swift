@@ -12,7 +12,7 @@
 /// | 4 | addresses and principals of over 64 bytes; all operations but plain payments |
 /// | 5 | checkpoints cover outcomes; nodes sign their plain form for witnesses |
 /// | 6 | the `webhook-id` of an event names its history; wide amounts; conditions; dates |
-/// | 7 | deduplication by content; the member at fault in a group's refund; checked closings |
+/// | 7 | deduplication by content; the leg at fault in a group's refund; checked closings; cards |
 public enum FeatureLevel {
   /// The level of this version.
   public static let current: Int64 = 7
@@ -43,6 +43,8 @@ public enum FeatureLevel {
   package static let originalMembers: Int64 = 7
   /// ``ClosePeriod/unchangedSince``, and ``RecentBookings`` in snapshots and claims.
   package static let checkedClosings: Int64 = 7
+  /// ``AdjustHold``, forced postings with their role, and the state `receive_only`.
+  package static let cards: Int64 = 7
 
   /// The limits of addresses, names and principals, ascending, each with the level that allows it.
   private static let textLimits: [(byteCountMax: Int, level: Int64)] = [
@@ -95,6 +97,7 @@ extension AccessRole: FeatureGated {
     case .pay, .readBalances, .readEvents, .audit, .backup, .operate, .member, .policy, .access:
       FeatureLevel.access
     case .accounts, .capture: FeatureLevel.accounts
+    case .force: FeatureLevel.cards
     }
   }
 }

@@ -91,8 +91,11 @@ package import PlainText
   /// What its step does.
   @inlinable package var type: StepType { step?.type ?? .payment }
   /// The `amount` in answers about its step: what that moved, reserved or released, minor units.
+  /// Of an adjustment it is the hold's total.
   @inlinable package var statedUnits: Int128 {
-    type.movesMoney ? minorUnits : Int128(truncatingIfNeeded: step?.heldChange.magnitude ?? 0)
+    guard let step, !step.type.movesMoney else { return minorUnits }
+    return step.type == .adjustHold
+      ? step.holdTotal : Int128(truncatingIfNeeded: step.heldChange.magnitude)
   }
 
   /// The account's sums before it.
@@ -125,20 +128,23 @@ package import PlainText
 
 /// What the record of an entry's operation does not say of the entry's step.
 @usableFromInline package struct EntryStep: Hashable, Sendable, BitwiseCopyable {
-  /// Most bytes in a row.
+  /// Most bytes in a row. ``holdTotal`` takes the room that its entry's amount of 0 leaves.
   @inlinable package static var byteCountMax: Int { 12 + ByteOutput.varint128ByteCountMax }
 
   /// The change of the sender's `held_out` and of the receiver's `held_in`, minor units.
   @usableFromInline package let heldChange: Int128
+  /// Of an adjustment: the hold's amount after it, minor units. Otherwise 0.
+  @usableFromInline package let holdTotal: Int128
   @usableFromInline let senderNumber, receiverNumber: UInt32
   /// What the step does.
   @usableFromInline package let type: StepType
   @usableFromInline let memberMark: UInt8
 
   @inlinable package init(
-    _ type: StepType, member: Int?, sender: Int, receiver: Int, heldChange: Int128
+    _ type: StepType, member: Int?, sender: Int, receiver: Int, heldChange: Int128,
+    holdTotal: Int128 = 0
   ) {
-    (self.type, self.heldChange) = (type, heldChange)
+    (self.type, self.heldChange, self.holdTotal) = (type, heldChange, holdTotal)
     (senderNumber, receiverNumber) = (UInt32(sender), UInt32(receiver))
     memberMark = UInt8(member.map { $0 + 1 } ?? 0)
   }
@@ -157,17 +163,19 @@ package import PlainText
   }
 
   /// Writes five varints: type, 0 or 1 + member, sender, receiver, and the held change (zigzag).
+  /// An adjustment has its total as a sixth.
   @inlinable package func write(to output: inout ByteOutput) {
     output.varint(UInt64(type.rawValue))
     output.varint(UInt64(memberMark))
     output.varint(UInt64(sender))
     output.varint(UInt64(receiver))
     output.signedVarint128(heldChange)
+    if type == .adjustHold { output.varint128(holdTotal) }
   }
 
-  /// Reads the five varints of a row.
+  /// Reads the varints of a row.
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    let number = try reader.choice(upTo: StepType.refund.rawValue, in: bytes)
+    let number = try reader.choice(upTo: StepType.adjustHold.rawValue, in: bytes)
     type = StepType(rawValue: number) ?? .payment
     memberMark = try reader.choice(upTo: UInt8(GroupOperation.memberCountMax), in: bytes)
     let (sender, receiver) = (try reader.varint(in: bytes), try reader.varint(in: bytes))
@@ -176,6 +184,10 @@ package import PlainText
     }
     (senderNumber, receiverNumber) = (UInt32(sender), UInt32(receiver))
     heldChange = try reader.signedVarint128(in: bytes)
+    holdTotal = type == .adjustHold ? try reader.varint128(in: bytes) : 0
+    guard (0...Amount.minorUnitsMax).contains(holdTotal) else {
+      throw .invalidField("results.step", offset: reader.offset)
+    }
   }
 }
 

@@ -15,6 +15,8 @@ public import Bytes
   case expiry
   /// Moves money back.
   case refund
+  /// Changes what a hold reserves, or its timeout.
+  case adjustHold
 
   /// `type` in answers.
   package var name: String {
@@ -25,6 +27,7 @@ public import Bytes
     case .void: "void"
     case .expiry: "expiry"
     case .refund: "refund"
+    case .adjustHold: "adjust_hold"
     }
   }
 

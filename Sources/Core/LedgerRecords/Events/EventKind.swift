@@ -50,6 +50,8 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
   case zone = 22
   /// Closes days (``ClosePeriod``).
   case closePeriod = 23
+  /// Changes the amount or the timeout of a hold (``AdjustHold``).
+  case adjustHold = 24
 
   /// The type that holds an event of this kind.
   package var type: any EventContent.Type {
@@ -77,6 +79,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
     case .check: OperationEvent<CheckOperation>.self
     case .zone: ZoneChange.self
     case .closePeriod: OperationEvent<ClosePeriod>.self
+    case .adjustHold: OperationEvent<AdjustHold>.self
     }
   }
 
@@ -105,6 +108,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
       FeatureLevel.accounts
     case .check: FeatureLevel.conditions
     case .zone, .closePeriod: FeatureLevel.dates
+    case .adjustHold: FeatureLevel.cards
     }
   }
 
@@ -112,7 +116,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
   @inlinable public var isFromClient: Bool {
     switch self {
     case .payment, .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .hold, .capture,
-      .void, .refund, .group, .check, .closePeriod:
+      .void, .refund, .group, .check, .closePeriod, .adjustHold:
       true
     case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
       .nodeEvent, .access, .expiry, .zone:

@@ -34,7 +34,7 @@ package enum JournalEvent: Hashable, Sendable {
     case .logProgress: self = .logProgress(try LogProgress(body, in: records))
     case .nodeEvent: self = .nodeEvent(try NodeEvent(body, in: records))
     case .payment, .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .hold, .capture,
-      .void, .refund, .group, .check, .zone, .closePeriod, .expiry, .clockReport,
+      .void, .refund, .group, .check, .zone, .closePeriod, .adjustHold, .expiry, .clockReport,
       .beacon, .membership, .policy, .leadership, .access, nil:
       return nil
     }

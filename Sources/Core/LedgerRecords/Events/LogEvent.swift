@@ -74,7 +74,8 @@ public enum LogEvent: Hashable, Sendable {
     case .expiry: self = .expiry(try HoldExpiry(body, in: records))
     case .zone: self = .zone(try ZoneChange(body, in: records))
     case .clockMeasurement, .logProgress, .nodeEvent, .openAccount, .changeAccount, .defineCurrency,
-      .detailedPayment, .hold, .capture, .void, .refund, .group, .check, .closePeriod, nil:
+      .detailedPayment, .hold, .capture, .void, .refund, .group, .check, .closePeriod, .adjustHold,
+      nil:
       throw .invalidField("record.kind", offset: body.lowerBound - 1)
     }
   }

@@ -37,7 +37,8 @@ extension Currency {
   /// Whether ISO 4217 has its code.
   package var isStandard: Bool { !isWide && Self.exponentByCode[codeIndex] != 255 }
 
-  /// Most minor units of an amount or a limit that a request may have.
+  /// Most minor units of an amount or a limit that a request may have. HAZARD: the rules of holds
+  /// use it too, so a change of the table of ISO currencies needs a feature level.
   package var minorUnitsMax: Int128 { isStandard ? Int128(Int64.max) : Amount.minorUnitsMax }
 
   /// ``minorUnitsMax`` for people.

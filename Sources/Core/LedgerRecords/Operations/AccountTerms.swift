@@ -21,6 +21,8 @@ package enum AccountFloor: Hashable, Sendable {
   case frozen
   /// It does not, and has no balance.
   case closed
+  /// Money may arrive, and leaves only through the captures of open holds.
+  case receiveOnly
 
   /// Its name in requests and answers.
   package var name: String {
@@ -28,6 +30,7 @@ package enum AccountFloor: Hashable, Sendable {
     case .open: "open"
     case .frozen: "frozen"
     case .closed: "closed"
+    case .receiveOnly: "receive_only"
     }
   }
 }

@@ -3,7 +3,8 @@ package import PlainText
 
 /// Moves money that a hold has reserved. It checks no limit.
 ///
-/// Record: the hold's name with the texts, u8 1 and the amount or u8 0, u8 1 if it is final.
+/// Record: the hold's name with the texts, u8 1 and the amount or u8 0, and a u8 with bit 0 if it
+/// is final, and bit 1 if it is forced.
 package struct CaptureOperation {
   /// The hold.
   package let hold: StepName
@@ -11,6 +12,8 @@ package struct CaptureOperation {
   package var amount: DecimalAmount?
   /// Whether it releases the rest.
   package var isFinal = true
+  /// A forced one may also take more than remains, and name a hold that has ended.
+  package var isForced: Bool = false
   /// Free text; never empty.
   package var reference: [UInt8]?
   /// Never empty.
@@ -23,17 +26,20 @@ package struct CaptureOperation {
 extension CaptureOperation: MoneyOperation {
   package static var kind: EventKind { .capture }
   package static var name: String { StepType.capture.name }
-  package static let fieldNames = ["hold", "member", "amount", "final", "reference", "metadata"]
+  package static let fieldNames = [
+    "hold", "member", "amount", "final", "reference", "metadata", "force",
+  ]
   package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     hold = try StepName("hold", of: fields)
     amount = try fields.decimalAmount()
-    isFinal = try fields.flag("final") ?? true
+    (isFinal, isForced) = (try fields.flag("final") ?? true, try fields.flag("force") ?? false)
     (reference, metadata) = (try fields.reference(), try fields.givenMetadata())
   }
 
   init(_ step: OperationStep, in bytes: borrowing RawSpan) {
+    isForced = step.isForced
     (hold, amount, isFinal) = (StepName(step, in: bytes), step.part, step.isFinal)
     (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
@@ -43,18 +49,20 @@ extension CaptureOperation: MoneyOperation {
   ) throws(DecodeError) -> OperationStep {
     var step = try StepName.step(.capture, from: &reader, in: bytes)
     if try reader.isPresent(in: bytes) { step.part = try DecimalAmount(from: &reader, in: bytes) }
-    step.isFinal = try reader.isPresent(in: bytes)
+    let flags: UInt8 = try reader.choice(upTo: 3, in: bytes)
+    (step.isFinal, step.isForced) = (flags & 1 != 0, flags & 2 != 0)
     return step
   }
 
   package func encode(into writer: inout ByteWriter) {
     hold.encode(reference: reference, metadata, into: &writer)
     writer.optional(amount) { $1.encode(into: &$0) }
-    writer.integer(UInt8(isFinal ? 1 : 0))
+    writer.integer(UInt8(isFinal ? 1 : 0) | (isForced ? 2 : 0))
   }
 
   package var text: String {
     "capture \(amount?.text ?? "the rest") of \(hold.text)" + (isFinal ? "" : ", not final")
+      + forceText
   }
 
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
@@ -62,6 +70,7 @@ extension CaptureOperation: MoneyOperation {
     if shown.steps.isEmpty { amount?.write(to: &json, as: shown.amounts) }
     json.members(ofSteps: shown.steps, as: shown.amounts)
     json.member("final", isFinal)
+    json.member(isForced: isForced)
     json.member("reference", utf8: reference)
     metadata?.write(to: &json)
   }
@@ -72,6 +81,8 @@ extension CaptureOperation: MoneyOperation {
     var noted = samples[0]
     noted.amount = DecimalAmount(minorUnits: Amount.minorUnitsMax - 1, decimals: 18)
     (noted.reference, noted.metadata) = (Array("shipped".utf8), Metadata.sample)
-    return samples + [noted]
+    var forced: CaptureOperation = samples[1]
+    forced.isForced = true
+    return samples + [noted, forced]
   }
 }

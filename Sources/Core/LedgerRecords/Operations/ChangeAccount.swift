@@ -86,6 +86,8 @@ extension ChangeAccount: EntrylessOperation {
     frozen.status = .frozen
     (full.floor, full.ceiling, full.status) = (.unlimited, .some(nil), .open)
     (full.metadata, full.expectedVersion) = (Metadata.sample, 2)
-    return [frozen, full]
+    var blocked: ChangeAccount = frozen
+    blocked.status = .receiveOnly
+    return [frozen, full, blocked]
   }
 }

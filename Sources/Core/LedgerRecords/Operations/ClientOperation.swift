@@ -199,6 +199,13 @@ public struct ClientOperation: Hashable, Sendable {
     member.flatMap { content.members.dropFirst($0).first?.reference } ?? content.reference
   }
 
+  /// Whether the member that has made an entry is forced.
+  package func isForced(_ entry: Entry) -> Bool {
+    guard entry.type.movesMoney else { return false }
+    guard let member = entry.step?.member else { return content.isForced }
+    return members.dropFirst(member).first?.isForced ?? false
+  }
+
   /// How the step of an entry names its hold or its payment; nil if it has none.
   package func original(of entry: Entry) -> StepName? {
     members.dropFirst(entry.step?.member ?? 0).first?.references.first?.name

@@ -22,7 +22,8 @@ package struct HoldOperation {
 extension HoldOperation: MoneyOperation {
   package static var kind: EventKind { .hold }
   package static var name: String { StepType.hold.name }
-  package static let fieldNames = PaymentOperation.fieldNames + ["timeout_seconds"]
+  package static let fieldNames =
+    PaymentOperation.fieldNames.filter { $0 != "force" } + ["timeout_seconds"]
   package var accounts: [AccountKey] { payment.accounts }
   package var rights: [OperationRight] { payment.rights }
   package var metadata: Metadata? { payment.metadata }
@@ -31,8 +32,11 @@ extension HoldOperation: MoneyOperation {
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     payment = try PaymentOperation(fields, rules: rules)
-    timeoutSeconds = try fields.integer("timeout_seconds", in: 1...Self.timeoutSecondsMax)
-      .map { UInt32($0) }
+    timeoutSeconds = try Self.timeout(of: fields)
+  }
+
+  static func timeout(of fields: OperationFields) throws(OperationError) -> UInt32? {
+    try fields.integer("timeout_seconds", in: 1...timeoutSecondsMax).map { UInt32($0) }
   }
 
   init(_ step: OperationStep, in bytes: borrowing RawSpan) {
@@ -44,12 +48,18 @@ extension HoldOperation: MoneyOperation {
     from reader: inout ByteReader, in bytes: borrowing RawSpan
   ) throws(DecodeError) -> OperationStep {
     var step = try PaymentOperation.step(.hold, from: &reader, in: bytes)
+    step.timeoutSeconds = try timeout(from: &reader, in: bytes)
+    return step
+  }
+
+  static func timeout(from reader: inout ByteReader, in bytes: borrowing RawSpan)
+    throws(DecodeError) -> UInt32
+  {
     let seconds = try reader.varint(in: bytes)
     guard seconds <= timeoutSecondsMax else {
       throw .invalidField("operation.timeout", offset: reader.offset)
     }
-    step.timeoutSeconds = UInt32(seconds)
-    return step
+    return UInt32(seconds)
   }
 
   package func encode(into writer: inout ByteWriter) {

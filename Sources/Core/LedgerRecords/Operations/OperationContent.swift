@@ -41,6 +41,10 @@ package protocol OperationContent: Hashable, Sendable {
   var references: [OperationReference] { get }
   /// The floors, ceilings and bounds that it states, in minor units.
   var limits: [Int128] { get }
+  /// Whether it ignores floors, ceilings and blocked accounts. A group leaves that to its members.
+  var isForced: Bool { get }
+  /// The state that it gives an account.
+  var status: AccountStatus? { get }
   /// The operation, if it is a payment outside a group.
   var asPayment: PaymentOperation? { get }
   /// The operation, if it closes days.
@@ -68,11 +72,16 @@ extension OperationContent {
   package var reference: [UInt8]? { nil }
   package var references: [OperationReference] { [] }
   package var limits: [Int128] { [] }
+  package var isForced: Bool { false }
+  package var status: AccountStatus? { nil }
   package var asPayment: PaymentOperation? { nil }
   package var closing: ClosePeriod? { nil }
   package var definedCurrency: Currency? { nil }
   package var members: [any OperationContent] { [self] }
   package var stepCountMax: Int { 1 }
+
+  /// The end of its ``text``.
+  package var forceText: String { isForced ? ", forced" : "" }
 
   /// The lowest level of the log at which its steps may be logged.
   var stepsLevel: Int64 {
@@ -127,6 +136,9 @@ extension EntrylessOperation {
 
 /// A role that a client needs for an operation.
 package struct OperationRight: Hashable, Sendable {
+  package static let force: OperationRight = OperationRight(
+    role: .force, account: nil, field: "force")
+
   /// The role.
   package let role: AccessRole
   /// The name that the role's prefix must cover; nil if the role must have no prefix.

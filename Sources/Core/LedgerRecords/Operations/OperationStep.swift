@@ -6,13 +6,13 @@ import Bytes
   /// The rule that decides a step.
   @usableFromInline package enum Action: Sendable, BitwiseCopyable {
     case pay, hold, capture, void, refund, openAccount, changeAccount, defineCurrency, check
-    case closePeriod
+    case closePeriod, adjustHold
   }
 
   /// Minor units of a payment or a hold. With balancing it is the most to move. Of a step
   /// without entries: the greatest magnitude of its limits.
   package var minorUnits: Int128 = 0
-  /// The amount of a capture or a refund; nil for all that remains.
+  /// The amount of a capture or a refund; nil for all that remains. Also a hold's new total.
   @usableFromInline package var part: DecimalAmount?
   @usableFromInline package let action: Action
   package var balancing: Balancing?
@@ -20,13 +20,16 @@ import Bytes
   package var isAll = false
   /// Whether a capture releases the rest.
   package var isFinal = true
+  package var isForced: Bool = false
+  /// Whether it sets the state `receive_only`.
+  private var blocksSpending: Bool = false
   /// Whether it is a closing that names the figures which its client saw.
   private var isCheckedClosing = false
   /// The position in its group; nil outside a group.
   package var member: UInt8?
   /// The position of the original in its group.
   @usableFromInline package var originalMember: UInt8?
-  /// Of a hold; 0 if it never expires.
+  /// Of a hold; 0 if it never expires, or if an adjustment leaves the timeout.
   package var timeoutSeconds: UInt32 = 0
   /// The currency of the accounts that it names.
   package var currency = Currency.usd
@@ -54,6 +57,7 @@ import Bytes
     content = RecordRange(start..<reader.offset)
     minorUnits = decoded.limits.map(abs).max() ?? 0
     isCheckedClosing = decoded.closing?.unchangedSince != nil
+    blocksSpending = decoded.status == .receiveOnly
     currency = decoded.definedCurrency ?? currency
     guard !decoded.accounts.isEmpty else { return }
     (currency, sender) = (try head.currency(in: bytes), try head.name(in: bytes))
@@ -61,6 +65,7 @@ import Bytes
 
   /// The lowest level of the log at which it may be logged, whatever its record's kind is.
   var featureLevel: Int64 {
+    if isForced || blocksSpending || action == .adjustHold { return FeatureLevel.cards }
     if isCheckedClosing { return FeatureLevel.checkedClosings }
     let isCondition =
       switch action {
@@ -68,7 +73,7 @@ import Bytes
       case .pay: minorUnits == 0
       case .capture, .void: !reference.isEmpty || !metadata.isEmpty
       case .refund: !metadata.isEmpty
-      case .hold, .openAccount, .changeAccount, .defineCurrency, .closePeriod: false
+      case .hold, .openAccount, .changeAccount, .defineCurrency, .closePeriod, .adjustHold: false
       }
     let isWide = !currency.isNarrow(minorUnits) || part?.isWide == true
     return max(

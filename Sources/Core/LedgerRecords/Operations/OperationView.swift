@@ -74,7 +74,7 @@ package struct OperationView: Sendable {
       if kind == .detailedPayment {
         let isPlain =
           step.balancing == nil && step.metadata.isEmpty && step.currency.isNarrow(step.minorUnits)
-        isValid = (!isPlain || isDated) && step.minorUnits > 0
+        isValid = (!isPlain || isDated || step.isForced) && step.minorUnits > 0
       }
       take(step)
     }

@@ -66,6 +66,8 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   case zoneDiffers = 44
   /// The figures of the days to close may have changed since the event that the closing names.
   case periodChanged = 45
+  /// The new total of a hold is not more than what was captured of it.
+  case belowCaptured = 46
 
   /// Whether the ledger rejected the payment.
   @inlinable public var isRejection: Bool { rawValue >= 16 }
@@ -106,6 +108,7 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case .periodNotOver: "period_not_over"
     case .zoneDiffers: "zone_differs"
     case .periodChanged: "period_changed"
+    case .belowCaptured: "below_captured"
     }
   }
 }

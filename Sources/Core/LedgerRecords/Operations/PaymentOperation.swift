@@ -22,10 +22,12 @@ package enum Balancing: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 
 /// Moves money from one account to another.
 ///
-/// A narrow one without balancing and metadata has the record of ``Payment``. Otherwise: currency,
-/// sender, receiver, varint amount, u8 balancing (0: none), u8 1 if all was asked for, u8 1 and the
-/// reference or u8 0, metadata.
+/// A narrow one without balancing, force and metadata has the record of ``Payment``. Otherwise:
+/// currency, sender, receiver, varint amount, u8 balancing (0: none, 4: forced instead), u8 1 if
+/// all was asked for, u8 1 and the reference or u8 0, metadata.
 package struct PaymentOperation {
+  private static let forcedMark: UInt8 = 4
+
   /// The account that pays.
   package let sender: AccountKey
   /// The account that is paid, in the same currency.
@@ -36,6 +38,8 @@ package struct PaymentOperation {
   package var reference: [UInt8]?
   /// Whose limit lowers the amount.
   package var balancing: Balancing?
+  /// Invariant: false with balancing, and in a hold.
+  package var isForced: Bool = false
   /// Whether the client asked for `"all"`. The amount is then the receiving node's limit.
   package private(set) var isAll = false
   /// Never empty.
@@ -66,11 +70,13 @@ extension PaymentOperation: MoneyOperation {
   package static var kind: EventKind { .detailedPayment }
   package static var name: String { Payment.name }
   package static let fieldNames = [
-    "sender", "receiver", "amount", "currency", "reference", "metadata", "balancing",
+    "sender", "receiver", "amount", "currency", "reference", "metadata", "balancing", "force",
   ]
   package var accounts: [AccountKey] { [sender, receiver] }
   package var asPayment: PaymentOperation? { self }
-  var isPlain: Bool { balancing == nil && metadata == nil && sender.currency.isNarrow(minorUnits) }
+  var isPlain: Bool {
+    balancing == nil && !isForced && metadata == nil && sender.currency.isNarrow(minorUnits)
+  }
 
   package var rights: [OperationRight] {
     let pay = OperationRight(role: .pay, account: sender.name, field: "sender")
@@ -111,6 +117,8 @@ extension PaymentOperation: MoneyOperation {
       throw .payment(error)
     }
     (self.balancing, self.isAll) = (balancing, isAll)
+    isForced = try fields.flag("force") ?? false
+    guard !isForced || balancing == nil else { throw .invalid("force", "false with balancing") }
     if isZero { minorUnits = 0 }
     metadata = try fields.givenMetadata()
   }
@@ -130,8 +138,9 @@ extension PaymentOperation: MoneyOperation {
     step.currency = try reader.currency(in: bytes)
     (step.sender, step.receiver) = (try reader.name(in: bytes), try reader.name(in: bytes))
     step.minorUnits = try reader.varint128(in: bytes)
-    step.balancing = Balancing(
-      rawValue: try reader.choice(upTo: Balancing.both.rawValue, in: bytes))
+    let mark: UInt8 = try reader.choice(
+      upTo: action == .pay ? forcedMark : Balancing.both.rawValue, in: bytes)
+    (step.balancing, step.isForced) = (Balancing(rawValue: mark), mark == forcedMark)
     step.isAll = try reader.isPresent(in: bytes)
     step.reference = try reader.reference(in: bytes)
     step.metadata = try Metadata.check(&reader, in: bytes)
@@ -146,6 +155,7 @@ extension PaymentOperation: MoneyOperation {
   package init(_ step: OperationStep, in bytes: borrowing RawSpan) {
     sender = AccountKey(name: step.sender.array(in: bytes), currency: step.currency)
     receiver = AccountKey(name: step.receiver.array(in: bytes), currency: step.currency)
+    isForced = step.isForced
     (minorUnits, balancing, isAll) = (step.minorUnits, step.balancing, step.isAll)
     (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
@@ -154,7 +164,7 @@ extension PaymentOperation: MoneyOperation {
     writer.account(sender)
     writer.text(receiver.name)
     writer.varint128(minorUnits)
-    writer.integer(balancing?.rawValue ?? 0)
+    writer.integer(isForced ? Self.forcedMark : balancing?.rawValue ?? 0)
     writer.integer(UInt8(isAll ? 1 : 0))
     writer.optional(reference) { $0.text($1) }
     (metadata ?? Metadata()).encode(into: &writer)
@@ -170,7 +180,7 @@ extension PaymentOperation: MoneyOperation {
   package var text: String {
     let amount = Amount.text(minorUnits: minorUnits, currency: sender.currency)
     return "\(ReportText.safe(sender.name)) pays \(ReportText.safe(receiver.name)) "
-      + (balancing == nil ? "" : "at most ") + "\(amount) \(sender.currency.code)"
+      + (balancing == nil ? "" : "at most ") + "\(amount) \(sender.currency.code)" + forceText
   }
 
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
@@ -184,6 +194,7 @@ extension PaymentOperation: MoneyOperation {
     if let balancing {
       json.member("balancing", balancing.name)
     }
+    json.member(isForced: isForced)
     metadata?.write(to: &json)
   }
 
@@ -198,7 +209,9 @@ extension PaymentOperation: MoneyOperation {
       sender: AccountKey(name: sweep.sender.name, currency: .wideSample),
       receiver: AccountKey(name: sweep.receiver.name, currency: .wideSample),
       minorUnits: Amount.minorUnitsMax)
-    return [sweep, noted, wide]
+    var forced: PaymentOperation = noted.limited(to: 100)
+    forced.isForced = true
+    return [sweep, noted, wide, forced]
   }
 }
 

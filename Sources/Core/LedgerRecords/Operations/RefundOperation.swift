@@ -5,12 +5,13 @@ package import PlainText
 /// All refunds of one original together never exceed it.
 ///
 /// Record: the original's name with the metadata; the amount and the reference, each after u8 1, or
-/// u8 0.
+/// u8 0. Bit 1 of the amount's u8 is set if it is forced.
 package struct RefundOperation {
   /// The original.
   package let payment: StepName
   /// Nil for all that remains.
   package var amount: DecimalAmount?
+  package var isForced: Bool = false
   /// Free text; never empty.
   package var reference: [UInt8]?
   /// Never empty.
@@ -23,7 +24,7 @@ package struct RefundOperation {
 extension RefundOperation: MoneyOperation {
   package static var kind: EventKind { .refund }
   package static var name: String { StepType.refund.name }
-  package static let fieldNames = ["payment", "member", "amount", "reference", "metadata"]
+  package static let fieldNames = ["payment", "member", "amount", "reference", "metadata", "force"]
   package var references: [OperationReference] { [.init(name: payment, mayBePayment: true)] }
 
   /// Without a member and an amount, it may refund a whole group.
@@ -34,11 +35,11 @@ extension RefundOperation: MoneyOperation {
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     payment = try StepName("payment", of: fields)
     (amount, reference) = (try fields.decimalAmount(), try fields.reference())
-    metadata = try fields.givenMetadata()
+    (metadata, isForced) = (try fields.givenMetadata(), try fields.flag("force") ?? false)
   }
 
   init(_ step: OperationStep, in bytes: borrowing RawSpan) {
-    (payment, amount) = (StepName(step, in: bytes), step.part)
+    (payment, amount, isForced) = (StepName(step, in: bytes), step.part, step.isForced)
     (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
 
@@ -49,23 +50,27 @@ extension RefundOperation: MoneyOperation {
     guard step.reference.isEmpty else {
       throw .invalidField("operation.refund", offset: reader.offset)
     }
-    if try reader.isPresent(in: bytes) { step.part = try DecimalAmount(from: &reader, in: bytes) }
+    let flags: UInt8 = try reader.choice(upTo: 3, in: bytes)
+    step.isForced = flags & 2 != 0
+    if flags & 1 != 0 { step.part = try DecimalAmount(from: &reader, in: bytes) }
     step.reference = try reader.reference(in: bytes)
     return step
   }
 
   package func encode(into writer: inout ByteWriter) {
     payment.encode(reference: nil, metadata, into: &writer)
-    writer.optional(amount) { $1.encode(into: &$0) }
+    writer.integer(UInt8(amount == nil ? 0 : 1) | (isForced ? 2 : 0))
+    amount?.encode(into: &writer)
     writer.optional(reference) { $0.text($1) }
   }
 
-  package var text: String { "refund \(amount?.text ?? "the rest") of \(payment.text)" }
+  package var text: String { "refund \(amount?.text ?? "the rest") of \(payment.text)" + forceText }
 
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     payment.write("payment", to: &json)
     if shown.steps.isEmpty { amount?.write(to: &json, as: shown.amounts) }
     json.members(ofSteps: shown.steps, as: shown.amounts)
+    json.member(isForced: isForced)
     json.member("reference", utf8: reference)
     metadata?.write(to: &json)
   }
@@ -74,6 +79,8 @@ extension RefundOperation: MoneyOperation {
     var samples = StepName.samples.map { RefundOperation($0) }
     samples[1].amount = DecimalAmount(minorUnits: 500, decimals: 2)
     (samples[1].reference, samples[1].metadata) = (Array("returned".utf8), Metadata.sample)
-    return samples
+    var forced: RefundOperation = samples[0]
+    forced.isForced = true
+    return samples + [forced]
   }
 }

@@ -100,7 +100,10 @@ package struct Rejection: Error, Hashable, Sendable {
     let account = (role ?? (key == nil ? "an account" : "the account")) + name
     return switch code {
     case .balanceOverflow:
-      ("amount", "all that was ever moved or held in the currency would reach 10^38 minor units")
+      (
+        "amount",
+        "an amount would exceed the currency's maximum, or its turnover reach 10^38 minor units"
+      )
     case .sameAccount: ("receiver", "sender and receiver are the same account")
     case .exponentMismatch:
       ("currency", "this ledger uses another number of decimals for the currency")
@@ -129,6 +132,8 @@ package struct Rejection: Error, Hashable, Sendable {
     case .amountTooPrecise: ("amount", "the amount has more decimals than the original's currency")
     case .aboveHold:
       ("amount", "the amount is more than remains of the hold; add a payment in a group")
+    case .belowCaptured:
+      ("amount", "the new total must be more than was captured; void the hold to release the rest")
     case .paymentUnknown:
       ("payment", "no applied payment or capture has this id; in a group, name its member too")
     case .aboveRefundable: ("amount", "less than that remains to be refunded")

@@ -69,6 +69,9 @@ extension JSONWriter {
     endObject()
   }
 
+  /// Writes the member `force`, unless it is false.
+  package mutating func member(isForced: Bool) { if isForced { member("force", true) } }
+
   /// Writes the member `floor`.
   package mutating func member(floor: AccountFloor, _ currency: Currency, as style: AmountStyle) {
     key("floor")

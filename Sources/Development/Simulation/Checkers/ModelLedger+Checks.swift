@@ -50,7 +50,8 @@ extension ModelLedger {
       // An unreadable file is the simulated disk's fault.
       guard let all = try? archive.facts(of: id.sequence) else { continue }
       let facts = all.first { $0.id == id }
-      guard step.used <= step.amount, Int128(facts?.usedUnits ?? 0) == step.used,
+      guard step.used <= step.amount || step.state != .open,
+        Int128(facts?.usedUnits ?? 0) == step.used,
         facts?.state ?? .open == step.state
       else {
         return Violation(

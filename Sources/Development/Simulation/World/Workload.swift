@@ -102,6 +102,8 @@ struct Workload {
         random.chance(400)
           ? RandomOperations.other(than: draft, using: &random)
           : RandomOperations.referring(to: earlier, draft, using: &random))
+      var cards: SeededGenerator = own
+      request.content = RandomOperations.forCards(request.content, draft, using: &cards)
       if variant == 0 { request = ClientOperation(draft) }
       if variant == 2 || variant == 3 {
         request = ClientOperation(id: draft.id, RandomOperations.conditional(draft, using: &own))

@@ -1,7 +1,7 @@
 // The view of one account.
 
 import { trail } from "./accounts.js";
-import { holdButtons, pay, setLimits, setState } from "./actions.js";
+import { block, holdButtons, pay, setLimits, setState } from "./actions.js";
 import { Problem, accountPath, get, may, request } from "./api.js";
 import { lineChart } from "./chart.js";
 import { accountLink, address, badge, banner, button, card, columns, dressed, facts, field, fill, filters, form, given, h, heading, input, link, money, note, operationLink, pager, save, table } from "./dom.js";
@@ -106,6 +106,7 @@ export async function account(query) {
   return [
     trail(name),
     heading("Account", name,
+      may("accounts", name) && found.state === "open" && button("Block spending…", () => block(found)),
       may("accounts", name) && button(found.state === "open" ? "Freeze…" : "Reopen…", () => setState(found)),
       may("pay", name) && button("Pay from it…", () => pay(name, currency), true)),
     facts([

@@ -21,7 +21,7 @@ import { cause, entryTable } from "./steps.js";
  * The options of the commands that are not named like their fields.
  * @type {Record<string, ?string>}
  */
-const options = { sender: "from", receiver: "to", transaction_id: "id", value_date: "date", expected_version: "expected-version", unchanged_since: "unchanged-since", account: null, state: null };
+const options = { sender: "from", receiver: "to", transaction_id: "id", value_date: "date", timeout_seconds: "timeout-seconds", expected_version: "expected-version", unchanged_since: "unchanged-since", account: null, state: null };
 
 /**
  * What the API takes for the words of forms and commands.
@@ -31,7 +31,7 @@ const meanings = { "final=false": false, "floor=rule": null, "ceiling=none": nul
 
 /** @param {Record<string, string | number>} body */
 const meant = (body) => Object.fromEntries(Object.entries(body).map(([name, value]) =>
-  [name, `${name}=${value}` in meanings ? meanings[`${name}=${value}`] : value]));
+  [name, `${name}=${value}` in meanings ? meanings[`${name}=${value}`] : name === "timeout_seconds" ? Number(value) : value]));
 
 const newID = () => `console-${[...crypto.getRandomValues(new Uint8Array(12))]
   .map((byte) => byte.toString(16).padStart(2, "0")).join("")}`;
@@ -185,6 +185,12 @@ export const setState = ({ account, currency, state }) => ask({
 });
 
 /** @param {import("./types.js").Account} account */
+export const block = ({ account, currency }) => ask({
+  title: `Block spending from ${account}`, method: "PATCH", path: accountPath(account), fixed: { currency, state: "receive_only" },
+  fields: [note("Money can still arrive, and open holds can be captured.")], command: ["accounts", "block"], subject: () => account,
+});
+
+/** @param {import("./types.js").Account} account */
 export const setLimits = ({ account, currency, floor, ceiling, version }) => ask({
   title: `Limits of ${account}`, method: "PATCH", path: accountPath(account), fixed: { currency, expected_version: version },
   fields: [required("Floor: an amount, unlimited or rule", "floor", floor ?? "rule"), required("Ceiling: an amount or none", "ceiling", ceiling ?? "none")],
@@ -198,19 +204,22 @@ export const refund = (id, member, rest) => ask({
 });
 
 /**
- * Buttons that end a hold, if it is open and the user may.
+ * Buttons that change or end a hold, if it is open and the user may.
  * @param {import("./types.js").Hold} hold
  */
-export function holdButtons({ hold, member, state, sender, receiver, remaining, currency }) {
+export function holdButtons({ hold, member, state, sender, receiver, amount: total, remaining, currency }) {
   if (state !== "open" || !(may("pay", sender) || may("capture", receiver))) return [];
   const ending = (/** @type {string} */ title, /** @type {HTMLElement[]} */ fields) => button(`${title}…`, () => ask({
     title: `${title} ${hold}`, path: `v1/holds/${encodeURIComponent(hold)}/${title.toLowerCase()}`, fixed: { member },
     fields: fields.map((one) => /** @type {HTMLElement} */ (one.cloneNode(true))), command: [title.toLowerCase()], subject: () => hold,
-    effect({ amount = remaining, final }) {
+    effect({ type, amount = remaining, final }) {
+      if (type === "adjust_hold") return null;
       const rest = sum([remaining], [amount]);
       return minorUnits(rest) > 0n ? `The other ${grouped(rest)} ${currency} ${final ? "are released, and the hold ends" : "stay reserved"}.` : null;
     },
   }));
   const rest = field("What is not captured", h("select", { name: "final" }, new Option("is released", ""), new Option("stays reserved", "false")));
-  return [ending("Void", []), ending("Capture", [amount(remaining), rest])];
+  const changes = [amount(`the total so far: ${total}`),
+    field("Expires after, in seconds", input("timeout_seconds", "", { type: "number", placeholder: "unchanged" }))];
+  return [...may("pay", sender) ? [ending("Adjust", changes)] : [], ending("Void", []), ending("Capture", [amount(remaining), rest])];
 }

@@ -228,7 +228,7 @@ function decimal(units, decimals) {
 /** @type {Record<number, string>} */
 const types = {
   1: "payment", 4: "open_account", 12: "change_account", 13: "define_currency", 14: "payment", 15: "hold",
-  16: "capture", 17: "void", 18: "refund", 19: "group", 23: "close_period",
+  16: "capture", 17: "void", 18: "refund", 19: "group", 23: "close_period", 24: "adjust_hold",
 };
 
 /** @param {Uint8Array} bytes @returns {LoggedRecord} */
@@ -260,8 +260,9 @@ function readRecord(bytes) {
     const [currency, decimals] = reader.currency();
     facts.push(["From", reader.text()], ["To", reader.text()]);
     const amount = `${decimal(reader.varint(), decimals)} ${currency}`;
-    facts.unshift(["Amount", reader.integer(1) ? `at most ${amount}` : amount]);
-  } else if ([16, 17, 18].includes(kind)) facts.push(["Of", reader.text(reader.short())]);
+    const mark = reader.integer(1);
+    facts.unshift(["Amount", mark === 4 ? `${amount}, forced` : mark ? `at most ${amount}` : amount]);
+  } else if ([16, 17, 18, 24].includes(kind)) facts.push(["Of", reader.text(reader.short())]);
   else if ([4, 12].includes(kind)) facts.push(["Currency", reader.currency()[0]], ["Account", reader.text()]);
   return { type, id, facts };
 }
@@ -341,7 +342,7 @@ async function isIncluded(leaf, index, path, { size, root }) {
 const rejections = `transaction_id_reused balance_overflow same_account currency_exponent_mismatch accounts_full insufficient_funds
   unknown_account account_frozen account_closed above_ceiling account_exists version_differs balance_not_zero currency_exists
   hold_unknown hold_captured hold_voided hold_expired amount_too_precise above_hold payment_unknown above_refundable holds_full
-  holds_open check_failed currencies_full period_closed period_not_over zone_differs period_changed`.split(/\s+/);
+  holds_open check_failed currencies_full period_closed period_not_over zone_differs period_changed below_captured`.split(/\s+/);
 
 /** @param {Uint8Array} statement @returns {Outcome} */
 function readStatement(statement) {
@@ -350,7 +351,7 @@ function readStatement(statement) {
   const steps = [];
   while (reader.rest.length) {
     const [first] = reader.bytes(2);
-    const type = ["payment", "hold", "capture", "void", "expiry", "refund"][first & 127];
+    const type = ["payment", "hold", "capture", "void", "expiry", "refund", "adjust_hold"][first & 127];
     const size = first & 128 ? 16 : 8;
     const [moved, held, decimals] = [reader.long(size), reader.long(size), reader.integer(1)];
     const currency = reader.text(first & 128 ? reader.short() : reader.bytes(3).slice().reverse());

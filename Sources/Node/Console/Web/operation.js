@@ -7,7 +7,7 @@ import { capital, count, duration, exactTime, moment, words } from "./format.js"
 import { readOrder, refundable } from "./lineage.js";
 import { timeline } from "./order.js";
 import { receiptCard } from "./receipt.js";
-import { cause, entryTable, originalOf, parties } from "./steps.js";
+import { cause, entryTable, forced, originalOf, parties } from "./steps.js";
 
 /** @typedef {import("./types.js").Operation} Operation */
 /** @typedef {import("./lineage.js").Part} Part */
@@ -36,7 +36,7 @@ const members = ({ operations = [], transaction_id: id }, own) =>
     const rest = part && may("pay", step.receiver) && refundable(part);
     return [
       String(member), step.hidden ? "hidden" : words(step.type),
-      step.hidden ? "It concerns only other accounts" : h("span", {}, parties(step), conditions(step)),
+      step.hidden ? "It concerns only other accounts" : h("span", {}, parties(step), conditions(step), step.force && " ", step.force && forced()),
       step.reference && given(step.reference), original && operationLink(original), step.amount && money(step.amount, step.currency),
       h("span", { class: "tools" }, ...part?.now ? holdButtons(part.now) : [], rest && button("Refund…", () => refund(id, member, rest))),
     ];
@@ -73,11 +73,12 @@ export async function operation(query, signal) {
     shown.status === "applied" ? banner("good", `Applied as event ${count(shown.event.sequence)}.`) : cause(shown),
     columns(
       card("What was asked", facts([
-        ["Amount", shown.amount && money(shown.amount, currency)], ["From", named(shown.sender)], ["To", named(shown.receiver)],
+        [shown.type === "adjust_hold" ? "New total" : "Amount", shown.amount && money(shown.amount, currency)], ["From", named(shown.sender)], ["To", named(shown.receiver)],
         ["Account", named(shown.account)], ["Currency", !shown.amount && currency], ["State", shown.state],
         ["Floor", shown.floor], ["Ceiling", shown.ceiling], ["Steps", shown.operations && count(shown.operations.length)],
         [shown.hold ? "Its hold" : "Its payment", original && operationLink(original)],
         ["The rest of the hold", shown.type === "capture" && (shown.final ? "is released" : "stays reserved")],
+        ["Limits", shown.force && forced()], ["New timeout", shown.type === "adjust_hold" && !!shown.timeout_seconds && duration(shown.timeout_seconds)],
         ["Value date", shown.value_date], ["Closed through", shown.through], ["Zone", shown.zone],
         ["Reference", shown.reference && given(shown.reference)],
         ...Object.entries(shown.metadata ?? {}).map(([key, value]) => /** @type {[string, Node]} */ ([key, given(value)])),

@@ -9,8 +9,8 @@ import { item, originalOf, stepsOf, timeOf } from "./steps.js";
 
 const pageCount = 50;
 const savedCountMax = 100000;
-const types = ["payment", "hold", "capture", "void", "refund", "group", "open_account", "change_account", "define_currency", "close_period"];
-const names = ["reference", "pair", "account", "currency", "type", "status", "first", "last", "original", "includes", "value_date_from", "value_date_through"];
+const types = ["payment", "hold", "adjust_hold", "capture", "void", "refund", "group", "open_account", "change_account", "define_currency", "close_period"];
+const names = ["reference", "pair", "account", "currency", "type", "status", "first", "last", "original", "includes", "force", "value_date_from", "value_date_through"];
 
 /**
  * The filters of the API for those of the address.
@@ -38,13 +38,13 @@ const rows = (operation) => stepsOf(operation).filter((step) => !step.hidden).ma
   return [
     operation.event.sequence, `${timeOf(operation).replace(" ", "T")}Z`, operation.transaction_id, step.type, operation.status, operation.code,
     step.sender ?? step.account, step.receiver, step.amount, step.currency, step.reference ?? operation.reference, originalOf(step),
-    operation.value_date, Object.keys(metadata).length > 0 ? JSON.stringify(metadata) : "", operation.principal,
+    operation.value_date, Object.keys(metadata).length > 0 ? JSON.stringify(metadata) : "", operation.principal, step.force ? "true" : "",
   ].map(cell).join(",");
 });
 
 /** @param {import("./api.js").Query} filter @param {HTMLElement} remark @param {AbortSignal} signal */
 async function download(filter, remark, signal) {
-  const lines = ["sequence,time,transaction_id,type,status,code,sender,receiver,amount,currency,reference,original,value_date,metadata,principal"];
+  const lines = ["sequence,time,transaction_id,type,status,code,sender,receiver,amount,currency,reference,original,value_date,metadata,principal,force"];
   let [cursor, total] = [/** @type {?string} */ (null), 0];
   try {
     do {
@@ -72,7 +72,7 @@ function filterForm(query) {
       text("Account", "account"), text("Currency", "currency"), text("Of the hold or payment", "original", { placeholder: "its id" }),
       field("Type", choice("type", query.get("type"), types)), field("Outcome", choice("status", query.get("status"), ["applied", "rejected"])),
       text("Logged from (UTC)", "first", { type: "date" }), text("Logged through", "last", { type: "date" }),
-      field("Is or contains", choice("includes", query.get("includes"), types)),
+      field("Is or contains", choice("includes", query.get("includes"), types)), field("Forced", choice("force", query.get("force"), ["true"])),
       text("Value date from", "value_date_from", { type: "date" }), text("Value date through", "value_date_through", { type: "date" })));
 }
 

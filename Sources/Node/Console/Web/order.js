@@ -3,7 +3,7 @@
 import { holdButtons, refund } from "./actions.js";
 import { get, may } from "./api.js";
 import { button, card, facts, given, h, heading, money, note } from "./dom.js";
-import { minorUnits, moment, sum } from "./format.js";
+import { duration, minorUnits, moment, sum } from "./format.js";
 import { names, readOrder, refundable } from "./lineage.js";
 import { item, membersOf, stepLine, stepsOf, timeOf } from "./steps.js";
 
@@ -22,8 +22,12 @@ function refundButton(part, isPrimary = false) {
  */
 function sequel(part, parts) {
   const hold = parts.find(({ id, place }) => id === part.hold && place === part.member)?.now;
-  const released = part.type === "capture" && part.final && hold && sum([hold.amount], [hold.captured]);
+  // A forced capture may follow the one that has ended the hold.
+  const before = parts.slice(0, parts.indexOf(part)).filter((one) => one.type === "capture" && one.hold === part.hold && one.member === part.member);
+  const released = part.type === "capture" && part.final && hold?.state === "captured" && !before.some((one) => one.final) &&
+    sum([hold.amount], [...before, part].flatMap((one) => one.amount ?? []));
   return [
+    part.type === "adjust_hold" && h("small", {}, "new total", !!part.timeout_seconds && `, timeout of ${duration(part.timeout_seconds)}`),
     released && minorUnits(released) > 0n && h("small", {}, "released the other ", money(released)),
     part.now?.state === "open" && h("small", {}, money(part.now.remaining), part.now.expires ? ` held until ${moment(part.now.expires)}` : " still held"),
     part.refunded && minorUnits(part.refunded) > 0n && h("small", {}, money(part.refunded), " refunded"),
@@ -48,9 +52,12 @@ export function timeline({ operations, parts, isWhole }, hasActions) {
   for (const { now } of parts) {
     if (now?.state !== "expired" || !now.expires) continue;
     const time = moment(now.expires);
-    const later = items.findIndex((one) => one.time.slice(0, 19) > time);
+    const later = items.findIndex((one) => one.time.slice(0, 26) > (now.expires ?? "").replace("T", " ").slice(0, 26));
+    const late = parts.filter((part) => part.force && part.hold === now.hold && part.member === now.member &&
+      (part.final || operations.some((one) => one.transaction_id === part.id && timeOf(one).slice(0, 19) >= time)));
+    const released = sum([now.amount, ...late.flatMap((part) => part.amount ?? [])], [now.captured]);
     items.splice(later < 0 ? items.length : later, 0, { time, item: h("li", {}, h("div", { class: "head" }, given(now.hold), h("time", {}, time)),
-      stepLine({ ...now, type: "expiry", amount: sum([now.amount], [now.captured]), reference: undefined })) });
+      stepLine({ ...now, type: "expiry", amount: released, reference: undefined })) });
   }
   return [h("ol", { class: "operations line-of-time" }, ...items.map((one) => one.item)),
     !isWhole && note("More may belong to it: the order is very long, or this node's index is off or behind.")];

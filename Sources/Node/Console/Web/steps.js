@@ -1,6 +1,6 @@
 // Parts of an operation that several views show.
 
-import { accountLink, banner, given, h, money, operationLink, outcome, table } from "./dom.js";
+import { accountLink, badge, banner, given, h, money, operationLink, outcome, table } from "./dom.js";
 import { capital, exactTime, words } from "./format.js";
 
 /** @typedef {import("./types.js").Operation} Operation */
@@ -63,8 +63,13 @@ export const cause = ({ code, error = "", member, operations }) => banner("bad",
  * What an entry has changed. A hold and its end move no money.
  * @param {Entry} entry @param {string} [held]
  */
-export const change = ({ type, amount }, held) => !held || !["hold", "void", "expiry"].includes(type) ? money(amount)
-  : h("span", { class: "aside" }, money(held), type === "hold" ? " held" : " released");
+export function change({ type, amount, force }, held) {
+  const effect = { hold: " held", adjust_hold: " in total", void: " released", expiry: " released" }[type];
+  if (held && effect) return h("span", { class: "aside" }, money(held), effect);
+  return force ? h("span", {}, forced(), " ", money(amount)) : money(amount);
+}
+
+export const forced = () => badge("warning", "forced");
 
 /** @param {Operation} operation */
 export const entryTable = (operation) => table(["Account", "Type", ">Change", ">Available", ">Balance"], (operation.entries ?? []).map((entry) => [
@@ -78,7 +83,7 @@ export const entryTable = (operation) => table(["Account", "Type", ">Change", ">
  */
 export const stepLine = (step, ...more) => h("div", { class: "step" },
   h("span", { class: "kind" }, step.hidden ? "hidden" : words(step.type)),
-  h("span", { class: "what" }, parties(step), step.reference && h("q", {}, given(step.reference)), ...more),
+  h("span", { class: "what" }, parties(step), step.force && forced(), step.reference && h("q", {}, given(step.reference)), ...more),
   step.amount && money(step.amount, step.currency));
 
 /**

@@ -64,7 +64,7 @@ extension OperationScope {
   fileprivate func allows(_ step: NamedEntry) -> Bool {
     switch step.entry.type {
     case .capture, .void: mayEndHold(from: step.sender.name, to: step.receiver.name)
-    case .refund: mayPay(from: step.sender.name)
+    case .refund, .adjustHold: mayPay(from: step.sender.name)
     case .payment, .hold, .expiry: true
     }
   }

@@ -66,8 +66,9 @@ package struct RequestParty: Equatable, Sendable {
     guard let party = with(right.role), right.account != nil || !party.isLimited else {
       throw HTTPProblem(
         403, "role_missing",
-        "\(principal ?? "") needs the role \(right.role.name) "
-          + (right.account == nil ? "without a prefix" : "for the \(right.field)"),
+        "\(principal ?? "") needs the role \(right.role.name)"
+          + (right.account != nil
+            ? " for the \(right.field)" : right == .force ? "" : " without a prefix"),
         field: right.field)
     }
     try party.require(right.account, field: right.field)

@@ -36,7 +36,8 @@ extension APISchema {
       "floor?": string().orNull, "ceiling?": string().orNull, "state?": string(),
       "expected_version?": integer(), "decimals?": integer(), "entry_count?": integer(),
       "balance_min?": money, "balance_max?": money, "available_min?": money,
-      "available_max?": money, "value_date?": day, "through?": day, "zone?": string(),
+      "available_max?": money, "value_date?": day, "force?": boolean(), "through?": day,
+      "zone?": string(),
       "unchanged_since?": integer(),
     ])
 
@@ -66,10 +67,10 @@ extension APISchema {
         "account": string(), "number": integer("1, 2, 3, … without gaps"), "sequence?": integer(),
         "transaction_id": string(), "type": stepType, "member?": integer(),
         "other_account": string(), "amount": money.described("The signed change of the balance"),
-        "reference?": string(), "time?": moment, "value_date?": day,
+        "reference?": string(), "time?": moment, "value_date?": day, "force?": boolean(),
         "original_reference?": string("In lists: that of the hold or the payment that it names"),
         "held_amount?": money.described(
-          "In lists: what a hold reserved, or a void or an expiry released"),
+          "In lists: the total of a hold or an adjustment, or what a void or an expiry released"),
       ])
     let hold = object(
       "A hold",
@@ -221,6 +222,7 @@ extension APISchema {
         "transaction_id": string().orNull, "type": stepType, "other_account": string(),
         "amount": money, "reference": string().orNull, "time": moment, "earliest": moment.orNull,
         "latest": moment.orNull, "end_to_end_id?": string("From a pain.001"), "value_date?": day,
+        "force?": boolean(),
         "date?": day.described("With dates=value"),
         "original_reference?": string("That of the hold or the payment that it names").orNull,
       ])
@@ -269,6 +271,7 @@ extension APISchema {
       [
         "timestamp": number("Corrected time, seconds"), "amount": number(), "sender": string(),
         "receiver": string(), "currency": string(), "processed_by": string(), "value_date?": day,
+        "force?": boolean(),
         "event": named("Event"),
         "reference?": string(), "principal?": string(), "time_certain?": boolean(),
         "duplicate?": boolean("Under payment.duplicate_window_seconds: whether it was a retry"),

@@ -73,6 +73,7 @@ struct EndpointDescription {
       case "POST /v1/periods/close": Self("close_period", making: ClosePeriod.self)
       case "POST /v1/holds": Self("hold", making: HoldOperation.self)
       case "POST /v1/holds/{hold}/capture": Self("capture", making: CaptureOperation.self)
+      case "POST /v1/holds/{hold}/adjust": Self("adjustHold", making: AdjustHold.self)
       case "POST /v1/holds/{hold}/void": Self("void", making: VoidOperation.self)
       default: nil
       }

@@ -45,6 +45,10 @@ extension APISchema {
         anyOf(
           [digits.example("40.00"), number().with("exclusiveMinimum", 0), choice("", ["all"])],
           amount.text + "; all needs balancing")
+      case "amount" where type.kind == .adjustHold:
+        amount.described(
+          "The new total, including what was captured. Needed without timeout_seconds")
+      case "force": boolean("Ignore floors, ceilings, and the states frozen and receive_only")
       case "amount": amount.described("By default all that remains")
       case "floor":
         anyOf(
@@ -57,7 +61,7 @@ extension APISchema {
       case "balance_min", "balance_max", "available_min", "available_max":
         anyOf([limit, number()], "A bound that this sum of the account must keep")
       case "state":
-        choice("Only an open account pays and is paid", AccountStatus.allCases.map(\.name))
+        choice("Whether the account may send and receive", AccountStatus.allCases.map(\.name))
       case "expected_version":
         integer("Reject it if the version is another").with("minimum", 0).with(
           "maximum", UInt64.max)
@@ -262,6 +266,7 @@ extension APISchema {
     case "value_date_from": day.described("Only what was given this value date or a later one")
     case "value_date_through":
       day.described("Only what was given this value date or an earlier one")
+    case "force": choice("Only what has a forced posting", ["true"])
     case "status": choice("Only this outcome", ["applied", "rejected"])
     case "containing": string("Only names with this text, in any case of ASCII letters")
     default: nil

@@ -207,6 +207,7 @@ extension JSONWriter {
       member("type", step.entry.type.name)
       member("member", step.entry.step?.member)
       members(ofSteps: [step], as: .text)
+      member(isForced: operation.isForced(step.entry))
       member("reference", utf8: operation.reference(member: step.entry.step?.member))
       endObject()
     }

@@ -158,6 +158,7 @@ struct IndexWindow: Sendable {
     let view: OperationView = try OperationView(kind, body: body, in: bytes) { step in
       stepCount += step.countMax
       guard let type = step.action.moneyKind else { return isDecoded = true }
+      if step.isForced { hasher.addForce() }
       if kind == .group { hasher.addType(type, isLeg: true) }
       let texts: Range<Int> = hasher.addTexts(step.reference, step.metadata, in: bytes)
       if step.original.isEmpty {
@@ -195,6 +196,7 @@ extension OperationStep.Action {
     case .pay: .detailedPayment
     case .hold: .hold
     case .capture: .capture
+    case .adjustHold: .adjustHold
     case .void: .void
     case .refund: .refund
     case .openAccount, .changeAccount, .defineCurrency, .check, .closePeriod: nil

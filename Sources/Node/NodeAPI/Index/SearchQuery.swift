@@ -6,7 +6,8 @@ import Ledger
 package struct SearchQuery: Sendable {
   static let parameters = [
     "reference", QueryText.pairParameter, "original", "account", "currency", "type", "status",
-    "includes", "value_date_from", "value_date_through", "from", "to", "order", "limit", "cursor",
+    "force", "includes", "value_date_from", "value_date_through", "from", "to", "order", "limit",
+    "cursor",
   ]
 
   private(set) var filter = OperationFilter()
@@ -32,6 +33,7 @@ package struct SearchQuery: Sendable {
     filter.require(.account, account)
     filter.require(.currency, currency?.code.utf8)
     filter.require(.status, try query.choice("status", ["applied", "rejected"])?.utf8)
+    filter.require(.force, try query.choice("force", ["true"])?.utf8)
     if let types = query["type"], !filter.require(types: String(decoding: types, as: UTF8.self)) {
       throw .types(SearchTerm.typeNames)
     }

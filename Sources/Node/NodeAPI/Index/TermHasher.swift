@@ -27,6 +27,8 @@ struct TermHasher: Sendable {
     hashes.append(isLeg ? both.leg : both.whole)
   }
 
+  mutating func addForce() { hashes.append(SearchTerm.forced.hash) }
+
   mutating func addAccounts(
     _ sender: RecordRange, _ receiver: RecordRange, _ currency: Currency,
     in bytes: borrowing RawSpan

@@ -135,6 +135,7 @@ struct AnswerText {
       json.key("reference")
       json.string(utf8: reference)
     }
+    json.member(isForced: record.isForced)
     json.member("value_date", record.valueDate?.description)
     if let step = record.step {
       step.write(to: &json)

@@ -30,6 +30,7 @@ package struct PaymentRecord: Hashable, Sendable {
   package var principal: String?
   /// The day that its client has given it in the books.
   package var valueDate: Day?
+  package var isForced: Bool = false
   /// For a capture, a refund or a member of a group: what it is.
   package var step: EntryStep?
   /// The position of that step among those of its operation, from 0.

@@ -26,6 +26,12 @@ extension Endpoint {
       try await operate(VoidOperation.self, variable: "hold", request, node)
     },
     Endpoint(
+      "POST", "/v1/holds/{hold}/adjust", for: [.pay, .capture],
+      "changes the amount or the timeout of a hold", parameters: [dryRun]
+    ) { request, node async throws(HTTPProblem) in
+      try await operate(AdjustHold.self, variable: "hold", request, node)
+    },
+    Endpoint(
       "GET", "/v1/holds/{hold}", for: [.readBalances, .readEvents], "reports a hold",
       parameters: ["member", ReadConsistency.parameter], hold),
     Endpoint(

@@ -216,6 +216,7 @@ extension RequestParty {
     // Without a principal there are no rules.
     guard principal != nil else { return operation }
     for right in operation.content.rights { try require(right) }
+    if operation.members.contains(where: { $0.isForced }) { try require(.force) }
     operation.principal = principal
     if let reference = operation.content.references.first {
       operation.scope = try scope(mayCapture: !reference.mayBePayment)

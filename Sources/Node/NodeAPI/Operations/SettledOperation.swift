@@ -263,6 +263,7 @@ extension JSONWriter {
     members(of: entry.sums, account.currency)
     member("reference", utf8: operation.reference(member: entry.step?.member))
     if entry.type != .expiry { member("value_date", operation.valueDate?.description) }
+    member(isForced: operation.isForced(entry))
     member("original_reference", utf8: originalReference)
     if isListed, !entry.type.movesMoney {
       member("held_amount", entry.statedUnits, account.currency)

@@ -210,7 +210,10 @@ extension NodeGateway: MetricsResource {
       counters: environment.counters, disk: environment.disk.current,
       scrub: environment.scrub.progress, segments: try? await segments(),
       ledger: try? await core.withLedger(isLong: true) {
-        ($0.totals(), $0.operationsByOutcome, $0.openResultsByteCount, $0.holdCounts)
+        (
+          $0.totals(), $0.operationsByOutcome, $0.openResultsByteCount, $0.holdCounts,
+          $0.forcedCount
+        )
       },
       witnesses: environment.evidence.witnesses.standings, identity: identity,
       backupSeconds: backups.seconds, ledgerIdentity: ledger,

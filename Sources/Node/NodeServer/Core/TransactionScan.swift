@@ -153,6 +153,7 @@ struct TransactionScan {
             logged.operation.payment(of: step), stamp: logged.stamp, sequence: logged.sequence,
             index: logged.index, term: term)
           (row.step, row.stepPlace) = (step.entry.step, place)
+          row.isForced = logged.operation.isForced(step.entry)
           row.valueDate = logged.operation.valueDate
           rows.append(row)
         }
@@ -254,7 +255,7 @@ struct TransactionScan {
       if record.kind != .payment {
         let operation = client.operation(in: span)
         payment.isAmountStated = operation.content.asPayment?.balancing == nil
-        payment.valueDate = operation.valueDate
+        (payment.valueDate, payment.isForced) = (operation.valueDate, operation.content.isForced)
       }
       records.payments.append(payment)
     }

@@ -24,7 +24,7 @@ struct Scrape: Sendable {
   let ledger:
     (
       totals: [AccountTotal], operations: [(type: String, code: OutcomeCode, count: UInt64)],
-      openResultsByteCount: Int, holds: HoldCounts
+      openResultsByteCount: Int, holds: HoldCounts, forcedCount: UInt64
     )?
   let witnesses: [WitnessBoard.Standing]
   let identity: NodeIdentity
@@ -203,6 +203,11 @@ package enum NodeMetrics {
     },
     NodeMetric(.counter, "feed_slow_readers_total", "Streams that were ended for a slow reader") {
       [Sample($0.counters.slowReaderCount.load(ordering: .relaxed))]
+    },
+    NodeMetric(
+      .counter, "ledger_forced_operations_total", "Applied operations with a forced posting"
+    ) {
+      $0.ledger.map { [Sample($0.forcedCount)] } ?? []
     },
     NodeMetric(.gauge, "ledger_open_holds", "Holds that reserve money") {
       $0.ledger.map { [Sample($0.holds.openCount)] } ?? []
