@@ -177,7 +177,7 @@ let commands: [Target] = [
     "Buckets",
     [
       "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "HostFiles",
-      "PaymentFiles", "Audit", "CommandKit", crypto,
+      "Trust", "PaymentFiles", "Audit", "CommandKit", crypto,
     ]),
   library(
     "NodeCommand",
@@ -192,14 +192,14 @@ let commands: [Target] = [
       "CHost", "BuildInfo", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog",
       "ClockSync", "LedgerRecords", "Trust", "HostFiles", "Certificates", "Books", "PaymentFiles",
       "Reconciliation", "Audit", "Backups", "Telemetry", "CommandKit", "ClusterKit", "Buckets",
-      "SmallHTTP", x509, arguments, crypto, nioCore, nioPosix, nioHTTP1,
+      "SmallHTTP", "NodeRuntime", x509, arguments, crypto, nioCore, nioPosix, nioHTTP1,
     ]),
   command(
     "syncpay-audit",
     [
       "Bytes", "HybridTime", "PlainText", "HostLibraries", "Evidence", "SegmentLog",
       "LedgerRecords", "HostFiles", "Books", "Reports", "Audit", "ClockAudit", "Backups",
-      "CommandKit", "Buckets", arguments,
+      "Trust", "NodeRuntime", "CommandKit", "Buckets", arguments,
     ]),
 ]
 
@@ -216,7 +216,7 @@ let development: [Target] = [
     [
       "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
       "LedgerRecords", "Ledger", "Replica", "FormatOne", "Books", "PaymentFiles", "Reconciliation",
-      "NodeAPI", "NodeServer", "Buckets",
+      "Trust", "NodeAPI", "NodeServer", "Buckets",
     ]),
   command("syncpayd-wrong-clock", ["NodeServer", "NodeCommand", arguments]),
   command(

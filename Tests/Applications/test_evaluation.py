@@ -1,5 +1,6 @@
 """The parts of tools/evaluate.sh that decide what a figure means. `--quick` runs all of it."""
 
+import re
 import sys
 
 import pytest
@@ -94,6 +95,16 @@ def test_postgresql_does_the_work_of_checkouts():
 
 def test_the_capacity_is_measured():
     words = "--bin", BIN, "--rates=50", "--seconds=1", "--segment-bytes=1000000"
-    row = run(sys.executable, ROOT / "tools/capacity.py", *words).splitlines()[-1].split("|")
-    log, index, ids, results = map(int, row[2:6])
-    assert log > 200 and 4 < index < 100 and 8 <= ids < 16 and 8 < results < 100
+    rows = run(sys.executable, ROOT / "tools/capacity.py", *words).splitlines()[-2:]
+    payments, checkouts = ([*map(int, row.split("|")[2:7])] for row in rows)
+    log, footers, ids, results, index = payments
+    assert log > 200 and 4 < footers < 100 and 8 <= ids < 16 and 8 < results < 100 and index > 8
+    assert checkouts[3] > results
+
+
+def test_the_growth_is_measured():
+    words = sys.executable, ROOT / "tools/growth.py", "--bin", BIN, "--scale=1000"
+    said = run(*words, "history", "--events=12000", "--restore-at=12000")
+    segments, total = map(int, re.search(r"(\d+) sealed segments in (\d+) bytes", said).groups())
+    assert 0 < total <= 300 * segments and said.count("first payment after") == 2
+    assert run(*words, "filter").count("microseconds") == 3

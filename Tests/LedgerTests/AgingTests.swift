@@ -327,6 +327,17 @@ import Testing
       if case .known(.unknown) = started.recallLookup($0) { true } else { false }
     }
     #expect(lost == 0, "seed \(seed)")
+    for (bits, percent) in [(8, 4), (4, 18), (2, 43), (1, 66)] {
+      var small = try LedgerState(pieces: ledger.pieces())
+      let byteCount = Int(ledger.oldTransactionCount) * bits / 8
+      _ = small.keep(newest: 4000, past: past, ids: ids, filterByteCountMax: byteCount)
+      func isSuspected(_ id: TransactionID) -> Bool {
+        if case .known(.unknown) = small.recallLookup(id) { false } else { true }
+      }
+      let new = (0..<10_000).map { _ in TransactionID(high: random.next(), low: random.next()) }
+      let (falseCount, hasAll) = (new.count(where: isSuspected), all.allSatisfy(isSuspected))
+      #expect(falseCount < 100 * percent && hasAll, "seed \(seed), \(bits) bits")
+    }
     // All ids of the files are searched for in their pages if there is no room for filters.
     var loaded = try LedgerState(pieces: ledger.pieces())
     let isLoadedKept = loaded.keep(newest: 4000, past: past, ids: ids, filterByteCountMax: 10)

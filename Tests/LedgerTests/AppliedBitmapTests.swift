@@ -3,6 +3,11 @@ import Testing
 
 @testable import Ledger
 
+extension LedgerState {
+  /// What an earlier version reads from a snapshot; nil if it cannot read that.
+  func wasApplied(_ sequence: EventSequence) -> Bool? { bitmap?.contains(sequence) }
+}
+
 @Suite struct AppliedBitmapTests {
   /// Every 16th event is the most that a list holds.
   @Test(arguments: [1, 15, 16, 1000] as [UInt64])
@@ -10,7 +15,7 @@ import Testing
     var ledger = LedgerState(seed: 1)
     let emptyByteCount = ledger.pieces().joined().count
     let count: UInt64 = 140_000
-    for event in 1...count { ledger.bitmap.append(!event.isMultiple(of: distance)) }
+    for event in 1...count { ledger.bitmap?.append(!event.isMultiple(of: distance)) }
     ledger.counts.events = count
     ledger.counts.noted = count
     ledger.lastSequence = EventSequence(count)

@@ -45,7 +45,7 @@ struct LedgerAndModel: ~Copyable {
       let isSame =
         outcome.code == event.code && outcome.faulty == event.faulty
         && ledger.wasApplied(EventSequence(UInt64(place + 1)))
-          == (event.operation?.content is PaymentOperation && !event.lines.isEmpty)
+          != !(event.operation?.content is PaymentOperation && !event.lines.isEmpty)
         && (event.lines.first?.type.movesMoney != true
           || outcome.movedMinorUnits.map { Int128($0) == event.lines[1].change } ?? true)
       if !isSame { return "seed \(seed), event \(place + 1): \(outcome) is not \(event)" }

@@ -72,6 +72,11 @@ import Testing
     try compareOutcomes(pair, at: sequences)
     let all = model.events.indices.suffix(3_000).map { EventSequence(UInt64($0 + 1)) }
     rejections = pair.ledger.rejections(at: all)
+    for asked in [sequences, all].map({ $0.filter { model[$0]?.operation != nil } }) {
+      var (history, tree) = (pair.ledger.rejections(at: asked), pair.ledger.outcomeHistory)
+      let applied = try history?.areApplied(asked, tree.take()!)
+      try #require(applied == asked.map { model[$0]?.code == .applied }, "seed \(seed)")
+    }
     let decisions = try rejections?.decisions(in: all[0]...all[all.count - 1]) ?? []
     let expected = all.compactMap { sequence -> [Int]? in
       guard let event = model[sequence], ![.noted, .duplicate, .idReused].contains(event.code),
@@ -120,7 +125,7 @@ import Testing
   }
 
   /// `SYNCPAY_OPERATIONS` sets the number of operations.
-  @Test(arguments: [(1, 3, 4), (2, 150, 60)] as [(UInt64, Int, Int)])
+  @Test(arguments: [(1, 3, 4), (2, 100, 60)] as [(UInt64, Int, Int)])
   func `results agree with the model, with ids evicted and snapshots in between`(
     seed: UInt64, segmentOdds: Int, batchCountMax: Int
   ) throws {

@@ -57,6 +57,7 @@ func `processors are limited by affinity and quota`(
   let all =
     files.map { ("/sys/fs/cgroup/" + $0.key, $0.value) }
     + [("/proc/self/cgroup", group), ("/proc/self/status", "Cpus_allowed_list:\t0-3,8")]
+    + [("/proc/meminfo", "MemTotal:    8 kB"), ("/sys/fs/cgroup/pod/memory.max", "4096")]
   for (path, text) in all {
     let url = URL(filePath: root + path)
     try FileManager.default.createDirectory(
@@ -64,4 +65,5 @@ func `processors are limited by affinity and quota`(
     try Data((text + "\n").utf8).write(to: url)
   }
   #expect(HostProcessors.limit(root: root) == count)
+  #expect(HostMemory.limit(root: root) == (group == "0::/pod/box" ? 4096 : 8192))
 }

@@ -183,6 +183,8 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
     nil
   }
   func check(_ segment: SegmentID) {}
+  func state(through index: LogIndex) -> StateOffer { .absent }
+  func bytes(ofState name: String, from offset: UInt64) -> [UInt8]? { nil }
   func trustPolicy() -> TrustPolicy? { policy }
   func succession() -> SuccessionFile { SuccessionFile([]) }
 

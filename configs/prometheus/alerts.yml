@@ -64,6 +64,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The disk of {{ $labels.instance }} is slow."}
+      - alert: SyncpayIDFilterFilling
+        expr: syncpay_id_filter_full_seconds < 30 * 86400 and syncpay_id_filter_needed_ratio >= 0.1
+        for: 20m
+        labels: {severity: warning}
+        annotations: {summary: "The id filter of {{ $labels.instance }} will be full within 30 days. Use ids that ascend, or raise ledger.id_filter_bytes."}
       - alert: SyncpayDiskFilling
         expr: syncpay_disk_full_seconds < 3 * 86400
         for: 20m

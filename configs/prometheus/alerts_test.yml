@@ -116,6 +116,21 @@ tests:
     alert_rule_test: [{alertname: SyncpaySlowFlushes, eval_time: 30m}]
   - interval: 1m
     input_series:
+      - {series: 'syncpay_id_filter_full_seconds{job="syncpay",instance="a"}', values: 2000000x60}
+      - {series: 'syncpay_id_filter_needed_ratio{job="syncpay",instance="a"}', values: 1x60}
+    alert_rule_test:
+      - alertname: SyncpayIDFilterFilling
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: syncpay, instance: a}
+            exp_annotations: {summary: "The id filter of a will be full within 30 days. Use ids that ascend, or raise ledger.id_filter_bytes."}
+  - interval: 1m
+    input_series:
+      - {series: 'syncpay_id_filter_full_seconds{job="syncpay",instance="a"}', values: 0x60}
+      - {series: 'syncpay_id_filter_needed_ratio{job="syncpay",instance="a"}', values: 0x60}
+    alert_rule_test: [{alertname: SyncpayIDFilterFilling, eval_time: 30m}]
+  - interval: 1m
+    input_series:
       - {series: 'syncpay_disk_full_seconds{job="syncpay",instance="a"}', values: 100000x60}
     alert_rule_test:
       - alertname: SyncpayDiskFilling

@@ -1,7 +1,9 @@
 import Audit
 import Bytes
 import Evidence
+import LedgerRecords
 import SegmentLog
+import Trust
 
 /// The log of a backup, copied into the directory that a restore fills.
 struct BackupCopy<Files: LogFileSystem> {
@@ -15,6 +17,10 @@ struct BackupCopy<Files: LogFileSystem> {
   let policyPath: String
   /// Whether a file of an interrupted restore has all bytes of the backup's file.
   var isCopy: (_ target: String, _ source: String) -> Bool = { _, _ in false }
+
+  /// Nil if the whole log is to be replayed.
+  var state: (any SavedState)?
+  private(set) var stateUse: StateUse?
 
   private var log: String { "\(partial)/\(BackupLayout.logName)" }
   private var checkpointPath: String { "\(backup)/\(BackupLayout.checkpointName)" }
@@ -52,7 +58,7 @@ struct BackupCopy<Files: LogFileSystem> {
       copied.filter { !isLink && isCopy("\(partial)/\($0)", "\(backup)/\($0)") })
     let present: [String] =
       kept.isEmpty ? [folders[0]] : try files.list(log).map { "\(folders[0])/\($0)" }
-    for name in present + [folders[1], LeftOut.fileName] where !kept.contains(name) {
+    for name in present + [folders[1], LeftOut.fileName, "evidence"] where !kept.contains(name) {
       files.removeTree("\(partial)/\(name)")
     }
     let parents = Set(copied.map(LogSource.parent) + [BackupLayout.logName]).sorted()
@@ -97,13 +103,13 @@ struct BackupCopy<Files: LogFileSystem> {
   }
 
   /// Copies and verifies all.
-  func whole() throws(BackupProblem) -> LogVerification {
+  mutating func whole() throws(BackupProblem) -> LogVerification {
     _ = try backing { () throws(FileError) in try copy(allowsDamage: false) }
-    return try prove(checkpointPath)
+    return try finish(at: checkpointPath)
   }
 
   /// Copies all, lists what is after the stop, cuts that off, and verifies the rest.
-  func until(_ stop: RestoreStop) throws(BackupProblem) -> (LogVerification, LeftOut?) {
+  mutating func until(_ stop: RestoreStop) throws(BackupProblem) -> (LogVerification, LeftOut?) {
     let unread = try backing { () throws(FileError) in try copy(allowsDamage: true) }
       .map { AuditError.file($0).description }
     let (end, copied): (FoundCheckpoint, AgreedLog<Files>)
@@ -116,7 +122,7 @@ struct BackupCopy<Files: LogFileSystem> {
     copied.meter = meter
     let note = try stop.checkpoint(in: copied, of: backup, end: end, unread: unread)
     guard let last = try? LogCheckpoint(note), note != end.note || stop.damage != nil else {
-      return (try prove(checkpointPath), nil)
+      return (try finish(at: checkpointPath), nil)
     }
     let leftOut = try LeftOut(
       of: copied, after: last.index, end: end.checkpoint.index, unread: stop.damage ?? unread,
@@ -133,14 +139,41 @@ struct BackupCopy<Files: LogFileSystem> {
       signed?.found.first?.rejection != nil
       && (try? prove(checkpointPath, other: path))?.agrees(with: last) == true
     try files.cut(log, after: last.index)
-    return (try prove(path, isTrusted: isTrusted), leftOut)
+    return (try finish(at: path, isTrusted: isTrusted), leftOut)
   }
 
-  private func prove(_ checkpoint: String, other: String? = nil, isTrusted: Bool = false)
+  /// Verifies the copy, which ends at the checkpoint: with the saved state, or else by a replay.
+  private mutating func finish(at checkpoint: String, isTrusted: Bool = false)
+    throws(BackupProblem) -> LogVerification
+  {
+    if let state {
+      do {
+        let signed: SignedCheckpoints = try SignedCheckpoints(
+          beside: [], and: [checkpoint], successionPaths: [successionPath].compactMap(\.self),
+          policyPath: policyPath, in: files)
+        guard let end = signed.found.first?.checkpoint, let trust = signed.trust else {
+          throw StateError("the checkpoint cannot be read")
+        }
+        let list: StateList = try state.copy(to: partial, for: end, under: trust)
+        let log: LogVerification = try prove(checkpoint, isTrusted: isTrusted, replays: false)
+        stateUse = .used(list, try state.replay(list, in: partial, to: end))
+        return log
+      } catch {
+        stateUse = .refused((error as? BackupProblem)?.sentence ?? "\(error)")
+      }
+    }
+    // An interrupted restore may have left these too.
+    for name in ["snapshots", "ids", "results"] { files.removeTree("\(partial)/\(name)") }
+    return try prove(checkpoint, isTrusted: isTrusted)
+  }
+
+  private func prove(
+    _ checkpoint: String, other: String? = nil, isTrusted: Bool = false, replays: Bool = true
+  )
     throws(BackupProblem) -> LogVerification
   {
     try files.prove(
       log, checkpoint: checkpoint, policy: policyPath, succession: successionPath, other: other,
-      isTrusted: isTrusted, meter: meter)
+      isTrusted: isTrusted, replays: replays, meter: meter)
   }
 }

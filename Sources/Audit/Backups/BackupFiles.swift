@@ -49,9 +49,10 @@ extension LogFileSystem {
   func prove(
     _ log: String, checkpoint: String, policy: String, succession: String?,
     after earlier: EarlierBackup? = nil, claims: String? = nil, other: String? = nil,
-    isTrusted: Bool = false, meter: ProgressMeter
+    isTrusted: Bool = false, replays: Bool = true, meter: ProgressMeter
   ) throws(BackupProblem) -> LogVerification {
     var options = VerifyOptions()
+    options.replay = replays ? .whole : .skipped
     options.claimsPath = claims
     options.sincePath = earlier?.checkpointPath
     options.checkpointPaths = [checkpoint, other].compactMap(\.self)
@@ -76,7 +77,7 @@ extension LogFileSystem {
     if let fault = report.nodes.first?.fault { throw .unproven(fault.sentence) }
     if let failure = report.nodes.first?.failures.first { throw .unproven(failure) }
     guard let confirmed = verified.confirmed.first(where: { $0.path == checkpoint }),
-      verified.ledgerDigest != nil || earlier != nil
+      verified.ledgerDigest != nil || earlier != nil || !replays
     else {
       let reasons = report.checkpoints.problems + report.signatureNotes
       throw .unproven(reasons.first ?? "no ledger could be rebuilt")

@@ -13,6 +13,8 @@ package struct RestoredDirectory: Sendable {
   package let log: LogVerification
   /// What the backup has beyond it; nil if it was restored whole.
   package let leftOut: LeftOut?
+  /// Nil if no saved state was wanted.
+  package let stateUse: StateUse?
 
   /// Copies the backup at `backup` into a new data directory for the node with `number`. The
   /// directory gets its final name only after every byte and hash is verified and the ledger is
@@ -26,27 +28,44 @@ package struct RestoredDirectory: Sendable {
   ///   the node creates a new key, which a running cluster refuses.
   /// - `newDirectoryID`: the id of the data directory if the log does not name one.
   /// - `stop`: where the log is to end; nil for the backup's end.
+  /// - `state`: used in place of a replay of the whole log, if it fits.
+  /// - `joiningSeed`: the random seed of the key of a new member; nil for a member of the log.
   /// - `isCopy`: whether a file of an interrupted restore has all bytes of one of the backup.
   package init(
     _ backup: String, at path: String, number: UInt16, policyPath: String?, keyPath: String? = nil,
     newDirectoryID: UInt64, stop: RestoreStop? = nil, isBucket: Bool = false,
+    state: (any SavedState)? = nil, joiningSeed: [UInt8]? = nil,
     isCopy: @escaping (String, String) -> Bool = { _, _ in false },
     in files: some LogFileSystem, meter: ProgressMeter
   ) throws(BackupProblem) {
     let making = try PartialDirectory(path, in: files)
-    let key = try keyPath.map { path throws(BackupProblem) in
+    var key = try keyPath.map { path throws(BackupProblem) in
       try Self.key(path, number, files)
+    }
+    if let joiningSeed {
+      key = NodeKeyFile(path: "", bytes: Array(NoteSigner.fileText(seeds: [joiningSeed]).utf8))
     }
     let backup = LogSource.withoutTrailingSlashes(backup)
     if let version = OtherVersion(of: backup, in: files) { throw .audit(.otherVersion(version)) }
     var copy = try BackupCopy(
       of: backup, isBucket: isBucket, isWhole: stop == nil, to: making.partial,
       policyPath: policyPath, files, meter)
-    copy.isCopy = isCopy
+    (copy.isCopy, copy.state) = (isCopy, state)
     do throws(BackupProblem) {
       (log, leftOut) = if let stop { try copy.until(stop) } else { (try copy.whole(), nil) }
-      try Self.complete(
-        making, log, copy.policyPath, key, number: number, newDirectoryID: newDirectoryID, files)
+      stateUse = copy.stateUse
+      var (members, highest) = (log.members, log.memberNumberMax)
+      if case .used(_, let facts) = stateUse {
+        (members, highest) = (facts.membership?.members, facts.memberNumberMax)
+      }
+      guard joiningSeed == nil || NodeID(number) > highest else {
+        throw .notReached(
+          "the log has had members up to \(highest.rawValue). Give --join a higher --number.")
+      }
+      try Self.writeHardState(
+        log, members, making.partial, number: number, joins: joiningSeed != nil,
+        newDirectoryID: newDirectoryID, files)
+      try Self.complete(making, log, members, copy.policyPath, key, number: number, files)
     } catch {
       making.abandon()
       throw error
@@ -56,16 +75,16 @@ package struct RestoredDirectory: Sendable {
 
   /// Writes the other files that a node needs, and gives the directory its final name.
   private static func complete<Files: LogFileSystem>(
-    _ making: PartialDirectory<Files>, _ verified: LogVerification, _ policyPath: String,
-    _ key: NodeKeyFile?, number: UInt16, newDirectoryID: UInt64, _ files: Files
+    _ making: PartialDirectory<Files>, _ verified: LogVerification, _ members: [ClusterMember]?,
+    _ policyPath: String,
+    _ key: NodeKeyFile?, number: UInt16, _ files: Files
   ) throws(BackupProblem) {
     let partial = making.partial
-    try writeHardState(verified, partial, number: number, newDirectoryID: newDirectoryID, files)
     if let key {
       // A running cluster identifies its members by their keys.
-      let member = verified.members?.first { $0.id == NodeID(number) }
+      let member = members?.first { $0.id == NodeID(number) }
       // A log of format 1 names no keys. Then the policy that has proved it names them.
-      let isKeyless = verified.members?.allSatisfy(\.publicKey.isEmpty) ?? false
+      let isKeyless = members?.allSatisfy(\.publicKey.isEmpty) ?? false
       let policy = isKeyless ? try? SignedCheckpoints.policy(policyPath, in: files) : nil
       let earlier = verified.cluster.flatMap { policy?.publicKeys(in: $0)[NodeID(number)] }
       if let known = earlier ?? member?.publicKey, !known.isEmpty, known != key.publicKey {
@@ -101,11 +120,12 @@ package struct RestoredDirectory: Sendable {
   private static let keyByteCountMax: UInt64 = 4096
 
   private static func writeHardState(
-    _ log: LogVerification, _ directory: String, number: UInt16, newDirectoryID: UInt64,
+    _ log: LogVerification, _ members: [ClusterMember]?, _ directory: String, number: UInt16,
+    joins: Bool, newDirectoryID: UInt64,
     _ files: some LogFileSystem
   ) throws(BackupProblem) {
     var directoryID = newDirectoryID
-    if let members = log.members {
+    if let members, !joins {
       guard let member = members.first(where: { $0.id == NodeID(number) }) else {
         throw .notAMember(number)
       }
@@ -117,11 +137,12 @@ package struct RestoredDirectory: Sendable {
       var file = try HardStateFile(
         files, directory: directory, clusterID: cluster, logIsEmpty: true,
         newDirectoryID: directoryID)
+      // A new member has never voted, and has acknowledged nothing that it could have lost.
       try file.write(
         HardState(
-          term: log.lastTerm, knownDurable: log.lastIndex, isTailSuspect: true,
+          term: log.lastTerm, knownDurable: log.lastIndex, isTailSuspect: !joins,
           directoryID: directoryID,
-          number: NodeID(number), isRestored: true))
+          number: NodeID(number), isRestored: !joins))
     } catch {
       throw .log(error)
     }

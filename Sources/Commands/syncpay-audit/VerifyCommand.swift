@@ -5,6 +5,8 @@ import ArgumentParser
 import Audit
 import CommandKit
 import HostFiles
+import NodeRuntime
+import Trust
 
 /// `syncpay-audit verify`.
 struct VerifyCommand: ParsableCommand {
@@ -91,10 +93,19 @@ struct VerifyCommand: ParsableCommand {
         + " need.", valueName: "count"))
   var manifests: UInt32 = 1000
 
+  @Flag(
+    help: ArgumentHelp(
+      "Also compare the newest snapshot and the files of ids with the replay: those of a node,"
+        + " which may be running, or the saved state of a backup's directory."))
+  var withState: Bool = false
+
   @OptionGroup var witness: WitnessOptions
 
   func validate() throws {
     guard (1...256).contains(jobs ?? 1) else { throw ValidationError("--jobs takes 1 to 256.") }
+    guard !withState || shared.directories.map(BucketURL.isMeant) == [false] && since == nil else {
+      throw ValidationError("--with-state needs one directory that is no bucket, and no --since.")
+    }
     guard writeClaims == nil || shared.directories.count == 1 && since == nil else {
       throw ValidationError("--write-claims needs one directory, and no --since.")
     }
@@ -121,15 +132,32 @@ struct VerifyCommand: ParsableCommand {
     }
   }
 
+  /// Loads the snapshot before the log is read, so that a running node's log covers it.
+  private func replay() throws -> VerifyOptions.Replay {
+    guard withState else { return .whole }
+    let given: String = LogSource.withoutTrailingSlashes(shared.directories[0])
+    for path in [given, "\(given)/\(BackupLayout.stateName)"] {
+      let directory: StateDirectory<PosixFileSystem> = StateDirectory(PosixFileSystem(), path: path)
+      guard let id = directory.snapshot() else { continue }
+      do { return .comparing(try directory.comparison(of: id)) } catch {
+        Terminal.complain("\(path): \(error).")
+        throw ExitCode(error is StateError ? .fault : .unreadable)
+      }
+    }
+    Terminal.complain("\(given) has no snapshot to compare. Verify it without --with-state.")
+    throw ExitCode(.unreadable)
+  }
+
   func run() throws {
     let start = ContinuousClock.now
+    let replay: VerifyOptions.Replay = try replay()
     var bucketFaults: [String: LogFault] = [:]
     for path in shared.directories {
       bucketFaults[LogSource.withoutTrailingSlashes(path)] = try bucketFault(path)
     }
     var report = try syncpay_audit.run { () throws(AuditError) in
       var options = VerifyOptions()
-      options.policyPath = policy
+      (options.policyPath, options.replay) = (policy, replay)
       options.witnessAllowance = witness.allowance
       options.bucketFaults = bucketFaults
       options.checkpointPaths = checkpoint

@@ -83,6 +83,35 @@ package final class DerivedFileDirectory<FileSystem: LogFileSystem>: DerivedFile
     Set(((try? files.list(path)) ?? []).compactMap { range($0) })
   }
 
+  /// Opens those complete files that `isWanted` accepts and that no merged one has replaced, in
+  /// order. They can still be read after a running node has merged them.
+  package func openAll(where isWanted: (ClosedRange<EventSequence>) -> Bool)
+    throws(FileError) -> [(events: ClosedRange<EventSequence>, file: FileSystem.File)]
+  {
+    while true {
+      let all: Set<ClosedRange<EventSequence>> = present()
+      var opened: [(events: ClosedRange<EventSequence>, file: FileSystem.File)] = []
+      do throws(FileError) {
+        for events in all.sorted(by: {
+          ($0.lowerBound, $1.upperBound) < ($1.lowerBound, $0.upperBound)
+        })
+        where isWanted(events) && events.lowerBound > opened.last?.events.upperBound ?? .zero {
+          opened.append((events, try files.open(name(events), .read)))
+        }
+        return opened
+      } catch {
+        if present() == all { throw error }
+      }
+    }
+  }
+
+  /// The files that a ledger uses whose last event is `last`.
+  package func openAll(for last: EventSequence) throws(FileError) -> [(
+    ClosedRange<EventSequence>, any DerivedFile
+  )] {
+    try openAll { $0.lowerBound <= last }.map { ($0.events, OpenIDFile($0.file)) }
+  }
+
   /// Opens the complete file for a range.
   package func open(
     _ range: ClosedRange<EventSequence>

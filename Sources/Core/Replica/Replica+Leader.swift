@@ -212,6 +212,9 @@ extension Replica {
     }
   }
 
+  /// Whether a batch waits that more payments would make cheaper to store.
+  package var hasShortBatch: Bool { sequencer.hasShortBatch }
+
   var mayPropose: Bool {
     func distance(_ index: LogIndex) -> Int { Int(raft.last.index.rawValue - index.rawValue) }
     return raft.role == .leader && !raft.isTransferring

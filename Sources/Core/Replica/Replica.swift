@@ -279,8 +279,10 @@ package struct Replica {
   ///
   /// `ticksOverdue`: ticks that have passed on this host's monotonic clock and were not processed
   /// yet.
+  /// With `fillsBatch`, a short batch is not proposed yet: see ``hasShortBatch``.
   package mutating func flush(
-    reading: ClockReading, ticksOverdue: Int = 0, into effects: inout [ReplicaEffect]
+    reading: ClockReading, ticksOverdue: Int = 0, fillsBatch: Bool = false,
+    into effects: inout [ReplicaEffect]
   ) {
     askForReads(ticksOverdue: ticksOverdue)
     continueHeld(reading: reading, into: &effects)
@@ -290,7 +292,7 @@ package struct Replica {
     continueChanges(reading: reading, into: &effects)
     writeFirstLevel(reading: reading, into: &effects)
     proposeExpiries(reading: reading, into: &effects)
-    closeBatches(reading: reading, into: &effects)
+    if !fillsBatch || !hasShortBatch { closeBatches(reading: reading, into: &effects) }
     carryOut(batches: [], firstIndex: .zero, reading: reading, into: &effects)
   }
 

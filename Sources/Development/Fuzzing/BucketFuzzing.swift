@@ -2,6 +2,7 @@ import Buckets
 import Bytes
 import Evidence
 import SegmentLog
+import Trust
 
 /// Fuzzing of what a store sends, and of the files that name it.
 enum BucketFuzzing {
@@ -18,6 +19,11 @@ enum BucketFuzzing {
       "trust_policy":"trust/policy\(end)","succession":null,"previous":"history-1/1-2\(end).1",\
       "base":null,"objects":["segments/\(first)1\(end)","pieces/\(first)5/0000000000\(end)"],\
       "new_objects":1}
+      """,
+      """
+      syncpay-state 1\ncluster \(Samples.cluster)\nnode 2\nsequence 9
+      file \(first)7.snapshot 200 \(Digest256.zero.hexadecimal)
+      file \(first)1-\(first)5.ids 33554432 \(Digest256.zero.hexadecimal)\nsignature 01\n
       """,
       "segments/\(first)1\(end)", "s3://bucket/a/b",
       "<ListBucketResult><Contents><Key>a&amp;b</Key></Contents></ListBucketResult>",
@@ -37,6 +43,9 @@ enum BucketFuzzing {
     if let object = StoredObject(key: text) {
       precondition(!object.key.contains(".."), "no key leads out of its folder")
       _ = LogPiece(object)
+    }
+    for file in (try? StateList(parsing: input))?.files ?? [] {
+      precondition(!file.path.contains("..") && file.ranges.count == file.digests.count)
     }
     guard let manifest = try? BucketManifest(parsing: input) else { return }
     precondition(

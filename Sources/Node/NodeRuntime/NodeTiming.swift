@@ -17,6 +17,8 @@ package struct NodeTiming: Hashable, Sendable {
   package var beaconTicks = 100
   /// Minimum interval between two clock reports. It applies after a change of the clock's state.
   package var clockReportTicksMin = 100
+  /// How long a leader lets a small batch fill.
+  package var batchWaitNanoseconds: Int64 = 0
 
   /// Creates the default timing, for a tick of 10 ms.
   package init() {}

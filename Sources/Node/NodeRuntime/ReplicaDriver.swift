@@ -25,6 +25,8 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
   /// Monotonic time up to which ticks have been stepped, nanoseconds.
   private var tickedNanoseconds: Int64
   private var isHalted = false
+  /// The monotonic time at which a short batch has waited enough. Call ``flush()`` then.
+  package private(set) var batchDueNanoseconds: Int64?
   /// The indices at the last progress mark in the journal.
   private var marked: ReachedIndices
 
@@ -246,7 +248,11 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
     // Read the clock again: the ticks stepped above have written progress marks.
     let after = environment.hostTime()
     let reading = clock.reading(after)
-    replica.flush(reading: reading, ticksOverdue: ticksOverdue(after), into: &effects)
+    let due: Int64 = batchDueNanoseconds ?? after.monotonicNanoseconds + timing.batchWaitNanoseconds
+    replica.flush(
+      reading: reading, ticksOverdue: ticksOverdue(after),
+      fillsBatch: after.monotonicNanoseconds < due, into: &effects)
+    batchDueNanoseconds = timing.batchWaitNanoseconds > 0 && replica.hasShortBatch ? due : nil
     markProgress(reading, after)
     carryOut()
   }

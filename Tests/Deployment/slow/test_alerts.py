@@ -31,6 +31,7 @@ def replaying(scrape):
         def do_GET(self):
             # A node has this metric only after ten minutes.
             text = scrape + "syncpay_disk_full_seconds 100\n"
+            text = re.sub(r"(?m)^(syncpay_id_filter_\w+) .*", r"\1 1", text)
             for name, value in RECORDED.values():
                 text = re.sub(rf"(?m)^(syncpay_{name}) .*", rf"\1 {value()}", text)
             self.send_response(200)
@@ -78,7 +79,7 @@ def test_every_alert_fires(start, tmp_path_factory):
                 eventually(lambda name=name: ask(f'ALERTS{{alertname="{name}",job="{job}"}}'), 120)
                 waiting.discard(name)
 
-        fire(" ".join([*RECORDED, "DiskFilling"]), "recorded-syncpay")
+        fire(" ".join([*RECORDED, "DiskFilling", "IDFilterFilling"]), "recorded-syncpay")
         assert {one["metric"]["alertname"] for one in ask('ALERTS{job="syncpay"}')} <= {
             "SyncpayNoBackup"
         }

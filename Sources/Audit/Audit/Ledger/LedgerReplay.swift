@@ -60,7 +60,7 @@ extension AgreedLog {
     try requireBeginning()
     let eventCount = base.lastSequence.rawValue
     var ledger = ReplayedLedger(
-      LedgerState(for: eventCount, recentIDCount: recentIDCount, seed: files.hashSeed))
+      LedgerState(for: eventCount, recentIDCount: recentIDCount, in: files))
     var outcomes: [Outcome] = []
     var visited = LogIndex.zero
     let repairedBefore = repairedCount

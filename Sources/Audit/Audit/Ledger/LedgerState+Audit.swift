@@ -23,8 +23,9 @@ extension LedgerState {
 
   /// Creates the empty ledger with which a report on about `eventCount` events begins. It keeps
   /// only the newest ids (<doc:0003-reports-begin-with-the-newest-ids-only>).
-  init(for eventCount: UInt64, recentIDCount: Int, seed: UInt64) {
-    self.init(seed: seed)
+  init(for eventCount: UInt64, recentIDCount: Int, in files: some LogFileSystem) {
+    self.init(seed: files.hashSeed)
+    spillSteps(to: TemporaryIDFiles(files))
     keep(onlyNewest: recentIDCount)
     reserve(eventCount)
   }
@@ -41,6 +42,7 @@ extension LedgerState {
     holding heldCount: Int? = nil, isPartial: Bool = false, besides byteCount: Int = 0
   ) {
     self.init(seed: files.hashSeed)
+    spillSteps(to: TemporaryIDFiles(files))
     let roomCount = max(0, Self.wholeByteCountMax - byteCount) / Self.heldByteCount
     let isLong = heldCount != nil || isPartial || eventCount > roomCount
     if isLong, files.temporaryFileIfPossible() != nil {

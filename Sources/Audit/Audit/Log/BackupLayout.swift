@@ -12,9 +12,11 @@ package enum BackupLayout {
   package static let logName = "log"
   /// The folder with the checkpoints of earlier runs. The list leaves it out.
   package static let earlierName = "checkpoints"
+  /// The folder with a node's saved state, which has a signed list of its own.
+  package static let stateName: String = "state"
   /// All names that a backup's directory may have.
   package static let names = [
     listName, SegmentClaims.directoryName, logName, checkpointName, policyName, successionName,
-    earlierName,
+    earlierName, stateName,
   ]
 }

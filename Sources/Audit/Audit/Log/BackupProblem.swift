@@ -52,8 +52,8 @@ package enum BackupProblem: Error, Sendable {
     case .reopens(let reason):
       "nothing is restored: \(reason) Give a later --until, or --reopen-periods."
     case .notAMember(let number):
-      "the log names no member \(number). Add a node with a new number to the running cluster; it "
-        + "then gets the log from the cluster."
+      "the log names no member \(number). To add a node with a new number to the running "
+        + "cluster, give --join."
     case .audit(let error): error.description
     case .log(let error): error.sentence
     }

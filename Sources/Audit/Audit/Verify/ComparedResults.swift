@@ -46,12 +46,16 @@ final class ComparedResults: DerivedFileStorage {
   private let state = Mutex<(open: Comparison?, fault: LogFault?)>((nil, nil))
 
   /// The results in the data directory of a log; nil if it has none.
-  init?(ofLog directory: String, in files: some LogFileSystem) {
+  convenience init?(ofLog directory: String, in files: some LogFileSystem) {
     guard directory.hasSuffix("/log") else { return nil }
     let data = String(directory.dropLast("/log".count))
     guard (try? files.list("\(data)/\(DerivedFileKind.results.rawValue)"))?.isEmpty == false else {
       return nil
     }
+    self.init(in: data, files)
+  }
+
+  init(in data: String, _ files: some LogFileSystem) {
     let stored = DerivedFileDirectory(files, .results, dataDirectory: data)
     (self.stored, path) = (stored, { stored.name($0) })
   }

@@ -66,6 +66,10 @@ struct LedgerCheck: ~Copyable {
   private let directory: String
   /// The results that the node keeps beside the log; nil if it has none.
   let results: ComparedResults?
+  /// The saved state that the replay is compared with; nil if there is none.
+  let saved: StateComparison?
+  /// What is wrong with it, as a clause; nil once it was found equal.
+  private(set) var savedDifference: String? = "the log ends before this snapshot"
   private let marking: Set<LogIndex>
   /// The segments that were begun, each with its last batch that was applied.
   private var applied: [(segment: ScannedSegment, last: LogIndex)] = []
@@ -78,12 +82,13 @@ struct LedgerCheck: ~Copyable {
   /// checkpoints cover.
   init(
     _ state: consuming LedgerState, directory: String, marking: Set<LogIndex>,
-    results: ComparedResults?, complete: @escaping () -> LedgerState
+    results: ComparedResults?, saved: StateComparison? = nil, complete: @escaping () -> LedgerState
   ) {
     self.state = state
-    self.results = results
+    (self.results, self.saved) = (results, saved)
     (self.directory, self.marking, self.complete) = (directory, marking, complete)
     if let results { _ = self.state.keepResults(in: results, isReadable: false) }
+    saved?.prepare(&self.state)
     noteMembers()
   }
 
@@ -170,6 +175,7 @@ struct LedgerCheck: ~Copyable {
   private mutating func rebuildWithAllIDs() throws(LogError) -> LogFault? {
     state = complete()
     if let results { _ = state.keepResults(in: results, isReadable: false) }
+    if let saved { saved.prepare(&state) }
     membersReference = nil
     var part = ReadPart()
     for (segment, last) in applied {
@@ -196,6 +202,12 @@ struct LedgerCheck: ~Copyable {
     let before = state.cluster.membershipSequence
     try state.apply(
       header.context, records: records, outcomes: &outcomes)
+    if let saved, saved.index == header.index {
+      savedDifference = saved.difference(from: &state).map {
+        "this state differs from a replay of the log in its \($0). Do not use it: stop its node,"
+          + " and remove snapshots/, ids/, results/ and index/"
+      }
+    }
     let changesMembers = state.cluster.membershipSequence != before
     if changesMembers { noteMembers() }
     return changesMembers == header.changesMembers

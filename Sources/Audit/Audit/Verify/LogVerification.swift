@@ -43,6 +43,12 @@ package struct LogVerification: Sendable {
   package internal(set) var fault: LogFault?
   /// The first file of segment results that differs from the replay.
   package private(set) var resultsFault: LogFault?
+  /// The highest number that a member has had; zero if no ledger was rebuilt.
+  package var memberNumberMax: NodeID {
+    memberRecords.values.flatMap { MembershipChange(firstOf: $0.span.bytes)?.members ?? [] }
+      .map(\.id).max() ?? NodeID(0)
+  }
+  private var replay: VerifyOptions.Replay = .whole
   /// Why the log could not be read completely.
   package private(set) var failure: String?
   /// Whether ``failure`` is a frame or a record of a newer version.
@@ -109,9 +115,10 @@ package struct LogVerification: Sendable {
     directory: String, isLedger: Bool, marking: Set<LogIndex> = [], since: LogIndex? = nil,
     in files: some LogFileSystem, meter: ProgressMeter,
     recentIDCount: Int = LedgerState.recentIDCountDefault, claims: String? = nil,
-    spreading: SpreadPlan? = nil
+    spreading: SpreadPlan? = nil, replay: VerifyOptions.Replay = .whole
   ) {
     self.init(directory: directory)
+    self.replay = replay
     let writer = claims.map { ClaimsWriter(to: $0, in: files) }
     do throws(LogError) {
       try read(files, marking, since, isLedger, meter, recentIDCount, writer, spreading)
@@ -168,8 +175,12 @@ package struct LogVerification: Sendable {
     if let since { try skip(through: since, &ids, scanner) }
     meter.begin(total: scanner.byteCount(of: ids))
     // The ledger is rebuilt only from the first event on.
-    let isRebuilding = isLedger && ids.first.flatMap(scanner.firstSequence) == EventSequence(1)
-    let results = isRebuilding ? ComparedResults(ofLog: directory, in: files) : nil
+    var isRebuilding = isLedger && ids.first.flatMap(scanner.firstSequence) == EventSequence(1)
+    if case .skipped = replay { isRebuilding = false }
+    let saved: StateComparison? = if case .comparing(let saved) = replay { saved } else { nil }
+    let results =
+      saved.map { ComparedResults(in: $0.directory, files) }
+      ?? (isRebuilding ? ComparedResults(ofLog: directory, in: files) : nil)
     var unproven: String?
     // Results and new claims need the whole ledger.
     if isRebuilding, results == nil, claims == nil, let plan,
@@ -190,8 +201,8 @@ package struct LogVerification: Sendable {
     var ledger =
       isRebuilding
       ? LedgerCheck(
-        LedgerState(for: eventCount, recentIDCount: recentIDCount, seed: files.hashSeed),
-        directory: directory, marking: marking, results: results,
+        LedgerState(for: eventCount, recentIDCount: recentIDCount, in: files),
+        directory: directory, marking: marking, results: results, saved: saved,
         complete: { LedgerState(for: eventCount, of: past, in: files) }) : nil
     ledger?.claims = claims
     self = VerificationPipeline(self, in: files, scanner, isLedger: isLedger, rebuilding: ledger)
@@ -273,6 +284,14 @@ package struct LogVerification: Sendable {
     guard !isStopped else { return }
     (ledgerDigest, members, closedThrough) = (ledger.digest, ledger.members, ledger.closedThrough)
     resultsFault = ledger.results?.fault
+    guard let saved = ledger.saved else { return }
+    if let reason = ledger.savedDifference {
+      resultsFault = LogFault(path: saved.path, offset: 0, index: saved.index, reason: reason)
+    } else if resultsFault == nil {
+      otherNotes.append(
+        "\(saved.path): the ledger after event \(saved.lastSequence.rawValue), with its files"
+          + " of ids and results, equals a replay of the whole log.")
+    }
   }
 
   private mutating func stop(at error: LogError) {

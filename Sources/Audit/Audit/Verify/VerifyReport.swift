@@ -1,4 +1,5 @@
 package import Bytes
+package import Ledger
 import PlainText
 package import SegmentLog
 
@@ -51,7 +52,7 @@ package struct NodeVerification: Sendable {
         meter: meter, claims: options.claimsPath,
         spreading: SpreadPlan(
           claims: "\(source.data)/\(SegmentClaims.directoryName)", wantedCount: options.threadCount,
-          coreCount: options.coreCount)
+          coreCount: options.coreCount), replay: options.replay
       )
       failure = nil
     } catch {
@@ -155,6 +156,18 @@ package struct Divergence: Hashable, Sendable {
 
 /// Options of a verification.
 package struct VerifyOptions {
+  /// What is done with the events of a log.
+  package enum Replay: Sendable {
+    /// The ledger is rebuilt.
+    case whole
+    /// It is also compared with a saved state.
+    case comparing(StateComparison)
+    /// Only their hashes are checked.
+    case skipped
+  }
+
+  /// Whether the ledger is rebuilt.
+  package var replay: Replay = .whole
   /// Path of a trust policy. If nil, a policy found beside the logs is used.
   package var policyPath: String?
   /// Paths of further checkpoints that the logs must match, in addition to those beside the logs.

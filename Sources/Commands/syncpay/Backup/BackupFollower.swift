@@ -7,6 +7,7 @@ import HybridTime
 import SegmentLog
 import Synchronization
 import Telemetry
+import Trust
 
 /// Runs a backup to a bucket again and again, and reports how far behind the bucket is.
 final class BackupFollower: Sendable {
@@ -22,6 +23,8 @@ final class BackupFollower: Sendable {
     var isStopping: Bool = false
     /// The wait between two runs.
     var pause: Task<Void, any Error>?
+    /// For the history as the last run has left it.
+    var upload: StateUpload?
   }
 
   private let state = Mutex(State())
@@ -54,6 +57,10 @@ final class BackupFollower: Sendable {
         let history: BucketHistory = try await backup.run(from: &sources)
         let sequence = history.newest?.checkpoint.lastSequence.rawValue
         state.withLock { ($0.completeAsOf, $0.sequence) = (time, sequence) }
+        let upload: StateUpload = StateUpload(
+          history: history, nodes: sources.map(\.node), client: http, timeout: nodes.timeoutDuration
+        )
+        state.withLock { $0.upload = upload }
         let hasRecovered = complaint.take() != nil
         if hasRecovered || shown != history.fixedURL && (nodes.format == .json || line <= .now) {
           history.show(completeAsOf: time, as: nodes.format)
@@ -77,6 +84,24 @@ final class BackupFollower: Sendable {
         }
         complaint = failure.message
         try await Task.sleep(for: .seconds(1))
+      }
+    }
+  }
+
+  /// Saves a node's state at most daily, beside ``run(_:every:nodes:_:)``.
+  func saveStates() async throws {
+    var (pause, shown) = (Duration.seconds(1), StateList?.none)
+    while true {
+      try await Task.sleep(for: pause)
+      guard let upload = state.withLock({ $0.upload }) else { continue }
+      pause = min(pause * 1.25, .seconds(900))
+      let report: StateReport = await StateReport { try await upload.isDue() ? upload.run() : nil }
+      if let failure = report.failure {
+        state.withLock { $0.failureCount += 1 }
+        Terminal.complain("warning: \(failure.message)")
+      } else if let list = report.list, list != shown {
+        shown = list
+        try report.show()
       }
     }
   }

@@ -16,11 +16,10 @@ struct BackupIncrement {
   let staging: String
   /// The open lock file. It has the name of the segment that was hashed last.
   private let lock: Int32
-  private let checksAll: Bool
+  let checksAll: Bool
 
   /// A run hashes this fraction of the earlier bytes, so hourly runs hash all in a week.
-  private static let shareDivisor: UInt64 = 168
-  private static let shareByteCountMin: UInt64 = 256 << 20
+  static func share(of byteCount: UInt64) -> UInt64 { max(byteCount / 168, 256 << 20) }
 
   /// What a run has found out about the earlier segments.
   struct Check {
@@ -80,7 +79,7 @@ struct BackupIncrement {
     let hashedLast = SegmentID(fileName: String(decoding: name[..<count], as: UTF8.self))
     let old = listed.filter { $0.id < earlier.last }
     let split = old.count { $0.id <= hashedLast ?? earlier.last }
-    let share = max(old.reduce(0) { $0 + $1.byteCount } / Self.shareDivisor, Self.shareByteCountMin)
+    let share = Self.share(of: old.reduce(0) { $0 + $1.byteCount })
     var (check, hashed) = (Check(), UInt64(0))
     let made = FileStatus("\(earlier.path)/\(BackupLayout.listName)")?.modifiedSeconds ?? 0
     for segment in old[split...] + old[..<split] {

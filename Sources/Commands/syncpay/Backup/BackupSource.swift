@@ -24,7 +24,7 @@ final class BackupSource {
     let isSealed: Bool
   }
 
-  private let client: NodeClient
+  let client: NodeClient
   let node: NodeAddress
   let timeout: Duration
   private var known: [SegmentID: Listed] = [:]
@@ -128,7 +128,7 @@ final class BackupSource {
       .post("/v1/log/\(id.fileName)/check", [:]), to: node, within: timeout)
   }
 
-  private func get(_ path: String, reading: NodeRequest.Reading = .parsed) async throws(SourceLost)
+  func get(_ path: String, reading: NodeRequest.Reading = .parsed) async throws(SourceLost)
     -> Answer
   {
     var request = NodeRequest.get(path)

@@ -5,6 +5,7 @@ import CommandKit
 import Evidence
 import HostFiles
 import SegmentLog
+import Trust
 
 /// The content of a backup.
 struct CopiedLog {
@@ -13,6 +14,8 @@ struct CopiedLog {
   let byteCount: UInt64
   /// Segments of an earlier backup whose bytes this run has not read.
   let unreadCount: Int
+  /// Nil if no state was wanted.
+  let state: StateReport?
 }
 
 /// Copies a cluster's log into a backup. One node names the checkpoint and the segments, and each
@@ -30,13 +33,15 @@ struct LogCopy {
 
   /// Creates the backup at `path`. `policy`: whose signatures count; nil for what the nodes say.
   static func make(
-    _ path: String, from sources: [BackupSource], policy: String?, increment: BackupIncrement?
+    _ path: String, from sources: [BackupSource], policy: String?, increment: BackupIncrement?,
+    withState: Bool
   ) async throws -> CopiedLog {
-    try await sources.withFirstThatServes { try await make(path, $0, policy, increment) }
+    try await sources.withFirstThatServes { try await make(path, $0, policy, increment, withState) }
   }
 
   private static func make(
-    _ path: String, _ sources: [BackupSource], _ trusted: String?, _ increment: BackupIncrement?
+    _ path: String, _ sources: [BackupSource], _ trusted: String?, _ increment: BackupIncrement?,
+    _ withState: Bool
   ) async throws(SourceLost) -> CopiedLog {
     let (note, checkpoint) = try await sources[0].newest()
     let policy = if let trusted { trusted } else { try await sources[0].policy() }
@@ -52,6 +57,10 @@ struct LogCopy {
         backup: try BackupDirectory(making: increment?.staging ?? path, in: PosixFileSystem()),
         checkpoint: checkpoint, segments: segments, earlier: increment?.earlier)
       try increment?.link(into: copy.backup.partial)
+      // Before the log, whose copy may take longer than a node keeps this snapshot.
+      let state: StateReport? = try await copy.copyState(
+        under: withState ? MemberTrust(policy: policy, succession: succession) : nil,
+        checksAll: increment?.checksAll ?? true)
       let check = increment?.check(segments)
       for id in check?.doubtful ?? [] { try await copy.replaceEarlier(id) }
       try await copy.fill { backup, earlier, replays in
@@ -62,7 +71,7 @@ struct LogCopy {
       if let check { try increment?.finish(after: check) }
       return CopiedLog(
         checkpoint: checkpoint, segmentCount: segments.count, byteCount: copy.byteCount,
-        unreadCount: copy.needsReplay ? 0 : check?.unreadCount ?? 0)
+        unreadCount: copy.needsReplay ? 0 : check?.unreadCount ?? 0, state: state)
     } catch let failure as CommandFailure {
       throw .final(failure)
     } catch let lost as SourceLost {
@@ -74,6 +83,23 @@ struct LogCopy {
     } catch {
       throw .unreachable("\(error)")
     }
+  }
+
+  /// Without `trust`, and after a failure, the backup keeps the state that the earlier one had.
+  private func copyState(under trust: MemberTrust?, checksAll: Bool) async throws -> StateReport? {
+    let folder: StateFolder = StateFolder(inBackup: backup.partial)
+    let old: StateFolder? = earlier.map { StateFolder(inBackup: $0.path) }
+    if old != nil || trust == nil { try folder.share(old) }
+    guard let trust else { return nil }
+    let report: StateReport = await StateReport {
+      try await OfferedState.save(
+        from: sources, preferring: try? folder.list().node, for: checkpoint, under: trust
+      ) {
+        try await folder.update(from: $0, checksAll: checksAll)
+      }
+    }
+    if report.list == nil { try folder.share(old) }
+    return report
   }
 
   private var byteCount: UInt64 { segments.reduce(0) { $0 + $1.byteCount } }

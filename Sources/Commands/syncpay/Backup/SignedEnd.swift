@@ -26,13 +26,20 @@ struct SignedEnd {
   /// Why a policy does not lead to the signers; nil if it does.
   func rejection(by policy: String) -> EvidenceError? {
     do throws(EvidenceError) {
-      let steps = try succession.map { text throws(EvidenceError) in
-        try SuccessionFile(parsing: text).steps
-      }
-      _ = try MemberTrust(TrustPolicy(parsing: policy), steps: steps ?? []).verify(note)
+      _ = try MemberTrust(policy: policy, succession: succession).verify(note)
       return nil
     } catch {
       return error
     }
+  }
+}
+
+extension MemberTrust {
+  /// From the texts of a backup.
+  init(policy: String, succession: String?) throws(EvidenceError) {
+    let steps: [SuccessionStep]? = try succession.map { text throws(EvidenceError) in
+      try SuccessionFile(parsing: text).steps
+    }
+    self.init(try TrustPolicy(parsing: policy), steps: steps ?? [])
   }
 }

@@ -9,6 +9,7 @@ import Evidence
 import HostFiles
 import PlainText
 import SegmentLog
+import Trust
 
 /// `syncpay backup`.
 struct BackupCommand: OperatorCommand {
@@ -29,6 +30,10 @@ struct BackupCommand: OperatorCommand {
       With --incremental, a backup that is in the directory gets what is new. That is verified by \
       its hashes and signatures, without a replay. Of the earlier segments, all lengths are \
       checked, and the hashes of a share that rotates. A damaged one is copied again.
+
+      With --with-state it also saves one node's newest snapshot, with its files of ids and \
+      results, for 'syncpay restore --with-state'. --follow does that at most daily. If only the \
+      state cannot be saved, the log is saved and the command fails.
 
       A segment that one node cannot send intact is copied from another. Run as root, the command \
       acts as the directory's owner.
@@ -68,6 +73,9 @@ struct BackupCommand: OperatorCommand {
 
   @Flag(help: "With --incremental or a bucket: check and repair all earlier segments.")
   var checkAll = false
+
+  @Flag(help: "Also save a node's state, so that a restore need not replay the whole log.")
+  var withState: Bool = false
 
   @Flag(help: "Keep a bucket up to date until the command is stopped.")
   var follow = false
@@ -110,7 +118,7 @@ struct BackupCommand: OperatorCommand {
     guard (0.01...3600).contains(interval ?? 1) else {
       throw ValidationError("--interval takes 0.01 to 3600 seconds.")
     }
-    guard !list || !follow && !checkAll && !incremental else {
+    guard !list || !follow && !checkAll && !incremental && !withState else {
       throw ValidationError("--list makes no backup: give it alone.")
     }
   }
@@ -142,10 +150,18 @@ struct BackupCommand: OperatorCommand {
         var (time, sources) = (Date.now.timeIntervalSince1970, try await sources(client))
         let history = try await backup.run(from: &sources)
         await Self.announce(to: sources.map(\.node), client)
-        return history.show(completeAsOf: time, as: nodes.format)
+        history.show(completeAsOf: time, as: nodes.format)
+        let upload: StateUpload = StateUpload(
+          history: history, nodes: sources.map(\.node), client: client,
+          timeout: nodes.timeoutDuration)
+        if withState { try await StateReport { try await upload.run(checksAll: checkAll) }.show() }
+        return
       }
       let follower = BackupFollower(backup.client)
       if let metrics { try await follower.serve(at: metrics) }
+      let saving: Task<Void, any Error>? =
+        withState ? Task { try await follower.saveStates() } : nil
+      defer { saving?.cancel() }
       try await follower.run(backup, every: .seconds(interval ?? 1), nodes: nodes, client)
     }
   }
@@ -159,7 +175,7 @@ struct BackupCommand: OperatorCommand {
       defer { increment?.clear() }
       let sources = try await sources(client)
       let copied = try await LogCopy.make(
-        path, from: sources, policy: trusted, increment: increment)
+        path, from: sources, policy: trusted, increment: increment, withState: withState)
       await Self.announce(to: sources.map(\.node), client)
       return copied
     }
@@ -185,6 +201,7 @@ struct BackupCommand: OperatorCommand {
               + " lengths were checked.")
       )
     }
+    try copied.state?.show()
   }
 
   /// Notes the backup in the nodes' metrics. It does no harm if a node misses that.

@@ -10,6 +10,7 @@ import CommandKit
 import Glibc
 import HostFiles
 import SegmentLog
+import Trust
 
 /// `syncpay restore`.
 struct RestoreCommand: OperatorCommand {
@@ -30,6 +31,14 @@ struct RestoreCommand: OperatorCommand {
       one for each upload, a directory one for each run. The operations after it can be paid \
       again: DATA/left-out.jsonl lists those that the backup has. If a closing is among them, or \
       if the rest of the backup cannot be read, the restore needs --reopen-periods.
+
+      --with-state checks the log's hashes, and replays only what follows the state that 'syncpay \
+      backup --with-state' has saved. One node has signed that state, and no checkpoint proves it: \
+      check it with 'syncpay-audit verify DATA --with-state'. If the state cannot be used, the \
+      command warns and replays the whole log.
+
+      --join prepares a new member of the running cluster, with a new key. Start it with \
+      cluster.join set to true, and add it with 'syncpay members add'.
 
       The restored node does not vote until it has an entry of a later leader, because the other \
       nodes may have acknowledged payments after the backup. A single node that is restored into a \
@@ -72,6 +81,12 @@ struct RestoreCommand: OperatorCommand {
       valueName: "end"), transform: Self.limit)
   var until: RestoreStop.Limit?
 
+  @Flag(help: "Use the backup's saved state instead of replaying the whole log.")
+  var withState: Bool = false
+
+  @Flag(help: "Prepare a new member, whose --number is higher than all that the log has had.")
+  var join: Bool = false
+
   @Flag(help: "With --until: let the restore leave out closings.")
   var reopenPeriods = false
 
@@ -90,6 +105,9 @@ struct RestoreCommand: OperatorCommand {
 
   func validate() throws {
     guard timeout > 0 else { throw ValidationError("--timeout must be at least 1.") }
+    guard !join || key == nil && until == nil && number < 1024 else {
+      throw ValidationError("--join takes a --number up to 1023, and neither --key nor --until.")
+    }
     guard until != nil || !reopenPeriods else {
       throw ValidationError("--reopen-periods needs --until.")
     }
@@ -123,13 +141,17 @@ struct RestoreCommand: OperatorCommand {
         "warning: \(later) has later batches, which no manifest signs. An upload is running or was"
           + " interrupted, or the newest manifest is lost.")
     }
+    let state: RestoredState =
+      history.map { .bucket($0) } ?? .directory(StateFolder(inBackup: backup))
+    let seed: [UInt8] = (0..<NoteSigner.seedByteCount).map { _ in random.next() }
     while true {
       do throws(BackupProblem) {
         return show(
           try RestoredDirectory(
             backup, at: data, number: number, policyPath: policy, keyPath: key,
             newDirectoryID: UInt64.random(in: 1 ... .max, using: &random), stop: stop(in: history),
-            isBucket: history != nil, isCopy: attached.isCopy,
+            isBucket: history != nil, state: withState ? state : nil,
+            joiningSeed: join ? seed : nil, isCopy: attached.isCopy,
             in: BucketFiles(GivenFiles(), with: attached), meter: Terminal.meter("verified")))
       } catch {
         guard try attached.avoidDamage() else {
@@ -153,13 +175,33 @@ struct RestoreCommand: OperatorCommand {
     return ReportText.count((seconds + length / 2) / length, name)
   }
 
+  private func advise(after use: StateUse?) {
+    switch use {
+    case .used(let list, _):
+      Terminal.complain(
+        "note: the state after event \(list.lastSequence.rawValue) is the word of node"
+          + " \(list.node.rawValue) alone: no checkpoint proves its balances, permissions and keys."
+          + " Compare it with a full replay: syncpay-audit verify \(data) --with-state")
+    case .refused(let reason):
+      Terminal.complain(
+        "warning: the whole log was replayed, because no saved state can be used: \(reason)")
+    case nil: break
+    }
+    guard join else { return }
+    Terminal.complain(
+      "note: start the node with cluster.join set to true, and run: syncpay members add \(number)"
+        + " --peer HOST:PORT")
+  }
+
   private func show(_ restored: RestoredDirectory) {
     let signers = restored.log.confirmed.last?.signers.joined(separator: ", ") ?? "–"
     let file = "\(restored.path)/\(LeftOut.fileName)"
     let last: Int64 = restored.log.times?.upperBound ?? 0
     let lastText: String = TimeText.text(nanoseconds: last, decimals: format == .json ? 9 : 0)
     let age: Int64 = Int64(time(nil)) - last / 1_000_000_000
+    let state: StateList? = if case .used(let list, _) = restored.stateUse { list } else { nil }
     defer {
+      advise(after: restored.stateUse)
       if case .time(let wanted) = until, restored.leftOut == nil, wanted > last {
         Terminal.complain(
           "warning: the backup ends at \(lastText), \(Self.span((wanted - last) / 1_000_000_000))"
@@ -172,12 +214,13 @@ struct RestoreCommand: OperatorCommand {
         "last_index": .number("\(restored.log.lastIndex.rawValue)"),
         "signed_by": .string(signers), "left_out": restored.leftOut?.json(file: file) ?? .null,
         "last_time": .string(lastText), "age_seconds": .number("\(age)"),
+        "state_sequence": state.map { .number("\($0.lastSequence.rawValue)") } ?? .null,
       ]
       return Terminal.data(result.description)
     }
     Terminal.line(
       "\(data): \(restored.log.eventCount) events up to batch \(restored.log.lastIndex.rawValue),"
-        + " replayed to the checkpoint that"
+        + " replayed\(state == nil ? "" : " from the saved state") to the checkpoint that"
         + " \(signers.isEmpty ? "earlier members" : signers) signed."
     )
     Terminal.line(

@@ -100,7 +100,7 @@ final class IDFile: Sendable {
     var number = shape.bucket(prefix)
     while number < pageCount {
       let page = try pages.page(number)
-      for place in 0..<page.count where shape.low(page[place]) == low {
+      for place in page.places(withLow: low, shape) {
         let entry = shape.entry(page[place], prefix: prefix)
         guard let code = entry.code else { throw .damaged }
         found.append((entry.sequence, code))

@@ -5,7 +5,8 @@ import Synchronization
 /// The ids in all files of a ledger: a Bloom filter in blocks of one cache line (Putze, Sanders and
 /// Singler, "Cache-, Hash- and Space-Efficient Bloom Filters", WEA 2007, section 3).
 ///
-/// No false negatives. False positives: one in 500 when it is full, fewer before.
+/// No false negatives. False positives: one in 500 with 14 bits for an id, one in 6 with 4 bits,
+/// and two in 3 with one bit.
 ///
 /// The blocks are in the order of the ids' positions, like the pages of a file. So adding a file
 /// writes each block once.
@@ -15,25 +16,25 @@ import Synchronization
 final class IDFilter: @unchecked Sendable {
   /// Bits for an id in a new filter, and in a full one.
   private static let bitsPerIDMax: UInt64 = 21
-  private static let bitsPerIDMin: UInt64 = 14
+  static let bitsPerIDMin: UInt64 = 14
   /// The same in a filter for a known number of ids.
   private static let bitsPerIDExpected: UInt64 = 16
-  /// With fewer bits for an id, a filter would hardly recognize new ones.
-  private static let bitsPerIDOfUse: UInt64 = 4
   private static let blockByteCount = 64
   /// Fewest ids that two threads add to a new filter.
   private static let sharedCountMin: UInt64 = 1 << 16
-  /// Bits that are set for an id. Each is chosen by 9 bits of its hash.
-  fileprivate static let probeCount: UInt64 = 7
+  /// Number of positions with which the rate of false positives is measured.
+  static let sampleCount: Int = 1024
 
+  /// Bits that are set for an id. Each is chosen by 9 bits of its hash.
+  fileprivate let probeCount: UInt64
   let blockCount: UInt64
   fileprivate let words: UnsafeMutablePointer<UInt64>
 
-  /// An empty filter for `count` ids and some later ones. Nil if a filter of at most `byteCountMax`
-  /// bytes would be of no use.
+  /// An empty filter for `count` ids and some later ones. Nil if `byteCountMax` is below a block.
   init?(for count: UInt64, byteCountMax: Int) {
     let bitCountMax = UInt64(byteCountMax) * 8
-    guard count * Self.bitsPerIDOfUse <= bitCountMax else { return nil }
+    guard byteCountMax >= Self.blockByteCount else { return nil }
+    probeCount = Self.probeCount(for: count, byteCountMax: byteCountMax)
     let byteCount = min(count * Self.bitsPerIDMax, bitCountMax) / 8
     blockCount = max(1, byteCount / UInt64(Self.blockByteCount))
     let size = Int(blockCount) * Self.blockByteCount
@@ -62,11 +63,32 @@ final class IDFilter: @unchecked Sendable {
   /// Length in bytes.
   var byteCount: Int { Int(blockCount) * Self.blockByteCount }
 
-  /// Whether the filter takes `count` ids. Above `byteCountMax` a new one would not be larger.
+  /// The best number is 0.7 for each bit that an id has. It changes in few steps, because each step
+  /// needs a new filter.
+  private static func probeCount(for count: UInt64, byteCountMax: Int) -> UInt64 {
+    let bits: UInt64 = UInt64(byteCountMax) * 8 / max(count, 1)
+    return bits >= 8 ? 7 : bits >= 5 ? 4 : bits >= 2 ? 2 : 1
+  }
+
+  /// Whether a new filter for `count` ids would be no better than this one.
   func hasRoom(for count: UInt64, byteCountMax: Int) -> Bool {
-    let bitCount = UInt64(byteCount) * 8
-    return count * Self.bitsPerIDMin <= bitCount
-      || (byteCount + Self.blockByteCount > byteCountMax && count * Self.bitsPerIDOfUse <= bitCount)
+    !isOverfull(with: count)
+      || byteCount + Self.blockByteCount > byteCountMax
+        && probeCount <= Self.probeCount(for: count, byteCountMax: byteCountMax)
+  }
+
+  private func isOverfull(with count: UInt64) -> Bool {
+    count * Self.bitsPerIDMin > UInt64(byteCount) * 8
+  }
+
+  /// How many of ``sampleCount`` new ids it suspects while it has `count` ids, roughly.
+  func falseCount(with count: UInt64) -> Int {
+    guard isOverfull(with: count) else { return 0 }
+    return withExtendedLifetime(self) {
+      (1...UInt64(Self.sampleCount)).count {
+        IDFilterView(self).contains($0 &* HashMixer.multiplier0)
+      }
+    }
   }
 
   /// The block for a prefix, and the bits that choose the bits in it.
@@ -83,7 +105,7 @@ final class IDFilter: @unchecked Sendable {
   private func insert(_ prefix: UInt64) {
     let (block, hash) = Self.place(prefix, blockCount)
     let start = words + block * 8
-    for probe in 0..<Self.probeCount {
+    for probe in 0..<probeCount {
       let bit = hash >> (55 - 9 * probe) & 511
       syncpay_set_bits(start + Int(bit >> 6), 1 << (bit & 63))
     }
@@ -99,7 +121,7 @@ final class IDFilter: @unchecked Sendable {
   }
 
   /// A filter with the ids of all these files, for at least `expectedCount` ids; nil if there is
-  /// too little memory for a useful one. A thread of `helper` does half of the work.
+  /// no memory for one. A thread of `helper` does half of the work.
   static func over(
     _ files: [IDFile], for expectedCount: UInt64 = 0, byteCountMax: Int,
     helper: (any DerivedFileStorage)? = nil
@@ -110,7 +132,10 @@ final class IDFilter: @unchecked Sendable {
     guard count > 0, let filter = IDFilter(for: roomyCount, byteCountMax: byteCountMax) else {
       return nil
     }
-    guard let helper, count >= Self.sharedCountMin else {
+    // The halves share no block only if every bucket is wider than a block.
+    guard let helper, count >= Self.sharedCountMin,
+      files.allSatisfy({ $0.shape.bucketCount < filter.blockCount })
+    else {
       try filter.insert(files) { 0..<$0.pageCount }
       return filter
     }
@@ -162,11 +187,13 @@ final class IDFilter: @unchecked Sendable {
 struct IDFilterView: BitwiseCopyable, @unchecked Sendable {
   private let words: UnsafePointer<UInt64>?
   private let blockCount: UInt64
+  private let probeCount: UInt64
 
   /// The view of a filter. Without one, the view contains every id.
   init(_ filter: IDFilter?) {
     words = filter.map { UnsafePointer($0.words) }
     blockCount = filter?.blockCount ?? 1
+    probeCount = filter?.probeCount ?? 0
   }
 
   /// Requests the memory for a position.
@@ -182,7 +209,7 @@ struct IDFilterView: BitwiseCopyable, @unchecked Sendable {
     guard let words else { return true }
     let (block, hash) = IDFilter.place(IDFileShape.prefix(position), blockCount)
     let start = words + block * 8
-    for probe in 0..<IDFilter.probeCount {
+    for probe in 0..<probeCount {
       let bit = hash >> (55 - 9 * probe) & 511
       if syncpay_load_word(start + Int(bit >> 6)) >> (bit & 63) & 1 == 0 { return false }
     }

@@ -63,6 +63,19 @@ struct IDPage {
     start.load(fromByteOffset: IDFileShape.pageCheckOffset, as: UInt64.self)
   }
 
+  /// The entries with these low bits of a prefix. Those are at most 40, so one word has them.
+  func places(withLow low: UInt64, _ shape: IDFileShape) -> [Int] {
+    let shift: UInt64 = shape.eventBitCount + IDFileShape.outcomeBitCount
+    let mask: UInt64 = (1 << shape.lowBitCount - 1) << (shift % 8)
+    let wanted: UInt64 = low << (shift % 8)
+    var (places, next) = ([Int](), start + Int(shift / 8))
+    for place in 0..<count {
+      if next.loadUnaligned(as: UInt64.self) & mask == wanted { places.append(place) }
+      next += entryByteCount
+    }
+    return places
+  }
+
   /// The bits of an entry. What follows the last entry of a page is long enough to be read too.
   @inline(__always)
   subscript(entry: Int) -> UInt128 {

@@ -11,6 +11,8 @@ package struct OldTransactionFiles: Sendable {
   let files: [IDFile]
   /// The ids in the files; nil if there is too little memory for it.
   let filter: IDFilter?
+  /// See ``IDFilter/falseCount(with:)``.
+  let falseCount: Int
   /// The seed of the positions.
   let seed: UInt64
   let history: any TransactionHistory
@@ -101,11 +103,11 @@ package struct KnownPayment: Sendable {
 }
 
 extension OldTransactionFiles {
-  /// Below one suspicion in so many questions to the filter, they count as false ones. An overfull
-  /// filter has more of these.
-  private var suspectDivisor: Int {
-    let count = files.reduce(0) { $0 + $1.shape.count }
-    return filter?.hasRoom(for: count, byteCountMax: .max) == false ? 16 : 128
+  /// Up to so many suspicions among `count` ids count as false ones. The margin keeps lists of new
+  /// ids from being searched for twice.
+  private func falseCountMax(among count: Int) -> Int {
+    let whole: Int = IDFilter.sampleCount
+    return count * min(falseCount * 3 / 2 + whole / 128, (whole - 1 + falseCount) / 2) / whole
   }
 
   /// Whether more of these payments may be old than the filter suspects by mistake. They should
@@ -125,7 +127,7 @@ extension OldTransactionFiles {
       }
       if view.contains(positions[index]) { suspectCount += 1 }
     }
-    return suspectCount > positions.count / suspectDivisor
+    return suspectCount > falseCountMax(among: positions.count)
   }
 
   /// Searches for the payments that may be old, and returns those that the log has, in the order of

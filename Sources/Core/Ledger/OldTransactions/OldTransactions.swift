@@ -13,8 +13,10 @@ struct OldTransactions: ~Copyable, Sendable {
   }
   /// The same files in the order of a search.
   private var largestFirst: [IDFile] = []
-  /// The ids in the files; nil if there are none, or too many for the memory that is allowed.
+  /// The ids in the files; nil if there are none, or if no memory is allowed.
   private var filter: IDFilter?
+  /// See ``IDFilter/falseCount(with:)``.
+  private var falseCount: Int = 0
   private var filterView = IDFilterView(nil)
   /// The last event whose transaction was removed from memory.
   var evictedThrough = EventSequence.zero {
@@ -32,7 +34,7 @@ struct OldTransactions: ~Copyable, Sendable {
   private var keptIDs: [(first: EventSequence, ids: EvictedIDs)] = []
   private var storage: (any DerivedFileStorage)?
   /// Most bytes of the filter.
-  private var filterByteCountMax = 0
+  private(set) var filterByteCountMax = 0
   /// Number of ids for which a filter is made at least.
   private var expectedCount: UInt64 = 0
   private var writing: IDFileTask<WrittenIDs>?
@@ -169,6 +171,7 @@ struct OldTransactions: ~Copyable, Sendable {
   private mutating func set(_ filter: IDFilter?) {
     self.filter = filter
     filterView = IDFilterView(filter)
+    falseCount = filter?.falseCount(with: count) ?? 0
   }
 
   /// Notes the ids of the batch that begins at `first`. Those of about `eventCount` successive
@@ -201,7 +204,8 @@ struct OldTransactions: ~Copyable, Sendable {
     OldTransactionFiles(
       through: evictedThrough, ids: evictedIDs,
       files: onlyOldest ? Array(files.prefix(1)) : largestFirst,
-      filter: filter, seed: seed, history: history, storage: storage, repair: repair)
+      filter: filter, falseCount: falseCount, seed: seed, history: history, storage: storage,
+      repair: repair)
   }
 
   // MARK: - Writing

@@ -156,6 +156,18 @@ package struct RejectionHistory: Sendable {
     }
   }
 
+  /// Which of these operations were applied. They ascend.
+  package mutating func areApplied(_ sequences: [EventSequence], _ tree: OutcomeHistory)
+    throws(DerivedFileProblem) -> [Bool]
+  {
+    var applied: [Bool] = try tree.areAppliedPlain(sequences)
+    for (place, sequence) in sequences.enumerated().reversed() where !applied[place] {
+      guard try history.lastEntry(by: .sequence(sequence))?.sequence == sequence else { continue }
+      applied[place] = try rejection(at: sequence) == nil
+    }
+    return applied
+  }
+
   /// What was decided in a range of events, in order: each rejection, each expiry that took effect,
   /// and each applied operation but plain payments. See ``steps(at:)``.
   package mutating func decisions(

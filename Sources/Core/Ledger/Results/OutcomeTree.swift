@@ -18,7 +18,7 @@ struct OutcomeTree: Sendable {
   /// The open segment's full pages.
   private(set) var fullPages: [[UInt8]] = []
   /// Its part after these.
-  private var tail = ByteWriter()
+  private(set) var tail = ByteWriter()
   private var spareWriter: ByteWriter? = ByteWriter()
   /// Leaves of the current batch that are not in the tree yet.
   private var pending = PendingOutcomeLeaves()
@@ -107,9 +107,38 @@ struct OutcomeTree: Sendable {
 package struct OutcomeHistory: Sendable {
   fileprivate let storage: any DerivedFileStorage
   fileprivate let sealed: [SealedResults]
-  fileprivate let open: [[UInt8]]
+  fileprivate let open: (fullPages: [[UInt8]], tail: [UInt8])
   /// Number of leaves.
   package let size: UInt64
+
+  /// Which of these operations are applied plain payments: only those have no leaf. They ascend.
+  package func areAppliedPlain(_ sequences: [EventSequence]) throws(DerivedFileProblem) -> [Bool] {
+    let stream: StreamReader = StreamReader(self)
+    // The first leaf that is not before the last event, or else the end of that event's segment.
+    var next: (index: UInt64, sequence: UInt64, isLeaf: Bool) = (0, 0, false)
+    return try sequences.map { sequence throws(DerivedFileProblem) in
+      if sequence.rawValue > next.sequence {
+        let (all, last) = leaves(ofSegmentWith: sequence)
+        // An event has at most one leaf.
+        let near: Range<UInt64> = next.index..<next.index + (sequence.rawValue - next.sequence)
+        let index: UInt64 = try stream.firstLeaf(from: sequence, in: near.clamped(to: all))
+        next =
+          all.contains(index)
+          ? (index, try stream.leaf(index).sequence, true) : (index, last, false)
+      }
+      return !next.isLeaf || next.sequence != sequence.rawValue
+    }
+  }
+
+  private func leaves(ofSegmentWith sequence: EventSequence) -> (
+    all: Range<UInt64>, lastEvent: UInt64
+  ) {
+    let count: Int = partition(sealed.count) { sealed[$0].events.upperBound < sequence }
+    guard count < sealed.count else {
+      return ((sealed.last?.facts.leaves.upperBound ?? 0)..<size, .max)
+    }
+    return (sealed[count].facts.leaves, sealed[count].events.upperBound.rawValue)
+  }
 
   /// The leaf of an event in the tree of the first `size` leaves; if it has none, its neighbours.
   ///
@@ -119,16 +148,8 @@ package struct OutcomeHistory: Sendable {
   ) throws(DerivedFileProblem) -> [OutcomeProof.Branch] {
     precondition(size <= self.size, "the tree is smaller than its checkpoint")
     let stream = StreamReader(self)
-    let count = partition(sealed.count) { sealed[$0].events.upperBound < sequence }
-    let end = min(count < sealed.count ? sealed[count].facts.leaves.upperBound : size, size)
-    // The first leaf that is not before the event.
-    var rest = min(count > 0 ? sealed[count - 1].facts.leaves.upperBound : 0, end)..<end
-    while !rest.isEmpty {
-      let middle = rest.lowerBound + UInt64(rest.count / 2)
-      let isBefore = try stream.leaf(middle).sequence < sequence.rawValue
-      rest = isBefore ? middle + 1..<rest.upperBound : rest.lowerBound..<middle
-    }
-    let next = rest.lowerBound
+    let next: UInt64 = try stream.firstLeaf(
+      from: sequence, in: leaves(ofSegmentWith: sequence).all.clamped(to: 0..<size))
     let isOwn = next < size ? try stream.leaf(next).sequence == sequence.rawValue : false
     let prover = MerkleProver<DerivedFileProblem> { range throws(DerivedFileProblem) in
       try stream.hash(range)
@@ -154,6 +175,19 @@ private final class StreamReader {
     let bytes = try bytes(after: 0, ofLeaf: index, count: OutcomeLeaf.byteCount)
     var reader = ByteReader(0..<bytes.count)
     do { return try OutcomeLeaf(from: &reader, in: bytes.span.bytes) } catch { throw .damaged }
+  }
+
+  /// The first of these leaves that is not before an event, or else their end.
+  func firstLeaf(from sequence: EventSequence, in leaves: Range<UInt64>) throws(DerivedFileProblem)
+    -> UInt64
+  {
+    var rest: Range<UInt64> = leaves
+    while !rest.isEmpty {
+      let middle = rest.lowerBound + UInt64(rest.count / 2)
+      let isBefore = try leaf(middle).sequence < sequence.rawValue
+      rest = isBefore ? middle + 1..<rest.upperBound : rest.lowerBound..<middle
+    }
+    return rest.lowerBound
   }
 
   /// The hash over a range of leaves; nil if it is not stored.
@@ -185,7 +219,8 @@ private final class StreamReader {
         pages[key] =
           segment < sealed.count
           ? try sealed[segment].outcomePage(number, in: history.storage)
-          : history.open.dropFirst(number).first
+          : number == history.open.fullPages.count
+            ? history.open.tail : history.open.fullPages.dropFirst(number).first
       }
       guard let page = pages[key], within < page.count else { throw .damaged }
       bytes += page[within...].prefix(count - bytes.count)
@@ -202,7 +237,8 @@ extension LedgerState {
   package var outcomeHistory: OutcomeHistory? {
     results.storage.map {
       OutcomeHistory(
-        storage: $0, sealed: results.sealed, open: results.outcomes.pages,
+        storage: $0, sealed: results.sealed,
+        open: (results.outcomes.fullPages, results.outcomes.tail.bytes),
         size: results.outcomes.frontier.size)
     }
   }

@@ -48,7 +48,7 @@ package struct LedgerLoader: ~Copyable {
     case .accounts:
       try ledger.accounts.load(itemCount, from: &reader, in: piece, head)
       if ledger.accounts.count == Int(head.accountCount) { try ledger.accounts.endLoading() }
-    case .applied: try ledger.bitmap.load(itemCount, from: &reader, in: piece, head)
+    case .applied: try ledger.bitmap?.load(itemCount, from: &reader, in: piece, head)
     case .transactions: try ledger.transactions.load(itemCount, from: &reader, in: piece, head)
     case .results: hasResults = try ledger.results.load(itemCount, from: &reader, in: piece, head)
     case .steps:
@@ -61,7 +61,7 @@ package struct LedgerLoader: ~Copyable {
   private borrowing func due(_ head: LedgerSnapshotHead) -> LedgerSnapshot.PieceKind? {
     if !hasFacts { return .cluster }
     if ledger.accounts.count < Int(head.accountCount) { return .accounts }
-    if ledger.bitmap.count < head.counts.events { return .applied }
+    if ledger.bitmap?.count ?? .max < head.counts.events { return .applied }
     if ledger.transactions.count < Int(head.transactionCount) { return .transactions }
     if !hasResults { return .results }
     return hasSteps ? nil : .steps
@@ -81,6 +81,7 @@ extension LedgerState {
     currencyFacts = head.currencies
     old.evictedThrough = head.evictedThrough
     (old.evictedIDs, old.allIDs) = (head.evictedIDs, head.evictedIDs)
+    if !head.hasBitmap { bitmap = nil }
     counts = head.counts
     lastSequence = head.lastSequence
     digest = head.digest

@@ -19,8 +19,11 @@ extension LedgerResults {
     case outcomes
   }
 
+  /// With `splitsRows`, each entry is an item of its own, for comparisons: where a row ends depends
+  /// on how the ledger was built.
   borrowing func write<E: Error>(
-    to pieces: inout PieceBuffer, _ emit: (borrowing RawSpan) throws(E) -> Void
+    to pieces: inout PieceBuffer, splitsRows: Bool = false,
+    _ emit: (borrowing RawSpan) throws(E) -> Void
   ) throws(E) {
     var writer = ByteWriter()
     func item(_ form: Item, _ fill: (inout ByteWriter) -> Void) throws(E) {
@@ -48,6 +51,19 @@ extension LedgerResults {
     for stretch in stretches { try item(.stretch) { stretch.encode(into: &$0) } }
     for key in rows.sortedKeys {
       for row in chain(key).allRows {
+        guard !splitsRows else {
+          let bytes: [UInt8] = Array(row)
+          for entry in (try? EntryRow.entries(bytes.span.bytes)) ?? [] {
+            try item(.row) { writer in
+              writer.varint(UInt64(key))
+              writer.append(atMost: EntryRow.headByteCountMax + EntryRow.room(for: entry)) {
+                $0.head(entry)
+                $0.entry(lead: ByteOutput.lead(0, entry.side), entry)
+              }
+            }
+          }
+          continue
+        }
         try item(.row) {
           $0.varint(UInt64(key))
           $0.append(contentsOf: row)

@@ -4,7 +4,7 @@ import Bytes
 /// be checked and read separately.
 package enum LedgerSnapshot {
   /// The format version in the first piece.
-  static let version: UInt8 = 14
+  static func version(hasBitmap: Bool) -> UInt8 { hasBitmap ? 14 : 15 }
   /// Most bytes of one piece.
   package static let pieceByteCountMax = 1 << 20
   /// Size of a piece's header: kind, zeros, and number of items.
@@ -43,6 +43,8 @@ struct LedgerSnapshotHead {
   var evictedThrough: EventSequence
   var evictedIDs: EvictedIDs
   var currencies = CurrencyFacts()
+  /// Whether the snapshot has an ``AppliedBitmap``.
+  var hasBitmap: Bool
 
   /// Without the currencies that are wide or have a turnover, which follow at its end.
   static let byteCount = 8 + 8 + 8 + 32 + 5 * 8 + 3 * 8 + Currency.codeCount + EvictedIDs.byteCount
@@ -59,12 +61,13 @@ extension LedgerSnapshotHead {
     evictedThrough = ledger.old.evictedThrough
     evictedIDs = ledger.old.allIDs
     currencies = ledger.currencyFacts
+    hasBitmap = ledger.bitmap != nil
   }
 
   func encode() -> [UInt8] {
     var writer = ByteWriter(capacity: Self.byteCount)
     writer.integer(LedgerSnapshot.PieceKind.head.rawValue)
-    writer.integer(LedgerSnapshot.version)
+    writer.integer(LedgerSnapshot.version(hasBitmap: hasBitmap))
     writer.integer(UInt16(0))
     writer.integer(UInt32(1))
     writer.integer(seed)
@@ -94,8 +97,9 @@ extension LedgerSnapshotHead {
     var reader = ByteReader(piece)
     guard piece.byteCount >= Self.byteCount else { throw .truncated(offset: piece.byteCount) }
     let opening = try reader.integer(UInt64.self, in: piece)
-    let expected =
-      UInt64(LedgerSnapshot.PieceKind.head.rawValue) | UInt64(LedgerSnapshot.version) << 8 | 1 << 32
+    hasBitmap = UInt8(truncatingIfNeeded: opening >> 8) == LedgerSnapshot.version(hasBitmap: true)
+    let version: UInt64 = UInt64(LedgerSnapshot.version(hasBitmap: hasBitmap))
+    let expected = UInt64(LedgerSnapshot.PieceKind.head.rawValue) | version << 8 | 1 << 32
     guard opening == expected else { throw .invalidField("ledger.version", offset: 0) }
     seed = try reader.integer(UInt64.self, in: piece)
     lastSequence = EventSequence(try reader.integer(UInt64.self, in: piece))

@@ -16,7 +16,7 @@ extension LedgerState {
     var pieces = PieceBuffer()
     try cluster.write(to: &pieces, emit)
     try accounts.write(to: &pieces, emit)
-    try bitmap.write(to: &pieces, emit)
+    try bitmap?.write(to: &pieces, emit)
     try transactions.recent.write(to: &pieces, emit)
     try results.write(to: &pieces, emit)
     try steps.write(to: &pieces, emit)

@@ -1,6 +1,7 @@
 import Bytes
 
-/// Records which events moved money.
+/// Records which events moved money, for the snapshots that earlier versions read after a
+/// downgrade. It grows with the log, so a ledger drops it at ``FeatureLevel/boundedSnapshots``.
 ///
 /// Nearly all do. So a chunk of events is usually stored as a list of the others, like a
 /// container of a Roaring bitmap (Chambi et al., "Better bitmap performance with Roaring bitmaps",

@@ -160,19 +160,16 @@ extension LedgerState {
   mutating func noteIDs(in records: borrowing RawSpan, at stamp: Stamp) {
     let milliseconds = stamp.correctedNanoseconds / 1_000_000 + Self.aheadMillisecondsMax
     let (present, evicted) = (UInt64(clamping: milliseconds) << 16, old.evictedIDs)
-    var ids = EvictedIDs()
+    var (ids, count) = (EvictedIDs(), 0)
     suspects.removeAll()
     suspects.grow(toHold: decoded.count + 1)
     for (index, event) in decoded.elements.enumerated() where event.hasID {
-      let time: IDTime?
-      if !event.key.isText {
-        time = IDTime(compact: event.key.high)
-      } else {
-        time = IDTime(text: records.extracting(event.id.range))
-      }
+      let time: IDTime? = event.idTime(in: records)
       if let time { ids.insert(time, present: present) }
+      count += 1
       suspects.appendWithinCapacity(UInt32(truncatingIfNeeded: index), if: evicted.mayContain(time))
     }
+    noteFilterUse(by: suspects.count, of: count)
     old.note(ids, from: lastSequence.next, eventCount: recentCount / Self.keptPartCount)
   }
 

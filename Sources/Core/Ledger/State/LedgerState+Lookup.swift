@@ -1,4 +1,4 @@
-package import Bytes
+import Bytes
 
 extension LedgerState {
   /// The id's entry, if the ledger's memory has the answer; an empty one if the id is unknown.
@@ -47,9 +47,6 @@ extension LedgerState {
     case .search(let search): try search.precheck(fingerprint: fingerprint)
     }
   }
-
-  /// Whether the event moved money; false for duplicates, rejections and events not yet applied.
-  package func wasApplied(_ sequence: EventSequence) -> Bool { bitmap.contains(sequence) }
 
   /// The balance of `name` (UTF-8, trimmed) in `currency`; nil if the account does not exist.
   package func balance(of name: [UInt8], _ currency: Currency) -> Int128? {

@@ -39,7 +39,7 @@ extension LedgerState {
       sequence = EventSequence(sequence.rawValue &+ 1)
     }
     let count = decoded.start.distance(to: event) - range.lowerBound
-    bitmap.append(applied: count)
+    bitmap?.append(applied: count)
     counts.note(.applied, count: UInt64(count))
     operationCounts[.payment, .applied] += UInt64(count)
     return range.lowerBound + count
@@ -145,7 +145,7 @@ extension LedgerState {
       outcome = Outcome(moved: overlay.entries[0].entry.statedUnits)
     }
     if outcome.code != .applied { accumulator.mix(outcome) }
-    bitmap.append(isPayment && outcome.code == .applied)
+    bitmap?.append(isPayment && outcome.code == .applied)
     counts.note(isPayment ? outcome.code : .noted)
     return outcome
   }

@@ -55,7 +55,11 @@ package struct LedgerState: ~Copyable, Sendable {
   /// Events until a file of old ids is written again after a failure.
   var eventsToRest = 0
   var accounts: AccountTable
-  var bitmap = AppliedBitmap()
+  var bitmap: AppliedBitmap? = AppliedBitmap()
+  /// Sums up the ids for a ``StateComparison``; nil if there is none.
+  var tally: IDTally?
+  /// Numbers of recent ids, and of those among them that were not new by their time.
+  var recentIDs: (count: Int, unorderedCount: Int) = (0, 0)
   var steps = StepTable()
   /// Whether ended steps leave ``steps`` when their results and keys are in files.
   var evictsSteps = false
@@ -165,6 +169,11 @@ package struct LedgerState: ~Copyable, Sendable {
   ) throws(LedgerError) {
     try prepare(batch, records: records)
     applyPrepared(records: records, outcomes: &outcomes)
+    if steps.spill?.isUnreadable == true {
+      phase = .broken
+      throw .idFileUnreadable
+    }
+    if tally != nil { tallyIDs(of: batch, records, outcomes.suffix(decoded.count)) }
   }
 
   /// Decodes a batch that will probably be the next one, so that applying it takes less time. It
@@ -259,7 +268,11 @@ package struct LedgerState: ~Copyable, Sendable {
     digest = accumulator.digest(
       after: digest, batchHash: batch.hash, firstSequence: firstSequence, count: count)
     phase = .idle
+    if bitmap != nil, cluster.policy[.featureLevel] >= FeatureLevel.boundedSnapshots {
+      bitmap = nil
+    }
     steps.tidy()
+    steps.spillOldest()
     let workCount = decoded.count - operations.count + stepCountMax
     age(workCount)
     ageSteps(workCount)

@@ -107,7 +107,7 @@ extension LedgerState {
         // A group may change a step twice.
         let last = steps[facts.id] ?? facts
         facts.revision = last.revision + (last.segment == segment ? 0 : 1)
-        if last.segment != segment, evictsSteps { add(facts, at: sequence) }
+        if last.segment != segment, evictsSteps || tally != nil { add(facts, at: sequence) }
       }
       facts.segment = segment
       let openCount: Int = steps.openHoldCount
@@ -119,9 +119,10 @@ extension LedgerState {
   /// Adds the key of a new revision to the ids.
   private mutating func add(_ facts: StepFacts, at sequence: EventSequence) {
     let key = TransactionKey(facts.id, revision: facts.revision)
-    transactions.insert(
-      TransactionEntry(key: key, fingerprint: 0, sequence: sequence, code: .noted),
-      at: transactions.locate(key, at: transactions.position(key)))
+    let entry = TransactionEntry(key: key, fingerprint: 0, sequence: sequence, code: .noted)
+    tally?.add(entry)
+    guard evictsSteps else { return }
+    transactions.insert(entry, at: transactions.locate(key, at: transactions.position(key)))
   }
 
   /// A ledger keeps at least so many ended steps.

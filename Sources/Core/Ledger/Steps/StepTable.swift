@@ -5,7 +5,7 @@ import Bytes
 struct StepTable: Sendable {
   /// Number of facts from which a chunk takes no further event. An insertion moves the facts of one
   /// chunk, and a change after ``image()`` copies them.
-  private static let fullCount = 1024
+  static let fullCount = 1024
 
   /// All facts of some successive events. An image of the ledger shares it until it changes.
   private struct Chunk {
@@ -18,6 +18,10 @@ struct StepTable: Sendable {
     var endedSegmentMin = UInt32.max
     /// At least the greatest ``StepFacts/segment``.
     var segmentMax: UInt32 = 0
+    /// Where it was last written. While ``facts`` is empty, they are only there.
+    var slot: StepSpill.Slot?
+
+    var isSpilled: Bool { slot != nil && facts.isEmpty }
 
     init(_ facts: some Sequence<StepFacts>, from first: EventSequence) {
       // A copy has no unused capacity.
@@ -31,6 +35,8 @@ struct StepTable: Sendable {
         }
       }
     }
+
+    func facts(from id: StepID) -> ArraySlice<StepFacts> { facts[place(of: id)...] }
 
     func place(of id: StepID) -> Int {
       guard let last = facts.last?.id, id <= last else { return facts.count }
@@ -54,6 +60,30 @@ struct StepTable: Sendable {
   /// Number of the steps with an ``EntryStep`` that moved money.
   var movementCount: UInt64 = 0
 
+  /// Takes the older chunks of a report; nil in a node.
+  var spill: StepSpill?
+  /// With a ``spill``: an event of each chunk in memory, in the order of their arrival.
+  private var resident: [EventSequence] = []
+
+  /// A chunk with its facts.
+  private func loaded(_ chunk: Chunk) -> Chunk {
+    guard chunk.isSpilled, let slot = chunk.slot, let spill else { return chunk }
+    var whole: Chunk = chunk
+    whole.facts = spill.read(slot)
+    return whole
+  }
+
+  /// Moves the chunks to the ``spill`` that are too many for the memory.
+  mutating func spillOldest() {
+    guard let spill, resident.count > spill.residentCountMax else { return }
+    for place in resident.dropLast(spill.residentCountMax).map({ chunkPlace($0) })
+    where !chunks[place].isSpilled {
+      guard let slot = spill.write(chunks[place].facts, over: chunks[place].slot) else { break }
+      (chunks[place].slot, chunks[place].facts) = (slot, [])
+    }
+    resident.removeFirst(resident.count - spill.residentCountMax)
+  }
+
   /// The same facts, to be listed only.
   func image() -> StepTable {
     var image = StepTable()
@@ -72,6 +102,7 @@ struct StepTable: Sendable {
   private func first(from id: StepID) -> StepFacts? {
     let place = chunkPlace(id.sequence)
     guard place < chunks.count else { return nil }
+    guard !chunks[place].isSpilled else { return loaded(chunks[place]).facts(from: id).first }
     let inner = chunks[place].place(of: id)
     return inner < chunks[place].facts.count ? chunks[place].facts[inner] : nil
   }
@@ -88,17 +119,19 @@ struct StepTable: Sendable {
     let id = StepID(sequence, member: nil)
     let place = chunkPlace(id.sequence)
     guard place < chunks.count else { return [] }
-    return chunks[place].facts[chunks[place].place(of: id)...].prefix { $0.id.sequence == sequence }
+    return loaded(chunks[place]).facts(from: id).prefix { $0.id.sequence == sequence }
   }
 
   var isEmpty: Bool { chunks.isEmpty }
 
   /// All facts in the order of their ids, in parts.
-  var parts: [[StepFacts]] { chunks.map(\.facts) }
+  var parts: [[StepFacts]] { chunks.map { loaded($0).facts } }
 
   /// The parts that have the facts which changed in a segment or later.
   func parts(changedFrom segment: UInt32) -> [[StepFacts]] {
-    chunks.filter { $0.segmentMax >= segment }.map(\.facts)
+    chunks.filter { $0.segmentMax >= segment }.map { chunk in
+      chunk.isSpilled ? loaded(chunk).facts.filter { $0.segment >= segment } : chunk.facts
+    }
   }
 
   /// Removes the facts that have not changed after a segment, except those of open holds. Stops
@@ -118,14 +151,18 @@ struct StepTable: Sendable {
 
   /// The chunk that takes the facts of an event. It is made or split if necessary.
   private mutating func makeRoom(for sequence: EventSequence) -> Int {
-    if chunks.isEmpty { chunks = [Chunk([], from: sequence)] }
+    if chunks.isEmpty { insert(Chunk([], from: sequence), at: 0) }
     let place = chunkPlace(sequence)
+    if chunks[place].isSpilled {
+      chunks[place] = loaded(chunks[place])
+      resident.append(chunks[place].first)
+    }
     chunks[place].first = min(chunks[place].first, sequence)
     guard chunks[place].facts.count >= Self.fullCount,
       let last = chunks[place].facts.last?.id.sequence, last != sequence
     else { return place }
     if last < sequence, place == chunks.count - 1 {
-      chunks.append(Chunk([], from: sequence))
+      insert(Chunk([], from: sequence), at: place + 1)
       chunks[place + 1].facts.reserveCapacity(Self.fullCount)
       return place + 1
     }
@@ -133,8 +170,14 @@ struct StepTable: Sendable {
     let middle = full.facts[full.facts.count / 2].id.sequence
     let cut = full.place(of: StepID(middle, member: nil))
     chunks[place] = Chunk(full.facts[..<cut], from: full.first)
-    chunks.insert(Chunk(full.facts[cut...], from: middle), at: place + 1)
+    chunks[place].slot = full.slot
+    insert(Chunk(full.facts[cut...], from: middle), at: place + 1)
     return sequence < middle ? place : place + 1
+  }
+
+  private mutating func insert(_ chunk: Chunk, at place: Int) {
+    chunks.insert(chunk, at: place)
+    if spill != nil { resident.append(chunk.first) }
   }
 
   /// Adds facts, or replaces those with their id.
@@ -178,7 +221,7 @@ struct StepTable: Sendable {
     for chunk in chunks[chunkPlace(max(id.sequence, firstOpen))...]
     where chunk.openHoldCount > 0 {
       guard visitedCount < visitedCountMax else { return last }
-      for facts in chunk.facts[chunk.place(of: id)...] where facts.id > id {
+      for facts in loaded(chunk).facts(from: id) where facts.id > id {
         if facts.isOpenHold, !visit(facts) { return last }
         (last, visitedCount) = (facts.id, visitedCount + 1)
       }

@@ -43,6 +43,8 @@ public enum FeatureLevel {
   package static let originalMembers: Int64 = 7
   /// ``ClosePeriod/unchangedSince``, and ``RecentBookings`` in snapshots and claims.
   package static let checkedClosings: Int64 = 7
+  /// Snapshots without the list of the events that moved money.
+  package static let boundedSnapshots: Int64 = 7
   /// ``AdjustHold``, forced postings with their role, and the state `receive_only`.
   package static let cards: Int64 = 7
 

@@ -69,6 +69,9 @@ struct BatchSequencer {
   /// Whether all records are in the log.
   var isEmpty: Bool { small.isEmpty && bulk.isEmpty && building == nil }
 
+  /// Whether all that waits is one batch whose header would be a notable part of it.
+  var hasShortBatch: Bool { bulk.isEmpty && small.count == 1 && small[0].records.count < 16 << 10 }
+
   /// Whether events from other nodes can be accepted.
   var hasRoom: Bool { small.count + bulk.count < waitingMax }
 

@@ -226,7 +226,12 @@ package struct AppliedState: ~Copyable {
   /// batch without events or with a change of members, and after the first batch of each second.
   /// Also nil in the middle of a segment whose tree is known only at its end.
   package func checkpoint(of cluster: ClusterID) -> LogCheckpoint? {
-    guard endsInCheckpoint, let segmentTree else { return nil }
+    endsInCheckpoint ? position(of: cluster) : nil
+  }
+
+  /// What a checkpoint after the last batch states, whether or not the nodes sign one there.
+  func position(of cluster: ClusterID) -> LogCheckpoint? {
+    guard let segmentTree else { return nil }
     return LogCheckpoint(
       cluster: cluster, index: last.index, hash: lastHash, lastSequence: ledger.lastSequence,
       root: segmentTree.after.root, ledgerDigest: ledger.digest, members: members,

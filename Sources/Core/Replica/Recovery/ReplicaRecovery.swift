@@ -163,6 +163,9 @@ package struct ReplicaRecovery: ~Copyable {
   /// Index and term of the last batch applied.
   package var applied: EntryID { state.last }
 
+  /// What a checkpoint after the last batch applied states; nil if there is no ``image()``.
+  package var checkpoint: LogCheckpoint? { state.position(of: configuration.cluster) }
+
   /// The ledger's digest after the last batch applied.
   package var ledgerDigest: Digest256 { state.ledger.digest }
 

@@ -118,6 +118,8 @@ struct EndpointDescription {
     case "GET /v1/consistency": Self("get_consistency", "text/plain", "As in C2SP tlog-witness")
     case "GET /v1/trust-policy": Self("get_trust_policy", "text/plain", "C2SP tlog-policy")
     case "GET /v1/succession": Self("get_succession", "text/plain", "Signed changes of members")
+    case "GET /v1/state": Self("list_state", "text/plain", "Signed hashes of files")
+    case "GET /v1/state/{name}": Self("read_state", "application/octet-stream", "At most 4 MiB")
     case "GET /v1/log": Self("list_segments", "Segments")
     case "GET /v1/log/{name}": Self("read_segment", "application/octet-stream", "At most 4 MiB")
     case "POST /v1/log/{name}/check":
@@ -169,7 +171,7 @@ extension Endpoint {
       let schema: APISchema =
         switch name {
         case "account": .name
-        case "name": .string("A name from GET /v1/log")
+        case "name": .string("A name from GET \(path.prefix { $0 != "{" }.dropLast())")
         case "file": .string("A file that the console names").example("app.js")
         default: .id.example("order-17")
         }

@@ -235,6 +235,7 @@ extension APISchema {
       case "format" where isStatement:
         choice("json by default", Statement.Format.allCases.map(\.rawValue))
       case "format": choice("prometheus by default", ["prometheus", "json", "summary"])
+      case "last_index": count.described("The last batch that the snapshot may have")
       case "offset": count.described("The first byte")
       case "after":
         .anyOf(

@@ -215,8 +215,8 @@ struct FeedWindow: Sendable {
     _ records: [Candidate], in ranges: [ClosedRange<EventSequence>], _ node: some AccountResource
   ) async throws(ReadProblem) -> [FeedEvent] {
     let sequences = records.map(\.sequence)
-    let (applied, history) = try await node.withLedger(isLong: sequences.count > 64) { ledger in
-      (sequences.map { ledger.wasApplied($0) }, ledger.rejections(at: sequences))
+    let (tree, history) = try await node.withLedger(isLong: sequences.count > 64) { ledger in
+      (ledger.outcomeHistory, ledger.rejections(at: sequences))
     }
     let decisions = try await node.readFiles(isLong: true) { _ in
       var history = history
@@ -233,9 +233,13 @@ struct FeedWindow: Sendable {
     return try await node.readFiles(isLong: true) { reader in
       var (events, place) = ([FeedEvent](), 0)
       events.reserveCapacity(records.count)
-      for (record, isApplied) in zip(records, applied) {
+      let decided: Set<EventSequence> = Set(decisions.map(\.sequence))
+      var applied = try tree?.areAppliedPlain(sequences.filter { !decided.contains($0) })[...]
+      for record in records {
         guard place < decisions.count, decisions[place].sequence == record.sequence else {
-          if case .operation(let logged, isPlain: true, let byteCount) = record, isApplied {
+          if applied?.popFirst() == true,
+            case .operation(let logged, isPlain: true, let byteCount) = record
+          {
             events.append(FeedEvent(plain: logged, byteCount: byteCount))
           }
           continue

@@ -83,14 +83,18 @@ struct IndexWindow: Sendable {
       return window
     }
     guard let first = window.operations.first?.sequence else { return window }
-    let (end, plain) = (window.end, window.operations.map { $0.plain == nil ? nil : $0.sequence })
+    let (end, plain) = (
+      window.end, window.operations.compactMap { $0.plain == nil ? nil : $0.sequence }
+    )
     let sequences: [EventSequence] = (first.rawValue...end.rawValue).map { EventSequence($0) }
-    let (paid, history) = try await node.withLedger(isLong: sequences.count > 2048) { ledger in
-      (plain.map { $0.map { ledger.wasApplied($0) } ?? false }, ledger.rejections(at: sequences))
+    let (tree, history) = try await node.withLedger(isLong: sequences.count > 2048) { ledger in
+      (ledger.outcomeHistory, ledger.rejections(at: sequences))
     }
-    let results = try await node.readFiles(isLong: true) { _ in
+    let (paid, results) = try await node.readFiles(isLong: true) { _ in
       var history: RejectionHistory? = history
-      return try history?.stepsAndOutcomes(in: first...end)
+      return (
+        try tree?.areAppliedPlain(plain) ?? [], try history?.stepsAndOutcomes(in: first...end)
+      )
     }
     window.steps = results?.steps ?? []
     window.decide(paid: paid, results?.outcomes ?? [])
@@ -98,8 +102,9 @@ struct IndexWindow: Sendable {
   }
 
   /// Gives each operation its outcome and its steps. A retry has left nothing in the results.
+  /// `paid`: whether each plain payment was applied.
   private mutating func decide(paid: [Bool], _ outcomes: [(EventSequence, isApplied: Bool)]) {
-    var (step, next) = (0, 0)
+    var (step, next, paid) = (0, 0, paid.makeIterator())
     for place in operations.indices {
       let sequence: EventSequence = operations[place].sequence
       while step < steps.count, steps[step].sequence < sequence { step += 1 }
@@ -107,7 +112,7 @@ struct IndexWindow: Sendable {
       while step < steps.count, steps[step].sequence == sequence { step += 1 }
       while next < outcomes.count, outcomes[next].0 < sequence { next += 1 }
       operations[place].steps = start..<step
-      if step > start || paid[place] {
+      if operations[place].plain == nil ? step > start : paid.next() == true {
         operations[place].outcome = .applied
       } else if next < outcomes.count, outcomes[next].0 == sequence {
         operations[place].outcome = outcomes[next].isApplied ? .applied : .rejected

@@ -20,7 +20,7 @@ package enum EndpointTable {
       Endpoint.feed,
       Endpoint.lists,
       Endpoint.states,
-      Endpoint.metrics, Endpoint.evidence, Endpoint.log, Endpoint.administration,
+      Endpoint.metrics, Endpoint.evidence, Endpoint.log, Endpoint.state, Endpoint.administration,
       Endpoint.descriptions, Endpoint.console,
     ].flatMap(\.self)
 

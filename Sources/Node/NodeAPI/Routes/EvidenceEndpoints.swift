@@ -78,21 +78,11 @@ extension Endpoint {
       "GET", "/v1/log/{name}", for: [.audit, .backup], "returns part of a segment's file",
       parameters: ["offset"]
     ) { request, node async throws(HTTPProblem) in
-      let offset =
-        try request.query.value("offset", mustBe: "a whole number of bytes") {
-          DecimalLine.number($0)
-        } ?? 0
-      guard let id = SegmentID(fileName: request.name) else { throw .segmentUnknown(request.name) }
-      var answer: HTTPAnswer = try await node.page { () async throws(HTTPProblem) in
-        let bytes: [UInt8]?
-        do throws(ReadProblem) { bytes = try await node.log.bytes(of: id, from: offset) } catch {
-          throw HTTPProblem(error)
-        }
-        guard let bytes else { throw .segmentUnknown(request.name) }
-        return { bytes }
+      try await node.filePart(for: request, orElse: .segmentUnknown(request.name)) {
+        offset async throws(ReadProblem) in
+        guard let id = SegmentID(fileName: request.name) else { return nil }
+        return try await node.log.bytes(of: id, from: offset)
       }
-      answer.contentType = "application/octet-stream"
-      return answer
     },
     Endpoint(
       "POST", "/v1/backups", for: [.backup], "notes a complete backup in this node's metrics"

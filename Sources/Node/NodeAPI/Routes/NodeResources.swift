@@ -231,7 +231,7 @@ package protocol EvidenceResource: Sendable {
 }
 
 /// Reads the log's segment files.
-package protocol LogResource: Sendable {
+package protocol LogResource: StateResource {
   /// The current segments of the log, in order.
   func segments() async throws(ReadProblem) -> [SegmentExtent]
 

@@ -100,6 +100,11 @@ package struct NodeKeyRing: Sendable {
       text: text, signatures: ([identity] + evidence).compactMap { $0.signAsLog(text) })
   }
 
+  /// Signs a message that is not a note, with each key.
+  package func sign(message: [UInt8]) -> [[UInt8]] {
+    ([identity] + evidence).compactMap { try? $0.sign(message: message) }
+  }
+
   /// Signs a checkpoint with the identifying key and with those of `publicKeys` that are in this
   /// ring.
   func sign(

@@ -36,24 +36,15 @@ struct LogOpener<FileSystem: LogFileSystem> {
     var notes: [SnapshotNote] = []
     var limit = LogIndex(.max)
     while let newest = snapshots.newest(through: limit, { notes.append($0) }) {
-      var snapshot = newest
-      let point = snapshot.point
-      let positions = LogPositions()
-      guard keep(&snapshot.ledger, positions) else {
-        notes.append(
-          SnapshotNote(id: SnapshotID(point.applied.index), problem: .idFilesMissing))
-        limit = point.applied.index.previous
-        continue
-      }
+      let id: SnapshotID = SnapshotID(newest.point.applied.index)
       do throws(LogError) {
-        return try open(
-          snapshot.recovery(configuration, knownCommitted: knownDurable), from: point, positions,
-          notes)
+        if let opened = try open(from: newest, notes) { return opened }
+        notes.append(SnapshotNote(id: id, problem: .idFilesMissing))
       } catch {
         guard let problem = Self.unfitness(error) else { throw error }
-        notes.append(SnapshotNote(id: SnapshotID(point.applied.index), problem: problem))
-        limit = point.applied.index.previous
+        notes.append(SnapshotNote(id: id, problem: problem))
       }
+      limit = id.applied.previous
     }
     let positions = LogPositions()
     var ledger = LedgerState(seed: ledgerSeed, canary: configuration.ledgerCanary)
@@ -61,6 +52,17 @@ struct LogOpener<FileSystem: LogFileSystem> {
     let recovery = ReplicaRecovery(
       configuration: configuration, knownCommitted: knownDurable, ledger: ledger)
     return try open(recovery, from: nil, positions, notes)
+  }
+
+  /// Opens the log with this snapshot; nil if files are missing that it needs.
+  func open(from given: consuming LoadedSnapshot, _ notes: [SnapshotNote] = []) throws(LogError)
+    -> OpenedLog<FileSystem>?
+  {
+    var snapshot: LoadedSnapshot = given
+    let (point, positions) = (snapshot.point, LogPositions())
+    guard keep(&snapshot.ledger, positions) else { return nil }
+    return try open(
+      snapshot.recovery(configuration, knownCommitted: knownDurable), from: point, positions, notes)
   }
 
   /// Lets a ledger move old transactions from memory to files and to this log, and keep the results

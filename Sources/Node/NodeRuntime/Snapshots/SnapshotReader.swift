@@ -112,6 +112,20 @@ struct SnapshotReader<File: LogFile>: ~Copyable {
     else { throw .digestMismatch(offset: block.offset) }
   }
 
+  /// Verifies every block.
+  consuming func check() throws(SnapshotProblem) {
+    for block in blocks { try load(block) }
+  }
+
+  /// The cluster and the last event that a file's header states. They are not verified.
+  static func header(of file: File) throws(SnapshotProblem) -> (
+    cluster: ClusterID, lastSequence: EventSequence
+  ) {
+    let header: [UInt8] = try bytes(of: file, at: 0, SnapshotFormat.headerByteCount)
+    guard let cluster = ClusterID(bytes: Array(header[16..<32])) else { throw .notASnapshot }
+    return (cluster, EventSequence(word(48, in: header.span.bytes)))
+  }
+
   /// Reads the recovery point and the ledger, and checks that they match.
   consuming func read() throws(SnapshotProblem) -> LoadedSnapshot {
     let pointCount = blocks.prefix { $0.kind == .point }.count

@@ -275,7 +275,12 @@ final class DriverLoop: @unchecked Sendable {
 
   private func pump(isTick: Bool) {
     if isTick, let step = environment.evidence.takeAdopted() { driver.adopt(step) }
+    let earlier: Int64? = driver.batchDueNanoseconds
     driver.flush()
+    if let due = driver.batchDueNanoseconds, due != earlier {
+      let delay: Int64 = due - environment.hostTime().monotonicNanoseconds
+      loop.scheduleTask(in: .nanoseconds(delay)) { self.schedulePump() }
+    }
     environment.transport.flush()
     if environment.takeStateChanged() || (isTick && environment.isSnapshotOld()) {
       environment.publishSnapshot(driver.snapshot())

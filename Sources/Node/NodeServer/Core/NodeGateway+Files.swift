@@ -42,6 +42,16 @@ extension NodeGateway: LogResource {
     }
   }
 
+  func state(through index: LogIndex) async throws(ReadProblem) -> StateOffer {
+    try await reading { [service = environment.savedState] _ in service.offer(through: index) }
+  }
+
+  func bytes(ofState name: String, from offset: UInt64) async throws(ReadProblem) -> [UInt8]? {
+    try await reading { [service = environment.savedState] _ in
+      service.bytes(of: name, from: offset, countMax: Self.pieceByteCountMax)
+    }
+  }
+
   private func reading<T: Sendable>(
     _ body: @escaping @Sendable (LogReader<PosixFileSystem>) throws(LogError) -> T
   ) async throws(ReadProblem) -> T {

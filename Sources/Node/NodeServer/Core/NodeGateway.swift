@@ -177,10 +177,13 @@ final class NodeGateway: PaymentResource, LedgerResource {
         throw ReadProblem(error)
       } catch { throw .stopping }
       let sequences = found.payments.map(\.sequence)
-      let applied: [Bool]
-      do {
-        applied = try await core.withLedger { ledger in sequences.map { ledger.wasApplied($0) } }
-      } catch { throw .stopping }
+      let (tree, history) = try await withLedger(isLong: sequences.count > 2048) {
+        ($0.outcomeHistory, $0.rejections(at: sequences))
+      }
+      let applied: [Bool] = try await readFiles(isLong: true) { _ in
+        guard let tree, var history else { return [] }
+        return try history.areApplied(sequences, tree)
+      }
       let steps = try await steps(at: found.stepped.map(\.logged.sequence))
       scan.take(found.rows(applied: applied, steps: steps, account: query.account), of: window)
     }
@@ -215,6 +218,7 @@ extension NodeGateway: MetricsResource {
           $0.forcedCount
         )
       },
+      idFilter: try? await core.withLedger(isLong: true) { $0.idFilterLoad },
       witnesses: environment.evidence.witnesses.standings, identity: identity,
       backupSeconds: backups.seconds, ledgerIdentity: ledger,
       lostResultsCount: environment.results.lostCount, index: index,

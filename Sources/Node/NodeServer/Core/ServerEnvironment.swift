@@ -34,6 +34,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   let results: ResultsRepair
   let disk: DiskWatch
   let evidence: ReceiptService
+  let savedState: StateService
   private let catchUp: CatchUpReader<PosixFileSystem>
   let timeServers: NTPClient
   let journal: JournalService?
@@ -109,6 +110,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
       startupEvidence, witnesses: settings.witnesses, reader: reader, pool: pools.evidence,
       proofs: pools.proofs, logger: logger,
       met: met)
+    savedState = StateService(path: settings.dataDirectory, node: settings.id, evidence: evidence)
     names = MemberNames(recovered.formerMembers + recovered.members)
     journal = JournalService(settings, loop: loop, pool: pools.evidence, logger: logger)
     (self.corrected, self.logger, self.counters) = (corrected, logger, counters)

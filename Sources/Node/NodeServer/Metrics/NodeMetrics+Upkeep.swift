@@ -46,6 +46,20 @@ extension NodeMetrics {
     ) {
       [Sample($0.lostResultsCount)]
     },
+    NodeMetric(
+      .gauge, "id_filter_used_ratio", "Ids in the filter, as a share of those that it has room for"
+    ) {
+      $0.idFilter.map { [Sample(Double($0.count) / Double(max($0.capacity, 1)))] } ?? []
+    },
+    NodeMetric(
+      .gauge, "id_filter_full_seconds", unit: "seconds",
+      "Time until the filter of ids is full, at the rate of the last week"
+    ) { $0.idFilter.map { [Sample($0.secondsLeft)] } ?? [] },
+    NodeMetric(
+      .gauge, "id_filter_needed_ratio", "Share of the recent ids that do not ascend with time"
+    ) {
+      $0.idFilter.map { [Sample(Double($0.unorderedPercent) / 100)] } ?? []
+    },
     NodeMetric(.gauge, "index_lag_events", "Applied events that the index has not read yet") {
       $0.index.map { [Sample($0.lagCount)] } ?? []
     },

@@ -26,6 +26,7 @@ struct Scrape: Sendable {
       totals: [AccountTotal], operations: [(type: String, code: OutcomeCode, count: UInt64)],
       openResultsByteCount: Int, holds: HoldCounts, forcedCount: UInt64
     )?
+  let idFilter: IDFilterLoad?
   let witnesses: [WitnessBoard.Standing]
   let identity: NodeIdentity
   /// When a backup was last reported, seconds since 1970; 0 if none was.

@@ -127,7 +127,7 @@ package struct NodeSettings: Sendable {
     replica.segmentByteCountMax = self[.segmentBytes]
     replica.cacheByteCountMax = self[.cacheBytes]
     replica.heldTransactionsMax = self[.heldPayments]
-    replica.idFilterByteCountMax = self[.idFilterBytes]
+    replica.idFilterByteCountMax = idFilterByteCount()
     replica.compressionLevel = self[.compressionLevel]
     replica.pendingPaymentsMax = self[.pendingMax]
     replica.answerTicksMax = ticks(.answerMilliseconds)
@@ -171,6 +171,7 @@ package struct NodeSettings: Sendable {
     var timing = NodeTiming()
     timing.tickNanoseconds = Int64(Self.tickMilliseconds) * 1_000_000
     timing.clockReportTicks = self[.timeReportSeconds] * 1000 / Self.tickMilliseconds
+    timing.batchWaitNanoseconds = Int64(self[.batchWait]) * 1_000_000
     return timing
   }
 }

@@ -72,7 +72,7 @@ extension SettingKey {
     "cluster.join", .boolean(default: false),
     "Whether this node is to be added to a running cluster. It takes no part until an operator"
       + " adds it, and cluster.members lists some of the running nodes. The setting has an effect"
-      + " only while the node's log is empty.")
+      + " only until the node's log names it as a member.")
   static let clusterMayFound = SettingKey(
     "cluster.may_found", .boolean(default: true),
     "Whether this node may bootstrap a cluster while its log is empty. Set it to false after"
@@ -231,6 +231,10 @@ extension SettingKey {
     "batch.in_flight_max", .integer(default: 2, 1...1024),
     "Maximum number of batches that are proposed and not yet committed. A lower number makes"
       + " larger batches.")
+  static let batchWait: SettingKey = SettingKey(
+    "batch.wait_milliseconds", .integer(default: 0, 0...50),
+    "How long a leader waits for more payments before it writes a small batch. Fuller batches"
+      + " need less disk space, and each response takes up to so much longer.")
   static let batchInlineBytes = SettingKey(
     "batch.inline_bytes_max", .integer(default: 16_384, 0...1_048_576),
     "Batches with records of at most this size, in bytes, are built and applied on the node's event"
@@ -250,9 +254,10 @@ extension SettingKey {
     "Number of the newest payments that are recognized without reading a file, about 50 bytes"
       + " each. Payments of the segment that is not sealed yet stay in memory too.")
   static let idFilterBytes = SettingKey(
-    "ledger.id_filter_bytes", .integer(default: 536_870_912, 1_048_576...1_099_511_627_776),
-    "Memory for recognizing transaction ids as new. 1.75 bytes per payment are enough. With less,"
-      + " the ids of more new payments are searched for in files.")
+    "ledger.id_filter_bytes", .integer(default: 0, 0...1_099_511_627_776),
+    "Maximum memory for recognizing transaction ids as new. 1.75 bytes per operation are enough."
+      + " With less, more new ids are searched for in files. 0: a third of the memory that the"
+      + " host or the container has beyond the node's other needs.")
   static let snapshotEvents = SettingKey(
     "snapshot.events_min", .integer(default: 2_000_000, 0...1_000_000_000_000),
     "Minimum number of events between two ledger snapshots. A restart continues from the newest"
@@ -365,7 +370,7 @@ extension SettingKey {
     adminSocket,
     paymentUnitsMax, paymentLimits,
     pendingMax, answerMilliseconds, resendMilliseconds, heartbeat, electionMin, electionMax,
-    lease, batchEvents, batchBytes, batchesInFlight, batchInlineBytes, segmentBytes,
+    lease, batchEvents, batchBytes, batchesInFlight, batchWait, batchInlineBytes, segmentBytes,
     compressionLevel, cacheBytes, heldPayments, idFilterBytes,
     snapshotEvents, storageReserve, scrubBytes, scrubPause, healthSuspect, healthDown,
     evidenceWitnesses, timeServers,

@@ -57,6 +57,7 @@ extension NodeSettings {
     case SettingKey.httpHostNames.name: hostNames
     case SettingKey.searchEnabled.name: hasSearch
     case SettingKey.searchMetadataKeys.name: searchedKeys
+    case SettingKey.idFilterBytes.name: idFilterByteCount()
     case SettingKey.logLevel.name: logLevel.rawValue
     case SettingKey.logFormat.name: isLogJSON ? "json" : "text"
     default: self[key]

@@ -5,6 +5,7 @@ package struct Finding: Sendable {
   /// What was checked.
   package enum Check: CaseIterable, Sendable {
     case members, versions, disks, flushes, log, clocks, certificates, access, backups, rules, index
+    case ids
   }
 
   /// The check that found it.
@@ -60,6 +61,7 @@ package struct Diagnosis {
       examineStorage(node)
       examineDamage(node)
       examineIndex(node)
+      examineIDs(node)
       examineClock(node)
       examineAccess(node)
     }
@@ -161,6 +163,18 @@ package struct Diagnosis {
         .index, "searches and reads by date wait for its index (\(text))",
         "Ask another node meanwhile. If the lag grows, give this one more cores.")
     }
+  }
+
+  private mutating func examineIDs(_ node: ExaminedNode) {
+    guard let left = node["id_filter_full_seconds"], left < 30 * Self.day,
+      node["id_filter_needed_ratio"] ?? 0 >= 0.1
+    else { return }
+    warning(
+      .ids,
+      left > 0
+        ? "its filter of ids will be full within \(Int(left / Self.day) + 1) days"
+        : "its filter of ids is full, so new payments read ever more from the disk",
+      "End new ids with a UUIDv7 or a ULID, or raise ledger.id_filter_bytes.")
   }
 
   private mutating func examineLedgers(_ nodes: [ExaminedNode]) {

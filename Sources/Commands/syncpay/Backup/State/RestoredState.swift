@@ -1,0 +1,67 @@
+import Backups
+import Buckets
+import Bytes
+import CommandKit
+import HostFiles
+import LedgerRecords
+import NodeRuntime
+import SegmentLog
+import Trust
+
+/// Where `restore --with-state` finds a state.
+enum RestoredState: SavedState {
+  case directory(StateFolder)
+  case bucket(BucketHistory)
+
+  /// So many of a bucket's states are tried, the newest first.
+  private static let triedCountMax: Int = 3
+
+  func copy(to directory: String, for end: LogCheckpoint, under trust: MemberTrust) throws
+    -> StateList
+  {
+    func copy(_ list: StateList, _ read: (StateList.File, Int) throws -> [UInt8]) throws
+      -> StateList
+    {
+      try list.verify(for: end, under: trust)
+      let target: StateFolder = StateFolder(path: directory)
+      try target.prepare(for: list)
+      for file in list.files where !target.has(file) {
+        Terminal.progress("copying \(file.name)")
+        for part in file.digests.indices {
+          try target.write(read(file, part), to: file, part: part)
+        }
+      }
+      try target.sync()
+      return list
+    }
+    switch self {
+    case .directory(let folder):
+      return try copy(folder.list()) { file, part in
+        let range: Range<Int> = file.ranges[part]
+        let bytes: [UInt8] = try PosixFileSystem().open("\(folder.path)/\(file.path)", .read)
+          .read(at: UInt64(range.lowerBound), count: range.count)
+        try file.check(bytes, part: part)
+        return bytes
+      }
+    case .bucket(let history):
+      var failure: (any Error)?
+      for state in try history.states().filter({ $0.index <= end.index }).prefix(Self.triedCountMax)
+      {
+        if let failure { Terminal.complain("warning: an earlier state is tried: \(failure)") }
+        do {
+          return try copy(StateList(parsing: history.folder.stateContent(of: state.list))) {
+            try history.folder.stateContent(of: $0.objects[$1])
+          }
+        } catch { failure = error }
+      }
+      throw failure ?? StateError("the backup has none up to the end of the log")
+    }
+  }
+
+  func replay(_ list: StateList, in directory: String, to end: LogCheckpoint) throws -> ClusterFacts
+  {
+    Terminal.progress("replaying the log after event \(list.lastSequence.rawValue)")
+    return try StateDirectory(PosixFileSystem(), path: directory)
+      .replay(after: list, to: end, filterByteCountMax: (HostMemory.limit ?? 2 << 30) / 8)
+  }
+}
