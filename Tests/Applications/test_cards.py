@@ -162,3 +162,11 @@ def test_the_python_client_offers_them(start, connect):
         client.send(syncpay.capture("h", 9, force=True))
         client.send(syncpay.payment("ann", "shop", 1, force=True))
         assert [one.amount for one in client.operations(only_forced=True)] == [1, 9]
+
+
+def test_a_file_of_json_names_the_force_that_it_ignores(start, tmp_path):
+    (tmp_path / "a.ndjson").write_text(
+        '{"transaction_id":"a","sender":"a","receiver":"b","amount":"1","force":true}\n' * 2
+    )
+    words = "pay", "--file=a.ndjson", f"--node={start(1).urls[0]}"
+    assert run(f"{BIN}/syncpay", *words, cwd=tmp_path).count("'force' is not read") == 1

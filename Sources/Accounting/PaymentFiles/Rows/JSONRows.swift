@@ -24,7 +24,9 @@ struct JSONRows: RowSource {
 
   var isJSON: Bool { true }
   var dialect: String { "JSON" }
-  var remarks: Remarks { Remarks() }
+  private(set) var remarks: Remarks = Remarks()
+  /// The keys that /v1/operations would obey, until a warning has named them.
+  private var unnamed: Set<String> = ["force", PaymentFile.dateField]
 
   mutating func next() throws(FileFault) -> FileRow? {
     while let byte = try text.peek() {
@@ -130,6 +132,10 @@ struct JSONRows: RowSource {
         row.date = member.cell
       } else if key.column.isUnknown || key.column.isAdded {
         row.others.append(Self.oneLine(object[member.range]))
+        if !member.cell.isBlank, let name = unnamed.remove(key.column.name) {
+          remarks.warn(
+            "the key '\(name)' is not read." + (key.column.dateAdvice.map { " " + $0 } ?? ""))
+        }
       }
       for field in key.column.fields
       where key.isExact || !keys.contains(where: { $0.isExact && $0.column.fields.contains(field) })

@@ -127,11 +127,16 @@ package struct Rejection: Error, Hashable, Sendable {
     case .currencyExists: ("currency", "the ledger has this currency already")
     case .holdUnknown: ("hold", "no applied hold has this id; in a group, name its member too")
     case .holdCaptured: ("hold", "a capture has ended the hold; refund that, or make a new hold")
-    case .holdVoided: ("hold", "the hold was voided; make a new hold or a payment")
-    case .holdExpired: ("hold", "the hold has expired; make a new hold or a payment")
+    case .holdVoided:
+      ("hold", "the hold was voided; make a new hold, or force a capture with an amount")
+    case .holdExpired:
+      ("hold", "the hold has expired; make a new hold, or force a capture with an amount")
     case .amountTooPrecise: ("amount", "the amount has more decimals than the original's currency")
     case .aboveHold:
-      ("amount", "the amount is more than remains of the hold; add a payment in a group")
+      (
+        "amount",
+        "the amount is more than remains of the hold; adjust the hold, or force the capture"
+      )
     case .belowCaptured:
       ("amount", "the new total must be more than was captured; void the hold to release the rest")
     case .paymentUnknown:
