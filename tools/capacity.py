@@ -138,6 +138,7 @@ def indexed(port: int, data: Path) -> int:
     """Bytes of the search index, once it has caught up."""
     while metric(port, "syncpay_index_lag_events"):
         time.sleep(0.1)
+    request(port, "/v1/operations?account=fees&limit=1")
     # The node has locked its own file.
     copy = shutil.copytree(data / "index", data.parent / f"index-{uuid.uuid4()}")
     with closing(sqlite3.connect(f"{copy}/books.sqlite")) as index:

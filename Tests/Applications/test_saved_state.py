@@ -130,6 +130,31 @@ def test_a_state_that_cannot_be_used_leads_to_a_replay(filled):
         assert re.search(f"whole log was replayed.*{reason}", restore(one, "--with-state"))
 
 
+@pytest.mark.parametrize("folder", ["ids", "results"])
+def test_a_node_signs_no_damaged_file_and_repairs_it(filled, folder):
+    one = filled()
+    one.cluster.settle()
+    flip(one.cluster.files(folder)[0])
+    assert "is damaged or missing" in one.back_up("--with-state", status=1)
+    eventually(lambda: one.cluster.ask("/v1/state").is_success)
+    one.run("syncpay", "members", "rotate-key", 1, *one.nodes)
+    one.back_up("--with-state", "--incremental")
+    assert "from the saved state" in restore(one, "--with-state")
+    min(one.home.glob("backup/state/results/*")).unlink()
+    assert "is missing" in one.verify(status=1)
+
+
+def test_a_changed_object_of_a_state_is_found_and_repaired(filled):
+    one = filled(place="bucket")
+    one.back_up("--with-state")
+    key = one.bucket.names("/state/ids/")[0]
+    one.bucket[key] = one.bucket[key][::-1]
+    assert key in one.verify(status=1)
+    assert "whole log was replayed" in restore(one, "--with-state")
+    one.back_up("--with-state", "--check-all")
+    assert "from the saved state" in restore(one, "--with-state")
+
+
 def test_the_state_of_a_fork_is_not_used(filled):
     one = filled()
     one.back_up()

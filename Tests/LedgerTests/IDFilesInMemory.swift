@@ -23,7 +23,7 @@ final class IDFilesInMemory: DerivedFileStorage {
 
     func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(DerivedFileProblem) {
       self.bytes.withLock { all in
-        precondition(Int(offset) <= all.count)
+        all += repeatElement(0, count: max(0, Int(offset) - all.count))
         all.replaceSubrange(Int(offset)..<min(Int(offset) + bytes.count, all.count), with: bytes)
       }
     }

@@ -125,7 +125,7 @@ import Testing
   }
 
   /// `SYNCPAY_OPERATIONS` sets the number of operations.
-  @Test(arguments: [(1, 3, 4), (2, 100, 60)] as [(UInt64, Int, Int)])
+  @Test(arguments: [(1, 3, 4), (2, 40, 60)] as [(UInt64, Int, Int)])
   func `results agree with the model, with ids evicted and snapshots in between`(
     seed: UInt64, segmentOdds: Int, batchCountMax: Int
   ) throws {

@@ -116,6 +116,7 @@ struct VerifyCommand: ParsableCommand {
     guard let history = try attach(path, allowsDamage: true) else { return nil }
     do throws(BucketError) {
       if let damage = history.damage { throw damage }
+      if since == nil { try history.checkState() }
       let count = try history.checkManifests(count: Int(manifests))
       if count == manifests, count < history.newest?.number ?? 0 {
         Terminal.complain(
@@ -129,6 +130,33 @@ struct VerifyCommand: ParsableCommand {
         throw complain(of: error, isVerdict: true)
       }
       return LogFault(path: url, offset: 0, index: .zero, reason: reason)
+    }
+  }
+
+  /// Why the saved state of a backup's directory is not whole, or with `--with-state` not trusted.
+  private func stateFault(_ backup: String) -> LogFault? {
+    let path: String = "\(LogSource.withoutTrailingSlashes(backup))/\(BackupLayout.stateName)"
+    guard since == nil,
+      ["list", "snapshots"].contains(where: { FileStatus("\(path)/\($0)") != nil })
+    else { return nil }
+    do {
+      let list: StateList = try StateList(
+        parsing: hostFiles.content(path + "/list", byteCountMax: StateList.byteCountMax))
+      if let file = list.files.first(where: { !$0.isIntact(in: path, hostFiles) }) {
+        throw StateError("\(file.path) is missing, or differs from its signed hash")
+      }
+      guard withState,
+        let signed = try? SignedCheckpoints(
+          beside: [backup], successionPaths: succession, policyPath: policy, in: givenFiles),
+        let end = signed.found.map(\.checkpoint).max(by: { $0.index < $1.index }),
+        let trust = signed.trust
+      else { return nil }
+      try list.verify(for: end, under: trust)
+      return nil
+    } catch {
+      return LogFault(
+        path: path, offset: 0, index: .zero,
+        reason: "\(error). The log is not affected: back up again with --with-state --check-all")
     }
   }
 
@@ -153,7 +181,8 @@ struct VerifyCommand: ParsableCommand {
     let replay: VerifyOptions.Replay = try replay()
     var bucketFaults: [String: LogFault] = [:]
     for path in shared.directories {
-      bucketFaults[LogSource.withoutTrailingSlashes(path)] = try bucketFault(path)
+      bucketFaults[LogSource.withoutTrailingSlashes(path)] =
+        try bucketFault(path) ?? stateFault(path)
     }
     var report = try syncpay_audit.run { () throws(AuditError) in
       var options = VerifyOptions()

@@ -63,6 +63,12 @@ package struct StateList: Hashable, Sendable {
       }
     }
 
+    /// Whether a data directory has it with these hashes.
+    package func isIntact(in directory: String, _ files: some LogFileSystem) -> Bool {
+      var found: File = self
+      return (try? found.hash(files.open("\(directory)/\(path)", .read))) != nil && found == self
+    }
+
     /// Throws unless these are the bytes of a part.
     package func check(_ bytes: [UInt8], part: Int) throws(StateError) {
       guard Digest256Hasher.digest(bytes.span.bytes) == digests[part] else {

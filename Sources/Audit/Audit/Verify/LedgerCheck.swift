@@ -204,8 +204,8 @@ struct LedgerCheck: ~Copyable {
       header.context, records: records, outcomes: &outcomes)
     if let saved, saved.index == header.index {
       savedDifference = saved.difference(from: &state).map {
-        "this state differs from a replay of the log in its \($0). Do not use it: stop its node,"
-          + " and remove snapshots/, ids/, results/ and index/"
+        "this state differs from a replay of the log in its \($0). Stop any node that has it,"
+          + " and remove its snapshots/, ids/, results/ and index/"
       }
     }
     let changesMembers = state.cluster.membershipSequence != before

@@ -289,8 +289,8 @@ package struct LogVerification: Sendable {
       resultsFault = LogFault(path: saved.path, offset: 0, index: saved.index, reason: reason)
     } else if resultsFault == nil {
       otherNotes.append(
-        "\(saved.path): the ledger after event \(saved.lastSequence.rawValue), with its files"
-          + " of ids and results, equals a replay of the whole log.")
+        "\(saved.path): the ledger after event \(saved.lastSequence.rawValue), with the files"
+          + " of ids and results that are there, equals a replay of the whole log.")
     }
   }
 

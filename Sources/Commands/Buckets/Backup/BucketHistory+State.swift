@@ -17,6 +17,15 @@ extension BucketHistory {
     }
   }
 
+  /// Reads the objects of the newest state, if there is one that this version knows.
+  package func checkState() throws(BucketError) {
+    guard let newest = try states().first else { return }
+    let bytes: [UInt8] = try folder.stateContent(of: newest.list)
+    for object in (try? StateList(parsing: bytes))?.files.flatMap(\.objects) ?? [] {
+      _ = try folder.stateContent(of: object)
+    }
+  }
+
   /// Completes a state whose parts are all stored.
   package func add(_ list: StateList) throws(BucketError) {
     let seconds: Int64 = (newest?.timeNanoseconds ?? 0) / 1_000_000_000

@@ -84,10 +84,11 @@ struct StepTable: Sendable {
     resident.removeFirst(resident.count - spill.residentCountMax)
   }
 
-  /// The same facts, to be listed only.
+  /// The same facts, to be listed only. With a ``spill``, they are valid until the next batch.
   func image() -> StepTable {
     var image = StepTable()
     (image.chunks, image.count, image.movementCount) = (chunks, count, movementCount)
+    image.spill = spill
     return image
   }
 

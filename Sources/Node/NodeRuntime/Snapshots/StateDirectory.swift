@@ -53,7 +53,9 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
 
   /// Opens and checks a snapshot. A file of ids that a merge has extended beyond it is left out,
   /// and a restore makes those ids again.
-  package func contents(of id: SnapshotID) throws -> Contents {
+  package func contents(of id: SnapshotID, results ranges: [ClosedRange<EventSequence>]) throws
+    -> Contents
+  {
     func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
     return try reading(id) { file, cluster, last in
       let (ids, results) = (derived(.ids), derived(.results))
@@ -61,11 +63,11 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
         try [(id.fileName, file)]
         + ids.openAll { $0.upperBound <= last }.map { (name(ids.name($0.events)), $0.file) }
       try SnapshotReader(file, clusterID: cluster, id: id).check()
-      let others: [String] = results.present().filter { $0.upperBound <= last }.map {
+      let others: [String] = ranges.filter { $0.upperBound <= last }.map {
         name(results.name($0))
       }
       return Contents(
-        lastSequence: last, names: held.map(\.0) + others.sorted(),
+        lastSequence: last, names: held.map(\.0) + others,
         held: Dictionary(uniqueKeysWithValues: held))
     }
   }

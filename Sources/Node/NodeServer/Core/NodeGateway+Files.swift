@@ -1,6 +1,7 @@
 import Bytes
 import Evidence
 import HostFiles
+import Ledger
 import NIOPosix
 import NodeAPI
 import SegmentLog
@@ -43,7 +44,11 @@ extension NodeGateway: LogResource {
   }
 
   func state(through index: LogIndex) async throws(ReadProblem) -> StateOffer {
-    try await reading { [service = environment.savedState] _ in service.offer(through: index) }
+    let service: StateService = environment.savedState
+    guard let id = try await reading({ _ in service.snapshot(through: index) }) else {
+      return .absent
+    }
+    return await service.offer(id, try await withLedger(isLong: false) { DerivedFileCheck($0) })
   }
 
   func bytes(ofState name: String, from offset: UInt64) async throws(ReadProblem) -> [UInt8]? {

@@ -1,5 +1,6 @@
 import Bytes
 import HostFiles
+import Ledger
 import NodeAPI
 import NodeRuntime
 import SegmentLog
@@ -15,7 +16,8 @@ final class StateService: Sendable {
   private static let offerCountMax: Int = 3
 
   private struct Offer {
-    var response: StateOffer = .preparing
+    /// Nil once it was sent. The next request gets a new list, since files and keys change.
+    var response: StateOffer? = .preparing
     var held: [String: PosixFileSystem.File] = [:]
     var lastUse: ContinuousClock.Instant = .now
 
@@ -34,47 +36,60 @@ final class StateService: Sendable {
     (self.path, self.node, self.evidence) = (path, node, evidence)
   }
 
-  /// Reads the directory, and starts to prepare an offer if there is none.
-  func offer(through index: LogIndex) -> StateOffer {
-    let stored: SnapshotID? = StateDirectory(PosixFileSystem(), path: path).snapshot(through: index)
-    var new: SnapshotID?
-    defer { if let new { HostThread.detached { self.prepare(new) } } }
-    return offers.withLock { offers in
-      guard
-        let id = (offers.keys.filter { $0.applied <= index } + [stored].compactMap(\.self)).max()
-      else { return .absent }
-      guard let response = offers[id]?.response else {
-        guard !offers.values.contains(where: \.isPreparing) else { return .preparing }
-        if offers.count == Self.offerCountMax, let oldest = offers.keys.min() {
-          offers[oldest] = nil
-        }
-        (offers[id], new) = (Offer(), id)
-        return .preparing
-      }
-      offers[id]?.lastUse = .now
-      if case .failed = response { offers[id] = nil }
-      return response
-    }
+  /// The newest snapshot at or before a batch. Reads the directory.
+  func snapshot(through index: LogIndex) -> SnapshotID? {
+    // Hashing may take longer than the node keeps a snapshot.
+    offers.withLock { $0.filter { $0.key.applied <= index && $0.value.response != nil }.keys.max() }
+      ?? StateDirectory(PosixFileSystem(), path: path).snapshot(through: index)
   }
 
-  private func prepare(_ id: SnapshotID) {
+  /// Starts to prepare a list unless that is under way, and waits a little for it. `check` must not
+  /// be older than the snapshot.
+  func offer(_ id: SnapshotID, _ check: DerivedFileCheck) async -> StateOffer {
+    for _ in 0..<25 {
+      let (response, begins) = offers.withLock { offers -> (StateOffer?, Bool) in
+        if let offer = offers[id], !offer.isPreparing, let response = offer.response {
+          offers[id] = Offer(response: nil, held: offer.held)
+          return (response, false)
+        }
+        guard !offers.values.contains(where: \.isPreparing) else { return (nil, false) }
+        if offers[id] == nil {
+          if offers.count == Self.offerCountMax, let oldest = offers.keys.min() {
+            offers[oldest] = nil
+          }
+          Task { await self.endWhenIdle(id) }
+        }
+        offers[id] = Offer(held: offers[id]?.held ?? [:])
+        return (nil, true)
+      }
+      if let response { return response }
+      if begins { HostThread.detached { self.prepare(id, check) } }
+      try? await Task.sleep(for: .milliseconds(20))
+    }
+    return .preparing
+  }
+
+  private func prepare(_ id: SnapshotID, _ check: DerivedFileCheck) {
     HostThread.giveWay()
-    var offer: Offer
+    var offer: Offer = Offer(held: offers.withLock { $0[id]?.held ?? [:] })
     do {
-      let contents = try StateDirectory(PosixFileSystem(), path: path).contents(of: id)
+      let contents = try StateDirectory(PosixFileSystem(), path: path).contents(
+        of: id, results: check.resultRanges)
       var list: StateList = try StateList(
         cluster: evidence.cluster, node: node, lastSequence: contents.lastSequence,
-        files: hash(contents))
+        files: hash(contents, check))
       list.signatures = evidence.keys.sign(message: list.message)
-      offer = Offer(response: .ready(list.text), held: contents.held)
+      offer.held.merge(contents.held) { $1 }
+      offer.response = .ready(list.text)
     } catch {
-      offer = Offer(response: .failed("\(error)"))
+      offer.response = .failed("\(error)")
     }
+    offer.lastUse = .now
     offers.withLock { [offer] in $0[id] = offer }
-    Task { await endWhenIdle(id) }
   }
 
-  private func hash(_ contents: StateDirectory<PosixFileSystem>.Contents) throws -> [StateList.File]
+  private func hash(_ contents: StateDirectory<PosixFileSystem>.Contents, _ check: DerivedFileCheck)
+    throws -> [StateList.File]
   {
     try hashed.withLock { known in
       let names: Set<String> = Set(contents.names)
@@ -83,6 +98,10 @@ final class StateService: Sendable {
         guard var file = StateList.File(name: name) else { return nil }
         let seconds: Int? = FileStatus("\(path)/\(file.path)")?.modifiedSeconds
         if let old = known[name], old.seconds == seconds { return old.file }
+        let events: [EventSequence] = file.numbers.map { EventSequence($0) }
+        guard file.folder != "ids" || check.hasIDs(from: events[0], through: events[1]),
+          file.folder != "results" || check.hasResults(through: events[1])
+        else { throw StateError("\(name) is damaged or missing, and the node makes it again") }
         try file.hash(contents.held[name] ?? PosixFileSystem().open("\(path)/\(file.path)", .read))
         known[name] = (file, seconds)
         return file
@@ -93,7 +112,10 @@ final class StateService: Sendable {
   private func endWhenIdle(_ id: SnapshotID) async {
     while let lastUse = offers.withLock({ $0[id]?.lastUse }) {
       try? await Task.sleep(until: lastUse + Self.idleTime)
-      offers.withLock { if $0[id]?.lastUse == lastUse { $0[id] = nil } }
+      offers.withLock { offers in
+        if offers[id]?.isPreparing == true { offers[id]?.lastUse = .now }
+        if offers[id]?.lastUse == lastUse { offers[id] = nil }
+      }
     }
   }
 

@@ -27,9 +27,7 @@ struct StateFolder {
 
   /// Whether it has a file with these hashes.
   func has(_ file: StateList.File) -> Bool {
-    var own: StateList.File = file
-    guard let opened = try? files.open("\(path)/\(file.path)", .read) else { return false }
-    return (try? own.hash(opened)) != nil && own == file && (try? opened.sync()) != nil
+    file.isIntact(in: path, files) && (try? files.open("\(path)/\(file.path)", .read).sync()) != nil
   }
 
   /// Creates the folders, and removes what is not in the list.
