@@ -2,7 +2,7 @@
 """Measures on one node what grows with its history.
 
 'history' sends checkouts among 20,000 accounts, with ascending ids and a filter of 1 MiB. At each
-size it reports the memory of the node and of verify, and what the snapshot keeps of sealed segments.
+size it reports the memory of the node and of verify, and the snapshot's bytes for sealed segments.
 'filter' reports the processor time of new payments with random ids while such a filter overflows.
 """
 
@@ -97,7 +97,8 @@ def restores(programs: Path, port: int, home: Path) -> None:
             "restore", *flags, f"{took:.1f} s, first payment after {time.monotonic() - start:.1f} s"
         )
         shutil.rmtree(data)
-    script = 'mkdir "$2" && cp -r "$1/log" "$1/state" "$2" && sync -f "$2" && find "$2" -type f -exec openssl sha256 {} +'
+    script = 'mkdir "$2" && cp -r "$1/log" "$1/state" "$2" && sync -f "$2"'
+    script += ' && find "$2" -type f -exec openssl sha256 {} +'
     print(
         f"copying and hashing: {run('sh', '-c', script, 'sh', backup, data)[0]:.1f} s", flush=True
     )
@@ -109,8 +110,9 @@ def restores(programs: Path, port: int, home: Path) -> None:
 def history(programs: Path, sizes: list[int], restored: int, scale: int) -> None:
     settings = {
         "ledger": {"id_filter_bytes": 1 << 20, "payments_in_memory": (2 << 20) // scale},
-        "snapshot": {"events_min": 2_000_000 // scale}, "segment": {"bytes_max": (64 << 20) // scale},
-    }  # fmt: skip
+        "snapshot": {"events_min": 2_000_000 // scale},
+        "segment": {"bytes_max": (64 << 20) // scale},
+    }
     with cluster(programs, 1, **settings) as ([port], data):
         sent = 0
         for wanted in sorted({*sizes, restored} - {0}):
@@ -120,9 +122,8 @@ def history(programs: Path, sizes: list[int], restored: int, scale: int) -> None
                 sent += send_checkouts(port)
                 if sent > wanted - 2_000_000 and sent % (10 * LIST) == 0 or sent >= wanted:
                     samples.append(metric(port, "process_resident_memory_bytes") / 1e6)
-            print(
-                f"{sent:,} events: node {statistics.median(samples):.0f} MB, at most {max(samples):.0f}"
-            )
+            median = statistics.median(samples)
+            print(f"{sent:,} events: node {median:.0f} MB, at most {max(samples):.0f}")
             print(
                 *(
                     f"{name} {size(data / name) / 1e6:.0f} MB"
@@ -150,7 +151,8 @@ def overflow(programs: Path, scale: int) -> None:
 
         def pay(total: int, version: int) -> None:
             for _ in range(0, total, LIST):
-                line = f'{{"transaction_id":"{time.time_ns() // 10**6:012x}{version}%019x","sender":"a%d","receiver":"b","amount":1}}'
+                line = f'{{"transaction_id":"{time.time_ns() // 10**6:012x}{version}%019x",'
+                line += '"sender":"a%d","receiver":"b","amount":1}'
                 request(
                     port,
                     "/v1/payments",

@@ -7,6 +7,7 @@ import schemathesis
 # Refusals of requests that the schema allows: the code, and a part of the sentence.
 BEYOND_SCHEMA = [
     # It depends on another field.
+    ("amount_missing", "timeout_seconds, or both"),
     ("same_account", ""),
     ("field_unsupported", ""),
     ("transaction_id_differs", ""),

@@ -231,7 +231,7 @@ def test_exports_have_every_entry_and_a_true_manifest(shop, start, tmp_path):
     assert all(row["date"] == row["time"][:10] for row in rows)
     stored = sqlite3.connect(tmp_path / "sqlite").execute("SELECT * FROM entries").fetchall()
     assert stored == [
-        (*list(r.values())[:-2], int(r["amount"].replace(".", "")), None, None, r["date"])
+        (*list(r.values())[:-2], int(r["amount"].replace(".", "")), None, None, r["date"], None)
         for r in rows
     ]
 

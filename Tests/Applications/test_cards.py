@@ -41,7 +41,7 @@ def test_retries_the_feed_search_and_exports_repeat_the_first_response(start):
     first = operate(cluster.http(), story())
     assert {one["code"] for one in first} == {"applied"}
     assert [one["amount"] for one in first[3:5]] == ["70.00"] * 2
-    assert [(one["amount"], one["held_out"]) for one in first[3]["entries"]][0] == ("0.00", "70.00")
+    assert [first[3]["entries"][0][name] for name in ("amount", "held_out")] == ["0.00", "70.00"]
     assert cluster.metric("ledger_forced_operations_total") == 4
     cluster.fill(3)
     cluster.restart()
@@ -68,7 +68,7 @@ def test_retries_the_feed_search_and_exports_repeat_the_first_response(start):
         assert run(*export, "--output=ndjson").count('"force":true') == 4
         assert run(*export, "--force-column").count(",true\n") == 4
     shown = json.loads(run(f"{BIN}/syncpay", "show", "h", node, "--format=json"))
-    assert [one["amount"][:2] for one in shown["followed_by"]] == "70 70 60 65 80 30".split()
+    assert " ".join(one["amount"][:2] for one in shown["followed_by"]) == "70 70 60 65 80 30"
 
 
 def test_receipts_and_the_second_reader_know_them(start, tmp_path):

@@ -17,7 +17,7 @@ STATEMENT = "/v1/accounts/shop/statement?from=2020-01-01&to=2090-01-01"
 
 
 def filled(start):
-    cluster = start(1, "segment.bytes_max=65536")
+    cluster = start(1, "segment.bytes_max=65536", "snapshot.events_min=1")
     http = cluster.http()
     operate(
         http,
@@ -53,7 +53,8 @@ def test_every_route_at_once_under_caps_on_memory_and_descriptors(start):
         for path, methods in http.get("/openapi.json").json()["paths"].items()
         if "get" in methods
     ] + [STATEMENT + "&dates=value", *["/v1/trial-balance"] * 15]
-    targets *= 6
+    snapshot = eventually(lambda: re.search(r"\d+\.snapshot", http.get("/v1/state").text))[0]
+    targets = [one.replace(f"state/{values['name']}", f"state/{snapshot}") for one in targets] * 6
     data = int(re.search(r"VmData:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[1]) << 10
     resource.prlimit(pid, resource.RLIMIT_DATA, [data + (400 << 20)] * 2)
     count = len(list(Path(f"/proc/{pid}/fd").iterdir()))

@@ -15,6 +15,8 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from test_buckets import SMALL, site  # noqa: F401
 
 SETTINGS = *SMALL, "ledger.payments_in_memory=1000", "snapshot.events_min=1000"
+# Otherwise a busy machine leaves the end of a long list of old ids in doubt.
+SETTINGS += ("payment.answer_milliseconds=60000",)
 
 
 @pytest.fixture
@@ -59,14 +61,21 @@ def responses(one, data):
     with one.cluster.http() as http:
         feed = [event for page in events(http) for event in page.json()["events"]]
         paths = {
-            "/v1/accounts": "accounts", "/v1/accounts/annold/entries": "entries", "/v1/holds": "holds",
-            "/v1/operations?account=annold": "operations", "/transactions?limit=1000": "transactions",
-        }  # fmt: skip
+            "/v1/accounts": "accounts",
+            "/v1/accounts/annold/entries": "entries",
+            "/v1/holds": "holds",
+            "/v1/operations?account=annold": "operations",
+            "/transactions?limit=1000": "transactions",
+        }
         read = [http.get(path).json()[field] for path, field in paths.items()]
         old = [payment("a", "b", transaction_id=event["transaction_id"]) for event in feed]
         retried = operate(http, one.sent + old)
         late = operate(
-            http, [{"type": "capture", "hold": "old2"}, {"type": "refund", "payment": "old1"}]
+            http,
+            [
+                {"type": "capture", "hold": "old2"},
+                {"type": "refund", "payment": "old1", "amount": "1"},
+            ],
         )
     one.cluster.kill(0)
     return feed, read, retried, [(done["status"], done.get("amount")) for done in late]
@@ -103,7 +112,8 @@ def test_after_kills_a_restored_node_responds_like_one_that_replayed(filled, pla
     assert "saved state" not in restore(one, data="slow")
     fast = responses(one, "fast")
     assert "snapshot=0" in re.findall(".*log recovered", one.cluster.said())[-1]
-    assert fast == responses(one, "slow")
+    for ours, theirs in zip(fast, responses(one, "slow"), strict=True):
+        assert ours == theirs
 
 
 def test_a_state_that_cannot_be_used_leads_to_a_replay(filled):

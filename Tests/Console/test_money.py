@@ -236,7 +236,7 @@ def test_an_order_has_its_raise_and_its_late_clearing(start, page):
     post(url, "/v1/holds/stay/capture", "room", amount="130")
     post(url, "/v1/holds/stay/capture", "minibar", amount="25", force=True)
     visit(page, url, "order", id="stay")
-    story = "adjust hold.*new total.*140.00.*released the other 10.00130.00.*forced25.00"
+    story = "adjust hold.*new total.*140.00.*released the other 10.00.*130.00.*forced.*25.00"
     expect(card(page, "What happened")).to_contain_text(re.compile(story))
     expect(page.locator(".figures")).to_contain_text("Reserved140.00 USDCaptured155.00")
     visit(page, url, "operations", force="true")

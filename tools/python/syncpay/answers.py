@@ -156,6 +156,10 @@ class Entry(_WithSums):
         return _optional(self.fields, "value_date", date.fromisoformat)
 
     @property
+    def force(self) -> bool:
+        return bool(self.fields.get("force"))
+
+    @property
     def original_reference(self) -> str | None:
         """In a list of entries: the reference of the hold or the payment that it refers to."""
         return _optional(self.fields, "original_reference", str)

@@ -246,7 +246,7 @@ func TestAnEventSurvivesJSON(t *testing.T) {
 		includes(t, event.Type, said, written)
 		types[event.Type] = true
 	}
-	same(t, "10", len(types))
+	same(t, "11", len(types))
 }
 
 func TestAHandshakeEndsAndErrorsWrapTheirCauses(t *testing.T) {
