@@ -73,8 +73,8 @@ import Testing
     let all = model.events.indices.suffix(3_000).map { EventSequence(UInt64($0 + 1)) }
     rejections = pair.ledger.rejections(at: all)
     for asked in [sequences, all].map({ $0.filter { model[$0]?.operation != nil } }) {
-      var (history, tree) = (pair.ledger.rejections(at: asked), pair.ledger.outcomeHistory)
-      let applied = try history?.areApplied(asked, tree.take()!)
+      var history = pair.ledger.rejections(at: asked)
+      let applied = try pair.ledger.outcomeHistory.flatMap { try history?.areApplied(asked, $0) }
       try #require(applied == asked.map { model[$0]?.code == .applied }, "seed \(seed)")
     }
     let decisions = try rejections?.decisions(in: all[0]...all[all.count - 1]) ?? []
