@@ -32,7 +32,10 @@ import Testing
     try fill(&pair, to: 20_000)
     try pair.compare()
     let count = pair.ledger.recentStepCount
-    #expect(count > 2 * StepTable.fullCount && files.readCount > 100)
+    // Only the reads of complete files are counted.
+    try files.complete(.zero ... .zero)
+    #expect(count > 2 * StepTable.fullCount)
+    #expect(files.readCount > 100)
   }
 
   @Test(arguments: [nil, "accounts", "rules", "counts", "holds", "recent", "files", "entries"])
