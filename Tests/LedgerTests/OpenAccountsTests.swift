@@ -69,6 +69,35 @@ import Testing
     #expect(collected.names.count < read.names.count / 4, "seed \(seed)")
   }
 
+  @Test func `the keys of an operation are its id and the accounts that it names`() throws {
+    var batches = RandomBatches(seed: 3)
+    batches.refers = true
+    let hash = SipHash(keyOf: .zero)
+    func key(_ text: [UInt8]) -> UInt64 { hash.hash(text.indices, in: text.span.bytes) }
+    var kinds: Set<EventKind?> = []
+    for _ in 0..<100 {
+      let batch = try batches.next(countMax: 60)
+      let bytes = batch.span.bytes
+      var (keys, cursor) = (LookupKeys(hash), RecordCursor(bytes))
+      let isRead = keys.appendPayments(of: bytes, from: 0)
+      var (ids, names, event) = ([UInt64](), Set<[UInt64]>(), UInt64(0))
+      while let record = try cursor.next(in: bytes) {
+        defer { event += 1 }
+        guard let operation = try ClientRecord(record, in: bytes)?.operation(in: bytes) else {
+          continue
+        }
+        kinds.insert(record.kind)
+        ids.append(key(operation.id.indexedBytes))
+        let unnamed = operation.content.references.map { _ in ClientOperation.unnamedAccounts }
+        names.formUnion(
+          (operation.content.accounts.map(\.name) + unnamed).map { [key($0), event] })
+      }
+      #expect(isRead && keys.ids == ids)
+      #expect(Set(zip(keys.names, keys.nameEvents).map { [$0, UInt64($1)] }) == names)
+    }
+    #expect(kinds.count >= 8)
+  }
+
   /// Random hashes would use 1 − e^−¼ of the slots: 7,248.
   @Test(
     arguments: [0, 1, 2, .max] as [UInt64], ["", "a", "account-", "account-10", "longer-account-"])

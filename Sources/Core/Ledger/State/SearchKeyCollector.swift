@@ -153,12 +153,9 @@ extension LedgerState {
       if let (sender, receiver) = decodedSteps[place].parties.numbers {
         noteName(of: sender, event)
         noteName(of: receiver, event)
-      } else if !step.original.isEmpty {
-        collector.noteName(collector.keys.hash.hash(whole: ClientOperation.unnamedAccounts), event)
       } else {
-        for name in [step.sender, step.receiver] where !name.isEmpty {
-          collector.noteName(collector.hash(name.range, in: records), event)
-        }
+        let hash: SipHash = collector.keys.hash
+        hash.names(of: step, in: records) { collector.noteName($0, event) }
       }
     }
   }
@@ -210,9 +207,15 @@ extension LookupKeys {
           noteID(hash.id(of: transfer, in: records), event: event)
           noteName(transfer.sender, in: records, event: event)
           noteName(transfer.receiver, in: records, event: event)
-        } else if let operation = try ClientRecord(record, in: records)?.operation(in: records) {
-          noteID(hash.hash(whole: operation.id.indexedBytes), event: event)
-          for name in operation.indexedNames { noteName(hash.hash(whole: name), event: event) }
+        } else if let kind = record.kind, kind.isFromClient {
+          let hash: SipHash = hash
+          let view: OperationView = try OperationView(kind, body: record.body, in: records) {
+            hash.names(of: $0, in: records) { noteName($0, event: event) }
+          }
+          noteID(
+            view.idText.isEmpty
+              ? hash.hash(bigEndian: view.idHigh, view.idLow)
+              : hash.hash(view.idText.range, in: records), event: event)
         }
         event &+= 1
       }
@@ -229,7 +232,18 @@ extension LookupKeys {
 }
 
 extension SipHash {
-  fileprivate func hash(whole text: [UInt8]) -> UInt64 { hash(0..<text.count, in: text.span.bytes) }
+  /// Gives `take` the hash of each name under which a segment's index has a step.
+  @inline(__always)
+  fileprivate func names(
+    of step: OperationStep, in records: borrowing RawSpan, _ take: (UInt64) -> Void
+  ) {
+    guard step.original.isEmpty else {
+      let name: [UInt8] = ClientOperation.unnamedAccounts
+      return take(hash(name.indices, in: name.span.bytes))
+    }
+    if !step.sender.isEmpty { take(hash(step.sender.range, in: records)) }
+    if !step.receiver.isEmpty { take(hash(step.receiver.range, in: records)) }
+  }
 
   /// The hash of a transfer's transaction id.
   @inline(__always)

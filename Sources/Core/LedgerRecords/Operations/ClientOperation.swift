@@ -171,11 +171,6 @@ public struct ClientOperation: Hashable, Sendable {
   /// accounts. No account has it.
   package static let unnamedAccounts: [UInt8] = [0]
 
-  /// The names under which a segment's index has it.
-  package var indexedNames: [[UInt8]] {
-    content.accounts.map(\.name) + (content.references.isEmpty ? [] : [Self.unnamedAccounts])
-  }
-
   /// A step of it as a payment, for lists of payments. The amount may be 0.
   package func payment(of step: NamedEntry) -> PaymentDraft {
     var draft = PaymentDraft(
