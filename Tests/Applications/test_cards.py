@@ -36,6 +36,17 @@ def story():
     return [{"transaction_id": f"c{n}"} | one for n, one in enumerate(sent)]
 
 
+def test_the_original_routes_name_force_also_in_a_rejection(start):
+    http = start(1).http()
+    operate(http, [{"type": "open_account", "account": "ann", "floor": "0"}])
+    plain = {"sender": "ann", "receiver": "shop", "amount": 5, "force": True}
+    for state, code in ("open", "insufficient_funds"), ("frozen", "account_frozen"):
+        operate(http, [{"type": "change_account", "account": "ann", "state": state}])
+        listed = http.post("/v1/payments", json=[plain]).json()[0]
+        for body in http.post("/payment", json=plain).json(), listed:
+            assert (body["code"], body["ignored_fields"]) == (code, ["force"])
+
+
 def test_retries_the_feed_search_and_exports_repeat_the_first_response(start):
     cluster = start(1, "segment.bytes_max=65536")
     first = operate(cluster.http(), story())

@@ -404,6 +404,7 @@ extension APISchema {
           "Later releases can add values", ["sender_missing", "role_missing", "outcome_unknown"]),
         "field?": string("The field, parameter or header at fault"), "member?": integer(),
         "account?": string("The account at fault in a rejection"),
+        "ignored_fields?": array(string()),
         "duplicate?": boolean("True if an earlier request with this id was rejected"),
         "source?": word("A node has written this error, and not a gateway", [HTTPProblem.source]),
         "nearest?": string("With nearest=true: a name like that of an unknown account"),

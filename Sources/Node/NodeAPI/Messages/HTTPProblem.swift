@@ -35,6 +35,7 @@ package struct HTTPProblem: Error, Hashable {
   var isDuplicate = false
   /// The client's id of an operation that only a limit of this node refuses. It is not sent.
   var idOverLimit: TransactionID?
+  private var ignoredFields: [String] = []
 
   /// The value of the field `source`, by which clients tell a node's error from a gateway's. A
   /// header would not do: proxies drop headers, or keep them when they replace a body.
@@ -58,9 +59,17 @@ extension HTTPProblem {
     var json = JSONWriter(capacity: 256)
     json.beginObject()
     write(to: &json)
+    json.ignoredFields(ignoredFields)
     json.member("source", Self.source)
     json.endObject()
     return json.bytes
+  }
+
+  /// The same problem, naming the fields of the request that had no effect.
+  func ignoring(_ fields: [String]) -> HTTPProblem {
+    var problem: HTTPProblem = self
+    problem.ignoredFields = fields
+    return problem
   }
 
   /// Writes the members of the answer's body.

@@ -131,10 +131,11 @@ extension Endpoint {
       let rejection = Rejection(code)
       let problem = HTTPProblem.rejected(
         rejection, of: rejection.account(in: ClientOperation(draft)), sequence: sequence)
-      throw node.problem(result, draft.id, [sequence: problem]) ?? problem
+      throw (node.problem(result, draft.id, [sequence: problem]) ?? problem).ignoring(ignored)
     case .rejected, .refused:
-      throw node.problem(result, draft.id, await node.rejections(among: [result]))
-        ?? .outcomeUnknown(draft.id)
+      let problem: HTTPProblem? = node.problem(
+        result, draft.id, await node.rejections(among: [result]))
+      throw (problem ?? .outcomeUnknown(draft.id)).ignoring(ignored)
     }
     let isCertain = waits == nil ? nil : await node.payments.awaitPassed(record.stamp)
     var answer = HTTPAnswer(
