@@ -163,6 +163,11 @@ def test_a_changed_object_of_a_state_is_found_and_repaired(filled):
     assert "whole log was replayed" in restore(one, "--with-state")
     one.back_up("--with-state", "--check-all")
     assert "from the saved state" in restore(one, "--with-state")
+    key = one.bucket.names("/state/history")[-1]
+    text = one.bucket[key].replace(b"state 1", b"state 2")
+    later = key.rsplit("-", 3)[0] + "-9999999999"
+    one.bucket[f"{later}-{len(text)}-{hashlib.sha256(text).hexdigest()}"] = text
+    assert "of another version" in one.verify(status=1)
 
 
 def test_the_state_of_a_fork_is_not_used(filled):

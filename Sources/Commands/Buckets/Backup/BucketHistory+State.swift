@@ -17,13 +17,15 @@ extension BucketHistory {
     }
   }
 
-  /// Reads the objects of the newest state, if there is one that this version knows.
+  /// Reads the objects of the newest state, if there is one.
   package func checkState() throws(BucketError) {
     guard let newest = try states().first else { return }
     let bytes: [UInt8] = try folder.stateContent(of: newest.list)
-    for object in (try? StateList(parsing: bytes))?.files.flatMap(\.objects) ?? [] {
-      _ = try folder.stateContent(of: object)
+    let list: StateList
+    do { list = try StateList(parsing: bytes) } catch {
+      throw folder.damage(of: newest.list, "the saved state cannot be used: \(error)")
     }
+    for object in list.files.flatMap(\.objects) { _ = try folder.stateContent(of: object) }
   }
 
   /// Completes a state whose parts are all stored.
@@ -38,24 +40,23 @@ extension BucketHistory {
 extension ClusterFolder {
   /// The checked content of a list or a part. If that is damaged, a repair may have stored a copy.
   package func stateContent(of object: StoredObject) throws(BucketError) -> [UInt8] {
-    guard object.byteCount <= StateList.byteCountMax else { throw change(of: object) }
-    func read(_ object: StoredObject) throws(BucketError) -> [UInt8] {
-      var bytes: [UInt8] = []
-      try check(object) { bytes += $0 }
-      return bytes
-    }
-    do { return try read(object) } catch {
+    precondition(StateList.byteCountMax <= BucketManifest.byteCountMax)
+    do { return try content(of: object) } catch {
       guard case .damaged = error, let copy = try objects(startingWith: object.key + ".").last
       else { throw error }
-      return try read(copy)
+      return try content(of: copy)
     }
   }
 }
 
 extension StateList.File {
   /// The object of each part.
-  package var objects: [StoredObject] {
-    let stem: String = "state/\(folder)/\(name.prefix { $0 != "." })"
-    return zip(ranges, digests).map { StoredObject(stem: stem, byteCount: $0.count, digest: $1) }
+  package var objects: [StoredObject] { digests.indices.map(object) }
+
+  package func object(ofPart part: Int) -> StoredObject {
+    StoredObject(
+      stem: "state/\(folder)/\(name.prefix { $0 != "." })",
+      byteCount: min(byteCount - part * StateList.partByteCount, StateList.partByteCount),
+      digest: digests[part])
   }
 }

@@ -22,6 +22,9 @@ final class StateService: Sendable {
     var lastUse: ContinuousClock.Instant = .now
 
     var isPreparing: Bool { if case .preparing = response { true } else { false } }
+
+    /// A backup that waits for a list asks for it several times a second.
+    var isAwaited: Bool { isPreparing || response != nil && lastUse > .now - .seconds(5) }
   }
 
   private let path: String
@@ -39,7 +42,7 @@ final class StateService: Sendable {
   /// The newest snapshot at or before a batch. Reads the directory.
   func snapshot(through index: LogIndex) -> SnapshotID? {
     // Hashing may take longer than the node keeps a snapshot.
-    offers.withLock { $0.filter { $0.key.applied <= index && $0.value.response != nil }.keys.max() }
+    offers.withLock { $0.filter { $0.key.applied <= index && $0.value.isAwaited }.keys.max() }
       ?? StateDirectory(PosixFileSystem(), path: path).snapshot(through: index)
   }
 

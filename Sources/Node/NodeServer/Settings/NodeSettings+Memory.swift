@@ -14,8 +14,8 @@ extension NodeSettings {
 
   /// The limit of the filter of ids. The default leaves room for a second filter, because the node
   /// makes a new one beside the old one.
-  func idFilterByteCount(memory: Int? = HostMemory.limit) -> Int {
+  func idFilterByteCount() -> Int {
     guard self[.idFilterBytes] == 0 else { return self[.idFilterBytes] }
-    return max(((memory ?? 2 << 30) - neededByteCount) / 3, 16 << 20)
+    return max(((HostMemory.limit ?? 2 << 30) - neededByteCount) / 3, 16 << 20)
   }
 }

@@ -50,7 +50,7 @@ enum RestoredState: SavedState {
         if let failure { Terminal.complain("warning: an earlier state is tried: \(failure)") }
         do {
           return try copy(StateList(parsing: history.folder.stateContent(of: state.list))) {
-            try history.folder.stateContent(of: $0.objects[$1])
+            try history.folder.stateContent(of: $0.object(ofPart: $1))
           }
         } catch { failure = error }
       }
