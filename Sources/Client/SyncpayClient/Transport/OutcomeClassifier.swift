@@ -70,6 +70,14 @@ extension Answer {
   /// Whether the body has the mark that nodes put on their errors from 1.4.0 on.
   package var isMarked: Bool { body?["source"] == "syncpay" }
 
+  /// Whether a node says that it has no such route, as one of an earlier version does. It responds
+  /// with 405 if another method's route matches the path. Gateways use that code too, but not the
+  /// node's sentence.
+  package var lacksRoute: Bool {
+    body?["code"] == "path_unknown"
+      || status == 405 && body?["error"]?.text?.hasSuffix("; use one of these methods") == true
+  }
+
   /// The code of an error that a node has written; nil if a gateway may have written it.
   ///
   /// An unmarked 5xx never counts: gateways use the same words, such as `overloaded`.
@@ -80,7 +88,7 @@ extension Answer {
     if isMarked { return code }
     let isOfField = body?["field"]?.text.map { code.hasPrefix($0 + "_") } == true
     let isKnown =
-      Self.unmarkedCodes.contains(code) || status == 400 && isOfField
+      Self.unmarkedCodes.contains(code) || lacksRoute || status == 400 && isOfField
       || [400, 409, 422].contains(status) && OutcomeCode.rejectionNames.contains(code)
     return status / 100 == 4 && isKnown ? code : nil
   }

@@ -60,7 +60,7 @@ package struct Payer: Sendable {
         case .rejected, .refused:
           // A node of the earlier version lacks the route or a field. The other answer says what to
           // do.
-          let isOfOldNode = code == "path_unknown" || answer.status == 400
+          let isOfOldNode = answer.lacksRoute || answer.status == 400
           return (.refused(isOfOldNode ? notUpgraded ?? answer : answer), tries)
         }
       }

@@ -47,7 +47,7 @@ package struct OperatorClient: Sendable {
       guard answer.nodeErrorCode != nil || isRefusal || Self.unmarkedCodes.contains(code) else {
         throw Self.inDoubt("\(node.name): \(Result.success(answer).failureReason)")
       }
-      if code == "path_unknown" {
+      if answer.lacksRoute {
         throw CommandFailure(
           .refused, "\(node.name) runs an earlier version, which has no such request: upgrade it.")
       }
