@@ -124,6 +124,7 @@ def manifest(bucket, key=None):
     return newest, files
 
 
+@pytest.mark.slow
 def test_every_report_reads_from_a_bucket_what_it_reads_from_a_directory(site):
     s = site(prefix="a b+c&é/log")
     with s.cluster.http() as http:
@@ -465,6 +466,7 @@ def test_small_pieces_are_merged(site):
     s.verify()
 
 
+@pytest.mark.slow
 def test_each_request_may_fail_once_in_each_way(site, store):
     s = site(settings=["segment.bytes_max=10000000"])
     with s.cluster.http() as http:

@@ -437,6 +437,7 @@ def test_a_relay_adds_the_dates_to_earlier_tables(start, relay, database):
         assert rows == [{"value_date": "2021-11-30"}]
 
 
+@pytest.mark.slow
 def test_metrics_and_the_doctor_report_an_index_that_does_not_go_on(start):
     cluster = start(1)
     operate(cluster.http(), history(5))

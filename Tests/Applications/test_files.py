@@ -89,7 +89,13 @@ FORMS = {
 }
 
 
-@pytest.mark.parametrize("form", FORMS)
+@pytest.mark.parametrize(
+    "form",
+    [
+        pytest.param(form, marks=[] if form in ("csv", "without ids", "pain") else pytest.mark.slow)
+        for form in FORMS
+    ],
+)
 def test_a_changed_file_pays_nothing_twice_and_leaves_nothing_out_in_silence(form, start):
     cluster, (write, options) = start(1), FORMS[form]
     complete_count = 0

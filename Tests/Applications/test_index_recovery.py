@@ -6,6 +6,7 @@ import shutil
 import signal
 from decimal import Decimal
 
+import pytest
 from conftest import eventually, operate, payment, size
 from test_final_figures import read
 
@@ -48,6 +49,7 @@ class Books:
         self.cluster.restart()
 
 
+@pytest.mark.slow
 def test_flipped_bits_in_any_file_of_a_running_node(start):
     books, rng, hit = Books(start(1)), random.Random(94), set()
     for _ in range(size(120, quick=30)):

@@ -159,6 +159,7 @@ def database():
         yield server
 
 
+@pytest.mark.slow
 def test_a_thousand_searches_equal_those_in_postgresql(guarded, relay, database):
     rng, keys = random.Random(1), guarded(1, "segment.bytes_max=65536")
     cluster = keys.cluster

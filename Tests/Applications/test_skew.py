@@ -5,6 +5,7 @@ import json
 import re
 import subprocess
 
+import pytest
 from conftest import BIN, events, eventually, every_type, group, operate, payment, run
 
 
@@ -22,6 +23,7 @@ def test_a_log_without_plain_payments_can_violate_a_tolerance(start):
         assert "none of 2 operations would have had another result" in " ".join(text.split())
 
 
+@pytest.mark.slow
 def test_the_page_marks_an_outage_and_the_election_after_it(start):
     cluster = start(3)
     eventually(
