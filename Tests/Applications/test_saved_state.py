@@ -2,11 +2,13 @@
 
 import base64
 import contextlib
+import fcntl
 import hashlib
 import itertools
 import random
 import re
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -152,6 +154,20 @@ def test_a_node_signs_no_damaged_file_and_repairs_it(filled, folder):
     assert "from the saved state" in restore(one, "--with-state")
     min(one.home.glob("backup/state/results/*")).unlink()
     assert "is missing" in one.verify(status=1)
+
+
+def test_a_list_that_nobody_fetched_is_signed_with_the_present_key(filled):
+    one = filled()
+    one.cluster.settle()
+    # While a lease lasts, the node waits to open the file. Its signal is ignored by default.
+    with (path := one.cluster.files("snapshots")[-1]).open("rb") as snapshot:
+        fcntl.fcntl(snapshot, fcntl.F_SETSIG, signal.SIGURG)
+        fcntl.fcntl(snapshot, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        response = one.cluster.ask(f"/v1/state?last_index={int(path.stem)}")
+        assert response.json()["code"] == "state_preparing"
+    one.run("syncpay", "members", "rotate-key", 1, *one.nodes)
+    one.back_up("--with-state")
+    assert "from the saved state" in restore(one, "--with-state")
 
 
 def test_a_changed_object_of_a_state_is_found_and_repaired(filled):

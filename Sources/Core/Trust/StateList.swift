@@ -137,8 +137,10 @@ package struct StateList: Hashable, Sendable {
       }.joined()
   }
 
-  package var text: String {
-    unsigned + signatures.map { "signature \($0.hexadecimal)\n" }.joined()
+  package var text: String { unsigned + Self.lines(ofSignatures: signatures) }
+
+  package static func lines(ofSignatures signatures: [[UInt8]]) -> String {
+    signatures.map { "signature \($0.hexadecimal)\n" }.joined()
   }
 
   /// What the node signs. No note and no cosigned message has a zero byte.

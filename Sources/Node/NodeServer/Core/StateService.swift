@@ -15,16 +15,26 @@ final class StateService: Sendable {
   /// The oldest of more offers ends at once.
   private static let offerCountMax: Int = 3
 
+  private enum Stage {
+    case preparing
+    /// The list is signed when it is sent, because the node's key may change until then.
+    case ready(unsigned: String, message: [UInt8])
+    case failed(String)
+    /// The next request gets a new list, since files change.
+    case sent
+  }
+
   private struct Offer {
-    /// Nil once it was sent. The next request gets a new list, since files and keys change.
-    var response: StateOffer? = .preparing
+    var stage: Stage = .preparing
     var held: [String: PosixFileSystem.File] = [:]
     var lastUse: ContinuousClock.Instant = .now
 
-    var isPreparing: Bool { if case .preparing = response { true } else { false } }
+    var isPreparing: Bool { if case .preparing = stage { true } else { false } }
 
     /// A backup that waits for a list asks for it several times a second.
-    var isAwaited: Bool { isPreparing || response != nil && lastUse > .now - .seconds(5) }
+    var isAwaited: Bool {
+      if case .sent = stage { false } else { isPreparing || lastUse > .now - .seconds(5) }
+    }
   }
 
   private let path: String
@@ -51,8 +61,8 @@ final class StateService: Sendable {
   func offer(_ id: SnapshotID, _ check: DerivedFileCheck) async -> StateOffer {
     for _ in 0..<25 {
       let (response, begins) = offers.withLock { offers -> (StateOffer?, Bool) in
-        if let offer = offers[id], !offer.isPreparing, let response = offer.response {
-          offers[id] = Offer(response: nil, held: offer.held)
+        if let offer = offers[id], let response = result(of: offer.stage) {
+          offers[id] = Offer(stage: .sent, held: offer.held)
           return (response, false)
         }
         guard !offers.values.contains(where: \.isPreparing) else { return (nil, false) }
@@ -72,20 +82,28 @@ final class StateService: Sendable {
     return .preparing
   }
 
+  private func result(of stage: Stage) -> StateOffer? {
+    switch stage {
+    case .preparing, .sent: nil
+    case .failed(let reason): .failed(reason)
+    case .ready(let unsigned, let message):
+      .ready(unsigned + StateList.lines(ofSignatures: evidence.keys.sign(message: message)))
+    }
+  }
+
   private func prepare(_ id: SnapshotID, _ check: DerivedFileCheck) {
     HostThread.giveWay()
     var offer: Offer = Offer(held: offers.withLock { $0[id]?.held ?? [:] })
     do {
       let contents = try StateDirectory(PosixFileSystem(), path: path).contents(
         of: id, results: check.resultRanges)
-      var list: StateList = try StateList(
+      let list: StateList = try StateList(
         cluster: evidence.cluster, node: node, lastSequence: contents.lastSequence,
         files: hash(contents, check))
-      list.signatures = evidence.keys.sign(message: list.message)
       offer.held.merge(contents.held) { $1 }
-      offer.response = .ready(list.text)
+      offer.stage = .ready(unsigned: list.text, message: list.message)
     } catch {
-      offer.response = .failed("\(error)")
+      offer.stage = .failed("\(error)")
     }
     offer.lastUse = .now
     offers.withLock { [offer] in $0[id] = offer }
