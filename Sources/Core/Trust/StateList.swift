@@ -43,17 +43,17 @@ package struct StateList: Hashable, Sendable {
     /// Its path in a data directory.
     package var path: String { "\(folder)/\(name)" }
 
-    /// The bytes of each part.
-    package var ranges: [Range<Int>] {
-      stride(from: 0, to: byteCount, by: partByteCount).map {
-        $0..<min($0 + partByteCount, byteCount)
-      }
+    /// The bytes of a part.
+    package func range(ofPart part: Int) -> Range<Int> {
+      let start: Int = part * partByteCount
+      return start..<start + min(partByteCount, byteCount - start)
     }
 
     /// Takes the length and the hashes of a file.
     package mutating func hash(_ file: some LogFile) throws(FileError) {
       byteCount = Int(try file.size())
-      digests = try ranges.map { range throws(FileError) in
+      let partCount: Int = (byteCount + partByteCount - 1) / partByteCount
+      digests = try (0..<partCount).map(range).map { range throws(FileError) in
         var hasher: Digest256Hasher = Digest256Hasher()
         for start in stride(from: range.lowerBound, to: range.upperBound, by: 1 << 18) {
           let bytes: [UInt8] = try file.read(at: UInt64(start), count: 1 << 18)

@@ -45,7 +45,8 @@ enum BucketFuzzing {
       _ = LogPiece(object)
     }
     for file in (try? StateList(parsing: input))?.files ?? [] {
-      precondition(!file.path.contains("..") && file.ranges.count == file.digests.count)
+      let last: Range<Int> = file.range(ofPart: file.digests.count - 1)
+      precondition(!file.path.contains("..") && !last.isEmpty && last.upperBound == file.byteCount)
     }
     guard let manifest = try? BucketManifest(parsing: input) else { return }
     precondition(

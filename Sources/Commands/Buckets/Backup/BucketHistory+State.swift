@@ -56,7 +56,6 @@ extension StateList.File {
   package func object(ofPart part: Int) -> StoredObject {
     StoredObject(
       stem: "state/\(folder)/\(name.prefix { $0 != "." })",
-      byteCount: min(byteCount - part * StateList.partByteCount, StateList.partByteCount),
-      digest: digests[part])
+      byteCount: range(ofPart: part).count, digest: digests[part])
   }
 }

@@ -156,7 +156,7 @@ extension BucketClient {
 
 /// The results of `work` for the numbers below `count`, from several threads. After an error no
 /// more work begins.
-func inParallel<Value: Sendable, Failure: Error>(
+package func inParallel<Value: Sendable, Failure: Error>(
   _ count: Int, threadCount: Int = 8, _ work: @escaping @Sendable (Int) throws(Failure) -> Value
 ) throws(Failure) -> [Value] {
   let shared = SharedResults<Value, Failure>(count)

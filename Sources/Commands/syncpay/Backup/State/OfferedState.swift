@@ -45,7 +45,7 @@ struct OfferedState {
   /// The checked bytes of a part of a file.
   func bytes(of file: StateList.File, part: Int) async throws -> [UInt8] {
     Terminal.progress("copying \(file.name) from \(source.name)")
-    let range: Range<Int> = file.ranges[part]
+    let range: Range<Int> = file.range(ofPart: part)
     var bytes: [UInt8] = []
     while bytes.count < range.count {
       let path: String = "/v1/state/\(file.name)?offset=\(range.lowerBound + bytes.count)"

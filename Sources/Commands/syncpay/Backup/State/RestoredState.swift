@@ -15,17 +15,21 @@ enum RestoredState: SavedState {
 
   /// So many of a bucket's states are tried, the newest first.
   private static let triedCountMax: Int = 3
+  /// So many files are copied at once, so that hashing goes on while one waits for the disk.
+  private static let threadCount: Int = 4
 
   func copy(to directory: String, for end: LogCheckpoint, under trust: MemberTrust) throws
     -> StateList
   {
-    func copy(_ list: StateList, _ read: (StateList.File, Int) throws -> [UInt8]) throws
-      -> StateList
-    {
+    func copy(
+      _ list: StateList, _ read: @escaping @Sendable (StateList.File, Int) throws -> [UInt8]
+    ) throws -> StateList {
       try list.verify(for: end, under: trust)
       let target: StateFolder = StateFolder(path: directory)
       try target.prepare(for: list)
-      for file in list.files where !target.has(file) {
+      _ = try inParallel(list.files.count, threadCount: Self.threadCount) { number in
+        let file: StateList.File = list.files[number]
+        guard !target.has(file) else { return }
         Terminal.progress("copying \(file.name)")
         for part in file.digests.indices {
           try target.write(read(file, part), to: file, part: part)
@@ -37,7 +41,7 @@ enum RestoredState: SavedState {
     switch self {
     case .directory(let folder):
       return try copy(folder.list()) { file, part in
-        let range: Range<Int> = file.ranges[part]
+        let range: Range<Int> = file.range(ofPart: part)
         let bytes: [UInt8] = try PosixFileSystem().open("\(folder.path)/\(file.path)", .read)
           .read(at: UInt64(range.lowerBound), count: range.count)
         try file.check(bytes, part: part)

@@ -49,7 +49,7 @@ struct StateFolder {
     // The name may be a hard link to a file of the earlier backup.
     if part == 0 { try? files.remove("\(path)/\(file.path)") }
     let target = try files.open("\(path)/\(file.path)", part == 0 ? .create : .update)
-    try target.write(bytes.span.bytes, at: UInt64(part * StateList.partByteCount))
+    try target.write(bytes.span.bytes, at: UInt64(file.range(ofPart: part).lowerBound))
     try target.sync()
   }
 
