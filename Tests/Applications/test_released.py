@@ -221,6 +221,22 @@ def test_stored_operations_keep_their_answers_and_digests(commit, removed, start
         )
 
 
+@pytest.mark.parametrize("commit", ["484cbf6a", "d4bd6a75"])
+def test_the_snapshot_of_a_release_serves_as_a_saved_state(commit, start, tmp_path):
+    unpack_operations(commit, tmp_path)
+    (tmp_path / "n1").rename(tmp_path / "node0")
+    cluster = start(1, "cluster.name=operations", directory=tmp_path)
+
+    def command(program, *words):
+        return run(f"{BIN}/{program}", *words, "--with-state", cwd=tmp_path)
+
+    command("syncpay", "backup", "backup", "--incremental", f"--node={cluster.urls[0]}")
+    words = "restore", "backup", "--data=restored", "--number=1", "--policy=trusted.txt"
+    assert "from the saved state" in command("syncpay", *words)
+    for directory in "backup", "restored":
+        assert "equals a replay" in command("syncpay-audit", "verify", directory)
+
+
 def test_the_bucket_of_a_release_verifies_and_restores(store, tmp_path):
     unpack_operations("d4bd6a75", tmp_path)
     bucket, objects = Bucket(store, prefix="ledger"), tmp_path / "bucket"

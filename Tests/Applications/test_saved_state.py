@@ -15,6 +15,7 @@ import pytest
 from conftest import BIN, Cluster, events, eventually, every_type, flip, operate, payment
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from test_buckets import SMALL, site  # noqa: F401
+from test_cards import story
 
 SETTINGS = *SMALL, "ledger.payments_in_memory=1000", "snapshot.events_min=1000"
 # Otherwise a busy machine leaves the end of a long list of old ids in doubt.
@@ -28,7 +29,7 @@ def filled(site):  # noqa: F811
     def filled(count=1, place="directory"):
         one = site(count, SETTINGS)
         one.url = one.url if place == "bucket" else "backup"
-        one.home, one.sent = one.cluster.directory, every_type("old")
+        one.home, one.sent = one.cluster.directory, every_type("old") + story()
         operate(one.cluster.http(), one.sent + one.sent)
         grow(one, 8)
         return one
@@ -65,6 +66,8 @@ def responses(one, data):
         paths = {
             "/v1/accounts": "accounts",
             "/v1/accounts/annold/entries": "entries",
+            "/v1/accounts/ann/entries": "entries",
+            "/v1/operations?force=true": "operations",
             "/v1/holds": "holds",
             "/v1/operations?account=annold": "operations",
             "/transactions?limit=1000": "transactions",
