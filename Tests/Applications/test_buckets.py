@@ -154,6 +154,7 @@ def test_every_report_reads_from_a_bucket_what_it_reads_from_a_directory(site):
     assert s.restore()["events"] == s.sequence()
 
 
+@pytest.mark.slow
 def test_a_changed_missing_or_older_object_is_named(site):
     s = site()
     for count in 3, 0, 0:
@@ -342,6 +343,7 @@ def test_a_restore_until_lists_what_it_leaves_out(kind, site):
     s.restore(*words, "--reopen-periods", status=1)
 
 
+@pytest.mark.slow
 def test_a_segment_comes_from_a_node_that_has_it_intact(site):
     s = site(3)
     for _ in range(2):
@@ -349,6 +351,7 @@ def test_a_segment_comes_from_a_node_that_has_it_intact(site):
     s.verify("--policy=policy")
 
 
+@pytest.mark.slow
 def test_under_load_the_reported_lag_is_true_through_every_failure(site, store):
     s = site(3, ObjectLockEnabledForBucket=True)
     rule = {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 1}}

@@ -199,6 +199,7 @@ def database():
         yield server
 
 
+@pytest.mark.slow
 def test_node_audit_hledger_and_sql_agree_on_every_month(start, relay, database, tmp_path):
     cluster = start(1, "segment.bytes_max=65536")
     http = cluster.http()
@@ -509,6 +510,7 @@ def test_the_log_has_the_offsets_that_python_has(start):
 
 
 @pytest.mark.parametrize("source", [0, 1], ids=["postgresql", "hledger"])
+@pytest.mark.slow
 def test_moving_in_as_the_page_says(start, database, tmp_path, source):
     database.execute("""
         CREATE TABLE transfers AS

@@ -4,6 +4,7 @@ import socket
 import sys
 
 import httpx
+import pytest
 import syncpay as s
 from conftest import ENVIRONMENT, ROOT, run
 from openapi_spec_validator import validate
@@ -15,6 +16,7 @@ def test_the_served_document_is_valid_and_the_one_in_data(start):
     assert served == json.loads((ROOT / "data/openapi.json").read_text())
 
 
+@pytest.mark.slow
 def test_schemathesis_finds_nothing(start, tmp_path):
     url = start(1).urls[0]
     with s.Client(url) as client:
