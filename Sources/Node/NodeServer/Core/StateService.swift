@@ -31,10 +31,15 @@ final class StateService: Sendable {
 
     var isPreparing: Bool { if case .preparing = stage { true } else { false } }
 
-    /// A backup that waits for a list asks for it several times a second.
-    var isAwaited: Bool {
-      if case .sent = stage { false } else { isPreparing || lastUse > .now - .seconds(5) }
+    var hasResult: Bool {
+      switch stage {
+      case .ready, .failed: true
+      case .preparing, .sent: false
+      }
     }
+
+    /// A backup that waits for a list asks for it several times a second.
+    var isAwaited: Bool { isPreparing || hasResult && lastUse > .now - .seconds(5) }
   }
 
   private let path: String
@@ -60,10 +65,10 @@ final class StateService: Sendable {
   /// be older than the snapshot.
   func offer(_ id: SnapshotID, _ check: DerivedFileCheck) async -> StateOffer {
     for _ in 0..<25 {
-      let (response, begins) = offers.withLock { offers -> (StateOffer?, Bool) in
-        if let offer = offers[id], let response = result(of: offer.stage) {
+      let (finished, begins) = offers.withLock { offers -> (Stage?, Bool) in
+        if let offer = offers[id], offer.hasResult {
           offers[id] = Offer(stage: .sent, held: offer.held)
-          return (response, false)
+          return (offer.stage, false)
         }
         guard !offers.values.contains(where: \.isPreparing) else { return (nil, false) }
         if offers[id] == nil {
@@ -75,7 +80,7 @@ final class StateService: Sendable {
         offers[id] = Offer(held: offers[id]?.held ?? [:])
         return (nil, true)
       }
-      if let response { return response }
+      if let response = finished.flatMap(result) { return response }
       if begins { HostThread.detached { self.prepare(id, check) } }
       try? await Task.sleep(for: .milliseconds(20))
     }
