@@ -82,10 +82,14 @@ let core: [Target] = [
     "Ledger", ["CCacheLine", "Bytes", "HybridTime", "PlainText", "Evidence", "LedgerRecords"]),
   library(
     "Replica",
-    ["Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "Ledger", deque]),
+    [
+      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
+      "Ledger", deque,
+    ]),
   library("Trust", ["Bytes", "Evidence", "SegmentLog", "LedgerRecords", "Ledger"]),
-  library("OldPayments", ["Bytes", "SegmentLog", "Ledger"]),
-  library("FormatOne", ["Bytes", "HybridTime", "Evidence", "SegmentLog", "Ledger"]),
+  library("OldPayments", ["Bytes", "SegmentLog", "LedgerRecords", "Ledger"]),
+  library(
+    "FormatOne", ["Bytes", "HybridTime", "Evidence", "SegmentLog", "LedgerRecords", "Ledger"]),
 ]
 
 let host: [Target] = [
@@ -95,7 +99,7 @@ let host: [Target] = [
 ]
 
 let accounting: [Target] = [
-  library("Books", ["Bytes", "HybridTime", "PlainText", "Ledger"]),
+  library("Books", ["Bytes", "HybridTime", "PlainText", "LedgerRecords", "Ledger"]),
   library(
     "PaymentFiles",
     ["Bytes", "HybridTime", "PlainText", "HostLibraries", "SegmentLog", "LedgerRecords"]),
@@ -107,20 +111,14 @@ let audit: [Target] = [
   library(
     "Audit",
     [
-      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Ledger", "Trust",
-      "OldPayments", "FormatOne", "Books", "Reports",
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
+      "Trust", "OldPayments", "FormatOne", "Books", "Reports",
     ]),
   library(
     "ClockAudit",
     [
-      "Bytes", "HybridTime", "PlainText", "SegmentLog", "ClockSync", "Ledger", "Books", "Reports",
-      "Audit", heap, deque,
-    ]),
-  library(
-    "Backups",
-    [
-      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
-      "Trust", "FormatOne", "Reports", "Audit",
+      "Bytes", "HybridTime", "PlainText", "SegmentLog", "ClockSync", "LedgerRecords", "Ledger",
+      "Books", "Reports", "Audit", heap, deque,
     ]),
 ]
 
@@ -130,35 +128,45 @@ let node: [Target] = [
   library(
     "NodeRuntime",
     [
-      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica",
-      "Trust", "OldPayments",
+      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
+      "Ledger", "Replica", "Trust", "OldPayments",
+    ]),
+  library(
+    "SQLiteIndex",
+    [
+      "Bytes", "HybridTime", "HostLibraries", "SegmentLog", "LedgerRecords", "Ledger", "HostFiles",
+      "Books",
     ]),
   library(
     "NodeAPI",
     [
-      "Bytes", "HybridTime", "PlainText", "HostLibraries", "Evidence", "SegmentLog", "Raft",
-      "ClockSync", "Ledger", "Replica", "Trust", "HostFiles", "Certificates", "Books", "Telemetry",
-      "Console", "NodeRuntime", jwt, logging, nioCore, nioPosix, lifecycle,
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
+      "LedgerRecords", "Ledger", "Replica", "Trust", "HostFiles", "Certificates", "Books",
+      "Telemetry", "Console", "NodeRuntime", "SQLiteIndex", jwt, logging, nioCore, nioPosix,
+      lifecycle,
     ]),
   library(
     "NodeServer",
     [
       "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
-      "Ledger", "Replica", "Trust", "OldPayments", "HostFiles", "Certificates", "Telemetry",
-      "SmallHTTP", "NodeRuntime", "NodeAPI", nioCore, nioPosix, nioHTTP1, nioSSL, x509, httpClient,
-      lifecycle, logging, configuration,
+      "LedgerRecords", "Ledger", "Replica", "Trust", "OldPayments", "HostFiles", "Certificates",
+      "SmallHTTP", "Books", "Telemetry", "NodeRuntime", "NodeAPI", nioCore, nioPosix, nioHTTP1,
+      nioSSL, x509, httpClient, lifecycle, logging, configuration,
     ]),
 ]
 
 let client: [Target] = [
   library(
     "SyncpayKit",
-    ["Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Ledger", "HostFiles", "Audit"]),
+    [
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
+      "HostFiles", "Audit",
+    ]),
   library(
     "SyncpayClient",
     [
       "Bytes", "HybridTime", "PlainText", "LedgerRecords", "SyncpayKit", httpClient, nioCore,
-      nioHTTP1, nioSSL,
+      nioPosix, nioHTTP1, nioSSL,
     ]),
 ]
 
@@ -172,12 +180,21 @@ let commands: [Target] = [
       "HybridTime", "PlainText", "SegmentLog", "LedgerRecords", "HostFiles", "Books", "Reports",
       "Audit", "SyncpayClient", "TerminalKit", arguments, subprocess, systemPackage,
     ]),
-  library("ClusterKit", ["PlainText", "HostFiles", "CommandKit", histogram]),
+  library(
+    "ClusterKit",
+    ["PlainText", "HostFiles", "SyncpayClient", "TerminalKit", "CommandKit", histogram]),
   library(
     "Buckets",
     [
-      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "HostFiles",
-      "Trust", "PaymentFiles", "Audit", "CommandKit", crypto,
+      "Bytes", "HybridTime", "PlainText", "SegmentLog", "LedgerRecords", "HostFiles",
+      "PaymentFiles", "SyncpayClient", "TerminalKit", "CommandKit", crypto,
+    ]),
+  library(
+    "Backups",
+    [
+      "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords",
+      "Ledger", "Trust", "FormatOne", "HostFiles", "Reports", "Audit", "NodeRuntime",
+      "SyncpayClient", "TerminalKit", "CommandKit", "Buckets", crypto,
     ]),
   library(
     "NodeCommand",
@@ -189,48 +206,51 @@ let commands: [Target] = [
   command(
     "syncpay",
     [
-      "CHost", "BuildInfo", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog",
-      "ClockSync", "LedgerRecords", "Trust", "HostFiles", "Certificates", "Books", "PaymentFiles",
-      "Reconciliation", "Audit", "Backups", "Telemetry", "CommandKit", "ClusterKit", "Buckets",
-      "SmallHTTP", "NodeRuntime", x509, arguments, crypto, nioCore, nioPosix, nioHTTP1,
+      "BuildInfo", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "ClockSync",
+      "LedgerRecords", "Ledger", "Trust", "HostFiles", "Certificates", "SmallHTTP", "Books",
+      "PaymentFiles", "Reconciliation", "Audit", "Telemetry", "SyncpayClient", "TerminalKit",
+      "CommandKit", "ClusterKit", "Buckets", "Backups", x509, arguments, crypto, nioCore, nioPosix,
+      nioHTTP1,
     ]),
   command(
     "syncpay-audit",
     [
       "Bytes", "HybridTime", "PlainText", "HostLibraries", "Evidence", "SegmentLog",
-      "LedgerRecords", "HostFiles", "Books", "Reports", "Audit", "ClockAudit", "Backups",
-      "Trust", "NodeRuntime", "CommandKit", "Buckets", arguments,
+      "LedgerRecords", "Trust", "HostFiles", "Books", "Reports", "Audit", "ClockAudit",
+      "NodeRuntime", "SyncpayClient", "TerminalKit", "CommandKit", "Buckets", "Backups", arguments,
     ]),
 ]
 
 let development: [Target] = [
-  library("LedgerModel", ["Bytes", "HybridTime", "Ledger"]),
+  library("LedgerModel", ["Bytes", "HybridTime", "LedgerRecords", "Ledger"]),
   library(
     "Simulation",
     [
-      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica",
-      "Trust", "Books", "Audit", "NodeRuntime", "LedgerModel", heap,
+      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
+      "Ledger", "Replica", "Trust", "Books", "Audit", "NodeRuntime", "LedgerModel", heap,
     ]),
   library(
     "Fuzzing",
     [
       "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
-      "LedgerRecords", "Ledger", "Replica", "FormatOne", "Books", "PaymentFiles", "Reconciliation",
-      "Trust", "NodeAPI", "NodeServer", "Buckets",
+      "LedgerRecords", "Ledger", "Replica", "Trust", "FormatOne", "Books", "PaymentFiles",
+      "Reconciliation", "NodeAPI", "NodeServer", "Buckets", "Backups",
     ]),
+  library("Bindings", ["LedgerRecords", "NodeAPI"]),
   command("syncpayd-wrong-clock", ["NodeServer", "NodeCommand", arguments]),
   command(
     "syncpay-sim",
     [
-      "Bytes", "PlainText", "HostFiles", "Reports", "Audit", "ClockAudit", "CommandKit",
-      "Simulation", arguments,
+      "Bytes", "PlainText", "HostFiles", "Reports", "Audit", "ClockAudit", "SyncpayClient",
+      "TerminalKit", "CommandKit", "Simulation", arguments,
     ]),
   command(
     "syncpay-bench",
     [
       "CLZ4", "BuildInfo", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog",
-      "LedgerRecords", "Ledger", "HostFiles", "Certificates", "Audit", "ClockAudit", "CommandKit",
-      "ClusterKit", arguments, histogram, nioCore, nioPosix, nioSSL,
+      "LedgerRecords", "Ledger", "HostFiles", "Certificates", "Audit", "ClockAudit",
+      "SyncpayClient", "TerminalKit", "CommandKit", "ClusterKit", arguments, histogram, nioCore,
+      nioPosix, nioSSL,
     ]),
 ]
 
@@ -246,27 +266,28 @@ let testTargets: [Target] = [
     "LedgerTests",
     ["Bytes", "HybridTime", "PlainText", "Evidence", "LedgerRecords", "Ledger", "LedgerModel"]),
   tests("SegmentLogTests", ["Bytes", "HybridTime", "Evidence", "SegmentLog", "HostFiles"]),
-  tests("PaymentFilesTests", ["SegmentLog", "Ledger", "HostFiles", "PaymentFiles"]),
+  tests("PaymentFilesTests", ["SegmentLog", "LedgerRecords", "HostFiles", "PaymentFiles"]),
   tests("ReconciliationTests", ["Bytes", "LedgerRecords", "PaymentFiles", "Reconciliation"]),
   tests("CertificatesTests", ["Bytes", "Certificates", x509]),
   tests("TimelineTests", ["Bytes", "HybridTime", "ClockAudit"]),
   tests(
     "ReplicaTests",
     [
-      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica",
-      "OldPayments", "HostFiles",
+      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
+      "Ledger", "Replica", "OldPayments", "HostFiles",
     ]),
   tests(
     "NodeRuntimeTests",
     [
-      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica",
-      "Trust", "OldPayments", "HostFiles", "NodeRuntime",
+      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
+      "Ledger", "Replica", "Trust", "OldPayments", "HostFiles", "NodeRuntime",
     ]),
   tests(
     "AuditTests",
     [
-      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Ledger", "OldPayments",
-      "FormatOne", "HostFiles", "Books", "Reports", "Audit", "ClockAudit", "Backups", "LedgerModel",
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
+      "OldPayments", "FormatOne", "HostFiles", "Books", "Reports", "Audit", "ClockAudit", "Backups",
+      "LedgerModel",
     ]),
   tests(
     "SimulationTests",
@@ -278,26 +299,32 @@ let testTargets: [Target] = [
     "NodeServerTests",
     [
       "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
-      "Ledger", "Replica", "Trust", "HostFiles", "Certificates", "Books", "Audit", "Telemetry",
-      "NodeRuntime", "NodeAPI", "NodeServer", "CommandKit", nioCore, nioPosix, x509, crypto,
-      lifecycle, logging,
+      "LedgerRecords", "Ledger", "Replica", "Trust", "HostFiles", "Certificates", "Books", "Audit",
+      "Telemetry", "NodeRuntime", "SQLiteIndex", "NodeAPI", "NodeServer", "SyncpayClient",
+      "CommandKit", nioCore, nioPosix, x509, crypto, lifecycle, logging,
     ]),
+  tests("BindingsTests", ["Bindings"]),
   tests("FuzzingTests", ["Bytes", "Fuzzing"]),
   tests("SyncpayKitTests", ["SyncpayKit", "SyncpayClient"]),
   tests("SyncpayClientTests", ["SyncpayClient"]),
   tests("PlainTextTests", ["Bytes", "PlainText", "Telemetry"]),
-  tests("BucketsTests", ["CommandKit", "Buckets"]),
+  tests("BucketsTests", ["SyncpayClient", "Buckets"]),
   tests("ClusterKitTests", ["ClusterKit"]),
-  tests("CommandKitTests", ["PlainText", "Audit", "CommandKit", arguments]),
+  tests(
+    "CommandKitTests",
+    ["PlainText", "Audit", "SyncpayClient", "TerminalKit", "CommandKit", arguments]),
   tests(
     "syncpayCommandTests",
     [
-      "PlainText", "ClockSync", "Ledger", "Telemetry", "SyncpayClient", "CommandKit", "ClusterKit",
-      "syncpay", arguments,
+      "PlainText", "ClockSync", "LedgerRecords", "Telemetry", "SyncpayClient", "TerminalKit",
+      "CommandKit", "ClusterKit", "syncpay", arguments,
     ]),
   tests(
     "BenchTests",
-    ["Bytes", "PlainText", "CommandKit", "syncpay-bench", arguments, nioCore, nioPosix]),
+    [
+      "Bytes", "PlainText", "SyncpayClient", "TerminalKit", "CommandKit", "syncpay-bench",
+      arguments, nioCore, nioPosix,
+    ]),
   tests("EndToEndTests", ["Bytes", "SyncpayKit", "SyncpayClient", "CommandKit"]),
   tests("SourceTests", []),
 ]

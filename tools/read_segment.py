@@ -162,6 +162,7 @@ KINDS = {1: ("payment", payment), 2: ("clock_report", clock_report), 3: ("beacon
              "stamp": f.stamp(), "topic": f.number("B"), "peer": f.varint(), "number": f.varint(),
              "transaction_id": f.text(f.number("B")), "word": f.text(f.number("B"))}),
          11: ("access", access), 20: ("expiry", expiry), 22: ("zone", lambda f: {"stamp": f.stamp()} | zone(f)),
+         25: ("restore_mark", lambda f: {"stamp": f.stamp(), "id": f.number("Q"), "previous": f.number("Q")}),
          **{n: (name, operation(read)) for n, (name, read) in OPERATIONS.items()}}
 class Tree:
     """The Merkle tree of RFC 6962 section 2.1, stored as its right edge."""

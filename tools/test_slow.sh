@@ -47,7 +47,7 @@ for check in "$@"; do
     chaos) optimized tools/checks/chaos.sh --minutes 10 ;;
     fuzz) tools/checks/fuzz.sh all 60 ;;
     upgrade)
-      for commit in f1c1077d d0bd516b 484cbf6a d4bd6a75; do tools/upgrade_test.sh "$commit"; done
+      for commit in f1c1077d d0bd516b 484cbf6a d4bd6a75 9c4771c7; do tools/upgrade_test.sh "$commit"; done
       ;;
     applications) optimized tools/checks/test_applications.sh -m '' ;;
     released) optimized tools/checks/test_released_clients.sh ;;

@@ -272,6 +272,12 @@ def start(tmp_path):
             cluster.kill(n)
 
 
+@pytest.fixture
+def database():
+    with importlib.import_module("servers").postgres() as server:
+        yield server
+
+
 @pytest.fixture(scope="module")
 def store(tmp_path_factory):
     """A store with the interface of S3: MinIO, or the one that SYNCPAY_STORE names."""

@@ -98,7 +98,7 @@ def test_forks_that_write_at_the_same_moment_get_separate_histories(site, store)
         assert f",{id}," in old.run("syncpay-audit", "timeline", one["history"], "--format=csv")
     old.cluster.pay("last")
     old.back_up()
-    assert "two forks" in old.restore(status=64)
+    assert ",new19," in old.run("syncpay-audit", "timeline", old.url, "--format=csv")
 
 
 def test_a_restore_says_how_old_it_is_and_knows_a_downloaded_bucket(site):

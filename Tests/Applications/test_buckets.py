@@ -232,15 +232,63 @@ def test_a_follower_notices_lost_objects_and_new_members(site):
     s.verify()
 
 
-def test_histories_whose_order_and_times_disagree_need_a_url(site):
+def test_of_two_histories_of_one_log_the_longer_one_is_read(site):
     s = site()
     s.back_up()
     s.cluster.pay("later")
     s.back_up()
     newest, older, _ = s.bucket.names("/history-1/")
     s.bucket[older.replace("history-1", "history-2")] = s.bucket[older]
-    assert "has later events" in s.restore(status=64)
+    assert ",later," in s.run("syncpay-audit", "timeline", s.url, "--format=csv")
     s.verify(url=f"s3://{s.bucket.name}/{newest}")
+
+
+def test_a_prefix_follows_the_restore_marks_or_refuses_to_choose(site):
+    s = site()
+    s.back_up()
+    early = s.sequence()
+    s.cluster.back_up()
+    s.cluster.pay("abandoned")
+    s.back_up()
+    s.cluster.kill(0)
+    shutil.copytree(data := s.cluster.directory / "node0", old := s.cluster.directory / "old")
+    s.cluster.replace(restores=True)
+    s.cluster.pay("live")
+    s.back_up()
+    s.cluster.kill(0)
+    shutil.rmtree(data)
+    old.rename(data)
+    s.cluster.restart()
+    s.cluster.pay("latest", "but", "abandoned-too")
+    s.back_up()
+    timeline = s.run("syncpay-audit", "timeline", s.url, "--format=csv")
+    assert ",live," in timeline and "abandoned" not in timeline
+    assert s.restore(f"--until={early}")["events"] <= early
+
+    s.cluster.replace(restores=True)
+    s.back_up()
+    assert "no restore mark shows" in " ".join(s.restore(status=64).split())
+    assert sorted(len(one["restore_marks"]) for one in s.histories())[-2:] == [1, 1]
+
+
+def test_a_restore_refuses_wrong_options_before_it_reads_the_log(site, store):
+    s = site()
+    s.cluster.fill(3)
+    s.back_up()
+    asked = []
+
+    def change(request, forward):
+        answer = forward()
+        asked.append((request.path, len(answer[2])))
+        return answer
+
+    (s.cluster.directory / "key").write_text("no key")
+    with proxy(store, change) as seen:
+        for words in ["--number=7"], ["--number=1", "--join"], ["--number=1", "--key=key"]:
+            own = "restore", s.url, "--data=drill", "--policy=policy", *words
+            s.run("syncpay", *own, status=1, AWS_ENDPOINT_URL=seen.url)
+    # Only the first header of the log may be read, which shows its ledger.
+    assert asked and all(count < 5000 for path, count in asked if "/segments/" in path)
 
 
 def test_after_a_restore_both_histories_stay(site):
@@ -264,7 +312,7 @@ def test_after_a_restore_both_histories_stay(site):
         s.verify(f"--policy={policy}", "--require-signatures", url=url)
         timeline = s.run("syncpay-audit", "timeline", url, "--format=csv")
         assert f",{has}," in timeline and f",{lacks}," not in timeline
-    assert f"The latest is read: {new}" in s.verify("--policy=later")
+    assert f"This one is read: {new}" in s.verify("--policy=later")
     assert all(words in s.restore(status=1) for words in ("does not match", f"give {old}"))
     for s.url in new, new.rpartition("/")[0]:
         assert f"give {s.bucket.url}." in s.back_up(status=64)

@@ -78,6 +78,8 @@ def test_retries_the_feed_search_and_exports_repeat_the_first_response(start):
         export = f"{BIN}/syncpay", "export", node, *filters
         assert run(*export, "--output=ndjson").count('"force":true') == 4
         assert run(*export, "--force-column").count(",true\n") == 4
+    for words in ["accounts", "entries", "ann"], ["find", "--account=ann"]:
+        assert run(f"{BIN}/syncpay", *words, node).count(" true\n") == 4
     shown = json.loads(run(f"{BIN}/syncpay", "show", "h", node, "--format=json"))
     assert " ".join(one["amount"][:2] for one in shown["followed_by"]) == "70 70 60 65 80 30"
 
@@ -181,3 +183,34 @@ def test_a_file_of_json_names_the_force_that_it_ignores(start, tmp_path):
     )
     words = "pay", "--file=a.ndjson", f"--node={start(1).urls[0]}"
     assert run(f"{BIN}/syncpay", *words, cwd=tmp_path).count("'force' is not read") == 1
+
+
+def test_a_restriction_does_not_lift_a_stricter_one(start):
+    cluster = start(1)
+    operate(cluster.http(), [{"type": "open_account", "account": "ann"}])
+
+    def change(*words, status=0):
+        command = f"{BIN}/syncpay", "accounts", *words, "ann", f"--node={cluster.urls[0]}"
+        said = run(*command, status=status)
+        return cluster.ask("/v1/accounts/ann").json()["state"], said
+
+    assert change("block", "--id=b")[0] == "receive_only"
+    assert change("freeze")[0] == "frozen"
+    state, said = change("block", status=1)
+    assert state == "frozen" and "frozen" in said and "--lift" in said
+    assert change("block", "--id=b")[0] == "frozen"
+    assert change("close")[0] == "closed"
+    assert [change(verb, status=1)[0] for verb in ("block", "freeze")] == ["closed"] * 2
+    assert change("block", "--lift")[0] == "receive_only"
+    cluster.kill(0)
+    words = "accounts", "freeze", "ann", f"--node={cluster.urls[0]}", "--timeout=1"
+    assert "did not make" in run(f"{BIN}/syncpay", *words, status=2)
+
+
+def test_without_the_search_show_says_that_more_may_have_followed(start):
+    for is_on in True, False:
+        cluster = start(1, f"search.enabled={str(is_on).lower()}")
+        operate(cluster.http(), [hold("h"), adjust("h", timeout_seconds=900)])
+        show = f"{BIN}/syncpay", "show", "h", f"--node={cluster.urls[0]}"
+        assert ("may have followed" in run(*show)) != is_on
+        assert json.loads(run(*show, "--format=json"))["followed_by_complete"] == is_on

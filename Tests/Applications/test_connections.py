@@ -60,3 +60,30 @@ def test_a_node_without_file_descriptors_pauses_and_recovers(start):
         assert connection.recv(12) == b"HTTP/1.1 200"
     seconds = Counter(line.split()[0] for line in cluster.said().splitlines() if warning in line)
     assert len(seconds) >= 3
+
+
+@pytest.mark.parametrize("accepted", ["application/json", "text/event-stream"])
+def test_a_client_that_has_ended_its_side_still_waits_for_events(accepted, start):
+    cluster = start(1)
+    with socket.create_connection(("127.0.0.1", cluster.ports[0]), timeout=60) as connection:
+        head = f"GET /v1/events?after=0&wait=60 HTTP/1.1\r\nHost: n\r\nAccept: {accepted}\r\n\r\n"
+        connection.sendall(head.encode())
+        connection.shutdown(socket.SHUT_WR)
+        received = connection.recv(1)
+        cluster.pay("later")
+        while b'"later"' not in received:
+            piece = connection.recv(65536)
+            assert piece, received
+            received += piece
+    assert received.startswith(b"HTTP/1.1 200") and b"stopping" not in received
+    eventually(lambda: cluster.metric("feed_readers") == 0)
+
+
+def test_a_long_poll_ends_when_its_client_closes_after_a_probe(start):
+    cluster = start(1)
+    with socket.create_connection(("127.0.0.1", cluster.ports[0]), timeout=60) as connection:
+        connection.sendall(b"GET /v1/events?after=end&wait=60 HTTP/1.1\r\nHost: n\r\n\r\n")
+        eventually(lambda: cluster.metric("feed_readers") == 1)
+        connection.shutdown(socket.SHUT_WR)
+        assert b"HTTP/1.1 ".startswith(connection.recv(9))
+    eventually(lambda: cluster.metric("feed_readers") == 0, seconds=40)

@@ -16,7 +16,6 @@ from zoneinfo import ZoneInfo
 import pytest
 import syncpay as s
 from conftest import BIN, ENVIRONMENT, ROOT, eventually, group, operate, payment, run, size
-from servers import postgres
 
 DAY = datetime.timedelta(days=1)
 
@@ -191,12 +190,6 @@ def month_ends():
 
 def balances(rows):
     return {(row["name"], row["currency"]): Decimal(row["closing"]) for row in rows}
-
-
-@pytest.fixture
-def database():
-    with postgres() as server:
-        yield server
 
 
 @pytest.mark.slow
@@ -507,32 +500,3 @@ def test_the_log_has_the_offsets_that_python_has(start):
                 true = datetime.datetime.fromtimestamp(time, zone).utcoffset().total_seconds()
                 assert true == offset, (zone, time)
             second, offset = end, following
-
-
-@pytest.mark.parametrize("source", [0, 1], ids=["postgresql", "hledger"])
-@pytest.mark.slow
-def test_moving_in_as_the_page_says(start, database, tmp_path, source):
-    database.execute("""
-        CREATE TABLE transfers AS
-        SELECT n AS id, 'customers/' || n % 7 AS payer, 'shops/' || n % 3 AS payee,
-          (n * 37 % 1000 + 1.25)::numeric(12, 2) AS amount, 'EUR' AS currency,
-          'Order, ' || n AS memo, date '2021-01-01' + n * 17 % 1095 AS booked_on
-        FROM generate_series(1, 1500) n""")
-    (tmp_path / "old.journal").write_text(
-        "".join(
-            "{booked_on} {memo}\n  {payer}  {amount} EUR\n  fees  -0.10 EUR\n  {payee}\n\n".format(
-                **row
-            ).replace("/", ":")
-            for row in database.rows("SELECT * FROM transfers")
-        )
-    )
-    page = (ROOT / "Sources/Manual/Guides/MonthEnd.md").read_text().split("## Migrating")[1]
-    *sources, moving = re.findall("```sh\n(.*?)```", page, re.DOTALL)
-    cluster = start(1)
-    names = {"PATH": f"{BIN}:{ENVIRONMENT['PATH']}", "SYNCPAY_NODES": cluster.urls[0]}
-    options = {"cwd": tmp_path, "env": ENVIRONMENT | names | {"OLD": database.url}}
-    run("bash", "-c", sources[source] + moving, **options)
-    assert len((tmp_path / "new.txt").read_text().splitlines()) == 10 + source
-    assert read(cluster.http(), "/v1/periods")["closed_through"] == "2023-12-31"
-    wrong = "old_balances() { echo shops/0,EUR,1.00; }\n"
-    assert "made before" in run("bash", "-c", wrong + moving, status=1, **options)

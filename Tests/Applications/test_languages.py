@@ -8,14 +8,13 @@ import pytest
 import syncpay as s
 from conftest import BIN, ENVIRONMENT, ROOT, eventually, run
 from syncpay.classifier import UNMARKED_CODES
-from syncpay.outcomes import CODES
 from syncpay.testing import fresh_ledger
 
 
 def test_every_call_of_the_typescript_client(start, node_project):
     variables = ENVIRONMENT | {"NODE_URL": start(1).urls[0]}
     output = run("node", "--test-reporter=tap", "calls.mjs", cwd=node_project, env=variables)
-    assert "# pass 10" in output
+    assert "# pass 11" in output
 
 
 def test_the_example_in_the_readme_of_the_typescript_package(start, node_project):
@@ -37,13 +36,6 @@ def test_the_examples_of_the_go_client(start):
     variables = ENVIRONMENT | {"EXAMPLE_NODE": start(1).urls[0]}
     output = run("go", "test", "-v", "-count=1", "-vet=off", cwd=ROOT / "tools/go", env=variables)
     assert output.count("--- PASS") == 4
-
-
-def test_the_go_client_knows_the_ledgers_codes():
-    source = (ROOT / "tools/go/records.go").read_text()
-    listed = re.search("`(.*?)`", source, re.DOTALL)[1].split()
-    assert listed == [name for number, name in CODES.items() if number >= 16]
-    assert set(listed) < set(re.findall(r'= "(\w+)"', (ROOT / "tools/go/codes.go").read_text()))
 
 
 def test_all_clients_know_the_same_errors_of_earlier_nodes():

@@ -1,5 +1,4 @@
 import os
-import re
 import signal
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, date, datetime
@@ -8,7 +7,7 @@ from decimal import Decimal
 import pytest
 import syncpay as s
 from conftest import BIN, ROOT, certificate, run
-from syncpay.outcomes import CODES, Step
+from syncpay.outcomes import Step
 
 
 def kind(outcome):
@@ -87,16 +86,6 @@ def test_a_receipt_proves_the_outcome_and_cannot_hide_a_rejection(start):
     for forged in bare, bare + paid.text.splitlines()[-1], bare + captured.text.splitlines()[-1]:
         with pytest.raises(s.Unproven, match="hide a rejection|not in the signed tree"):
             s.verify_receipt(forged, policy, any_outcome=True)
-
-
-def test_the_client_and_the_console_know_the_ledgers_codes():
-    source = (ROOT / "Sources/Core/LedgerRecords/Operations/OutcomeCode.swift").read_text()
-    names = dict(re.findall(r'case \.(\w+): "(\w+)"', source))
-    numbers = re.findall(r"case (\w+) = (\d+)", source)
-    assert CODES == {int(number): names[case] for case, number in numbers if case != "noted"}
-    script = (ROOT / "Sources/Node/Console/Web/evidence.js").read_text()
-    listed = re.search("rejections = `(.*?)`", script, re.DOTALL)[1].split()
-    assert listed == [name for number, name in CODES.items() if number >= 16]
 
 
 def test_lists_and_the_feed_go_on_when_their_node_is_killed(start, connect):

@@ -14,6 +14,7 @@ import subprocess
 import pytest
 from conftest import BIN, Cluster, events, eventually, every_type, flip, operate, payment
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+from stores import proxy, refusal
 from test_buckets import SMALL, site  # noqa: F401
 from test_cards import story
 
@@ -180,7 +181,7 @@ def test_a_changed_object_of_a_state_is_found_and_repaired(filled):
     one.bucket[key] = one.bucket[key][::-1]
     assert key in one.verify(status=1)
     assert "whole log was replayed" in restore(one, "--with-state")
-    one.back_up("--with-state", "--check-all")
+    one.back_up("--check-all")
     assert "from the saved state" in restore(one, "--with-state")
     key = one.bucket.names("/state/history")[-1]
     text = one.bucket[key].replace(b"state 1", b"state 2")
@@ -282,3 +283,37 @@ def test_a_follower_saves_the_state_once_a_day(site):  # noqa: F811
         one.cluster.pay(f"later{number}")
         eventually(lambda last=one.sequence(): second.sequence() >= last)  # noqa: B008
     assert len(one.bucket.names("/state/history-")) == 1
+
+
+def test_a_follower_replaces_a_state_that_a_rotation_has_voided(filled):
+    one = filled(place="bucket")
+    follower = one.follow("--with-state")
+    eventually(lambda: "the state of node 1" in follower.said())
+    one.run("syncpay", "members", "rotate-key", 1, *one.nodes)
+    eventually(lambda: follower.said().count("the state of node 1") > 1)
+    assert "from the saved state" in restore(one, "--with-state")
+
+
+@pytest.mark.parametrize("folder", ["snapshots", "ids", "results"])
+def test_a_file_that_is_corrupted_after_it_was_hashed_is_replaced(filled, folder):
+    one = filled()
+    one.cluster.settle()
+    eventually(lambda: one.cluster.ask("/v1/state").is_success)
+    flip(one.cluster.files(folder)[-1 if folder == "snapshots" else 0])
+    command = [f"{BIN}/syncpay", "backup", "backup", "--incremental", "--with-state", *one.nodes]
+    eventually(lambda: subprocess.run(command, cwd=one.home, check=False).returncode == 0)
+    assert "from the saved state" in restore(one, "--with-state")
+
+
+def test_an_outage_of_the_store_causes_no_full_replay(filled, store):
+    one = filled(place="bucket")
+    one.back_up("--with-state")
+
+    def change(request, forward):
+        return refusal(503, "SlowDown") if "/state/ids/" in request.path else forward()
+
+    words = "restore", one.url, "--data=drill", "--number=1", "--policy=policy", "--with-state"
+    with proxy(store, change) as seen:
+        said = one.run("syncpay", *words, status=2, AWS_ENDPOINT_URL=seen.url)
+    assert "replayed" not in said
+    assert "from the saved state" in one.run("syncpay", *words)

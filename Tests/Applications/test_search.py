@@ -19,7 +19,6 @@ from conftest import (
     size,
     swift_program,
 )
-from servers import postgres
 
 TEXTS = ["17", "017", "é", "é", "É", "a b", "a+b", "a&b=c", "%41", "A", '"x" OR *', "'; --"]
 TEXTS += ["=1+2", "😀", "NEAR(a)", "\\", "x" * 100]
@@ -151,12 +150,6 @@ def searches(rng, count, times, accounts):
         return dict([first, *rng.sample(filters, rng.choice([0, 0, 1, 2]))])
 
     return [{}] + [one() for _ in range(count)]
-
-
-@pytest.fixture
-def database():
-    with postgres() as server:
-        yield server
 
 
 @pytest.mark.slow

@@ -1,7 +1,10 @@
 """The skew report covers every operation, and its figures of plain payments cover only those."""
 
+import contextlib
 import itertools
 import json
+import os
+import pty
 import re
 import subprocess
 
@@ -71,3 +74,29 @@ def test_operations_and_plain_payments_have_their_own_figures(start):
         # The slow clock puts each operation of node 2 before all of the other nodes.
         inverted = sum(first != second == "node2" for first, second in pairs)
         assert figures["what_if"]["doses"][-1]["disorder"]["inverted_pairs"] == inverted > 0
+
+
+def test_a_terminal_gets_the_summary_and_a_period_only_its_own_operations(start):
+    cluster = start(1)
+    sent = [cluster.http().post("/v1/payments", json=payment("a", "b")).json() for _ in range(5)]
+    cluster.back_up()
+    times = [one["entries"][0]["time"] for one in sent]
+    words = [f"{BIN}/syncpay-audit", "skew", cluster.directory / "backup"]
+    part = json.loads(run(*words, f"--from={times[1]}", f"--to={times[4]}", "--format=json"))
+    assert part["operations"]["count"] == 3
+    empty = "--from=2001-01-01", "--to=2001-01-02", "--what-if=node1=+1s", "--effects=raw"
+    assert run(*words, *empty, "--format=csv").startswith("node,stamps,offset min (ns),")
+    assert "before the end" in run(*words, f"--from={times[4]}", f"--to={times[1]}", status=64)
+
+    def on_terminal(*more):
+        ours, theirs = pty.openpty()
+        with subprocess.Popen([*words, *more], stdout=theirs), open(ours, "rb", 0) as screen:
+            os.close(theirs)
+            shown = b""
+            with contextlib.suppress(OSError):
+                while chunk := screen.read(4096):
+                    shown += chunk
+        return shown.decode()
+
+    assert len(on_terminal().splitlines()) <= 15 and "drift ppm" not in on_terminal()
+    assert "Synchronization" in on_terminal("--details") and "drift ppm" in run(*words)

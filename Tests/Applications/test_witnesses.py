@@ -5,6 +5,7 @@ import hashlib
 import json
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -297,8 +298,11 @@ def test_only_a_witness_shows_that_all_clocks_are_fast(start, spawn, tmp_path, s
         cluster.start(n, "syncpayd-wrong-clock", f"--clock-offset={seconds * 1000}")
     eventually(lambda: all(map(cluster.is_ready, cluster.urls)))
     cluster.pay("p")
+    (tmp_path / "strict").write_text(strict := requiring(policy, entry))
     with s.Client(cluster.urls) as client:
-        awaited_receipt(client, "p", requiring(policy, entry))
+        (tmp_path / "receipt").write_text(awaited_receipt(client, "p", strict).text)
+    words = f"{BIN}/syncpay-audit", "verify-receipt", "receipt", "--policy=strict"
+    assert ("Warning: the timestamp" in run(*words, cwd=tmp_path)) == (status != 0)
     (tmp_path / "seen").write_text(get(f"http://{address}/checkpoint").text)
     data = [cluster.directory / f"node{n}" for n in range(3)]
     eventually(lambda: any((one / "evidence/witnessed").exists() for one in data))
@@ -348,3 +352,26 @@ def test_only_a_witness_shows_that_all_clocks_are_fast(start, spawn, tmp_path, s
     changed[0] ^= 1
     (tmp_path / "seen").write_text(f"{text} {base64.b64encode(changed).decode()}\n")
     assert clocks(*strict, *given, status=2) == []
+
+
+def test_verify_with_a_required_witness_accepts_later_checkpoints(start, spawn, tmp_path):
+    cluster = start(1)
+    policy = eventually(lambda: (got := cluster.ask("/v1/trust-policy")).is_success and got.text)
+    (tmp_path / "nodes.txt").write_text(policy)
+    witness, entry = own_witness(spawn, tmp_path, free_address())
+    (tmp_path / "strict").write_text(strict := requiring(policy, entry))
+    words = f"{BIN}/syncpay-audit", "verify", cluster.directory / "node0", "--policy=strict"
+    cluster.pay("unseen")
+    eventually(lambda: cluster.ask("/v1/receipts/unseen").is_success)
+    cluster.processes[0].end(signal.SIGTERM)
+    assert "a required witness" in " ".join(run(*words, cwd=tmp_path, status=4).split())
+    restart(cluster, [entry], nodes=[0])
+    cluster.pay("seen")
+    with s.Client(cluster.urls) as client:
+        awaited_receipt(client, "seen", strict)
+    eventually((cluster.directory / "node0/evidence/witnessed").exists)
+    witness.kill()
+    cluster.pay("later")
+    eventually(lambda: cluster.ask("/v1/receipts/later").is_success)
+    cluster.processes[0].end(signal.SIGTERM)
+    assert "not signed yet" in " ".join(run(*words, cwd=tmp_path).split())

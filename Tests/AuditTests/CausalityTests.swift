@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import Foundation
 import HybridTime
-import Ledger
 import SegmentLog
 import Testing
 

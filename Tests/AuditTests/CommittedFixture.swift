@@ -1,8 +1,8 @@
+import LedgerRecords
 import Audit
 import Bytes
 import HostFiles
 import HybridTime
-import Ledger
 import SegmentLog
 
 /// A log that is written batch by batch. As a value it can be continued in several ways.

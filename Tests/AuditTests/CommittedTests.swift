@@ -3,7 +3,6 @@ import Bytes
 import ClockAudit
 import Evidence
 import HostFiles
-import Ledger
 import Reports
 import SegmentLog
 import Testing

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 import LedgerModel
 import Testing
 
@@ -61,12 +61,19 @@ private struct Script {
     return (model, logged)
   }
 
-  mutating func report(_ whatIf: String, expires: Bool = true) throws -> SkewReport {
-    for events in try run(batches.flatMap(\.self), expires: expires).1 {
-      try cluster.append(events)
+  mutating func report(_ whatIf: String, expires: Bool = true, during: Range<Int64>? = nil) throws
+    -> SkewReport
+  {
+    if cluster.batches.isEmpty {
+      for events in try run(batches.flatMap(\.self), expires: expires).1 {
+        try cluster.append(events)
+      }
+      try cluster.write(1, cluster.batches)
     }
-    try cluster.write(1, cluster.batches)
     var options = SkewOptions()
+    options.period = during.map {
+      Self.midnight + $0.lowerBound * 1_000_000..<Self.midnight + $0.upperBound * 1_000_000
+    }
     (options.effectsOf, options.affectedLimit) = (.raw, .max)
     options.whatIf = [try #require(InjectedSkew(whatIf))]
     return try openLog([cluster.data(1)]).skew(options)
@@ -87,6 +94,42 @@ private func pay(_ sender: String, _ receiver: String, _ amount: Int) throws -> 
 }
 
 @Suite struct EffectsTests {
+  @Test func `effects in a period start from the true ledger, and count only its operations`()
+    throws
+  {
+    var script = Script()
+    var wallet = OpenAccount(try pay("ann", "shop", 1).sender)
+    wallet.floor = .amount(0)
+    try script.send("wallet", at: 1000, wallet)
+    for round in 1...3 as ClosedRange<Int64> {
+      let (time, last) = (10_000 * round, round - 1)
+      try script.send("saved\(round)", at: time - 3000, pay("bank", "ann", 30))
+      try script.send(
+        "h\(round)", at: time - 2500, HoldOperation(pay("b", "c", 7), timeoutSeconds: 4))
+      try script.send("up\(round)", at: time, node: 2, pay("bank", "ann", 100))
+      try script.send("buy\(round)", at: time + 100, pay("ann", "shop", 1000))
+      try script.send("small\(round)", at: time + 110, pay("ann", "shop", 20))
+      try script.send("late\(round)", at: time + 600, node: 2, pay("x", "y", 5))
+      try script.send(
+        "r\(round)", at: time + 700, RefundOperation(StepName(draft("late\(round)").id)))
+      try script.send(
+        "old\(round)", at: time + 1000, RefundOperation(StepName(draft("small\(last)").id)))
+      try script.send("saved1", at: time + 2000, pay("bank", "ann", 30))
+    }
+    let whole = try #require(try script.report("node2=+250ms").effects)
+    let report = try script.report("node2=+250ms", during: 19_000..<23_000)
+    let part = try #require(report.effects)
+    #expect(report.paymentCount == 7 && part.comparedCount == 7)
+    let own = whole.operations.affected.filter { $0.id.text.hasSuffix("2") }
+    #expect(!own.isEmpty && "\(part.operations.affected)" == "\(own)")
+    // In the whole report, the lost refund of the first round also changes the balance of x.
+    let payments = whole.affected.filter { $0.id.hasSuffix("2") && $0.id != "late2" }
+    #expect(payments.count == 3 && "\(part.affected)" == "\(payments)")
+    #expect(part.operations.expiryCounts == (1, 1) && part.doses[0].effects.changedCount == 0)
+    #expect(part.doses[0].effects.finalBalanceCount == 0)
+    #expect(try script.report("node1=+1s", during: 0..<40_000).paymentCount == 28)
+  }
+
   @Test func `a currency is defined before its first use in any order`() throws {
     var script = Script()
     let payment = try pay("a", "b", 1)

@@ -1,9 +1,9 @@
+import LedgerRecords
 import BuildInfo
 import Audit
 import Bytes
 import Evidence
 import HostFiles
-import Ledger
 import Reports
 import SegmentLog
 import Testing

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Audit
 import Bytes
 import Glibc

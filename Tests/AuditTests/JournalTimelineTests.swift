@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import Foundation
 import HybridTime
-import Ledger
 import SegmentLog
 import Testing
 
@@ -73,7 +73,7 @@ import Testing
     #expect(account.summary.journalCount == 0 && account.lines.count > 0)
   }
 
-  @Test func `a journal is sorted within the window, and later events are marked late`()
+  @Test func `a journal is sorted within the window, and beyond it while that is possible`()
     throws
   {
     let cluster = try cluster()
@@ -85,8 +85,7 @@ import Testing
     #expect(times == times.sorted() && summary.lateCount == 0 && lines.count == 500)
     let narrow = try shown(cluster.all) { $0.windowNanoseconds = 50_000_000 }
     #expect(narrow.lines.count == 500, "late events are shown too")
-    #expect(narrow.summary.lateCount > 50)
-    #expect(narrow.lines.contains { $0.contains(#""late":{"reason":"behind_w"#) })
+    #expect(narrow.summary.lateCount == 0 && self.times(narrow.lines) == times)
   }
 
   @Test func `idle, empty and longer journals do not stall the merge`()

@@ -1,8 +1,9 @@
+import Ledger
+import LedgerRecords
 import Audit
 import Bytes
 import HostFiles
 import HybridTime
-import Ledger
 import Reports
 import SegmentLog
 import Testing

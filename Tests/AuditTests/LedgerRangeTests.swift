@@ -1,8 +1,8 @@
+import LedgerRecords
 import Bytes
 import Foundation
 import HostFiles
 import HybridTime
-import Ledger
 import SegmentLog
 import Testing
 
@@ -268,11 +268,11 @@ extension [String: Any] {
     #expect(
       lines[0]
         == "time,sequence,amount,currency,balance,other_party,transaction_id,certainty,earliest,"
-        + "latest,latest_by")
+        + "latest,latest_by,value_date,force")
     #expect(
       lines[1]
         == "\(TimeText.exact(at(10))),1,-1.00,USD,-1.00,b,first,certain,\(TimeText.exact(at(9))),"
-        + "\(TimeText.exact(at(11))),stamp")
+        + "\(TimeText.exact(at(11))),stamp,,")
     #expect(lines[2].contains(",2,5.00,USD,,b,back,astride,"))
     let balances = try log.text(.sequence(EventSequence(1)), .csv).split(separator: "\r\n")
     #expect(

@@ -1,9 +1,9 @@
+import LedgerRecords
 import Bytes
 import Evidence
 import Foundation
 import HostFiles
 import HybridTime
-import Ledger
 import SegmentLog
 import Testing
 

@@ -1,8 +1,8 @@
+import LedgerRecords
 import Bytes
 import Foundation
 import HostFiles
 import HybridTime
-import Ledger
 import SegmentLog
 import Testing
 
@@ -66,7 +66,7 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
 @Suite struct OutputsTests {
   /// A log with events of every kind, journals, a wrong clock, one without a time server and an
   /// unsynchronized one.
-  private func cluster() throws -> TestCluster {
+  private func cluster(hasValueDate: Bool = false) throws -> TestCluster {
     let clocks = [
       TestClock(offset: 0, correction: 50_000_000, reference: .external),
       TestClock(offset: 2_000_000_000, correction: -2_000_000_000, reference: .external),
@@ -88,6 +88,14 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
       .access(AccessChange.samples(stamp)[0]),
       .clockReport(ClockReport(stamp: stamp, driftPartsPerBillion: 7, sources: [])),
     ])
+    try cluster.append([.restoreMark(RestoreMark.samples(stamp)[1])])
+    if hasValueDate {
+      var dated = try #require(try cluster.payment(1, at: TestCluster.start, "dated").operation)
+      var forced = try #require(dated.content.asPayment)
+      forced.isForced = true
+      (dated.content, dated.valueDate) = (forced, Day(at: TestCluster.start))
+      try cluster.append([.operation(dated, stamp)])
+    }
     try appendOddClocks(&cluster)
     try cluster.build(batchCount: 30, eventsPerBatch: 12, segmentBatchCount: 1000)
     let progress = cluster.progress(seed: 3)
@@ -167,7 +175,7 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
 
   @Test func `every field of ledger, statement and replay is in the schema, and no other`() throws {
     let page = try Schemas()
-    let cluster = try cluster()
+    let cluster = try cluster(hasValueDate: true)
     let log = try openLog(cluster.all)
     let times =
       [LedgerMoment.end, .sequence(EventSequence(9)), .time(TestCluster.start - 10_000_000_000)]
@@ -205,7 +213,8 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     let cluster = try cluster()
     let log = try openLog(cluster.all)
     let lacking = try check(page, ["skew"]) { try log.skew(options).write(.json, to: $0) }
-    #expect(lacking.filter { !$0.hasPrefix("witness_clocks") } == ["provenance.made_at"])
+    let rare = ["sync_log[].correction_step_ns", "sync_log[].jump_ns", "provenance.made_at"]
+    #expect(Set(lacking.filter { !$0.hasPrefix("witness_clocks") }) == Set(rare))
   }
 
   @Test func `every field of the outputs by line is in the schema, and no other`() throws {

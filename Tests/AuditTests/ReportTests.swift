@@ -1,5 +1,5 @@
+import LedgerRecords
 import Foundation
-import Ledger
 import PlainText
 import Testing
 

@@ -1,9 +1,10 @@
+import Ledger
+import LedgerRecords
 import Audit
 import Backups
 import Bytes
 import HostFiles
 import HybridTime
-import Ledger
 import Reports
 import SegmentLog
 import Testing

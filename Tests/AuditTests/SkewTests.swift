@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import HostFiles
 import HybridTime
-import Ledger
 import PlainText
 import SegmentLog
 import Testing

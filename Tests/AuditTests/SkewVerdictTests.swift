@@ -1,8 +1,9 @@
+import Ledger
+import LedgerRecords
 import Bytes
 import Foundation
 import HostFiles
 import HybridTime
-import Ledger
 import SegmentLog
 import Testing
 
@@ -94,17 +95,18 @@ private let right = [
   @Test func `the verdict says that nothing is wrong, and what was not checked`() throws {
     let report = try report(cluster(right))
     let lines = try text(report).split(separator: "\n")
-    #expect(
-      lines[0]
-        == "Clocks: No clock is shown to be wrong. No stamp's bound is contradicted by what was "
-        + "checked. Not checked against time servers' answers: the journals have "
-        + "none.", "\(lines[0])")
-    #expect(lines[1].hasPrefix("Payments: "), "\(lines[1])")
+    let expected: [Substring] = [
+      "Clocks: No clock is shown to be wrong.",
+      "Clocks: No stamp's bound is contradicted by what was checked.",
+      "Clocks: Not checked against time servers' answers: the journals have none.",
+    ]
+    #expect(lines.starts(with: expected), "\(lines.prefix(3))")
+    #expect(lines[3].hasPrefix("Payments: "), "\(lines[3])")
     let verdict = try json(report)
     #expect(verdict["contradicted"] as? Bool == false && verdict["violation"] as? Bool == false)
     #expect((verdict["clocks"] as? [Any])?.isEmpty == true)
     #expect(verdict["payments_out_of_tolerance"] is NSNull)
-    #expect((verdict["sentences"] as? [String])?.first == String(lines[0]))
+    #expect((verdict["sentences"] as? [String])?.first?.hasPrefix(String(lines[0])) == true)
     let bare = try self.report(cluster(right, journals: false))
     #expect(
       bare.verdict.lines[0].hasSuffix("Not checked against the nodes' journals: none was read."))

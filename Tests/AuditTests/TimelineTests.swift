@@ -1,8 +1,8 @@
+import LedgerRecords
 import Bytes
 import HostFiles
 import HybridTime
 import PlainText
-import Ledger
 import SegmentLog
 import Testing
 
@@ -307,7 +307,7 @@ func `only events that time cannot order share a group`(seed: UInt64) throws {
     var options = TimelineOptions()
     options.format = .json
     let summary = try openLog([cluster.data(1)]).writeTimeline(options, to: transcript.writer)
-    #expect(summary.shownCount == 301 && summary.lateCount == 0 && summary.outOfLogOrderCount == 0)
+    #expect(summary.shownCount == 301 && summary.lateCount == 0 && summary.reorderedCount == 0)
     return summary.heldCountMax
   }
   let (without, with) = (try heldMax(withBeacons: false), try heldMax(withBeacons: true))
@@ -324,4 +324,57 @@ extension TestCluster {
       rules: PaymentRules(), makeID: { fatalError("has an id") })
     return .payment(Payment(draft: draft, stamp: stamp(node, at: time)))
   }
+}
+
+@Test func `a payment that a beacon has overtaken is still shown in order`() throws {
+  var cluster = TestCluster(clocks: (0..<3).map { _ in TestClock(offset: 0, correction: 0) })
+  func pay(_ node: Int, _ milliseconds: Int64) throws {
+    let request = PaymentRequest(
+      amount: [0x31], sender: [0x61], receiver: [0x62],
+      transactionID: Array("p\(milliseconds)".utf8))
+    let draft = try PaymentDraft(validating: request, rules: PaymentRules()) { fatalError("no id") }
+    var writer = ByteWriter()
+    let stamp = cluster.stamp(node, at: TestCluster.start + milliseconds * 1_000_000)
+    ClientOperation(draft).encode(stamp: stamp, into: &writer)
+    let bytes = writer.bytes
+    try cluster.append([LogEvent(Record(firstOf: bytes.span.bytes), in: bytes.span.bytes)])
+  }
+  try pay(1, 100)
+  try pay(1, 300)
+  try cluster.append([.beacon(Beacon(stamp: cluster.stamp(2, at: TestCluster.start + 250_000_000)))]
+  )
+  try pay(2, 200)
+  try cluster.writeAll()
+  let found = try sequences(cluster) { _ in }
+  #expect(found.sequences == [1, 4, 2] && found.summary.lateCount == 0)
+}
+
+@Test func `operations that a step back leaves behind the window are counted as reordered`() throws
+{
+  var cluster = TestCluster(nodeCount: 1, clocks: [TestClock(offset: 0, correction: 0)])
+  for second in [0, 1, 100, 200, 300, 400, 2, 3] as [Int64] {
+    let request = PaymentRequest(
+      amount: [0x31], sender: [0x61], receiver: [0x62], transactionID: Array("p\(second)".utf8))
+    let draft = try PaymentDraft(validating: request, rules: PaymentRules()) { fatalError("no id") }
+    let reading = ClockReading(
+      rawNanoseconds: TestCluster.start + second * 1_000_000_000, correctionNanoseconds: 0,
+      boundNanoseconds: 1000, epoch: 1, status: .synchronized, reference: .external)
+    let stamp = Stamp(reading, of: NodeID(1))
+    try cluster.append([.payment(Payment(draft: draft, stamp: stamp))])
+  }
+  try cluster.writeAll()
+  let summary = try sequences(cluster) { _ in }.summary
+  #expect(summary.lateCount == 2 && summary.reorderedCount == 6)
+  let lines = try openLog(cluster.all).skew(SkewOptions()).summary.joined()
+  #expect(lines.contains("orders 6 of 8") && !lines.contains("That is normal"))
+}
+
+@Test(arguments: 0..<5 as Range<UInt64>)
+func `the timeline and the skew report count the same reordered operations`(seed: UInt64) throws {
+  let clocks = [0, 3_000_000, -9_000_000].map { TestClock(offset: $0, correction: 0) }
+  var cluster = TestCluster(clocks: clocks, seed: seed)
+  try cluster.build(batchCount: 40, eventsPerBatch: 5)
+  try cluster.writeAll()
+  let affected = try openLog(cluster.all).skew(SkewOptions()).correctedAgainstLog.affectedCount
+  #expect(try affected > 0 && sequences(cluster) { _ in }.summary.reorderedCount == affected)
 }

@@ -1,9 +1,9 @@
+import Ledger
 import Audit
 import Bytes
 import Evidence
 import HostFiles
 import HybridTime
-import Ledger
 import SegmentLog
 import Testing
 

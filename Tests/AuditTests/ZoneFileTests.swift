@@ -1,5 +1,5 @@
+import LedgerRecords
 import Books
-import Ledger
 import Testing
 
 @Suite struct ZoneFileTests {

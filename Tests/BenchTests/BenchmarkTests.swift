@@ -1,3 +1,5 @@
+import SyncpayClient
+import TerminalKit
 import ArgumentParser
 import BuildInfo
 import CommandKit

@@ -1,5 +1,5 @@
+import SyncpayClient
 import Bytes
-import CommandKit
 import PlainText
 import NIOCore
 import Testing

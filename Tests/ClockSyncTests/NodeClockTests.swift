@@ -452,3 +452,42 @@ private let node4 = ClockSource.peer(NodeID(4))
     #expect(source.usedCount == 2 && source.spikeCount == 0)
   }
 }
+
+@Suite struct LoneClockTests {
+  private func run(_ bench: inout Bench, seconds: Int) {
+    for _ in 0..<4 * seconds { bench.poll(after: 250 * millisecond) }
+  }
+
+  @Test(arguments: [86_400 * second, 300 * millisecond, -3600 * second])
+  func `a lone node follows its host's clock within a minute`(step: Int64) {
+    var bench = Bench()
+    run(&bench, seconds: 5)
+    bench.rawOffset = step
+    run(&bench, seconds: 20)
+    #expect(abs(bench.reading.correctionNanoseconds + step) < millisecond)
+    run(&bench, seconds: 25)
+    #expect(abs(bench.reading.correctionNanoseconds) < millisecond)
+    #expect(bench.reading.status == .unsynchronized && bench.reading.reference == .local)
+  }
+
+  @Test func `a clock that is wrong for a moment, or set back a little, causes no step`() {
+    var (bench, last) = (Bench(), Int64.min)
+    for (offset, seconds) in [(0, 5), (3600 * second, 10), (0, 60), (-200 * millisecond, 500)] {
+      bench.rawOffset = offset
+      for _ in 0..<seconds {
+        run(&bench, seconds: 1)
+        let corrected = bench.reading.correctedNanoseconds
+        #expect(corrected > last && abs(corrected - base - bench.now) < second)
+        last = corrected
+      }
+    }
+    #expect(abs(bench.reading.correctionNanoseconds) < millisecond)
+  }
+
+  @Test func `a node with peers does not follow its own clock alone`() {
+    var bench = Bench(peers: 2)
+    bench.rawOffset = 3600 * second
+    run(&bench, seconds: 60)
+    #expect(bench.reading.correctionNanoseconds == -3600 * second)
+  }
+}

@@ -1,3 +1,4 @@
+import SyncpayClient
 import CommandKit
 import Testing
 

@@ -11,6 +11,7 @@ private enum GuidePage: String, CaseIterable {
   case cards = "Sources/Manual/Guides/Cards.md"
   case recipes = "Sources/Manual/Guides/Recipes.md"
   case monthEnd = "Sources/Manual/Guides/MonthEnd.md"
+  case migrate = "Sources/Manual/Guides/Migrate.md"
   case security = "Sources/Manual/Guides/Security.md"
   case backups = "Sources/Manual/Guides/Backups.md"
   case api = "Sources/Manual/Reference/API.md"

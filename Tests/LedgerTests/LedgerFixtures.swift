@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import HybridTime
 import Ledger
@@ -144,8 +145,10 @@ func randomEvent(_ generator: inout SeededGenerator) throws -> AnyEvent {
   var when = stamp(Int64.random(in: 0...Int64.max / 2, using: &generator))
   when.reading.correctionNanoseconds = Int64.random(in: -1_000_000...1_000_000, using: &generator)
   when.hybrid.logical = UInt32.random(in: 0...300, using: &generator)
-  switch Int.random(in: 0..<13, using: &generator) {
+  switch Int.random(in: 0..<14, using: &generator) {
   case 0: return .beacon(when)
+  case 13:
+    return .log(.restoreMark(RestoreMark.samples(when)[Int.random(in: 0..<2, using: &generator)]))
   case 9:
     return .journal(
       .clockMeasurement(

@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 import Testing
 
 @Suite struct MoneyTests {

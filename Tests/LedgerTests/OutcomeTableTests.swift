@@ -1,5 +1,5 @@
+import LedgerRecords
 import Foundation
-import Ledger
 import Testing
 
 @Suite struct OutcomeTableTests {

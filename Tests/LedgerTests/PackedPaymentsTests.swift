@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 import Testing
 
 /// What a node checks in the packed form of a request.

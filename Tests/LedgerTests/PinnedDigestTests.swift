@@ -1,3 +1,4 @@
+import LedgerRecords
 import BuildInfo
 import Bytes
 import Evidence

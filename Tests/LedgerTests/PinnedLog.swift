@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 
 /// A random log whose bytes depend on its seed alone. It writes operations byte by byte, as the
 /// format page describes them, so that no change of the product's encoders changes it.

@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import Evidence
 import HybridTime
-import Ledger
 import Raft
 import Replica
 import SegmentLog

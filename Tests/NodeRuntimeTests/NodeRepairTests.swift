@@ -1,7 +1,7 @@
 // swift-format-ignore-file: NeverForceUnwrap, NeverUseForceTry
+import LedgerRecords
 import Bytes
 import HostFiles
-import Ledger
 import Raft
 import Replica
 import SegmentLog

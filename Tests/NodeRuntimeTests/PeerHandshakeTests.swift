@@ -88,7 +88,7 @@ private struct Pair {
   }
 
   @Test(
-    arguments: [(11...11, 11), (5...12, 12), (11...13, 13), (12...40, 14)]
+    arguments: [(11...11, 11), (5...12, 12), (11...13, 13), (12...14, 14), (12...40, 15)]
       as [(ClosedRange<UInt16>, UInt16)])
   func `a connection has the highest version of both sides`(
     theirs: ClosedRange<UInt16>, agreed: UInt16

@@ -1,7 +1,7 @@
 // swift-format-ignore-file: NeverForceUnwrap, NeverUseForceTry
+import Ledger
 import Bytes
 import HostFiles
-import Ledger
 import NodeRuntime
 import Raft
 import Replica

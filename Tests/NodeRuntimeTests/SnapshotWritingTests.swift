@@ -3,7 +3,6 @@ import Bytes
 import Evidence
 import Glibc
 import HostFiles
-import Ledger
 @testable import NodeRuntime
 import Raft
 import Replica

@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import Certificates
 import HybridTime
-import Ledger
 import Synchronization
 import Telemetry
 import Testing

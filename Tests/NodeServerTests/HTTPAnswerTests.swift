@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import Evidence
 import HybridTime
@@ -162,7 +163,7 @@ private let membersText =
     }
     let doubtful = await answer(
       "POST", "/payment", ScriptedNode(result: .refused(.inDoubt)), body: Self.payment)
-    #expect(text(doubtful).contains("GET /transactions/t1"))
+    #expect(text(doubtful).contains("GET /v1/operations/t1"))
   }
 
   @Test func `an error has the earlier system's string, a code and a field`() {

@@ -1,8 +1,8 @@
+import LedgerRecords
 import Bytes
 import Evidence
 import Glibc
 import HybridTime
-import Ledger
 import Logging
 import NIOPosix
 import Replica

@@ -1,7 +1,8 @@
+import LedgerRecords
+import Ledger
 import Bytes
 import Evidence
 import Foundation
-import Ledger
 import Replica
 import SegmentLog
 import Testing

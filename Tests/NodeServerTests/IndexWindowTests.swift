@@ -1,10 +1,10 @@
+import LedgerRecords
 import Books
 import Bytes
 import HybridTime
-import Ledger
 import Testing
 
-@testable import NodeAPI
+@testable import SQLiteIndex
 
 @Suite struct IndexWindowTests {
   @Test(arguments: [[], ["tier"], ["other"]])
@@ -22,7 +22,7 @@ import Testing
         let record = try ClientRecord(Record(firstOf: bytes.span.bytes), in: bytes.span.bytes)
         let operation = try #require(record).operation(in: bytes.span.bytes)
         var expected: Set<UInt64> = []
-        SearchedOperation(operation, isApplied: true, steps: []).forEachTerm(Originals()) {
+        DecidedOperation(operation, outcome: .applied).forEachTerm(Originals()) {
           if terms.has($0) { expected.insert($0.hash) }
         }
         var window = IndexWindow(after: .zero, terms: terms)

@@ -1,6 +1,6 @@
-import CommandKit
+import SyncpayClient
+import LedgerRecords
 import Foundation
-import Ledger
 import Testing
 
 @testable import NodeAPI

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import HybridTime
 import Ledger
@@ -27,8 +28,9 @@ extension ScriptedNode {
   func batches(after: EventSequence, through end: AppliedEnd, byteCount: Int) -> [Batch] { [] }
 
   func readFiles<Value: Sendable>(
-    isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
+    for purpose: ReadPurpose, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
   ) async throws(ReadProblem) -> Value {
+    noteRead(purpose)
     var reader = OperationReader { sequence in
       guard let logged else { return nil }
       let stamp = Self.record(logged).stamp

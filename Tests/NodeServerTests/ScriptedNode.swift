@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import Evidence
 import HybridTime
@@ -34,6 +35,8 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
   var logged: PaymentDraft?
   var known: TransactionLookup? = .unknown
   var isPending = false
+  /// Gets the purpose of each read of files.
+  var noteRead: @Sendable (ReadPurpose) -> Void = { _ in }
   var unavailability: Unavailability?
   var isPassed = true
   var confirmation: ReadProblem?

@@ -1,10 +1,9 @@
 import Books
 import Bytes
 import FoundationEssentials
-import Ledger
 import Testing
 
-@testable import NodeAPI
+@testable import SQLiteIndex
 
 @Suite final class SearchStoreTests {
   private let directory = FileManager.default.temporaryDirectory.path + "/store-\(UUID())"
@@ -28,6 +27,7 @@ import Testing
     }
     try store.add(rows)
     try store.commit()
+    try store.close()
   }
 
   private func found(
@@ -62,6 +62,26 @@ import Testing
     }
     #expect(store.byteCount < 4 << 20)
     #expect(try StoreSnapshot(path).state.sequence == EventSequence(3100))
+  }
+
+  @Test func `a reader that outlives the writer leaves a store that opens`() throws {
+    try fill([1], modulus: 1)
+    var store: StoreWriter? = try StoreWriter(path, terms: terms)
+    var reader: StoreSnapshot? = try StoreSnapshot(path)
+    store?.state.sequence = EventSequence(7)
+    try store?.commit()
+    try store.take()?.close()
+    #expect(FileManager.default.fileExists(atPath: path + "-checkpoint"))
+    #expect(reader.take()?.state.sequence == .zero)
+    #expect(try StoreWriter(path, terms: terms).state.sequence == EventSequence(7))
+  }
+
+  @Test func `an empty log is damage only if its pages were not all copied`() throws {
+    try fill([1], modulus: 1)
+    try Data("9 1f".utf8).write(to: URL(filePath: path + "-checkpoint"))
+    _ = try StoreWriter(path, terms: terms)
+    try Data("99".utf8).write(to: URL(filePath: path + "-checkpoint"))
+    #expect(throws: StoreDamage.self) { try StoreWriter(path, terms: terms) }
   }
 
   @Test(arguments: [1, 2, 100])

@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import Foundation
 import PlainText
-import Ledger
 import Raft
 import Replica
 import Testing

@@ -96,7 +96,7 @@ final class SilentPeer: PeerTransportDelegate, Sendable {
     of peer: NodeID, _ identity: PeerIdentity, by steps: [SuccessionStep]
   ) -> PeerAdmission { .admitted }
   func succession(after sequence: EventSequence) -> [SuccessionStep] { [] }
-  func isOldCopy(newerStart: UInt64) {}
+  func isOldCopy(newerStart: UInt64, announced: PeerHistory?) {}
   func peerConnected(_ peer: NodeID, _ identity: PeerIdentity) {
     state.withLock { $0.connectionCount += 1 }
   }

@@ -49,6 +49,24 @@ import Testing
     return StorageWorker(store: store, hardState: hardState)
   }
 
+  @Test(arguments: [false, true])
+  func `the commit index is stored before a segment is sealed`(inParts: Bool) throws {
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let batches = try batches()
+    let seal = try #require(try seal(batches))
+    do {
+      var worker = try worker()
+      _ = try worker.perform(
+        [.command(.append(batches))] + (inParts ? [] : [.command(.seal(seal))]))
+      if inParts { try worker.footer(of: seal)?.write() }
+    }
+    let stored = try HardStateFile(
+      PosixFileSystem(), directory: directory, clusterID: ClusterID(name: "test"),
+      logIsEmpty: false
+    ).state
+    #expect(stored.knownDurable == LogIndex(2))
+  }
+
   @Test func `later batches become durable while a segment waits for its index`() async throws {
     defer { try? FileManager.default.removeItem(atPath: directory) }
     let batches = try batches()

@@ -1,9 +1,10 @@
+import Ledger
+import LedgerRecords
 import Audit
 import Bytes
 import Foundation
 import HostFiles
 import HybridTime
-import Ledger
 import SegmentLog
 import Testing
 

@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 import PaymentFiles
 import Testing
 

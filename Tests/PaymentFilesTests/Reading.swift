@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 import PaymentFiles
 
 let header = "transaction_id,sender,receiver,amount,currency,reference\n"

@@ -1,5 +1,4 @@
 import HostFiles
-import Ledger
 import PaymentFiles
 import SegmentLog
 import Testing

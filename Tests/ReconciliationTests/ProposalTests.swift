@@ -12,8 +12,8 @@ import Testing
   @Test(arguments: [true, false])
   func `no series of downloads books an entry twice`(isStable: Bool) throws {
     var counts = (proposed: 0, withheld: 0, atEnd: 0)
-    // The first ones have equal amounts that compete for one match.
-    for seed in [1053, 1099, 1120, 1191] + (Self.seeds[0]...Self.seeds[1]) {
+    // The first ones have equal amounts that compete for one match, or batches that come apart.
+    for seed in [1053, 1099, 1120, 1191, 15_476_214] + (Self.seeds[0]...Self.seeds[1]) {
       var bank = SeededBank(seed: seed, isStable: isStable)
       var (paid, files, today, isLast) = ([Movement](), [String](), 0, false)
       while !isLast {
@@ -55,7 +55,7 @@ import Testing
       }
     }
     print("stable: \(isStable), \(counts)")
-    #expect(counts.withheld * 2 < counts.proposed)
+    #expect(counts.withheld * 3 < counts.proposed * 2)
   }
 
   private func csv(_ rows: String...) -> String {

@@ -36,15 +36,20 @@ struct Scene {
   /// `opening`: the ledger's balance before all of its entries, with the bank's sign.
   init(
     _ files: String..., ledger: [Movement], opening: Int = 0, closed: Int? = nil,
-    decided: String = ""
+    decided: String = "", signs: BankFileOptions.Signs? = .amount
   ) throws {
-    try self.init(files: files, ledger: ledger, opening: opening, closed: closed, decided: decided)
+    try self.init(
+      files: files, ledger: ledger, opening: opening, closed: closed, decided: decided, signs: signs
+    )
   }
 
   init(
-    files: [String], ledger: [Movement], opening: Int = 0, closed: Int? = nil, decided: String = ""
+    files: [String], ledger: [Movement], opening: Int = 0, closed: Int? = nil, decided: String = "",
+    signs: BankFileOptions.Signs? = .amount
   ) throws {
-    var read = StatementFiles(BankFileOptions())
+    var options = BankFileOptions()
+    options.signs = signs
+    var read = StatementFiles(options)
     for (place, file) in files.enumerated() {
       try read.read(FileInput(Array(file.utf8)), named: "f\(place)")
     }

@@ -1,7 +1,7 @@
 // swift-format-ignore-file: NeverForceUnwrap, NeverUseForceTry
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 import SegmentLog
 import Testing
 
@@ -54,5 +54,28 @@ import Testing
     let found = events(cluster, at: leader)
     #expect(found.contains { if case .payment = $0 { true } else { false } })
     #expect(!found.contains { if case .beacon = $0 { true } else { false } })
+  }
+
+  @Test(arguments: 1...5 as ClosedRange<UInt64>)
+  func `a request that waits in a queue is not overtaken by a beacon`(seed: UInt64) throws {
+    let cluster = SimulatedReplicas(count: 3, seed: seed)
+    let leader = try #require(cluster.runUntilLed())
+    var random = SeededGenerator(seed: seed)
+    for number in 1...30 as ClosedRange<UInt64> {
+      let node = cluster.ids.randomElement(using: &random)!
+      let request = Submission(
+        token: 1000 + number, records: draft(number).unstamped, reading: cluster.reading(node))
+      cluster.run(ticks: Int.random(in: 1...5, using: &random))
+      cluster.feed(.beacon, to: node)
+      cluster.run(ticks: Int.random(in: 0...5, using: &random))
+      cluster.feed(.submit([request]), to: node)
+      cluster.run(ticks: 10)
+    }
+    #expect(cluster.applied(leader) == 30)
+    for node in cluster.ids {
+      let times = events(cluster, at: leader).map(\.stamp).filter { $0.node == node }
+        .map(\.correctedNanoseconds)
+      #expect(times == times.sorted())
+    }
   }
 }

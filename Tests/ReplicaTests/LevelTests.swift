@@ -1,7 +1,7 @@
 // swift-format-ignore-file: NeverForceUnwrap, NeverUseForceTry
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 import Testing

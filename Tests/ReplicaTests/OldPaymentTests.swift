@@ -1,4 +1,5 @@
 // swift-format-ignore-file: NeverForceUnwrap, NeverUseForceTry
+import LedgerRecords
 import Bytes
 import HostFiles
 import Ledger

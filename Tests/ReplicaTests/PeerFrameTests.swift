@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 import Testing
@@ -62,6 +62,7 @@ import Testing
         SignedCheckpoint(
           note: "syncpay/log\n7\nAAAA\n\n\u{2014} syncpay/log AAAA\n")),
       .refused(.notAMember),
+      .history(PeerHistory()),
       .resultsRequest(ResultsPart(of: EventSequence(3)...EventSequence(9), number: 1)),
       .results(ResultsPart(of: EventSequence(3)...EventSequence(9), number: 1), [1, 2]),
       .signedByRecipient(SignedCheckpoint(note: "a\n")), .succession(Array("steps\n".utf8)),

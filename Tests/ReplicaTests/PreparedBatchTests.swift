@@ -1,6 +1,5 @@
 import Bytes
 import Evidence
-import Ledger
 import Raft
 import SegmentLog
 import Testing

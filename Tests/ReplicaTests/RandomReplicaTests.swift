@@ -1,7 +1,8 @@
 // swift-format-ignore-file: NeverForceUnwrap, NeverUseForceTry
+import LedgerRecords
+import Ledger
 import Bytes
 import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 import Testing

@@ -1,8 +1,9 @@
 // swift-format-ignore-file: NeverForceUnwrap, NeverUseForceTry
+import LedgerRecords
+import Ledger
 import Bytes
 import Evidence
 import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 import Testing
@@ -233,6 +234,8 @@ import Testing
     cluster.feed(.diskRoom(isShort: true), to: leader)
     let refused = cluster.submit(draft(2), at: leader)
     let again = cluster.submit(draft(1), at: leader)
+    #expect(cluster.settled[again] == nil)
+    cluster.run(ticks: 60)
     guard case .refused(.unavailable(.diskShort)) = cluster.settled[refused],
       case .duplicate = cluster.settled[again]
     else {

@@ -1,7 +1,8 @@
 // swift-format-ignore-file: NeverForceUnwrap, NeverUseForceTry
+import Ledger
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 import Testing
@@ -271,6 +272,26 @@ import Testing
     guard case .refused(.inDoubt) = cluster.settled[token] else {
       Issue.record("\(String(describing: cluster.settled[token]))")
       return
+    }
+  }
+
+  @Test(arguments: [true, false])
+  func `a node that is cut off neither confirms a retry nor refuses it`(isLeader: Bool) throws {
+    let cluster = SimulatedReplicas(count: 3, seed: 7)
+    let leader = try #require(cluster.runUntilLed())
+    let node = try #require(cluster.ids.first { ($0 == leader) == isLeader })
+    _ = cluster.submit(draft(1), at: node)
+    cluster.run(ticks: 20)
+    #expect(cluster.applied(node) == 1)
+    cluster.isolate(node)
+    cluster.run(ticks: 100)
+    let retries = [draft(1), draft(1, cents: 7)].map { cluster.submit($0, at: node) }
+    cluster.run(ticks: 400)
+    for retry in retries {
+      guard case .refused(.unconfirmed)? = cluster.settled[retry] else {
+        Issue.record("\(String(describing: cluster.settled[retry]))")
+        continue
+      }
     }
   }
 }

@@ -78,6 +78,14 @@ import Testing
     #expect(total.memberChangeCount > 0 && total.newNodeCount > 0 && total.storesRefused > 0)
   }
 
+  @Test func `after a majority is restored, the other nodes catch up or know they are outdated`() {
+    let total = worlds(1...8) { options in
+      options.calm()
+      (options.nodeCount, options.restoresMajority) = (3, true)
+    }
+    #expect(total.restoreCount == 8 && (1..<8).contains(total.outdatedCount))
+  }
+
   @Test func `nodes are upgraded and taken back, while clients need the new level`() {
     let total = worlds(1...6) { options in
       options.calm()

@@ -1,5 +1,5 @@
+import SyncpayClient
 import ClockSync
-import CommandKit
 import Testing
 
 @testable import syncpay

@@ -1,9 +1,11 @@
+import TerminalKit
+import SyncpayClient
+import LedgerRecords
 import ArgumentParser
 import ClusterKit
 import CommandKit
 import FoundationEssentials
 import Glibc
-import Ledger
 import Testing
 
 @testable import syncpay

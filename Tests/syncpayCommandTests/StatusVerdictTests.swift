@@ -1,5 +1,5 @@
+import TerminalKit
 import ClusterKit
-import CommandKit
 import Testing
 
 @testable import SyncpayClient

@@ -1,6 +1,6 @@
+import TerminalKit
+import LedgerRecords
 import ClusterKit
-import CommandKit
-import Ledger
 import PlainText
 import Testing
 

@@ -27,7 +27,8 @@ for canary in vote-not-persisted commit-of-earlier-term fsync-skipped deduplicat
   old-ids-forgotten wrong-file-searched ceiling-unchecked group-applied-in-part expired-early refunded-again \
   dated-into-closed-day \
   damage-taken-for-absence lost-disk-admitted presence-counts-alone bound-too-small answered-before-commit \
-  down-member-counted level-not-awaited second-ledger; do
+  down-member-counted level-not-awaited second-ledger \
+  equal-index-trusted retry-confirmed-alone restore-mark-ignored; do
   say "Checking that the deliberate bug '$canary' is found."
   status=0
   log=$(simulate --seeds 1..200 --failures 1 --canary "$canary" 2>&1) || status=$?

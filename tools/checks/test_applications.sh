@@ -9,7 +9,7 @@ set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
-require applications languages wheels store
+require applications languages wheels store segments
 use_programs quick syncpayd syncpay syncpay-audit syncpayd-wrong-clock
 environment=$PWD/.build/applications
 # Most tests wait for nodes, so the whole suite runs several files at a time.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
-	"strings"
 )
 
 // Step is what an applied operation did to two accounts.
@@ -15,16 +14,6 @@ type Step struct {
 	Amount   Amount
 	Currency string
 }
-
-// rejections has the codes from number 16 on.
-var rejections = strings.Fields(`transaction_id_reused balance_overflow same_account
-	currency_exponent_mismatch accounts_full insufficient_funds unknown_account account_frozen
-	account_closed above_ceiling account_exists version_differs balance_not_zero currency_exists
-	hold_unknown hold_captured hold_voided hold_expired amount_too_precise above_hold payment_unknown
-	above_refundable holds_full holds_open check_failed currencies_full period_closed period_not_over
-	zone_differs period_changed below_captured`)
-
-var stepTypes = []string{"payment", "hold", "capture", "void", "expiry", "refund", "adjust_hold"}
 
 // cursor reads fields one after the other. After the end it gives zeros.
 type cursor struct {
@@ -75,7 +64,7 @@ func (c *cursor) signed(count uint64) *big.Int {
 func (c *cursor) request() (id string, plain *Step) {
 	head := c.take(6)
 	kind, flags, clock := head[3], head[4], head[5]
-	if kind != 1 && kind != 4 && kind != 23 && kind != 24 && (kind < 12 || kind > 19) {
+	if recordKinds[kind] == "" {
 		return "", nil
 	}
 	c.varint()
@@ -102,23 +91,17 @@ func (c *cursor) request() (id string, plain *Step) {
 
 // statement reads the code of an outcome, and its steps (OutcomeTree.md).
 func (c *cursor) statement() (code string, steps []Step) {
-	switch number := int(c.take(4)[0]); {
-	case number == 1:
-		code = "applied"
-	case number == 2:
-		code = "duplicate"
-	case number >= 16 && number-16 < len(rejections):
-		code = rejections[number-16]
-	default:
+	number := c.take(4)[0]
+	if code = outcomeCodes[number]; code == "" {
 		code = fmt.Sprint("code ", number)
 	}
 	for len(c.rest) > 0 {
 		first := c.take(2)[0]
-		if int(first&127) >= len(stepTypes) {
+		if int(first&127) >= len(postingTypes) {
 			c.isShort = true
 			break
 		}
-		step, size := Step{Type: stepTypes[first&127]}, uint64(8)<<(first>>7)
+		step, size := Step{Type: postingTypes[first&127]}, uint64(8)<<(first>>7)
 		units, held, decimals := c.signed(size), c.signed(size), c.take(1)[0]
 		if first >= 128 {
 			step.Currency = string(c.take(c.number(1)))

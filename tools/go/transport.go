@@ -18,6 +18,9 @@ import (
 
 // reply is what became of one try.
 type reply struct {
+	// refusesPosition: the node may be older than 1.3.0, and unable to check a position.
+	refusesPosition bool
+
 	// body is nil unless a node has answered with a success.
 	body []byte
 	// problem is what a node has said instead.
@@ -114,6 +117,7 @@ func replyOf(answer *http.Response, content []byte) reply {
 	return reply{
 		problem: problem, cause: problem.sentence(), retryAfter: time.Duration(seconds) * time.Second,
 		mayHaveRecorded: !problem.isOfNode(body.Source) || problem.leavesDoubt(),
+		refusesPosition: body.Source != "syncpay" && problem.Code == "parameter_invalid" && problem.Field == "after",
 	}
 }
 
@@ -123,6 +127,5 @@ func (r *reply) isLasting() bool {
 	if r.problem == nil || r.mayHaveRecorded && r.problem.Status != http.StatusRequestEntityTooLarge {
 		return false
 	}
-	// A node before 1.3.0 cannot check a position; another one may.
-	return !r.problem.isTransient() && r.problem.Message != "after must be a whole number"
+	return !r.problem.isTransient() && !r.refusesPosition
 }

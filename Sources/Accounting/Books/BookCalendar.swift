@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 import HybridTime
 package import PlainText
@@ -50,11 +51,12 @@ package struct BookCalendar: Hashable, Sendable {
     count == 0 ? .first : closings[count - 1].through + 1
   }
 
-  /// The date of an event without a value date. `time`: its corrected time.
+  /// The day of an event in the books. `time`: its corrected time.
   ///
-  /// The first later closing whose offsets put it into one of its days decides, for good. No later
-  /// closing or zone moves an event into a closed day.
-  package func day(of sequence: EventSequence, time: Int64) -> Day {
+  /// A value date decides. Otherwise the first later closing whose offsets put the event into one
+  /// of its days decides, for good. No later closing or zone moves an event into a closed day.
+  package func day(of sequence: EventSequence, time: Int64, valueDate: Day?) -> Day {
+    if let valueDate { return valueDate }
     for place in partition(closings.count, { closings[$0].sequence < sequence })..<closings.count {
       let day = closings[place].zone.day(at: time)
       if day <= closings[place].through { return max(day, firstOpen(after: place)) }
@@ -103,4 +105,10 @@ extension BookCalendar.Closing: JSONObject {
       "time": TimeText.text(nanoseconds: time, decimals: 6),
     ]
   }
+}
+
+/// The times that belong to some days in any zone of the world, nanoseconds since 1970.
+package func usualTimes(of days: Range<Day>) -> Range<Int64> {
+  let hour = Day.nanoseconds / 24
+  return days.lowerBound.start - 14 * hour..<days.upperBound.start + 12 * hour
 }

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 
 /// Writes entries as a journal of hledger.
 package struct PlainJournal {
@@ -44,7 +44,8 @@ package struct PlainJournal {
         "    \(String(decoding: name, as: UTF8.self))  \(key.money(sign * side.change)) \(code)"
         + (asserts ? " = \(key.money(sign * side.sums.balance)) \(code)\n" : "\n")
     }
-    let note = entry.reference.isEmpty ? "" : " | " + Self.escaped(entry.reference, keeping: " /")
+    let note =
+      entry.reference == nil ? "" : " | " + Self.escaped(entry.text(.reference), keeping: " /")
     let tags = entry.metadata.map { key, value in
       (Self.ownTags.contains(key) ? ", metadata-" : ", ")
         + "\(Self.escaped(key, keeping: "")):\(Self.escaped(value, keeping: " /"))"
@@ -52,7 +53,7 @@ package struct PlainJournal {
     let date =
       (entry.date ?? entry.valueDate)?.description
       ?? String(TimeText.text(nanoseconds: time).prefix(10))
-    return "\n\(date) (\(entry.sequence)) "
+    return "\n\(date) (\(entry.sequence.rawValue)) "
       + "\(Self.escaped(entry.id, keeping: "/"))\(note)  ; step:\(entry.type)"
       + (entry.isForced ? ", force:true" : "") + tags.joined() + "\n" + postings.joined()
   }

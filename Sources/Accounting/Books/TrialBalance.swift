@@ -1,6 +1,6 @@
+package import LedgerRecords
 package import Bytes
 package import PlainText
-package import Ledger
 
 /// What an account had before a period, and what it received and sent in it. Minor units.
 package struct PeriodSums: Hashable, Sendable {
@@ -109,12 +109,12 @@ extension TrialBalance.Row: JSONRepresentable {
   /// Reads that object. `cell` returns a member's text.
   package init?(_ cell: (String) -> String?) {
     let decimals = cell("sent")?.drop { $0 != "." }.dropFirst().count ?? 0
-    let units = ["opening", "received", "sent"].compactMap { BookSums.units(cell($0)) }
+    let units = ["opening", "received", "sent"].compactMap { AccountSums.units(cell($0)) }
     guard units.count == 3,
       let currency = Currency(code: (cell("currency") ?? "").utf8, exponent: decimals)
     else { return nil }
     key = AccountKey(name: Array((cell("name") ?? "").utf8), currency: currency)
-    closingDebit = BookSums.units(cell("closing_debit"))
+    closingDebit = AccountSums.units(cell("closing_debit"))
     (sums.opening, sums.received, sums.sent) = (units[0], units[1], units[2])
   }
 }

@@ -1,11 +1,21 @@
+package import LedgerRecords
 import Bytes
 import HybridTime
-package import Ledger
 
 /// Reads a time zone from its file in the system's table (TZif, RFC 8536).
 package enum ZoneFile {
   /// Rules are followed up to this year. Later days keep the last offset.
   private static let lastYear = 2100
+
+  /// The zone with a name in a host's table; nil if it has none. `directory`: the value of `TZDIR`.
+  package static func zone(named name: String, directory: String?, read: (String) -> [UInt8]?)
+    -> BookZone?
+  {
+    guard name != BookZone.utc.name else { return .utc }
+    // The other files of that directory differ from host to host, or are no zones of IANA.
+    guard BookZone.isName(name), name.first?.isUppercase == true else { return nil }
+    return read((directory ?? "/usr/share/zoneinfo") + "/" + name).flatMap { zone(named: name, $0) }
+  }
 
   /// The zone with its offsets from 1970 on; nil if the bytes are no such file, or one with leap
   /// seconds.

@@ -9,6 +9,10 @@ struct CellReader {
   /// The first date that shows whether the file writes the day or the month first.
   private var firstDate: (order: DateOrder, line: Int, text: [UInt8])?
 
+  /// The last date with its time and without, and the days that they mean.
+  private var lastDate: (text: [UInt8], day: [UInt8]) = ([], [])
+  private var lastWritten: (text: [UInt8], day: Day)?
+
   init(_ options: ReadingOptions) { self.options = options }
 
   var mark: DecimalMark? { options.decimalMark ?? evidence?.mark }
@@ -44,10 +48,11 @@ struct CellReader {
       {
         row.currency = currency(row.currency)
       }
-      if let date = row.date {
-        let day = date.isBlank ? "" : try WrittenDate.day(date.trimmed, today: options.today)
-        try requireOneOrder(date.trimmed, line: line)
+      if let day = row.transfer?.day, options.datesTransfers {
         row.date = Cell(bytes: Array(day.utf8))
+      }
+      if let date = row.date {
+        row.date = Cell(bytes: date.isBlank ? [] : try day(date.trimmed, of: &row))
       }
       if let symbol = row.symbol, !row.isSymbolMereWord || row.currency == nil {
         try AmountUnit.require(symbol, of: row.code)
@@ -61,6 +66,34 @@ struct CellReader {
       throw fault
     }
     return ReadPayment(row: row, currencies: options.currencies)
+  }
+
+  /// The day of a row, as 2026-01-02.
+  private mutating func day(_ text: [UInt8], of row: inout FileRow) throws(FileFault) -> [UInt8] {
+    // Most files are sorted by date.
+    if text == lastDate.text { return lastDate.day }
+    let date: [UInt8] = WrittenDate.withoutTime(text)
+    if date != lastWritten?.text {
+      lastWritten = (date, try WrittenDate.day(text, today: options.today))
+      try requireOneOrder(text, line: row.line)
+    }
+    var day: Day = lastWritten?.day ?? .first
+    switch WrittenTime(text.dropFirst(date.count)) {
+    case .local: break
+    case .endOfDay: if options.isHistory { day = day + 1 }
+    case _ where !options.isHistory: row.ignoredOffset = text
+    case .unknown:
+      throw FileFault("the zone in \(text.shown) is not clear. Write its offset, like +01:00.")
+    case .utc(let second):
+      guard let zone = options.zone else {
+        throw FileFault(
+          "\(text.shown) cannot be converted, because this host has no table of the zone of the"
+            + " books. Install tzdata.")
+      }
+      day = zone.day(at: day.start + Int64(second) * 1_000_000_000)
+    }
+    lastDate = (text, Array(day.description.utf8))
+    return lastDate.day
   }
 
   private mutating func requireOneOrder(_ text: [UInt8], line: Int) throws(FileFault) {

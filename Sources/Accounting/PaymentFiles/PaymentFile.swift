@@ -62,8 +62,10 @@ package struct PaymentFile {
     let signs = try text.firstSigns(2).text.utf8
     let isJSON = ["{", "[{", "[]"].contains { signs.starts(with: $0.utf8) }
     if signs.first == UInt8(ascii: "<") {
-      guard cells.options.dateColumn == nil else {
-        throw FileFault("a pain.001 has no column of value dates: leave out that --column.")
+      guard cells.options.dateColumn == nil || cells.options.datesTransfers else {
+        throw FileFault(
+          "a pain.001 has no column of value dates: leave out that --column."
+            + (cells.options.isHistory ? " Only value_date=ReqdExctnDt is possible." : ""))
       }
       rows = try CreditTransferRows(text, cells.options, isPipe: input.isPipe)
     } else {
@@ -85,7 +87,7 @@ package struct PaymentFile {
   package var isCreditTransfer: Bool { rows is CreditTransferRows }
 
   /// Whether its value dates are read.
-  package var hasDates: Bool { cells.options.dateColumn != nil }
+  package var hasDates: Bool { cells.options.dateColumn != nil || cells.options.isHistory }
 
   /// Whether the file has JSON, not CSV.
   package var isJSON: Bool { rows?.isJSON ?? false }
@@ -130,9 +132,18 @@ package struct PaymentFile {
   private mutating func payment(_ row: consuming FileRow) throws(FileFault) -> ReadPayment {
     var payment = try cells.payment(row)
     if input.isPipe { try surveyor.take(payment) }
-    guard let prefix = cells.options.idPrefix, payment.row.id == nil else { return payment }
-    // The number of its line, unless that has several payments.
-    lastIDNumber = max(lastIDNumber + 1, payment.line)
+    guard let prefix = cells.options.idPrefix, payment.row.id == nil else {
+      if cells.options.isHistory { lastIDNumber += 1 }
+      return payment
+    }
+    // The number of its line, unless that has several payments. No copy keeps the ids of a history,
+    // so they go by its rows, which a title or an empty line does not move.
+    guard !cells.options.isHistory || surveyor.survey.greatestIDNumber == 0 else {
+      throw FileFault(
+        "the file has ids like \(prefix)-2 of its own, which --ids \(prefix) would give too. Give"
+          + " those rows ids that begin otherwise.")
+    }
+    lastIDNumber = max(lastIDNumber + 1, cells.options.isHistory ? 0 : payment.line)
     let number = lastIDNumber + surveyor.survey.greatestIDNumber
     payment.idNumber = number
     payment.row.id = Cell(bytes: Array("\(prefix)-\(number)".utf8))

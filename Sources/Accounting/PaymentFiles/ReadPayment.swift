@@ -9,6 +9,9 @@ package struct ReadPayment: Sendable {
   /// Those of ``ReadingOptions``.
   var currencies = CurrencyList()
 
+  /// Whether its ``operation(hasMetadata:)`` ignores the limits of its accounts.
+  package var isForced: Bool = false
+
   /// The line on which it begins, from 1.
   package var line: Int { row.line }
 
@@ -46,15 +49,20 @@ package struct ReadPayment: Sendable {
   /// The request, a JSON object in one line.
   package var body: [UInt8] { request { _ in } }
 
-  /// The same for `POST /v1/operations`. `hasMetadata`: with that of its ``transfer``.
+  /// The same for `POST /v1/operations`. `hasMetadata`: with its own, or that of its ``transfer``.
   package func operation(hasMetadata: Bool) -> [UInt8] {
     request { json in
       json.member("type", "payment")
-      guard hasMetadata, let transfer else { return }
+      if isForced { json.member("force", true) }
+      guard hasMetadata, transfer != nil || !row.metadata.isEmpty else { return }
       json.key("metadata")
       json.beginObject()
-      for (key, value) in transfer.metadata {
+      for (key, value) in transfer?.metadata ?? [] {
         json.key(key)
+        json.string(utf8: value)
+      }
+      for (key, value) in row.metadata {
+        json.key(utf8: key)
         json.string(utf8: value)
       }
       json.endObject()
@@ -63,6 +71,9 @@ package struct ReadPayment: Sendable {
 
   /// As 2026-01-02; empty if it has none.
   package var valueDate: String { row.date?.bytes.text ?? "" }
+
+  /// Its value date; nil if it has none.
+  package var day: Day? { row.date.flatMap { Day(text: $0.bytes) } }
 
   private func request(_ more: (inout JSONWriter) -> Void) -> [UInt8] {
     var json = JSONWriter(capacity: 256)

@@ -33,6 +33,15 @@ package struct ReadingOptions: Sendable {
   /// Whether ids and names that look as if a spreadsheet had changed them are meant.
   package var allowsSpreadsheetIDs = false
 
+  /// Whether the file is the history of another ledger. Its dates and its columns `metadata.KEY`
+  /// are then read without further options.
+  package var isHistory: Bool = false
+  /// The zone to which the times of a history are converted; nil if this host does not know it.
+  package var zone: BookZone?
+
+  /// Whether the payments of a pain.001 are booked on their execution dates.
+  var datesTransfers: Bool { isHistory && dateColumn?.lowercased() == "reqdexctndt" }
+
   /// No options: the file decides.
   package init() {}
 }
@@ -44,9 +53,18 @@ package struct FileFault: Error, Equatable, Sendable {
 
   /// Whether the decimals of a currency outside ISO 4217 may settle it.
   package var mayLackCurrency = false
+  /// Whether the bytes are invalid in the encoding that the file declares.
+  var mayHaveOtherEncoding: Bool = false
+  /// Whether the message begins with the file's name.
+  package private(set) var namesFile: Bool = false
 
   /// A fault of the whole file.
   package init(_ message: String) { self.message = message }
+
+  /// A fault whose message is the file's name and then `predicate`.
+  package init(file name: String, _ predicate: String) {
+    (message, namesFile) = (name + " " + predicate, true)
+  }
 
   init(line: Int, _ message: String) { self.message = "line \(line): \(message)" }
 }

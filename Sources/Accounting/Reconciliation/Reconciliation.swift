@@ -28,6 +28,8 @@ package struct Reconciliation {
     var isExplained: Bool { status == .matched || !note.isEmpty }
   }
 
+  enum EarlierEntries { case booked, probablyBooked, unknown }
+
   /// The parts of the difference between the two closing balances that are no open items.
   struct Remainder {
     /// The ledger dates these matched entries after the period.
@@ -42,7 +44,12 @@ package struct Reconciliation {
   package let mirror: Mirror
   /// The mirror's movements with the bank's sign, by date.
   let ledger: [Movement]
-  let window: Int
+  let window, transit: Int
+  /// The first day whose entries the bank's opening balance cannot include. Many banks date that
+  /// balance on the last day of the statement before, so a first day without entries is left out.
+  let firstDay: Day
+  /// What is known of the entries before ``firstDay`` that no item lists.
+  private(set) var earlierEntries: EarlierEntries = .unknown
   private(set) var items: [Item] = []
   private(set) var remainder = Remainder()
   private(set) var problems: [String]
@@ -54,8 +61,17 @@ package struct Reconciliation {
   /// Whether the other sign would match far better.
   package private(set) var isSignDoubtful = false
 
-  /// `window`: most days between entries that no id links.
-  package init(_ bank: BankAccount, _ mirror: Mirror, window: Int, decided: [DecidedMatch] = []) {
+  /// `window`: most days between entries that no id links. `transit`: the same for entries that may
+  /// be the same money.
+  package init(
+    _ bank: BankAccount, _ mirror: Mirror, window: Int, transit: Int = 45,
+    decided: [DecidedMatch] = []
+  ) {
+    let first: Day = bank.days.lowerBound
+    let isQuiet: Bool =
+      bank.opening != nil && first < bank.days.upperBound
+      && !bank.items.contains { $0.date == first }
+    (firstDay, self.transit) = (first + (isQuiet ? 1 : 0), max(transit, window))
     (self.bank, self.mirror, self.window, problems) = (bank, mirror, window, bank.problems)
     ledger = mirror.movements.filter { $0.amount != 0 }.map { movement in
       var signed = movement
@@ -63,7 +79,7 @@ package struct Reconciliation {
       return signed
     }.sorted { ($0.date, $0.number) < ($1.date, $1.number) }
     var matcher = Matcher(
-      bank: bank.items, ledger: ledger, days: bank.days, window: window,
+      bank: bank.items, ledger: ledger, days: firstDay...bank.days.upperBound, window: window,
       decimals: bank.currency.exponent)
     matcher.carried = openingDifference
     var decisions = Decisions(decided, &matcher)
@@ -71,8 +87,10 @@ package struct Reconciliation {
     var proposed = ProposedEntries(
       ProposalID(account: mirror.name, currency: bank.currency), &matcher)
     matcher.carry(decisions.bookedEarlier.map(\.0))
+    matcher.amountsInTransit = matcher.carried.flatMap(matcher.openItems)
+      .map { Set($0.entries.map { ledger[$0].amount }) }
     // A second pass is needed only if an earlier entry could be linked.
-    let start = ledger.first?.date ?? .last < bank.days.lowerBound ? (matcher, proposed) : nil
+    let start = ledger.first?.date ?? .last < firstDay ? (matcher, proposed) : nil
     match(&matcher, &proposed)
     var repeats: [Int: Int] = [:]
     if let start, case let twice = matcher.linkedTwice, !twice.isEmpty {
@@ -129,7 +147,10 @@ package struct Reconciliation {
   }
 
   private var openingDifference: Int128? {
-    bank.opening.map { mirror.opening * mirror.sign.factor - $0 }
+    let skipped: [Movement] = ledger.filter { bank.days.contains($0.date) && $0.date < firstDay }
+    return bank.opening.map {
+      skipped.reduce(mirror.opening * mirror.sign.factor - $0) { $0 + $1.amount }
+    }
   }
 
   private mutating func collect(_ matcher: inout Matcher, _ decisions: Decisions) {
@@ -162,10 +183,7 @@ package struct Reconciliation {
         remainder.bookedLater -= ledger[entry].amount
       }
     }
-    if bank.closing != nil {
-      let open: [Int] = matcher.openEntries + unmatched.proposed.flatMap(\.entries)
-      explainOpening(open: open.sorted(), decisions.notes)
-    }
+    if bank.closing != nil { explainOpening(matcher, decisions.notes) }
     items = items.map { (date(of: $0), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
   }
 
@@ -185,35 +203,56 @@ package struct Reconciliation {
     return item
   }
 
-  /// Finds what else the opening balances differ by, if that is one entry, whole days or entries
-  /// with notes: entries of the first days that the bank had booked before, or earlier ones that it
-  /// still lacks.
-  private mutating func explainOpening(open: [Int], _ notes: [Int: String]) {
+  /// Finds what else the opening balances differ by: entries of the first days that the bank had
+  /// booked before, or earlier ones that are still open.
+  private mutating func explainOpening(_ matcher: Matcher, _ notes: [Int: String]) {
+    let reason: String = "the opening balances differ by its amount"
     let known = items.reduce(remainder.bookedLater + remainder.inStatements) { $0 + $1.difference }
-    let rest = ledgerClosing - (bank.closing ?? 0) - known
-    guard rest != 0 else { return }
-    let first = items.indices.filter {
+    let first: [Int] = items.indices.filter {
       items[$0].status == .onlyInLedger && items[$0].note.isEmpty
-        && date(of: items[$0]) <= bank.days.lowerBound + window
+        && date(of: items[$0]) <= firstDay + window
     }
-    let earlier = open.filter { ledger[$0].date < bank.days.lowerBound }
-    let booked = Set(entries(among: first.map { items[$0].ledger[0] }, of: -rest))
-    let noted = entries(anyOf: earlier.filter { notes[bank.items.count + $0] != nil }, of: rest)
-    let lacking =
-      !booked.isEmpty ? [] : noted.isEmpty ? entries(among: earlier.reversed(), of: rest) : noted
+    let rest: Int128 = ledgerClosing - (bank.closing ?? 0) - known
+    let booked: Set<Int> = Set(entries(among: first.map { items[$0].ledger[0] }, of: -rest))
     for place in first where booked.contains(items[place].ledger[0]) {
-      items[place].bookEarlier("the opening balances differ by its amount")
+      items[place].bookEarlier(reason)
     }
-    items += lacking.map {
+    earlierEntries = .booked
+    guard rest != 0, booked.isEmpty else { return }
+    // The entries of a skipped first day have items, and may be booked like any earlier one.
+    let skipped: [Int] = first.filter { date(of: items[$0]) < firstDay }
+    let sum: Int128 = skipped.reduce(rest) { $0 + items[$1].difference }
+    let own: [Int] = matcher.openEntries.filter { ledger[$0].date < firstDay }
+    let proposed: [Int] = unmatched.proposed.flatMap(\.entries).filter {
+      ledger[$0].date < firstDay
+    }
+    let noted: [Int] = own.filter { notes[bank.items.count + $0] != nil }
+    let lists: [[Int]] =
+      [own] + (noted.isEmpty ? [] : [noted]) + (proposed.isEmpty ? [] : [(own + proposed).sorted()])
+    guard
+      let found = lists.lazy.compactMap({ [ledger] in OpenItems(adding: sum, among: $0, of: ledger)
+      }).first
+    else {
+      (remainder.earlier, earlierEntries) = (rest, .unknown)
+      return
+    }
+    // An entry that the bank had and the ledger still lacks can make a wrong set fit. Among very
+    // few entries that is as good as impossible.
+    earlierEntries = own.count <= 4 ? .booked : .probablyBooked
+    let open: Set<Int> = Set(found.entries)
+    for place in skipped where !open.contains(items[place].ledger[0]) {
+      items[place].bookEarlier(reason)
+    }
+    items += found.entries.filter { ledger[$0].date < bank.days.lowerBound }.map {
       Item(
-        status: .onlyInLedger, ledger: [$0], why: "the opening balances differ by its amount",
-        note: notes[bank.items.count + $0] ?? "", difference: ledger[$0].amount)
+        status: .onlyInLedger, ledger: [$0], why: reason, note: notes[bank.items.count + $0] ?? "",
+        difference: ledger[$0].amount)
     }
-    if booked.isEmpty, lacking.isEmpty { remainder.earlier = rest }
   }
 
   /// The entries of the first days that add up to a sum, or the only one that has it.
   private func entries(among sorted: [Int], of sum: Int128) -> [Int] {
+    guard sum != 0 else { return [] }
     var rest = sum
     for (place, entry) in sorted.enumerated() {
       rest -= ledger[entry].amount
@@ -222,16 +261,6 @@ package struct Reconciliation {
     }
     let equal = sorted.filter { ledger[$0].amount == sum }
     return equal.count == 1 ? equal : []
-  }
-
-  /// All entries if they add up to a sum; among few, the only ones that do.
-  private func entries(anyOf all: [Int], of sum: Int128) -> [Int] {
-    let amounts = all.map { ledger[$0].amount }
-    guard amounts.reduce(0, +) != sum else { return all }
-    guard all.count <= Matcher.summandCountMax, case let sums = amounts.subsetSums,
-      let mask = sums.firstIndex(of: sum), mask == sums.lastIndex(of: sum)
-    else { return [] }
-    return all.indices.filter { mask >> $0 & 1 == 1 }.map { all[$0] }
   }
 
   private func pairedCount(_ matcher: Matcher) -> Int {

@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 package import Evidence
 package import Ledger

@@ -48,7 +48,7 @@ struct CSVRenderer {
     let names = table.names ?? table.columns.map(\.title)
     let titles = names.enumerated().map { column, name in
       let unit = table.rows.lazy.compactMap { $0[column].unit }.first
-      return name + (unit.map { $0 == name ? "" : " (\($0))" } ?? "")
+      return name + (unit.map { $0 == name || name.hasSuffix("(\($0))") ? "" : " (\($0))" } ?? "")
     }
     try write((titles + table.constants.map(\.name)).map(ReportCell.text))
     let constants = table.constants.map(\.value)

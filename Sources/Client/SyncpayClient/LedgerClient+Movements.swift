@@ -35,6 +35,7 @@ public struct LedgerMovements: Hashable, Sendable {
     public let reference: String?
     /// The ids that a pain.001 file gave it.
     public let endToEndID, paymentInformationID: String?
+    let source: FieldSource
 
     init?(_ json: JSONDocument) {
       guard let number = json["number"]?.integer, let id = json["transaction_id"]?.text,
@@ -43,7 +44,7 @@ public struct LedgerMovements: Hashable, Sendable {
       else { return nil }
       (self.number, transactionID, self.date, otherAccount) = (number, id, date, other)
       (self.amount, reference) = (amount, json["reference"]?.text)
-      endToEndID = json["end_to_end_id"]?.text
+      (endToEndID, source) = (json["end_to_end_id"]?.text, FieldSource(json))
       paymentInformationID = json["payment_information_id"]?.text
     }
   }

@@ -113,7 +113,7 @@ public final class LedgerClient: Sendable {
     guard case .success(let answer) = outcome, !answer.isSuccess, !answer.isWorthRetrying,
       answer.isOfNode || answer.status == 413
     else { return outcome.failureReason }
-    guard answer.body?["error"] == "after must be a whole number" else { throw ClientError(answer) }
+    guard answer.refusesPosition else { throw ClientError(answer) }
     return
       "it is older than 1.3.0, and cannot check a position; upgrade it, or give a plain sequence"
   }

@@ -32,6 +32,7 @@ public struct LedgerAccount: Hashable, Sendable {
   public let metadata: [String: String]
   /// The number of its entries.
   public let entryCount: Int
+  let source: FieldSource
 
   init?(_ json: JSONDocument) {
     guard let name = json["account"]?.text, let currency = json["currency"]?.text,
@@ -40,8 +41,7 @@ public struct LedgerAccount: Hashable, Sendable {
     else { return nil }
     (self.name, self.currency, self.sums) = (name, currency, sums)
     (self.state, self.version, self.entryCount) = (state, version, entryCount)
-    let pairs = json["metadata"]?.members ?? []
-    metadata = Dictionary(pairs.map { ($0.name, $0.value.text ?? "") }) { $1 }
+    (metadata, source) = (json["metadata"]?.pairs ?? [:], FieldSource(json))
   }
 }
 
@@ -69,6 +69,7 @@ public struct LedgerEntry: Hashable, Sendable {
   public let time: String?
   /// The operation's value date, if it has one.
   public let valueDate: String?
+  let source: FieldSource
 
   init?(_ json: JSONDocument) {
     guard let account = json["account"]?.text, let currency = json["currency"]?.text,
@@ -81,6 +82,7 @@ public struct LedgerEntry: Hashable, Sendable {
     (otherAccount, self.amount, self.sums) = (other, amount, sums)
     (transactionID, reference, time) = (id, json["reference"]?.text, json["time"]?.text)
     (originalReference, valueDate) = (json["original_reference"]?.text, json["value_date"]?.text)
+    source = FieldSource(json)
   }
 }
 
@@ -121,6 +123,8 @@ public struct LedgerEvent: Hashable, Sendable {
     (document, self.sequence, transactionID) = (json, sequence, id)
     (self.type, self.code, entries) = (type, code, [])
   }
+
+  var source: FieldSource { FieldSource(document) }
 
   /// Compares all fields.
   public static func == (left: Self, right: Self) -> Bool { left.document == right.document }

@@ -12,6 +12,7 @@ public struct LedgerHold: Hashable, Sendable {
   public let amount, captured, remaining: ExactAmount
   /// When it expires (RFC 3339); nil for never.
   public let expires: String?
+  let source: FieldSource
 
   init?(_ json: JSONDocument) {
     guard let id = json["transaction_id"]?.text, let state = json["state"]?.text,
@@ -22,7 +23,7 @@ public struct LedgerHold: Hashable, Sendable {
     (transactionID, member, self.state) = (id, json["member"]?.integer, state)
     (self.sender, self.receiver, self.currency) = (sender, receiver, currency)
     (self.amount, self.captured, self.remaining) = (amount, captured, remaining)
-    expires = json["expires"]?.text
+    (expires, source) = (json["expires"]?.text, FieldSource(json))
   }
 }
 
@@ -81,7 +82,7 @@ public struct LedgerStatement: Hashable, Sendable {
   public struct Line: Hashable, Sendable {
     /// Its number in the account.
     public let number: Int
-    /// The id of its operation, what the step does, and the account on the other side.
+    /// The id of its operation (empty for an expiry), its type, and the account on the other side.
     public let transactionID, type, otherAccount: String
     /// The signed change of the balance, and the balance after it.
     public let amount, balance: ExactAmount
@@ -91,15 +92,16 @@ public struct LedgerStatement: Hashable, Sendable {
     public let time: String
     /// In a statement by dates: the day on which it is booked.
     public let date: String?
+    let source: FieldSource
 
     init?(_ json: JSONDocument) {
-      guard let number = json["number"]?.integer, let id = json["transaction_id"]?.text,
+      guard let number = json["number"]?.integer, let id = json["transaction_id"],
         let type = json["type"]?.text, let other = json["other_account"]?.text,
         let amount = json["amount"]?.amount, let balance = json["balance"]?.amount,
         let time = json["time"]?.text
       else { return nil }
-      (self.number, transactionID, self.type, otherAccount) = (number, id, type, other)
-      date = json["date"]?.text
+      (self.number, transactionID, self.type, otherAccount) = (number, id.text ?? "", type, other)
+      (date, source) = (json["date"]?.text, FieldSource(json))
       (self.amount, self.balance, reference, self.time) = (
         amount, balance, json["reference"]?.text, time
       )

@@ -1,7 +1,8 @@
+import Ledger
+import LedgerRecords
 import Audit
 import Bytes
 import Evidence
-import Ledger
 import PlainText
 
 /// An operation proved by a receipt: it is in the log that the trusted nodes have signed, with this

@@ -35,11 +35,11 @@ package struct NodeArguments: ParsableArguments {
 
   @Flag(
     help: ArgumentHelp(
-      "Lets a node vote again although its disk lost acknowledged entries.",
+      "Accepts this node's log as complete, after a restore or a loss of acknowledged entries.",
       discussion: """
         Use it for one start, if a majority is in this state and no leader can be elected: see \
-        Troubleshoot.md. HAZARD: acknowledged payments that are in no node's log any more are \
-        then lost permanently.
+        Backups.md and Troubleshoot.md. The log then gets a restore mark. HAZARD: acknowledged \
+        payments that are in no node's log any more are lost permanently.
         """))
   var vouchForLog = false
 

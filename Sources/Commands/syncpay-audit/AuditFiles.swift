@@ -1,7 +1,8 @@
+import Backups
+import TerminalKit
 import ArgumentParser
 import Audit
 import Buckets
-import CommandKit
 import HostFiles
 import Synchronization
 

@@ -1,6 +1,6 @@
+import TerminalKit
 import Books
 import Bytes
-import CommandKit
 import Glibc
 import HostFiles
 import PlainText
@@ -24,7 +24,7 @@ protocol BookFile: AnyObject {
 final class TextBook: BookFile {
   private let format: ExportCommand.Format
   private let guardsFormulas: Bool
-  private let hasForce: Bool
+  private let csv: EntryLayout
   private let descriptor: Int32
   private var bytes: [UInt8] = []
   private var journal: PlainJournal
@@ -32,14 +32,11 @@ final class TextBook: BookFile {
 
   init(
     _ format: ExportCommand.Format, to descriptor: Int32, guardsFormulas: Bool,
-    hasForce: Bool, _ journal: PlainJournal
+    csv: EntryLayout, _ journal: PlainJournal
   ) {
-    (self.journal, self.hasForce) = (journal, hasForce)
+    (self.journal, self.csv) = (journal, csv)
     (self.format, self.descriptor, self.guardsFormulas) = (format, descriptor, guardsFormulas)
-    if format == .csv {
-      let names: [String] = BookEntry.columns + ["metadata"] + BookEntry.dateColumns
-      bytes += (names.joined(separator: ",") + (hasForce ? ",force\r\n" : "\r\n")).utf8
-    }
+    if format == .csv { bytes += csv.csvHeader }
     if format == .hledger { bytes += PlainJournal.header.utf8 }
   }
 
@@ -47,13 +44,10 @@ final class TextBook: BookFile {
     guard isNew else { return journal.pass(entry) }
     switch format {
     case .hledger: bytes += journal.text(entry).utf8
-    case .csv:
-      var more: [String] = [entry.metadataText] + entry.dateCells
-      if hasForce { more.append(entry.isForced ? "true" : "") }
-      bytes += entry.csv(guardsFormulas: guardsFormulas, more: more) + [0x0d, 0x0a]
+    case .csv: bytes += csv.csvLine(entry, guardsFormulas: guardsFormulas)
     case .ndjson, .sqlite:
       json.removeAll()
-      entry.export(to: &json)
+      json.write(entry, as: .exportJSON)
       bytes += json.bytes + [0x0a]
     }
     if bytes.count >= 256 << 10 { try finish() }
@@ -68,10 +62,11 @@ final class TextBook: BookFile {
 
 /// An export as a database of SQLite, with the table `entries`.
 final class SQLiteBook: BookFile {
-  private static let names =
-    BookEntry.columns + ["amount_minor", "metadata"] + BookEntry.dateColumns + ["force"]
-  private static let insertion =
-    "INSERT INTO entries VALUES (\(names.map { _ in "?" }.joined(separator: ", ")))"
+  private static let fields: [EntryField] = EntryLayout.exportTable.fields
+  /// The position of the column `amount_minor`, which only this output has.
+  private static let minorPlace: Int = fields.prefix { $0 != .metadata }.count
+  private static let insertion: String =
+    "INSERT INTO entries VALUES (?" + String(repeating: ", ?", count: fields.count) + ")"
 
   private let database: Database
   /// The codes of the currencies with an amount beyond 64 bits.
@@ -79,10 +74,10 @@ final class SQLiteBook: BookFile {
 
   init(_ path: String) throws(BookExportError) {
     do { database = try Database(path) } catch { throw BookExportError(sentence: "\(error)") }
-    let columns = Self.names.enumerated().map { place, name in
-      let isInteger = BookEntry.integerColumns.contains(place) || name == "amount_minor"
-      return name + (isInteger ? " INTEGER" : " TEXT")
+    var columns: [String] = Self.fields.map {
+      $0.name + ($0.definition.type == .integer ? " INTEGER" : " TEXT")
     }
+    columns.insert("amount_minor INTEGER", at: Self.minorPlace)
     // The file gets its name only when it is complete, so it needs no journal.
     try run("PRAGMA journal_mode = OFF")
     try run("BEGIN")
@@ -98,8 +93,8 @@ final class SQLiteBook: BookFile {
     // SQLite would turn a longer integer into a float.
     let minorUnits = Int64(exactly: entry.change).map { "\($0)" } ?? ""
     if minorUnits.isEmpty { wideCurrencies.insert(entry.account.currency.code) }
-    var cells = entry.cells + [minorUnits, entry.metadataText] + entry.dateCells
-    cells.append(entry.isForced ? "true" : "")
+    var cells: [String] = Self.fields.map(entry.text)
+    cells.insert(minorUnits, at: Self.minorPlace)
     try run(Self.insertion, cells.map { $0.isEmpty ? .null : .text($0) })
   }
 

@@ -1,6 +1,5 @@
 import ArgumentParser
 import Audit
-import CommandKit
 import HostFiles
 import Reports
 

@@ -1,3 +1,5 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import Audit
 import Books
@@ -57,6 +59,9 @@ struct ExportCommand: ParsableCommand {
 
   @Flag(help: "In CSV, add the column force.")
   var forceColumn: Bool = false
+
+  @Flag(help: "In CSV, add force and every column that a later version adds.")
+  var allColumns: Bool = false
 
   @OptionGroup var zone: ZoneOption
   @OptionGroup var text: TextOptions
@@ -189,7 +194,9 @@ struct ExportCommand: ParsableCommand {
     let file: any BookFile =
       to == .sqlite
       ? try SQLiteBook(Files.absolute(path))
-      : TextBook(to, to: descriptor, guardsFormulas: !text.rawText, hasForce: forceColumn, journal)
+      : TextBook(
+        to, to: descriptor, guardsFormulas: !text.rawText,
+        csv: allColumns ? .exportTable : .exportCSV(hasForce: forceColumn), journal)
     var (count, problem) = (0, BookExportError?.none)
     let reached = try syncpay_audit.run { () throws(AuditError) in
       try log.forEachEntry(through: end.checkpoint.index) { given, index in

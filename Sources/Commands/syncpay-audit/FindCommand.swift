@@ -1,3 +1,4 @@
+import TerminalKit
 import Books
 import ArgumentParser
 import Audit

@@ -1,7 +1,6 @@
 import ArgumentParser
 import Audit
 import Bytes
-import CommandKit
 import LedgerRecords
 import Reports
 

@@ -2,7 +2,6 @@ import Buckets
 import ArgumentParser
 import Audit
 import ClockAudit
-import CommandKit
 import HostFiles
 
 /// `syncpay-audit measurements`.

@@ -1,7 +1,6 @@
 import ArgumentParser
 import Audit
 import Bytes
-import CommandKit
 
 /// `syncpay-audit replay`.
 struct ReplayCommand: ParsableCommand {

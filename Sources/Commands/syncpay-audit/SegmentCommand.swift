@@ -1,9 +1,11 @@
 import Buckets
+import CommandKit
+import Backups
+import TerminalKit
 import ArgumentParser
 import Audit
 import Bytes
 import ClockAudit
-import CommandKit
 import Glibc
 import HostFiles
 import PlainText

@@ -1,3 +1,4 @@
+import TerminalKit
 import ArgumentParser
 import Audit
 import ClockAudit
@@ -10,9 +11,10 @@ struct SkewCommand: ParsableCommand {
     commandName: "skew",
     abstract: "Show how far the nodes' clocks differed, and the effect on the order of payments.",
     discussion: """
-      The first lines are the verdict: how many payments are proven within a given tolerance, \
-      which clocks were wrong and by how much, whether the error bound of any stamp is \
-      contradicted, and how many payments are affected. With --fail-on \
+      The first lines are a summary: how many payments are proven within a given tolerance, \
+      which clocks were wrong, when and by how much, whether the error bound of any stamp is \
+      contradicted, and how many payments are affected. A terminal shows the tables only with \
+      --details. --from and --to limit everything to a period of corrected time. With --fail-on \
       violation the exit status is 8 if a stamp's bound is contradicted (by messages that arrived \
       before they were sent, by commits before a majority had a batch, by time servers' answers \
       in a journal, or by the time of a witness's cosignature), \
@@ -40,6 +42,7 @@ struct SkewCommand: ParsableCommand {
 
       Examples:
         syncpay-audit skew data/node1 data/node2 data/node3
+        syncpay-audit skew data/node* --from 2026-01-02 --to 2026-01-03 --effects raw
         syncpay-audit skew data/node1 --buckets 60 --affected 100 --format json
         syncpay-audit skew data/node1 --profile rts25 --html skew.html
         syncpay-audit skew data/node* --profile rts25 --fail-on violation
@@ -47,6 +50,14 @@ struct SkewCommand: ParsableCommand {
       """)
 
   @OptionGroup var shared: SharedOptions
+
+  @Option(help: "Only events at this time or later.", transform: time)
+  var from: Int64?
+
+  @OptionGroup var end: PeriodEnd
+
+  @Flag(help: "Show the tables on a terminal too.")
+  var details: Bool = false
 
   @Option(help: "Number of time periods in the table over time.")
   var buckets = 12
@@ -106,7 +117,16 @@ struct SkewCommand: ParsableCommand {
 
   @OptionGroup var witness: WitnessOptions
 
+  /// The corrected times that count; nil for the whole log.
+  private func period() throws -> Range<Int64>? {
+    let to: Int64? = try end.text.map(time)
+    guard from != nil || to != nil else { return nil }
+    guard from ?? .min < to ?? .max else { throw ValidationError("--from must be before the end.") }
+    return (from ?? .min)..<(to ?? .max)
+  }
+
   func validate() throws {
+    _ = try period()
     guard (1...10_000).contains(buckets) else {
       throw ValidationError("--buckets must be between 1 and 10000.")
     }
@@ -131,6 +151,7 @@ struct SkewCommand: ParsableCommand {
 
   func run() throws {
     var options = SkewOptions()
+    options.period = try period()
     options.bucketCount = buckets
     options.affectedLimit = affected
     options.includesUncommitted = !committedOnly
@@ -157,7 +178,11 @@ struct SkewCommand: ParsableCommand {
         throw ExitCode(AuditStatus.unreadable)
       }
     }
-    try shared.text.write(report, as: shared.format)
+    if shared.format == .table, Terminal.width != nil, !details {
+      try shared.text.write(report.brief, as: .table)
+    } else {
+      try shared.text.write(report, as: shared.format)
+    }
     switch failOn {
     case .violation? where report.verdict.isViolation:
       throw ExitCode(AuditStatus.boundContradicted)

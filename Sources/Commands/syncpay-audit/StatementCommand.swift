@@ -1,3 +1,4 @@
+import TerminalKit
 import ArgumentParser
 import Audit
 import Books
@@ -35,7 +36,7 @@ struct StatementCommand: ParsableCommand {
     let end = try syncpay_audit.run { () throws(AuditError) in
       if days != nil { dated = (try log.calendar(through: log.committed) ?? BookCalendar(), 0, []) }
       let end = try log.forEachEntry(through: log.committed, of: name) { given, _ in
-        var entry = given
+        var entry = given.inStatement
         guard entry.account.currency.code == options.currency else { return .proceed }
         if let days, let calendar = dated?.calendar {
           entry.takeDate(from: calendar)

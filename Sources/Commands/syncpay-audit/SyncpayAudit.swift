@@ -1,7 +1,8 @@
+import CommandKit
+import TerminalKit
 import ArgumentParser
 import Audit
 import ClockAudit
-import CommandKit
 import HostFiles
 import Reports
 

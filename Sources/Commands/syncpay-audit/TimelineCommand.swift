@@ -13,8 +13,9 @@ struct TimelineCommand: ParsableCommand {
     abstract: "List the payments of all nodes in order of time.",
     discussion: """
       Events are ordered by corrected time unless --order says otherwise; the bound is the largest \
-      possible error of that time. An event that is out of order by more than --window is shown \
-      where it was read and marked late. It is never left out. Times are RFC 3339 \
+      possible error of that time. Holds, voids and other operations that succeed without moving \
+      money are listed only with --all. An event that is out of order by more than --window may be \
+      shown where it was read and marked late. It is never left out. Times are RFC 3339 \
       (2026-01-02T03:04:05.5Z, 2026-01-02) or seconds since 1970. A time without zone is UTC, and \
       a date means its beginning in UTC. A table ends with the version, inputs and digests. With \
       --format json, --provenance adds them as a last line, an object on standard error.
@@ -53,7 +54,11 @@ struct TimelineCommand: ParsableCommand {
   @Option(help: "How far from the log's order an event may be placed, in seconds.")
   var window = 10.0
 
-  @Flag(help: "Include clock reports, beacons and changes of members, leader and rules.")
+  @Flag(
+    help: """
+      Include operations that move no money, such as successful holds and voids, and clock \
+      reports, beacons and changes of members, leader and rules.
+      """)
   var all = false
 
   @Flag(

@@ -1,9 +1,11 @@
+import CommandKit
+import Backups
+import TerminalKit
 import Bytes
 import SegmentLog
 import Buckets
 import ArgumentParser
 import Audit
-import CommandKit
 import HostFiles
 import NodeRuntime
 import Trust
@@ -169,7 +171,7 @@ struct VerifyCommand: ParsableCommand {
       guard let id = directory.snapshot() else { continue }
       do { return .comparing(try directory.comparison(of: id)) } catch {
         Terminal.complain("\(path): \(error).")
-        throw ExitCode(error is StateError ? .fault : .unreadable)
+        throw ExitCode(error is StateError || error is DamagedSnapshotError ? .fault : .unreadable)
       }
     }
     Terminal.complain("\(given) has no snapshot to compare. Verify it without --with-state.")

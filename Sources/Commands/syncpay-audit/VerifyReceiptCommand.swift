@@ -1,6 +1,6 @@
+import TerminalKit
 import ArgumentParser
 import Audit
-import CommandKit
 import HostFiles
 import Reports
 

@@ -1,5 +1,5 @@
+import SyncpayClient
 import ClockSync
-import CommandKit
 import PlainText
 
 /// The offsets between the nodes' raw clocks, as each node measures them, and the conclusions.

@@ -1,4 +1,5 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
 import NIOCore
 import NIOHTTP1
 import NIOPosix

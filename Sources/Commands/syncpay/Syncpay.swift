@@ -1,6 +1,8 @@
+import CommandKit
+import TerminalKit
+import SyncpayClient
 import Buckets
 import ArgumentParser
-import CommandKit
 import Glibc
 
 /// The command for operators and clients, a thin layer over the nodes' HTTP API.
@@ -36,8 +38,7 @@ struct Syncpay: AsyncParsableCommand {
         name: "Accounting",
         subcommands: [
           StatementCommand.self, TrialBalanceCommand.self, ReconcileCommand.self,
-          PeriodCommand.self,
-          ExportCommand.self,
+          PeriodCommand.self, ImportCommand.self, ExportCommand.self,
         ]),
       CommandGroup(
         name: "Operator",

@@ -61,7 +61,8 @@ struct ExactNanoseconds: Hashable, Sendable {
 /// monotone.
 ///
 /// Corrected time is stepped only before the first synchronization, right after the start, and
-/// where a slew would take hours (``ClockConfiguration/stepoutNanoseconds``).
+/// where a slew would take hours (``ClockConfiguration/stepoutNanoseconds``). A lone node without
+/// sources also follows a smaller step forward of its host's clock.
 package struct ClockDiscipline: Hashable, Sendable {
   /// Delay between the creation of a new slew and its start, nanoseconds.
   package static let slewLeadNanoseconds: Int64 = 10_000_000
@@ -69,7 +70,7 @@ package struct ClockDiscipline: Hashable, Sendable {
   /// Reported stratum if the sources do not state theirs: far from a reference but still valid (RFC
   /// 5905 §7.3 allows 1 to 15).
   static let stratumUnknown: UInt8 = 10
-  private static let stratumMax: UInt8 = 15
+  static let stratumMax: UInt8 = 15
 
   /// Corrected − monotonic without slews and drifts, nanoseconds.
   var offset: Int64
@@ -229,6 +230,15 @@ extension ClockDiscipline {
       step(monotonic: now)
       hasSynchronized = true
     }
+  }
+
+  /// Moves corrected time to the system clock, which proves nothing about the time.
+  mutating func follow(hostRate: Int64, slewRateMax: Int64, isStep: Bool, monotonic now: Int64) {
+    let host: ClockAgreement = ClockAgreement(
+      reference: .local, offsetNanoseconds: rawMinusMonotonic, boundNanoseconds: hostClockBound,
+      ratePartsPerBillion: hostRate, chosen: [])
+    aim(at: host, monotonic: now)
+    if isStep { step(monotonic: now) } else { planSlew(rateMax: slewRateMax, monotonic: now) }
   }
 
   private mutating func aim(at agreement: ClockAgreement, monotonic now: Int64) {

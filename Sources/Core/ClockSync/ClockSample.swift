@@ -52,6 +52,8 @@ package struct ClockSample: Hashable, Sendable {
   package let claim: PeerClockClaim?
   /// The leap second that the source announces.
   package var leap = NTPPacket.Leap.none
+  /// The reference id of a time server's response; 0 for other sources.
+  package var referenceID: UInt32 = 0
 
   /// Creates a sample from the times of one exchange, nanoseconds. t1 and t4 are on the local
   /// monotonic clock, t2 and t3 on the remote's clock.

@@ -122,6 +122,8 @@ extension ClockFailure {
     case .refused(let refusal): "response rejected: \(refusal.sentence)"
     case .sample(let refusal): "sample rejected: \(refusal.sentence)"
     case .kissOfDeath(let code): "asked for fewer or no requests: \(code)"
+    case .duplicate: "it is the same server as another source"
+    case .loop: "it is a member of this cluster, or its time may have come from this node"
     }
   }
 }

@@ -10,6 +10,10 @@ package enum ClockFailure: Error, Hashable, Sendable {
   case sample(ClockSampleRefusal)
   /// The source asked the client to poll less often or to stop.
   case kissOfDeath(KissCode)
+  /// Another source is the same server.
+  case duplicate
+  /// The server's time may come from this node: it is a member, or at the end of a timing loop.
+  case loop
 }
 
 /// A node's state for one source.
@@ -46,6 +50,8 @@ struct ClockSourceState: Hashable, Sendable {
   var failureCount = 0
   var lastFailure: ClockFailure?
   var verdict = ClockVerdict.unheard
+  /// Whether it is a duplicate or a loop, and so neither votes nor is waited for.
+  private(set) var isSetAside: Bool = false
   /// The peer's last reported corrected time. It is kept after a disruption of this node, which
   /// moves neither the peer's clock nor the monotonic clock.
   private(set) var claimed: ClaimedTime?
@@ -85,6 +91,7 @@ struct ClockSourceState: Hashable, Sendable {
     let contradictions = filter.contradictionCount
     try filter.insert(sample, limits, external: trueLimits)
     sampleCount += 1
+    isSetAside = false
     reach = reach << 1 | 1
     lastHeardMonotonic = sample.monotonicNanoseconds
     if let claim = sample.claim {
@@ -129,6 +136,10 @@ struct ClockSourceState: Hashable, Sendable {
     failureCount += 1
     lastFailure = failure
     reach <<= 1
+    if failure == .duplicate || failure == .loop {
+      isSetAside = true
+      filter.removeAll()
+    }
     guard case .kissOfDeath(let code) = failure else { return }
     if code.isFinal { refusedBy = code }
     if code == .rate {

@@ -129,7 +129,7 @@ package struct ClockExchange: Hashable, Sendable {
         transmitNanoseconds: transmit, monotonicNanoseconds: monotonicNanoseconds,
         rawNanoseconds: rawNanoseconds, remoteErrorNanoseconds: distance,
         stratum: packet.stratum)
-      sample.leap = packet.leap
+      (sample.leap, sample.referenceID) = (packet.leap, packet.referenceID)
       return .sample(sample)
     } catch { throw .sample(error) }
   }

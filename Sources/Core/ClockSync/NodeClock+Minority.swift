@@ -12,7 +12,7 @@ extension NodeClock {
     about agreement: ClockAgreement?, heardCount: Int, monotonic now: Int64
   ) -> ClockVerdict? {
     let silent = sources.indices.filter { index in
-      guard sources[index].source.isServer else { return false }
+      guard sources[index].source.isServer, !sources[index].isSetAside else { return false }
       switch sources[index].verdict {
       case .unheard, .stale: return true
       default: return false

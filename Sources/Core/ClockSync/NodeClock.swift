@@ -42,7 +42,7 @@ package struct NodeClock: Sendable {
   private var vouchedMonotonic: Int64 = .min
   private var lastPollMonotonic: Int64
   /// Since when corrected time has been too far from the sources to be slewed to them.
-  private var outMonotonic: Int64?
+  var outMonotonic: Int64?
   /// Since when the agreeing sources have been so few that the silent servers could outvote them.
   var minorityMonotonic: Int64?
   /// The sources that were falsetickers when they were last compared with others.
@@ -291,7 +291,8 @@ extension NodeClock {
         sources[index].verdict = verdict
         // A kernel that reports that no daemon disciplines its clock has responded.
         let hasAnswered =
-          state.refusedBy != nil || (state.source == .kernel && state.lastFailure != nil)
+          state.refusedBy != nil || state.isSetAside
+          || (state.source == .kernel && state.lastFailure != nil)
         if state.source.isReference, !hasAnswered { isComplete = false }
         if let candidate = timekeeper(state, monotonic: now) { remembered.append(candidate) }
         continue
@@ -307,11 +308,11 @@ extension NodeClock {
     return combine(externals, members, remembered, raw: raw, monotonic: now)
   }
 
-  private func isTimekeeper(_ node: NodeID) -> Bool {
+  func isTimekeeper(_ node: NodeID) -> Bool {
     configuration.timekeepers?.contains(node) ?? true
   }
 
-  private var timekeeperCount: Int {
+  var timekeeperCount: Int {
     configuration.timekeepers?.count ?? configuration.peers.count + 1
   }
 
@@ -460,13 +461,17 @@ extension NodeClock {
       !discipline.hasSynchronized || discipline.reference == .local
       || now - discipline.targetMonotonic > configuration.voidAfterNanoseconds
     discipline.isDirect = false
+    // The other nodes of a timing loop must not keep following this one's holdover.
+    if sources.contains(where: { $0.isSetAside && $0.lastFailure == .loop }) {
+      discipline.stratum = ClockDiscipline.stratumMax
+    }
     if disruptedMonotonic != nil, !isVoid || now < settleMonotonic {
       return become(.disrupted, isVoid ? .local : discipline.reference, isNewSet: false)
     }
     guard isVoid else { return become(.holdover, discipline.reference, isNewSet: false) }
     disruptedMonotonic = nil
     chosen = []
-    become(.unsynchronized, .local, isNewSet: false)
+    become(.unsynchronized, .local, isNewSet: followHost(monotonic: now))
   }
 
   private mutating func become(

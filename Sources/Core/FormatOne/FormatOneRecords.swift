@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 
 /// Converts records between format 1 and format 2, in both directions.
 ///

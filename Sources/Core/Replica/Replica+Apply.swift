@@ -1,6 +1,7 @@
+import LedgerRecords
+import Ledger
 import Bytes
 import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 
@@ -82,6 +83,7 @@ extension Replica {
       // The runtime then closes its connections to nodes of a lower level.
       membersChanged(into: &effects)
     }
+    reviewMatch()
     for applied in work.applied { finish(applied, into: &effects) }
     if !work.applied.isEmpty {
       entries.trim(applied: state.last.index)
@@ -158,6 +160,7 @@ extension Replica {
         let last = results.first.advanced(by: rest.startIndex + count - 1)
         let own = decisions.prefix { $0.stamp.hybrid <= last }
         if let place {
+          if index > match.committed { pendingRecords.requireConfirmation(at: place) }
           if !own.isEmpty { pendingRecords.add(own, at: place) }
           settle(place, rest.prefix(count), into: &effects)
         }
@@ -195,8 +198,9 @@ extension Replica {
         results = [.rejected(code, sequence: sequence, isRepeated: true)]
       }
       let decisions = position == 0 ? pending.decisions ?? [] : []
-      effects.append(
-        .settle(SubmissionAnswer(token: token, results: results, decisions: decisions)))
+      respond(
+        SubmissionAnswer(token: token, results: results, decisions: decisions),
+        isProved: pending.isProved, into: &effects)
     }
   }
 }

@@ -1,6 +1,5 @@
 import Bytes
 import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 
@@ -49,7 +48,9 @@ extension Replica {
       }
     }
     raftEffects.removeAll(keepingCapacity: true)
+    reviewMatch()
     applyReady(into: &effects)
+    announceHistory(into: &effects)
     answerReads(into: &effects)
     answerOperators(into: &effects)
     // Both calls may have added consensus effects.
@@ -62,6 +63,8 @@ extension Replica {
     entries.truncate(from: index)
     changes.truncate(from: index)
     levels.truncate(from: index)
+    match.truncate(from: index)
+    histories.logged.removeAll { $0.index >= index }
     lastEventful = min(lastEventful, index.previous)
     sequencer.follow(entries.last?.header)
     effects.append(.store(.truncate(from: index)))
@@ -75,8 +78,11 @@ extension Replica {
       if batch.header.count > 0 { lastEventful = batch.index }
       if let change = batch.membershipChange { changes.append(change, at: batch.index) }
       noteLevel(of: batch)
+      noteMark(of: batch)
       hybrid.restore(max(batch.header.hybridMax, batch.header.stamp.hybrid))
     }
+    // The leader has made them, and they chain to this log.
+    if let last = batches.last { noteMatch(through: last.index) }
     appendedTick = tick
     effects.append(.store(.append(batches)))
   }
@@ -126,7 +132,9 @@ extension Replica {
     reads.giveUp(askedUpTo: tick)
     leaderlessSince = leader == nil ? (leaderlessSince ?? tick) : nil
     if role == .leader {
-      // An entry of the new term commits all entries before it (Raft §5.4.2, §8).
+      // An entry of the new term commits all entries before it (Raft §5.4.2, §8). If that is the
+      // restore mark, no entry of a restored history is committed without it.
+      guard !writeOwedMark(reading: reading, into: &effects) else { return }
       propose(OpenBatch(), reading: reading, into: &effects)
     } else {
       // Other nodes will send their forwarded events again to the next leader.

@@ -1,6 +1,7 @@
+import Ledger
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 

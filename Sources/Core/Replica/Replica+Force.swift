@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 package import HybridTime
-import Ledger
 package import Raft
 package import SegmentLog
 

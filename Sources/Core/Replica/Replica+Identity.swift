@@ -1,5 +1,5 @@
+package import LedgerRecords
 package import Bytes
-package import Ledger
 import Raft
 import SegmentLog
 
@@ -32,10 +32,16 @@ extension Replica {
     if let directoryID, identity.directoryID != 0, directoryID != identity.directoryID {
       return .refused(.otherDirectory)
     }
-    if let key = key(of: peer, known), !identity.publicKey.isEmpty, key != identity.publicKey {
+    if let key = key(of: peer, known), !identity.publicKey.isEmpty, key != identity.publicKey,
+      !acceptsNewKey(of: peer, identity)
+    {
       return .refused(.otherKey)
     }
     guard identity.featureLevel >= appliedLevel else { return .refused(.versionTooOld) }
+    // A connected peer has announced later histories than the one in its greeting.
+    let history: PeerHistory? =
+      levels.connected[peer] == nil ? identity.history : histories.peers[peer]
+    if let history, diverges(from: history, of: peer) { return .refused(.otherHistory) }
     if known != nil { return .admitted }
     // Only simulated nodes have no keys.
     let isIntroduced =
@@ -63,7 +69,7 @@ extension Replica {
   /// proved.
   private func key(of peer: NodeID, _ known: ClusterMember?) -> [UInt8]? {
     let configured = configuration.members.first { $0.id == peer }?.publicKey
-    var logged = isRebuilding ? nil : known?.publicKey
+    var logged = known.flatMap { isKeyLost($0) ? nil : $0.publicKey }
     // A node that is to be added reads the log from its start, where keys may precede a restore.
     if takesUnlisted, known != nil { logged = configured == nil ? introduced[peer] ?? logged : nil }
     let keys = [logged, configured, configuration.earlierKeys[peer], identities[peer]?.publicKey]
@@ -78,6 +84,32 @@ extension Replica {
       let own = changes.current.first(where: { $0.id == id })
     else { return false }
     return !own.publicKey.isEmpty && own.publicKey != configuration.publicKey
+  }
+
+  /// Whether the key that the log names for a member no longer counts.
+  func isKeyLost(_ member: ClusterMember) -> Bool {
+    isRebuilding || lostKeys[member.id] == member.publicKey
+  }
+
+  /// Whether this node takes part in the restore of a whole cluster.
+  private var isRecovering: Bool {
+    configuration.isRestored && (configuration.isLogVouchedFor || owesMark)
+  }
+
+  /// Whether a member may prove another key than the log names, because both nodes are being
+  /// restored and only this one has its key. A configured key is never replaced.
+  private func acceptsNewKey(of peer: NodeID, _ identity: PeerIdentity) -> Bool {
+    let configured: [UInt8] = configuration.members.first { $0.id == peer }?.publicKey ?? []
+    return isRecovering && identities[peer] == nil && configuration.earlierKeys[peer] == nil
+      && (configured.isEmpty || configured == identity.publicKey)
+      && (!hasCaughtUp || identity.history?.owedMarkCount ?? 0 > 0)
+  }
+
+  /// Whether a leader may replace a member's key, which a restore may have lost. Once the restore
+  /// is over, it may not replace a key that this node has seen in use.
+  func mayHaveLostKey(_ member: ClusterMember) -> Bool {
+    (configuration.isRestored || loggedMarks.count > 0)
+      && (isRecovering || !hasCaughtUp || identities[member.id]?.publicKey != member.publicKey)
   }
 
   private func isIdentityOfAnother(_ identity: PeerIdentity, than peer: NodeID) -> Bool {
@@ -96,6 +128,11 @@ extension Replica {
     _ identity: PeerIdentity, of peer: NodeID, into effects: inout [ReplicaEffect]
   ) {
     let known = changes.reachable.first { $0.id == peer }
+    if let known, !identity.publicKey.isEmpty, !known.publicKey.isEmpty,
+      known.publicKey != identity.publicKey, acceptsNewKey(of: peer, identity)
+    {
+      lostKeys[peer] = known.publicKey
+    }
     if !identity.publicKey.isEmpty, key(of: peer, known) == nil {
       effects.append(.note(.keyTaken(of: peer, identity.publicKey)))
     }
@@ -119,7 +156,7 @@ extension Replica {
   /// All known keys of members, from the log or proved by the peers.
   package var publicKeys: [NodeID: [UInt8]] {
     var keys = identities.mapValues(\.publicKey).filter { !$0.value.isEmpty }
-    for member in changes.reachable where !member.publicKey.isEmpty && !isRebuilding {
+    for member in changes.reachable where !member.publicKey.isEmpty && !isKeyLost(member) {
       keys[member.id] = member.publicKey
     }
     return keys

@@ -1,7 +1,8 @@
+import Ledger
+import LedgerRecords
 import Bytes
 import DequeModule
 import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 
@@ -138,7 +139,7 @@ extension Replica {
   ///
   /// `times`: reads only the batches that can contain events with these corrected times. That is
   /// enough to find an earlier copy of a record, which has the same stamp.
-  private func idsInFlight(during times: EventTimes? = nil) -> Set<TransactionID> {
+  func idsInFlight(during times: EventTimes? = nil) -> Set<TransactionID> {
     var ids: Set<TransactionID> = []
     func insert(_ bytes: [UInt8], from earliest: Int64, through latest: Int64) {
       if let times, times.correctedMax < earliest || latest < times.correctedMin { return }

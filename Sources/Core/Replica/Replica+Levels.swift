@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 
@@ -27,11 +27,16 @@ extension Replica {
   }
 
   /// Records the decision on a peer that has proved its identity, so that an operator learns why a
-  /// node of a lower level does not join.
+  /// node of a lower level or with another history does not join.
   package mutating func note(_ admission: PeerAdmission, of peer: NodeID, _ identity: PeerIdentity)
   {
     let isTooOld = admission == .refused(.versionTooOld)
     levels.setRefused(peer, level: isTooOld ? identity.featureLevel : nil, tick: tick)
+    // A second process under the number of a connected peer says nothing about that peer.
+    guard levels.connected[peer] == nil, raft.membership.includes(peer),
+      admission == .admitted || admission == .refused(.otherHistory)
+    else { return }
+    note(identity.history, of: peer)
   }
 
   /// A batch was appended to the log.
@@ -121,12 +126,17 @@ extension Replica {
   mutating func mayLogOwn(_ event: some EventContent, into effects: inout [ReplicaEffect]) -> Bool {
     let needed = event.featureLevel
     guard needed > appliedLevel else { return true }
-    guard needed > logLevel else { return false }
-    if levels.reportedMissing != needed {
-      effects.append(.note(.levelMissing(needed, kind: type(of: event).name)))
-    }
-    levels.reportedMissing = needed
+    noteMissingLevel(needed, for: type(of: event).name, into: &effects)
     return false
+  }
+
+  /// Reports once that an event of this kind waits for a level, unless that is being committed.
+  mutating func noteMissingLevel(
+    _ needed: Int64, for kind: String, into effects: inout [ReplicaEffect]
+  ) {
+    guard needed > logLevel, levels.reportedMissing != needed else { return }
+    effects.append(.note(.levelMissing(needed, kind: kind)))
+    levels.reportedMissing = needed
   }
 }
 

@@ -1,6 +1,6 @@
+package import LedgerRecords
 import Bytes
 import HybridTime
-package import Ledger
 import Raft
 import SegmentLog
 
@@ -243,7 +243,10 @@ extension Replica {
       listed.append(ClusterMember(id: id))
     }
     for position in listed.indices {
-      if isRebuilding { (listed[position].publicKey, listed[position].evidenceKey) = ([], []) }
+      let proved: [UInt8]? = identities[listed[position].id]?.publicKey
+      if isKeyLost(listed[position]), proved != listed[position].publicKey {
+        (listed[position].publicKey, listed[position].evidenceKey) = ([], [])
+      }
       if listed[position].publicKey.isEmpty, configuration.earlierKeys[listed[position].id] != nil {
         listed[position].publicKey = publicKey(of: listed[position].id) ?? []
       }
@@ -303,7 +306,7 @@ extension Replica {
 
   /// Whether the log lacks a data directory ID or key of a member that this node knows.
   private var hasUnwrittenIdentities: Bool {
-    isRebuilding
+    changes.current.contains(where: isKeyLost)
       || changes.current.contains { member in
         guard let identity = identities[member.id] else { return false }
         return (member.directoryID == 0 && identity.directoryID != 0)

@@ -1,5 +1,5 @@
+import LedgerRecords
 import HybridTime
-import Ledger
 import SegmentLog
 
 /// Where the replica uses the cluster's policy (``ClusterPolicy``).

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import HybridTime
 import Ledger
@@ -28,7 +29,9 @@ extension Replica {
         return
       }
       switch recorded(identity) {
-      case .known(let result): return answer([result])
+      case .known(let result):
+        let known: SubmissionAnswer = SubmissionAnswer(token: submission.token, results: [result])
+        return respond(known, isProved: false, into: &effects)
       case .new: isNew = true
       // Another copy of the payment may have been applied during the search.
       case .old where earlier != nil && isLedgerAway: break
@@ -51,7 +54,7 @@ extension Replica {
       if !isNew { return unasked.append(submission) }
       return answer(refusals(of: records, because: obstacle))
     }
-    let stamp = stamp(submission.reading, count: records.count)
+    let stamp = stamp(afterBeacon(submission.reading), count: records.count)
     let stamped = records.stamped(stamp)
     if let level = missingLevel(for: stamped) {
       guard held.recordCount < configuration.pendingPaymentsMax else {
@@ -75,8 +78,8 @@ extension Replica {
     }
     guard searches.end(token: work.submission.token) else { return }
     guard let result else { return submit(work.submission, after: work, into: &effects) }
-    effects.append(
-      .settle(SubmissionAnswer(token: work.submission.token, results: [result])))
+    let known: SubmissionAnswer = SubmissionAnswer(token: work.submission.token, results: [result])
+    respond(known, isProved: false, into: &effects)
   }
 
   /// Handles a search for old payments that could not read the log or its index.
@@ -126,9 +129,12 @@ extension Replica {
     of records: SubmittedRecords, because obstacle: PaymentObstacle
   ) -> [SubmissionResult] {
     let refusal = SubmissionResult.refused(.unavailable(obstacle))
-    guard pendingRecords.hasDoubts else { return Array(repeating: refusal, count: records.count) }
+    let stuck: Set<TransactionID> = stuckIDs()
+    guard pendingRecords.hasDoubts || !stuck.isEmpty else {
+      return Array(repeating: refusal, count: records.count)
+    }
     return records.identities.map {
-      pendingRecords.isDoubtful($0.id) ? .refused(.inDoubt) : refusal
+      pendingRecords.isDoubtful($0.id) || stuck.contains($0.id) ? .refused(.inDoubt) : refusal
     }
   }
 
@@ -137,8 +143,8 @@ extension Replica {
     switch obstacle {
     case .leaderRefuses, .catchingUp: true
     case .noLeader: leaderlessSince.map { tick - $0 < leaderlessTicksMax } ?? true
-    case .stopping, .notMember, .contradicted, .diskShort, .clockUnfit, .clockAhead, .logAhead,
-      .clockSettling, .overloaded, .stalled, .behind, .notUpgraded:
+    case .stopping, .notMember, .contradicted, .outdated, .diskShort, .clockUnfit, .clockAhead,
+      .logAhead, .clockSettling, .overloaded, .stalled, .behind, .notUpgraded:
       false
     }
   }
@@ -166,7 +172,17 @@ extension Replica {
   /// payments are pending.
   mutating func beacon(reading: ClockReading, into effects: inout [ReplicaEffect]) {
     guard pendingRecords.count == 0 else { return }
+    beaconReading = reading
     queue(Beacon(stamp: batchStamp(reading)), into: &effects)
+  }
+
+  /// The reading for a request that may have waited while a beacon promised that none was on its
+  /// way. It then gets the beacon's, which is also from between its arrival and its response.
+  private func afterBeacon(_ reading: ClockReading) -> ClockReading {
+    guard let beacon = beaconReading, Int32(truncatingIfNeeded: beacon.epoch &- reading.epoch) >= 0,
+      beacon.correctedNanoseconds > reading.correctedNanoseconds
+    else { return reading }
+    return beacon
   }
 
   /// Creates a stamp that other nodes will not refuse. Whatever this node's clock says, the hybrid
@@ -281,7 +297,9 @@ extension Replica {
         identities = (place.number, pending.identities)
       }
       let identity = identities.list[place.record]
-      if case .known(let result) = recorded(identity) { settle(place, [result], into: &effects) }
+      guard case .known(let result) = recorded(identity) else { continue }
+      pendingRecords.requireConfirmation(at: place)
+      settle(place, [result], into: &effects)
     }
   }
 
@@ -289,10 +307,12 @@ extension Replica {
   private mutating func giveUp(
     _ pending: PendingRecords.Pending, into effects: inout [ReplicaEffect]
   ) {
+    let stuck: Set<TransactionID> = stuckIDs()
     let results = pending.identities.enumerated().map { record, identity -> SubmissionResult in
       if let result = pending.result(record) { return result }
       let isInDoubt =
         pending.sentTick != nil || !pending.isNew || pendingRecords.isDoubtful(identity.id)
+        || stuck.contains(identity.id)
       return .refused(isInDoubt ? .inDoubt : .unavailable(.noLeader))
     }
     answer(pending, results, into: &effects)

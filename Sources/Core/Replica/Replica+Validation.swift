@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 
@@ -154,6 +154,7 @@ extension Replica {
     }
     if start.index <= raft.commit, raft.term(at: start.index) != start.term { return start.index }
     for batch in batches {
+      if batch.index <= raft.commit, raft.term(at: batch.index) != batch.term { return batch.index }
       guard let own = entries[batch.index], own.header.hash != batch.header.hash else { continue }
       let isSameEntry = own.header.term == batch.header.term
       if isSameEntry || batch.index <= raft.commit { return batch.index }
@@ -180,6 +181,7 @@ extension Replica {
       return
     }
     contradictedTick = tick
+    noteContradiction(by: peer, into: &effects)
     let isNew = contradiction?.index != index || contradiction?.peer != peer
     contradiction = found
     if isNew { effects.append(.note(.contradicted(by: peer, at: index))) }
@@ -222,6 +224,8 @@ extension Replica {
     var members = changes.members(through: start)
     var era = before?.stamp.hybrid.era
     var level = logLevel(through: start)
+    var markID: UInt64? =
+      (histories.logged.last { $0.index <= start }?.marks ?? state.cluster.restores).ids.first
     for batch in batches.dropFirst(held.count) {
       func refuse(_ fault: String) -> Bool {
         effects.append(.note(.peerRefused(peer, reason: "batch \(batch.index.rawValue) \(fault)")))
@@ -231,6 +235,10 @@ extension Replica {
       else { return refuse("has invalid records or sequences") }
       if let fault = levelFault(of: batch, stated: stated, after: level) { return refuse(fault) }
       level = batch.raisedLevel ?? level
+      if let mark = batch.restoreMark {
+        guard mark.previous == markID else { return refuse("names another previous restore mark") }
+        markID = mark.id
+      }
       // An operator starts one era at a time. The limit prevents one message from using up all
       // eras.
       let next = batch.header.stamp.hybrid.era
@@ -250,7 +258,7 @@ extension Replica {
 
   /// Whether a change of members can follow the configuration before it: it keeps the voters,
   /// begins a joint change or ends it, and no member's directory changes. Nor does a key, unless
-  /// the change precedes this node's own key: a cluster restored from a backup gets new keys.
+  /// the change precedes this node's own key, or the key may have been lost in a restore.
   private func follows(
     _ change: MembershipChange, _ before: Membership, _ members: [ClusterMember]
   ) -> Bool {
@@ -274,7 +282,8 @@ extension Replica {
     let isSame = change.members.allSatisfy { member in
       guard let known = members.first(where: { $0.id == member.id }) else { return true }
       return (known.directoryID == 0 || known.directoryID == member.directoryID)
-        && (known.publicKey.isEmpty || known.publicKey == member.publicKey || isEarlier)
+        && (known.publicKey.isEmpty || known.publicKey == member.publicKey || isEarlier
+          || mayHaveLostKey(known))
     }
     return isStep && isSame
   }

@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 package import HybridTime
 package import Ledger
@@ -54,7 +55,15 @@ package struct Replica {
   var reads: LinearizableReads
   /// Whether this node has applied everything that was committed before its start. The replica
   /// finds out with a linearizable read of its own.
-  var hasCaughtUp = false
+  package internal(set) var hasCaughtUp = false
+  /// How far this node's log is known to equal the leader's.
+  var match: LeaderMatch = LeaderMatch()
+  /// The clock's reading in this node's last beacon.
+  var beaconReading: ClockReading?
+  /// The ids in the unapplied batches, as last needed for a refusal.
+  var unapplied: UnappliedIDs?
+  /// The restore marks of this node and of its peers.
+  var histories: KnownHistories
   /// Pending requests of operators.
   var operatorRequests: PendingOperatorRequests
   /// The changes of members in the log, with addresses.
@@ -67,6 +76,8 @@ package struct Replica {
   var held = HeldSubmissions()
   /// Keys of members that the log does not contain yet, as a configured member reported them.
   var introduced: [NodeID: [UInt8]] = [:]
+  /// The keys in the log that restored members have lost. Those members have proved new ones.
+  var lostKeys: [NodeID: [UInt8]] = [:]
   /// Whether a peer has proved since the start that this node's data directory is an old copy.
   var isOldCopy = false
   var founding = BootstrapGate()
@@ -150,8 +161,11 @@ package struct Replica {
     changes = recovery.changes
     var generator = SeededGenerator(seed: seed)
     reads = LinearizableReads(firstContext: generator.next())
-    reads.add(token: nil, tick: 0)
+    reads.add(.catchingUp, tick: 0)
     operatorRequests = PendingOperatorRequests(firstContext: generator.next())
+    histories = KnownHistories(
+      isAnyKnown: configuration.owedMarkCount > 0 || recovery.appliedMarkCount > 0,
+      seed: generator.next())
     hybrid = HybridClock(
       after: recovery.hybridLast, aheadNanosecondsMax: configuration.hybridAheadNanosecondsMax,
       run: UInt8(truncatingIfNeeded: configuration.start))
@@ -176,6 +190,7 @@ package struct Replica {
     var index = state.last.index.next
     while let batch = entries[index] {
       if let level = batch.raisedLevel { levels.append(raise: level, at: index) }
+      noteMark(of: batch)
       index = index.next
     }
     reviewFounding()
@@ -233,6 +248,7 @@ package struct Replica {
       expireOperators(into: &effects)
       expireContradiction(into: &effects)
       reportDigest(into: &effects)
+      announceHistory(isRepeated: tick.isMultiple(of: configuration.digestTicks), into: &effects)
       vouchForCommit(reading: reading, into: &effects)
       recordCommit(into: &effects)
     case .submit(let submissions):
@@ -257,7 +273,13 @@ package struct Replica {
     case .peerConnected(let peer, let identity):
       learn(identity, of: peer, into: &effects)
       noteFounding(peer, isUp: true, into: &effects)
+      match.forget(peer)
+      take(identity.knownHistory, of: peer, into: &effects)
+      // It may have changed since the greeting.
+      if histories.announced != nil { effects.append(.send(.history(history), to: peer)) }
       if peer == raft.leader { pendingRecords.resendAll() }
+      // The peer acknowledges entries from before this connection only if it receives them again.
+      if raft.role == .leader { raft.step(.unreachable(peer), into: &raftEffects) }
     case .tried(let peer, let result): take(result, of: peer, into: &effects)
     case .peerLost(let peer):
       noteFounding(peer, isUp: false, into: &effects)
@@ -286,6 +308,7 @@ package struct Replica {
   ) {
     askForReads(ticksOverdue: ticksOverdue)
     continueHeld(reading: reading, into: &effects)
+    if isRouteKnown, mayPropose { _ = writeOwedMark(reading: reading, into: &effects) }
     if isRouteKnown {
       if raft.role == .leader { takeOwnPayments(into: &effects) } else { forward(into: &effects) }
     }
@@ -334,13 +357,21 @@ package struct Replica {
     into effects: inout [ReplicaEffect]
   ) {
     switch message {
+    case .history(let theirs): take(theirs, of: peer, into: &effects)
     case .raft(let raftMessage):
-      if raftMessage.isVoteRequest, isAbstainingFromContradiction || isBarredFromFounding { return }
+      if raftMessage.isVoteRequest,
+        isAbstainingFromContradiction || isBarredFromFounding || !holdsNewestMark(peer)
+      {
+        return
+      }
       guard mayDecide(peer) || (raftMessage.isLearners && raftMessage.term <= raft.term) else {
         return outgrow(raftMessage, from: peer)
       }
       guard !raftMessage.isLeaders || mayLead(peer, raftMessage.term, into: &effects) else {
         return
+      }
+      if case .readRequest = raftMessage, raft.role == .leader {
+        effects.append(.send(.digest(index: state.last.index, state.ledgerDigest), to: peer))
       }
       raft.step(.receive(raftMessage, from: peer), into: &raftEffects)
     case .append(var request, let batches):
@@ -349,6 +380,7 @@ package struct Replica {
       else { return }
       guard mayLead(peer, request.term, into: &effects),
         chainHolds(&request, batches, from: peer, into: &effects),
+        mayAcknowledge(request, batches, from: peer),
         areSound(request, batches, from: peer, into: &effects)
       else { return }
       for batch in batches where batch.header.changesMembers {
@@ -375,9 +407,12 @@ package struct Replica {
       receive(result, from: peer, context: context, into: &effects)
     case .digest(let index, let digest):
       take(.hasLedger, of: peer, into: &effects)
+      awaitMatch(digest, at: index, from: peer)
       digests.record(digest, at: index, from: peer)
       compareDigests(into: &effects)
-    case .refused(let refusal): effects.append(.note(.refused(refusal, by: peer)))
+    case .refused(let refusal):
+      if refusal == .otherHistory { noteContradiction(by: peer, into: &effects) }
+      effects.append(.note(.refused(refusal, by: peer)))
     case .clockRequest, .clockResponse, .batchesRequest, .batches, .checkpoint,
       .signedByRecipient, .succession, .resultsRequest, .results:
       preconditionFailure("the runtime answers these messages")

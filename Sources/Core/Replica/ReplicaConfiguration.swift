@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 package import Ledger
 package import Raft
@@ -26,6 +27,10 @@ package struct ReplicaConfiguration: Sendable {
   package var isLogVouchedFor = false
   /// Whether the data directory was restored from a backup. The keys in its log may be lost then.
   package var isRestored = false
+  /// The number of restore marks that the log must reach, because an operator has accepted it.
+  package var owedMarkCount: UInt32 = 0
+  /// What an earlier run on this data directory has learned about a restore.
+  package var outdatedness: Outdatedness?
   /// When this node helps to begin a new ledger.
   package var founding = Founding.atOnce
   /// Whether the running node gets missing files of results again, so that a start needs none.
@@ -108,6 +113,8 @@ package struct ReplicaConfiguration: Sendable {
   package var features = FeatureSet()
   /// Faults that the simulator injects into the ledger; empty everywhere else.
   package var ledgerCanary: LedgerCanary = []
+  /// A fault in the handling of restores that the simulator injects; nil everywhere else.
+  package var historyCanary: HistoryCanary?
   /// A fault that the simulator injects: a leader applies batches, and answers their clients, as
   /// soon as they are on its own disk.
   package var appliesUncommitted = false

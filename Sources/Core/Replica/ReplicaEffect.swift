@@ -1,5 +1,5 @@
+package import LedgerRecords
 package import Bytes
-package import Ledger
 package import Raft
 package import SegmentLog
 

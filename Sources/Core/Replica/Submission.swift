@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 package import HybridTime
 package import Ledger
@@ -26,13 +27,16 @@ package struct Submission: Sendable {
 }
 
 /// Why a record was not accepted or has no result in time. Nothing was applied, except possibly
-/// with `inDoubt`.
+/// with `inDoubt` and `unconfirmed`.
 package enum SubmissionRefusal: Hashable, Sendable {
   /// No payments are accepted now, by this node or by the leader.
   case unavailable(PaymentObstacle)
   /// There was no result in time, but the payment may still be applied. Look it up by its ID, or
   /// send it again with the same ID.
   case inDoubt
+  /// This node's ledger has an outcome for the ID, but no leader has confirmed that the cluster has
+  /// it too. Send it again with the same ID.
+  case unconfirmed
   /// The ID is or was used with other contents.
   case idReused
 }
@@ -58,6 +62,17 @@ package enum SubmissionResult: Sendable {
     case .new: return nil
     }
   }
+
+  /// Whether it states what the log has for the ID.
+  package var isOutcome: Bool {
+    switch self {
+    case .applied, .duplicate, .rejected, .refused(.idReused): true
+    case .refused(.unavailable), .refused(.inDoubt), .refused(.unconfirmed): false
+    }
+  }
+
+  /// What a client gets if no leader confirms this node's log.
+  package var withoutConfirmation: SubmissionResult { isOutcome ? .refused(.unconfirmed) : self }
 
   /// Whether the record may still be applied.
   var isInDoubt: Bool { if case .refused(.inDoubt) = self { true } else { false } }

@@ -1,6 +1,7 @@
+import Ledger
+package import LedgerRecords
 package import Bytes
 package import Evidence
-package import Ledger
 package import SegmentLog
 
 /// Proof of a change of members: the event's record, and a checkpoint that names the event and has

@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import HybridTime
 import PlainText
-import Ledger
 import NodeAPI
 import Replica
 import SegmentLog
@@ -53,8 +53,11 @@ enum BodyFuzzing {
   }
 
   private static func draft(_ bytes: [UInt8]) -> PaymentDraft? {
+    let ignored = try? PaymentBody.ignoredContent(bytes.span.bytes)
     do throws(HTTPProblem) {
-      return try PaymentBody.draft(bytes.span.bytes, rules: PaymentRules(), makeID: { madeID })
+      let draft = try PaymentBody.draft(bytes.span.bytes, rules: PaymentRules(), makeID: { madeID })
+      precondition(ignored != nil, "the ignored contents of a valid body can be read")
+      return draft
     } catch {
       precondition((400..<500).contains(error.status), "an invalid body gives a 4xx status")
       return nil

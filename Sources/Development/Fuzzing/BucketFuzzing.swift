@@ -1,3 +1,4 @@
+import Backups
 import Buckets
 import Bytes
 import Evidence

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import Evidence
 import Ledger
@@ -29,6 +30,9 @@ enum EvidenceFuzzing {
     }
     if let checkpoint = try? Checkpoint(parsing: text) {
       precondition(isSame(checkpoint.text, text), "a parsed checkpoint is written unchanged")
+      if let line = RestoreLineage(among: checkpoint.extensions)?.line {
+        precondition(checkpoint.extensions.contains(line), "restore marks have exactly one text")
+      }
       if let log = try? LogCheckpoint(checkpoint) {
         precondition(isSame(log.text, text), "a log checkpoint has exactly one text")
       }

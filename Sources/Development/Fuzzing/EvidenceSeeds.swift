@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import Evidence
 import Ledger
@@ -15,7 +16,8 @@ enum EvidenceSeeds {
     }
     let size = UInt64(leaves.count)
     let checkpoint = Checkpoint(
-      origin: origin, size: size, root: prover.root(size: size), extensions: ["time 1790000000"])
+      origin: origin, size: size, root: prover.root(size: size),
+      extensions: ["time 1790000000", "restore 2 7 00000000000000b2 00000000000000a1"])
     let signers = (1...3).flatMap { number in
       [signer(origin, .note, number), signer("\(origin)/node\(number)", .cosignature, number)]
     }

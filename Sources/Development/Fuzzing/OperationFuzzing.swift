@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import PlainText
-import Ledger
 import NodeAPI
 
 /// Fuzzing of operations in JSON, alone and in lists.

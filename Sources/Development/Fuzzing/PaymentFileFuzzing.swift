@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 import PaymentFiles
 
 /// Fuzzing of the reader of `syncpay pay --file`.

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import HybridTime
@@ -81,6 +82,7 @@ enum PeerFrameSeeds {
       .refused(.otherDirectory),
       .checkpoint(
         SignedCheckpoint(note: "log\n1\nroot\n\n— a AAAAAAE=\n")),
+      .history(PeerHistory()),
       .resultsRequest(ResultsPart(of: EventSequence(3)...EventSequence(9), number: 1)),
       .results(ResultsPart(of: EventSequence(3)...EventSequence(9), number: 1), [1, 2]),
       .signedByRecipient(SignedCheckpoint(note: "log\n")), .succession(Array("steps\n".utf8)),

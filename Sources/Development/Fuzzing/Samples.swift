@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 import SegmentLog
 
 /// Small valid values for the seeds. They are identical in every run.

@@ -1,5 +1,4 @@
 import Bytes
-import Ledger
 import SegmentLog
 
 /// Fuzzing of segment files with both readers: the scanner, which stops at the first fault, and the

@@ -6,6 +6,8 @@ import Reconciliation
 enum StatementFuzzing {
   static func run(_ bytes: [UInt8]) {
     _ = try? DecidedMatch.all(in: FileInput(bytes))
+    let header: [UInt8] = Array((StatedBalance.columns.joined(separator: ",") + "\n").utf8)
+    _ = try? StatedBalance.all(in: FileInput(header + bytes), ReadingOptions()).map { $0.equals(1) }
     if let layout = try? BankFileOptions(layout: FileInput(bytes)) {
       _ = read(FileInput(seeds[5]), layout)
       _ = layout.layoutText

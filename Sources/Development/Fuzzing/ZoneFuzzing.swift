@@ -1,6 +1,6 @@
+import LedgerRecords
 import Books
 import Bytes
-import Ledger
 
 /// Fuzzing of the files of time zones.
 enum ZoneFuzzing {

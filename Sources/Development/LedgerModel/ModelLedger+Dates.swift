@@ -1,6 +1,6 @@
+package import LedgerRecords
 import Bytes
 import HybridTime
-package import Ledger
 
 /// The model's rules for dates and closings.
 extension ModelLedger {

@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 package import HybridTime
 package import Ledger
@@ -153,7 +154,7 @@ package struct ModelLedger {
       case .zone(let change): (newZone, zoneSequence) = (change.zone, sequence)
       case .membership(let change): voterCount = change.voters.count + change.outgoing.count
       case .expiry(let expiry): code = expire(expiry.hold) ? .applied : .noted
-      case .payment, .clockReport, .beacon, .leadership, .access, .operation: break
+      case .payment, .clockReport, .beacon, .leadership, .access, .operation, .restoreMark: break
       }
       events.append(Event(operation: nil, code: code, lines: lines))
     }
@@ -224,7 +225,7 @@ package struct ModelLedger {
       }
       return nil
     case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
-      .nodeEvent, .access, .expiry, .zone:
+      .nodeEvent, .access, .expiry, .zone, .restoreMark:
       preconditionFailure("no client sends these")
     }
   }

@@ -1,5 +1,5 @@
+package import LedgerRecords
 package import Bytes
-package import Ledger
 
 extension RandomOperations {
   /// Turns some parts of an operation into those of a card program: it forces postings, adjusts

@@ -1,5 +1,5 @@
+package import LedgerRecords
 package import Bytes
-package import Ledger
 
 /// Draws operations whose amounts and limits are of one size, so that every rule decides some.
 package enum RandomOperations {

@@ -1,6 +1,6 @@
+import TerminalKit
 import ArgumentParser
 import BuildInfo
-import CommandKit
 import Glibc
 import HostFiles
 

@@ -1,3 +1,4 @@
+import TerminalKit
 import Audit
 import ClockAudit
 import CommandKit

@@ -1,3 +1,5 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import CommandKit
 import Glibc

@@ -1,5 +1,5 @@
+import TerminalKit
 import ArgumentParser
-import CommandKit
 
 /// Whole clusters, and single clocks, in simulation.
 @main

@@ -1,6 +1,6 @@
+package import LedgerRecords
 package import Bytes
 package import ClockSync
-package import Ledger
 package import Raft
 package import Replica
 package import SegmentLog

@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 package import ClockSync
 package import Evidence
@@ -126,6 +127,12 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
     return !named.isEmpty && !keys.has(named)
   }
 
+  /// Whether that is so although the log names the key that identifies this node.
+  package func needsEvidenceKey(_ keys: NodeKeyRing) -> Bool {
+    let own: ClusterMember? = replica.members.first { $0.id == replica.id }
+    return own?.publicKey == replica.configuration.publicKey && isEvidenceKeyLost(keys)
+  }
+
   /// Requests a linearizable read for a client of this node. `token` identifies it in the answer.
   package mutating func read(token: UInt64) {
     makeUpForTicks(environment.hostTime())
@@ -135,6 +142,7 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
   /// Handles a message of a peer that arrived at `time`.
   package mutating func receive(_ message: PeerMessage, from peer: NodeID, at time: HostTime) {
     makeUpForTicks(environment.hostTime())
+    guard !replica.hasOtherHistory(peer) else { return }
     peers.heard(peer, at: time)
     switch message {
     case .clockRequest(let nonce):
@@ -146,12 +154,16 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
     case .results(let part, let bytes): environment.receive(part, bytes, from: peer)
     case .checkpoint(let message): checkpoints.take(message, from: peer, &replica)
     case .signedByRecipient(let message):
-      if checkpoints.isBeyondLog(message, replica) { isOldCopy(newerStart: 0) }
+      guard let marks = checkpoints.marks(ifBeyondLog: message, replica) else { break }
+      // The peer may have got a mark since this node signed.
+      var announced: PeerHistory = replica.history(of: peer) ?? PeerHistory()
+      announced.marks = marks
+      isOldCopy(newerStart: 0, announced: announced)
     case .succession(let text):
       meetMembers(text, from: peer)
       environment.receiveSuccession(text, from: peer)
     case .raft, .append, .forward, .forwardRefused, .operatorRequest, .operatorResponse, .digest,
-      .refused:
+      .refused, .history:
       step(.receive(message, from: peer))
     }
   }
@@ -159,6 +171,8 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
   /// Sends a damaged node the requested batches, if they are committed or, with a hash that proves
   /// them, durable.
   private func help(_ request: BatchesRequest, from peer: NodeID) {
+    // A node in repair announces no history, and may be a restored one.
+    guard replica.outdatedness == nil else { return }
     let raft = replica.raft
     let ends = LogEnds(
       committed: replica.state.last.index,
@@ -234,6 +248,9 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
   ) {
     clock.take(datagram, from: server, at: time, &replica)
   }
+
+  /// Reports that a time server was not asked, because another source is the same server.
+  package mutating func timeServerIsDuplicate(_ server: UInt16) { clock.noteDuplicate(server) }
 
   /// Reports whether the disk is short of space: see ``Replica/ReplicaInput/diskRoom(isShort:)``.
   package mutating func setDiskShort(_ isShort: Bool) { step(.diskRoom(isShort: isShort)) }
@@ -390,11 +407,25 @@ extension ReplicaDriver {
   }
 
   /// Reports that this node has already run on a newer state of its data directory. `newerStart` is
-  /// the start number of that run, 0 if unknown.
-  package mutating func isOldCopy(newerStart: UInt64) {
-    guard !replica.configuration.isLogVouchedFor else { return }
-    if newerStart > 0, newerStart < .max { environment.countOn(from: newerStart + 1) }
-    step(.oldCopy(newerStart: newerStart))
+  /// the start number of that run, 0 if unknown. `announced`: the history that came with the proof.
+  ///
+  /// A run before a restore is no reason to abstain, because the operator has given it up. The node
+  /// only counts on from it, so that a peer which remembers that run admits it and can catch up.
+  package mutating func isOldCopy(newerStart: UInt64, announced: PeerHistory? = nil) {
+    let isVouchedFor: Bool = replica.configuration.isLogVouchedFor
+    // Until the restored nodes have a leader, that peer could be elected with the abandoned log.
+    guard !isVouchedFor || replica.hasCaughtUp else { return }
+    let hasStart: Bool = newerStart > 0 && newerStart < .max
+    if hasStart { environment.countOn(from: newerStart + 1) }
+    guard isVouchedFor || announced.map(replica.precedesRestore) == true else {
+      return step(.oldCopy(newerStart: newerStart))
+    }
+    if hasStart { environment.store([.command(.startNumber(newerStart + 1))]) }
+  }
+
+  /// Reports the history of a process that responds at a member's address with an unknown key.
+  package mutating func noteUnauthenticated(_ history: PeerHistory, at peer: NodeID) {
+    replica.noteUnauthenticated(history, at: peer)
   }
 }
 

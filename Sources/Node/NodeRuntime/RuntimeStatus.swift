@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 package import ClockSync
 package import HybridTime
@@ -46,6 +47,10 @@ package struct RuntimeStatus: Sendable {
   package var policy: ClusterPolicy
   /// ``ClusterFacts/markedIDsAfter``.
   package var markedIDsAfter: EventSequence?
+  /// What the node reports to its peers about its log's restore marks.
+  package var history: PeerHistory
+  /// The restore marks that are applied.
+  package var restores: RestoreLineage
   /// What principals may do.
   package var access: AccessTable
   /// How long the node has known no leader; `nil` if it knows one. `.max` until it has caught up
@@ -94,6 +99,7 @@ extension ReplicaDriver {
       membership: replica.raft.membership,
       membershipIndex: replica.raft.memberships.current.index, members: replica.members,
       policy: replica.state.cluster.policy, markedIDsAfter: replica.state.cluster.markedIDsAfter,
+      history: replica.history, restores: replica.state.cluster.restores,
       access: replica.state.cluster.access,
       leaderlessNanoseconds: replica.leaderlessTicks.map { ticks in
         let (time, isLonger) = Int64(ticks).multipliedReportingOverflow(by: timing.tickNanoseconds)
@@ -127,6 +133,8 @@ extension ReplicaDriver {
     snapshot.movementCount = replica.state.movementCount
     snapshot.access = replica.state.cluster.access
     snapshot.markedIDsAfter = replica.state.cluster.markedIDsAfter
+    snapshot.history = replica.history
+    snapshot.restores = replica.appliedMarks
     snapshot.pendingCount = replica.pendingCount
   }
 }

@@ -91,6 +91,7 @@ package struct StorageWorker<FileSystem: LogFileSystem>: ~Copyable {
         store.positions.setInterval(UInt64(byteCount))
       case .command(.seal(var seal)):
         seal.buildIndex()
+        try storeCommit(before: seal)
         try store.seal(segment: seal.segment, seal.evidence, index: seal.index)
         seal.dropIndex()
         report.sealed.append(seal)
@@ -105,7 +106,19 @@ package struct StorageWorker<FileSystem: LogFileSystem>: ~Copyable {
   package mutating func footer(
     of seal: SegmentSeal
   ) throws(LogError) -> UnwrittenFooter<FileSystem>? {
-    try store.footer(of: seal.segment, seal.evidence, index: seal.index)
+    try storeCommit(before: seal)
+    return try store.footer(of: seal.segment, seal.evidence, index: seal.index)
+  }
+
+  /// Stores that the first batch after a segment is committed. A sealed segment can neither be cut
+  /// nor continued. So after a restart the node must not let a leader replace these batches, as one
+  /// that was restored from an earlier backup would try to.
+  private mutating func storeCommit(before seal: SegmentSeal) throws(LogError) {
+    var next: HardState = hardState.state
+    next.knownDurable = min(seal.last.index.next, store.lastIndex)
+    guard next.knownDurable > hardState.state.knownDurable else { return }
+    try store.sync()
+    try hardState.write(next)
   }
 
   /// Notes that a segment's footer is durable.

@@ -1,9 +1,9 @@
+import Ledger
 import Bytes
 import ClockSync
 import HostFiles
 import HybridTime
 import PlainText
-import Ledger
 import Logging
 import NIOCore
 import NIOPosix
@@ -66,8 +66,8 @@ struct NodeAssembly: Sendable {
     let running = NodeAssembly(
       settings: settings, logger: logger, group: group, pools: pools, snapshots: snapshots,
       core: core, environment: environment,
-      timeServer: settings.timeBind.map {
-        NTPServer(loop: loop, address: $0) { environment.servedTime() }
+      timeServer: settings.timeBind.map { [directoryID = recovered.directoryID] in
+        NTPServer(loop: loop, address: $0, directoryID: directoryID) { environment.servedTime() }
       },
       archive: ArchiveService(
         loop: loop, pool: pools.background, log: recovered.logDirectory,
@@ -110,6 +110,12 @@ extension NodeAssembly {
         environment.stages.applied = { core.applied($0) }
         environment.stages.searched = { core.searched($0) }
         snapshots.image = { core.image() }
+        environment.savedState.replaceSnapshot.withLock { [snapshots, core, environment] in
+          $0 = { damaged in
+            environment.counters.foundDamage(in: .snapshot)
+            core.loop.execute { snapshots.replace(damaged) }
+          }
+        }
         storage.report = { result in
           core.stored(result)
           if case .success(let report) = result { snapshots.sealed(report.sealed) }
@@ -121,9 +127,10 @@ extension NodeAssembly {
           core.setDiskShort(room.isShort)
         }
         environment.timeServers.answered = { core.timeServerAnswered($0, $1, $2) }
+        environment.timeServers.duplicated = { core.timeServerIsDuplicate($0) }
         return transport.start().map {
           core.start()
-          if newerStart > 0 { core.isOldCopy(newerStart: newerStart) }
+          if newerStart > 0 { core.isOldCopy(newerStart: newerStart, announced: nil) }
           archive.start()
           certificates?.checked = { transport.reviewCertificates() }
           certificates?.start()
@@ -189,6 +196,7 @@ extension NodeAssembly {
           group.addTask { try await serve(node, administration, nil, httpGroup) { _ in } }
         }
         group.addTask { await books.run() }
+        if settings.isLogVouchedFor { group.addTask { await gateway.replaceLostEvidenceKey() } }
         if let tokens { group.addTask { await tokens.watch(logger) } }
         if !settings.witnesses.isEmpty {
           let service = WitnessService(environment.evidence, logger: logger)

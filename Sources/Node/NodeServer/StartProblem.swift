@@ -1,7 +1,7 @@
+import Ledger
 package import Bytes
 import Glibc
 import HostFiles
-import Ledger
 import NIOCore
 package import NodeAPI
 import Replica

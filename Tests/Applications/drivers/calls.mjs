@@ -1,7 +1,8 @@
 // Every call of the TypeScript client, on a new node. test_languages.py runs it.
 
 import assert from "node:assert/strict";
-import { getEventListeners } from "node:events";
+import { getEventListeners, once } from "node:events";
+import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import test from "node:test";
 import * as s from "syncpay";
@@ -219,4 +220,35 @@ test("require and import give the same classes", () => {
   const require = createRequire(import.meta.url);
   assert.match(require.resolve("syncpay"), /cjs/);
   assert.equal(require("syncpay").InDoubt, s.InDoubt);
+});
+
+test("a wrapped fetch gets a string, and a response that it hides leaves doubt", async () => {
+  const listed = await (await fetch(`${process.env.NODE_URL}/v1/members`)).json();
+  const members = JSON.stringify({ ...listed, members: [] });
+  const responses = [
+    [421, "Misdirected Request"],
+    [401, '{"error":"revoked","code":"api_key_invalid","source":"syncpay"}'],
+  ];
+  const gateway = createServer((request, response) => {
+    const next = () => (responses.length === 1 ? responses[0] : responses.shift());
+    const [status, body] = request.method === "GET" ? [200, members] : next();
+    request.resume().on("end", () => response.writeHead(status).end(body));
+  });
+  await once(gateway.listen(0, "127.0.0.1"), "listening");
+  const [original, logged] = [globalThis.fetch, []];
+  globalThis.fetch = (url, { method, headers, body }) => {
+    if (body) logged.push(JSON.parse(body));
+    return original(url, { method, headers, body });
+  };
+  try {
+    assert.equal((await client.send(pay().withId("logged"))).code, "applied");
+    assert.equal(logged[0][0].transaction_id, "logged");
+    const behind = new s.Client(`http://127.0.0.1:${gateway.address().port}`, { timeoutMs: 1000 });
+    await assert.rejects(behind.send(pay()), s.InDoubt);
+    assert.equal(responses.length, 1);
+  } finally {
+    globalThis.fetch = original;
+    gateway.close();
+    gateway.closeAllConnections();
+  }
 });

@@ -77,7 +77,12 @@ extension EndToEnd {
         #expect(ids.dropFirst() == ["in", "g/0", "g/1", "r", "s", "s/1"])
 
         try cluster.waitForAgreement()
-        let copies = try cluster.copies()
+        // `find` reads one node, which stores its commit index a moment after the last batch.
+        let copies: [String] = try eventually("one copy shows that all is committed") {
+          let copies = try cluster.copies()
+          let words = ["find", copies[0], "--status", "rejected", "--format", "json"]
+          return try run("syncpay-audit", words).output.contains("\"x\"") ? copies : nil
+        }
         func audit(_ arguments: String...) throws -> [JSON] {
           let result = try run("syncpay-audit", arguments + copies + ["--format", "json"])
           #expect(result.status == 0, "\(result)")

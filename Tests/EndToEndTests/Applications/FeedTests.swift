@@ -90,8 +90,9 @@ extension EndToEnd {
         #expect(
           try node.events("type=void,refund&prefix=u/3&limit=20")
             == answers.filter { answer in
-              ["void", "refund"].contains(answer.words("type"))
-                && answer["entries"].array.contains { $0.words("account") == "u/3" }
+              // Each round has one user, and its second refund is rejected.
+              let round = Int(answer.words("transaction_id").drop { $0 != "-" }.filter(\.isNumber))
+              return ["void", "refund"].contains(answer.words("type")) && round.map { $0 % 7 } == 3
             })
         let refund = try #require(try node.events("type=refund&entries=false").first)
         #expect(
@@ -185,7 +186,7 @@ extension EndToEnd {
         let answers = try node.operateMany("a", rounds: 14)
         let seen = try node.events("limit=3", key: key)
         #expect(
-          seen.count == 4 * 7
+          seen.count == 4 * 8
             && seen.allSatisfy { "\($0)".contains(/u\/[12]/) || $0.words("type") == "refund" })
         #expect(
           seen.flatMap { $0["entries"].array }

@@ -8,7 +8,7 @@ struct StoredData {
   static let folder = URL(fileURLWithPath: #filePath).appending(path: "../../../../data")
     .standardized.path
   /// The commits of the releases.
-  static let releases = ["c65e216", "f1c1077d", "d0bd516b", "484cbf6a", "d4bd6a75"]
+  static let releases = ["c65e216", "f1c1077d", "d0bd516b", "484cbf6a", "d4bd6a75", "9c4771c7"]
 
   let cluster: Cluster
   let expected: JSON

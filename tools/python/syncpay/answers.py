@@ -1,28 +1,11 @@
 """What the ledger answers. Amounts are exact; arithmetic on them follows the decimal context."""
 
-import re
-from collections.abc import Callable
 from dataclasses import dataclass, field, fields
-from datetime import date, datetime
 from decimal import Decimal
-from typing import Any, Literal, TypeVar
+from typing import Literal
 
-Fields = dict[str, Any]
-Value = TypeVar("Value")
-# What the `read` methods raise for an answer that has another form.
-UNREADABLE = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError)
-_AMOUNT = re.compile(r"-?[0-9]+(\.[0-9]+)?")
-
-
-def exact(text: str) -> Decimal:
-    """An amount. Decimal itself would also take NaN."""
-    if not _AMOUNT.fullmatch(text):
-        raise ValueError(f"{text!r} is not an amount")
-    return Decimal(text)
-
-
-def _optional(given: Fields, name: str, read: Callable[[Any], Value]) -> Value | None:
-    return None if given.get(name) is None else read(given[name])
+from .tables import _AccountFields, _EntryFields, _OperationFields
+from .values import Fields, exact, optional
 
 
 def _amount(given: Fields) -> Decimal | None:
@@ -78,7 +61,7 @@ class _WithSums:
 
 
 @dataclass(frozen=True)
-class Account(_WithSums):
+class Account(_WithSums, _AccountFields):
     """An account. `fields` has everything that the node said."""
 
     name: str
@@ -90,19 +73,11 @@ class Account(_WithSums):
     fields: Fields = field(repr=False)
 
     @property
-    def entry_count(self) -> int:
-        return int(self.fields["entry_count"])
-
-    @property
     def floor(self) -> Decimal | Literal["unlimited"] | None:
         """None if the rule `accounts.overdraft` decides."""
         if self.fields.get("floor") == "unlimited":
             return "unlimited"
-        return _optional(self.fields, "floor", exact)
-
-    @property
-    def ceiling(self) -> Decimal | None:
-        return _optional(self.fields, "ceiling", exact)
+        return optional(self.fields, "floor", exact)
 
     @classmethod
     def read(cls, given: Fields) -> "Account":
@@ -113,7 +88,7 @@ class Account(_WithSums):
 
 
 @dataclass(frozen=True)
-class Entry(_WithSums):
+class Entry(_WithSums, _EntryFields):
     """The change of one account by one step, and its sums after that.
 
     `fields` has everything that the node said.
@@ -128,47 +103,6 @@ class Entry(_WithSums):
     sums: Sums
     fields: Fields = field(default_factory=dict, repr=False, compare=False)
 
-    @property
-    def transaction_id(self) -> str:
-        return str(self.fields["transaction_id"])
-
-    @property
-    def sequence(self) -> int | None:
-        """The position of its operation in the log; None in a dry run."""
-        return _optional(self.fields, "sequence", int)
-
-    @property
-    def time(self) -> datetime | None:
-        """The corrected time of its operation, in UTC; None in a dry run."""
-        return _optional(self.fields, "time", datetime.fromisoformat)
-
-    @property
-    def member(self) -> int | None:
-        """Its position in a group."""
-        return _optional(self.fields, "member", int)
-
-    @property
-    def reference(self) -> str | None:
-        return _optional(self.fields, "reference", str)
-
-    @property
-    def value_date(self) -> date | None:
-        return _optional(self.fields, "value_date", date.fromisoformat)
-
-    @property
-    def force(self) -> bool:
-        return bool(self.fields.get("force"))
-
-    @property
-    def original_reference(self) -> str | None:
-        """In a list of entries: the reference of the hold or the payment that it refers to."""
-        return _optional(self.fields, "original_reference", str)
-
-    @property
-    def held_amount(self) -> Decimal | None:
-        """In a list of entries: what a hold reserved, or what a void or an expiry released."""
-        return _optional(self.fields, "held_amount", exact)
-
     @classmethod
     def read(cls, given: Fields) -> "Entry":
         return cls(
@@ -178,7 +112,7 @@ class Entry(_WithSums):
 
 
 @dataclass(frozen=True)
-class Event:
+class Event(_OperationFields):
     """An operation with its outcome, or an expiry. `fields` has everything that the node said.
 
     In the feed it has a `position`: where to go on after it.
@@ -208,7 +142,7 @@ class Event:
 
 
 @dataclass(frozen=True)
-class Trial:
+class Trial(_OperationFields):
     """What a dry run says. `unchecked`: the accounts whose limits the client may not try out."""
 
     code: str

@@ -10,7 +10,7 @@ from typing import Any, Literal, NamedTuple
 from urllib.parse import quote
 
 from . import sending
-from .answers import UNREADABLE, Account, Entry, Event, Fields, Sums, Trial, exact
+from .answers import Account, Entry, Event, Sums, Trial
 from .errors import Refused, SyncpayError, Unproven
 from .nodes import Nodes
 from .operations import Day, Operation, day_text
@@ -28,6 +28,7 @@ from .reports import (
     TrialBalanceRow,
 )
 from .transport import Call, Listing, Reply, T
+from .values import UNREADABLE, Fields, exact
 
 # How long a node waits for an event. A node that hangs is left a little later.
 WAIT_SECONDS = 5

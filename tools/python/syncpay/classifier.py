@@ -4,7 +4,7 @@ An operation is "not made" only if no try can have reached a node, or if a node 
 every try. Everything else is in doubt.
 """
 
-from .answers import Fields
+from .values import Fields
 
 # The codes with which nodes before 1.4.0, which do not mark their errors, refuse a batch request.
 UNMARKED_CODES = frozenset({
@@ -35,3 +35,9 @@ def is_transient(status: int, code: str) -> bool:
 def ends_doubt(code: str) -> bool:
     """Whether a node's refusal holds for earlier tries too. Others speak only for their own."""
     return code == "transaction_id_reused"
+
+
+def refuses_position(error: Fields) -> bool:
+    """Whether the error may be that of a node before 1.3.0, which cannot check a position."""
+    is_marked = error.get("source") == "syncpay"
+    return not is_marked and (error["code"], error.get("field")) == ("parameter_invalid", "after")

@@ -1,6 +1,7 @@
 """Why a call has no result. The type says what became of an operation."""
 
-from .answers import Event, Fields
+from .answers import Event
+from .values import Fields
 
 
 class SyncpayError(Exception):

@@ -10,9 +10,9 @@ from typing import Any
 
 import httpx
 
-from .answers import UNREADABLE, Fields
 from .errors import Refused, Unavailable
 from .transport import Call, Reply, Request
+from .values import UNREADABLE, Fields
 
 # A little more than a node takes to say that an outcome is unknown.
 TRY_SECONDS = 4.0

@@ -10,7 +10,7 @@ from fractions import Fraction
 from types import EllipsisType
 from typing import Literal
 
-from .answers import Fields
+from .values import Fields
 
 Amount = Decimal | int | str
 Balancing = Literal["sender", "receiver", "both"]

@@ -7,17 +7,10 @@ from dataclasses import dataclass
 from decimal import Decimal
 
 from .errors import Unproven
+from .tables import OUTCOME_CODES, POSTING_TYPES
 
-CODES = {1: "applied", 2: "duplicate"} | dict(enumerate((
-    "transaction_id_reused", "balance_overflow", "same_account", "currency_exponent_mismatch",
-    "accounts_full", "insufficient_funds", "unknown_account", "account_frozen", "account_closed",
-    "above_ceiling", "account_exists", "version_differs", "balance_not_zero", "currency_exists",
-    "hold_unknown", "hold_captured", "hold_voided", "hold_expired", "amount_too_precise",
-    "above_hold", "payment_unknown", "above_refundable", "holds_full", "holds_open",
-    "check_failed", "currencies_full", "period_closed", "period_not_over", "zone_differs",
-    "period_changed", "below_captured",
-), 16))  # fmt: skip
-TYPES = ("payment", "hold", "capture", "void", "expiry", "refund", "adjust_hold")
+# The name under which earlier releases have the table.
+CODES = OUTCOME_CODES
 
 
 @dataclass(frozen=True)
@@ -70,7 +63,7 @@ def read_statement(statement: bytes) -> tuple[str, tuple[Step, ...]]:
     """The outcome's code, and the steps."""
     rest, steps = io.BytesIO(statement[4:]), []
     while head := rest.read(2):
-        kind = TYPES[head[0] & 127]
+        kind = POSTING_TYPES[head[0] & 127]
         if head[0] & 128:
             *amounts, decimals, length = struct.unpack("<16s16sBB", rest.read(34))
             moved, held = (int.from_bytes(one, "little", signed=True) for one in amounts)

@@ -11,11 +11,12 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from .errors import Unproven
 from .operations import compact_id
 from .outcomes import Step, proven_statement, read_statement, sha256, tree_root
+from .tables import RECORD_KINDS
 
 # The kinds of keys (C2SP signed-note).
 LOG, WITNESS = 1, 4
-# The kinds of records: a plain payment, and the operations with an envelope.
-PAYMENT, ENVELOPED = 1, {4, *range(12, 20), 23, 24}
+# The kind of a plain payment's record. The other operations have an envelope.
+PAYMENT = 1
 # Lines among the signatures: a witness's under the first three lines alone, and the outcome.
 PLAIN, OUTCOME = "— syncpay/plain/", "— syncpay/outcome "
 
@@ -93,7 +94,7 @@ def _varint(record: bytes, at: int) -> tuple[int, int]:
 def _request(record: bytes) -> tuple[str | None, Step | None]:
     """The id of a client's record, and what a plain payment asks for."""
     kind, flags, clock = record[3:6]
-    if kind != PAYMENT and kind not in ENVELOPED:
+    if kind not in RECORD_KINDS:
         return None, None
     at = 6
     # The stamp. Zero stands for a varint.

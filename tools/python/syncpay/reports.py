@@ -4,11 +4,13 @@ from dataclasses import dataclass, field
 from datetime import date, datetime
 from decimal import Decimal
 
-from .answers import Fields, Sums, exact
+from .answers import Sums
+from .tables import _HoldFields, _MovementFields, _StatementLineFields
+from .values import Fields, exact
 
 
 @dataclass(frozen=True)
-class Hold:
+class Hold(_HoldFields):
     """Reserved money. `member` is its position, if a group has made it."""
 
     transaction_id: str
@@ -91,7 +93,7 @@ class BalanceRange:
 
 
 @dataclass(frozen=True)
-class StatementLine:
+class StatementLine(_StatementLineFields):
     """An entry in a statement, with the balance after it."""
 
     number: int
@@ -176,7 +178,7 @@ class TrialBalance:
 
 
 @dataclass(frozen=True)
-class Movement:
+class Movement(_MovementFields):
     """An entry that moved money, with its day in the books."""
 
     number: int
@@ -187,13 +189,14 @@ class Movement:
     reference: str | None
     end_to_end_id: str | None
     payment_information_id: str | None
+    fields: Fields = field(default_factory=dict, repr=False, compare=False)
 
     @classmethod
     def read(cls, given: Fields) -> "Movement":
         return cls(
             given["number"], given["transaction_id"], date.fromisoformat(given["date"]),
             exact(given["amount"]), given["other_account"], given.get("reference"),
-            given.get("end_to_end_id"), given.get("payment_information_id"),
+            given.get("end_to_end_id"), given.get("payment_information_id"), given,
         )  # fmt: skip
 
 

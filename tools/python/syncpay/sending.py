@@ -7,11 +7,12 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
 from . import classifier
-from .answers import UNREADABLE, Event, Fields
+from .answers import Event
 from .errors import InDoubt, Refused, Rejected, SyncpayError, Unavailable
 from .nodes import Nodes
 from .operations import Operation
 from .transport import Call, Reply, T
+from .values import UNREADABLE, Fields
 
 # Most operations and bytes in one request. nginx takes 1 MiB by default.
 LIST_COUNT, LIST_BYTES = 1000, 1_000_000

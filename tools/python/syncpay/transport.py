@@ -57,8 +57,7 @@ class Reply:
         # A gateway may have passed an operation on, and then only another try gives its outcome.
         if self.status in (0, 200) or self.may_have_recorded and self.status != 413:
             return
-        # A node before 1.3.0 cannot check a position; another one may.
-        is_old = self.cause.startswith("after must be a whole number (")
+        is_old = classifier.refuses_position(self.body)
         if not is_old and not classifier.is_transient(self.status, self.body["code"]):
             raise Refused(self.status, self.body["code"], self.body.get("error", ""), self.body)
 

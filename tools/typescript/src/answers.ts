@@ -1,7 +1,9 @@
 // What the ledger answers. The objects also have all other fields that the node has sent.
 
 import { type Decimal, isDecimal } from "./amounts.js";
+import type { Account, Entry, Hold, Movement, StatementLine, Trial } from "./tables.js";
 
+export type { Account, Entry, Hold, Movement, StatementLine, Trial };
 export type Fields = Record<string, unknown>;
 export type Metadata = Record<string, string>;
 
@@ -15,59 +17,6 @@ export interface Sums {
   held_out: Decimal;
 }
 
-export interface Account extends Sums {
-  account: string;
-  currency: string;
-  floor: Decimal | null;
-  ceiling: Decimal | null;
-  state: string;
-  version: number;
-  entry_count: number;
-  metadata: Metadata;
-}
-
-/** The change of one account by one step, and its sums after that. */
-export interface Entry extends Sums {
-  account: string;
-  currency: string;
-  number: number;
-  transaction_id: string;
-  type: string;
-  other_account: string;
-  amount: Decimal;
-  reference?: string;
-  time?: string;
-}
-
-/** What a dry run says. */
-export interface Trial {
-  transaction_id: string;
-  type: string;
-  /** "applied", or why it was rejected. */
-  code: string;
-  duplicate: boolean;
-  entries: Entry[];
-  /** A rejected operation has what was asked for, which may be "all". */
-  amount?: Decimal;
-  currency?: string;
-  sender?: string;
-  receiver?: string;
-  reference?: string;
-  metadata?: Metadata;
-  value_date?: string;
-  force?: boolean;
-  /** The id of what is captured, voided or has expired; that of what is refunded. */
-  hold?: string;
-  payment?: string;
-  /** In a rejection, the one at fault. */
-  account?: string;
-  /** The position of the original in its group; in a rejected group, the member at fault. */
-  member?: number;
-  error?: string;
-  /** The accounts whose limits the client may not try out. */
-  unchecked?: string[];
-}
-
 /** An operation with its outcome, or an expiry. */
 export interface LedgerEvent extends Trial {
   sequence: number;
@@ -76,20 +25,6 @@ export interface LedgerEvent extends Trial {
 export interface FeedEvent extends LedgerEvent {
   /** Where to go on after it. */
   position: string;
-}
-
-/** Reserved money. `member` is its position, if a group has made it. */
-export interface Hold {
-  transaction_id: string;
-  member?: number;
-  state: string;
-  sender: string;
-  receiver: string;
-  currency: string;
-  amount: Decimal;
-  captured: Decimal;
-  remaining: Decimal;
-  expires: string | null;
 }
 
 /** The sums of some accounts in one currency. */
@@ -116,35 +51,12 @@ export interface BalanceRange {
   greatest: Decimal;
 }
 
-export interface StatementLine {
-  number: number;
-  transaction_id: string | null;
-  type: string;
-  other_account: string;
-  amount: Decimal;
-  balance: Decimal;
-  reference: string | null;
-  time: string;
-}
-
 export interface Statement {
   account: string;
   currency: string;
   opening: { balance: Decimal };
   entries: StatementLine[];
   closing: { balance: Decimal };
-}
-
-/** An entry that moved money, with its day in the books. */
-export interface Movement {
-  number: number;
-  transaction_id: string;
-  date: string;
-  amount: Decimal;
-  other_account: string;
-  reference?: string;
-  end_to_end_id?: string;
-  payment_information_id?: string;
 }
 
 /** The movements of an account in a period, in the order of the log, with its balances. */

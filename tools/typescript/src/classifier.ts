@@ -29,3 +29,8 @@ export function isTransient({ status, code }: Refused): boolean {
 
 /** Whether a node's refusal holds for earlier tries too. Others speak only for their own. */
 export const endsDoubt = ({ code }: Refused): boolean => code === "transaction_id_reused";
+
+/** Whether the error may be that of a node before 1.3.0, which cannot check a position. */
+export function refusesPosition({ code, fields }: Refused): boolean {
+  return fields.source !== "syncpay" && code === "parameter_invalid" && fields.field === "after";
+}

@@ -41,3 +41,4 @@ export {
   voidHold,
 } from "./operations.js";
 export { type Receipt, type ReceiptOptions, verifyReceipt } from "./receipts.js";
+export { operationTypes, outcomeCodes, postingTypes } from "./tables.js";

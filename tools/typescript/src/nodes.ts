@@ -3,7 +3,7 @@
 import { list, object } from "./answers.js";
 import { Refused, Unavailable } from "./errors.js";
 import { known } from "./options.js";
-import { attempt, fetchOnce, isLasting, type Reply } from "./transport.js";
+import { attempt, isLasting, type Reply } from "./transport.js";
 import { pause, requireLive } from "./waiting.js";
 
 export interface ClientOptions {
@@ -80,7 +80,7 @@ export class Nodes {
   }
 
   async #try(url: string, question: Question, { began, deadline }: Span): Promise<Reply> {
-    const { key: given, fetch: send = fetchOnce } = this.#options;
+    const { key: given, fetch: send = fetch } = this.#options;
     const headers: Record<string, string> = { "Content-Type": "application/json" };
     // Later tries wait longer, so that a slow answer arrives.
     const limitMs = Math.max(tryMs, performance.now() - began);

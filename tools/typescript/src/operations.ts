@@ -4,23 +4,14 @@
 import { type Amount, exact, fromMinorUnits, toMinorUnits } from "./amounts.js";
 import type { Fields, Metadata } from "./answers.js";
 import { known, namesOf, optionHint, plain, refuseMisplaced } from "./options.js";
+import { requestFields } from "./tables.js";
 
-const texts = "reference metadata value_date";
-const transfer = `sender receiver amount currency balancing force timeout_seconds ${texts}`;
-const terms = "account currency floor ceiling metadata";
-const fieldNames: Record<string, string | undefined> = {
-  payment: transfer,
-  hold: transfer,
-  capture: `hold member amount final force ${texts}`,
-  adjust_hold: `hold member amount timeout_seconds ${texts}`,
-  void: `hold member amount ${texts}`,
-  refund: `payment member amount force ${texts}`,
-  check: "account currency entry_count balance_min balance_max available_min available_max",
-  group: `operations ${texts}`,
-  open_account: terms,
-  change_account: `${terms} state expected_version`,
-  define_currency: "currency decimals",
-  close_period: "through unchanged_since",
+/** Fields of related types. They are read too, so that the node refuses them instead of losing them. */
+const misplaced: Record<string, string | undefined> = {
+  payment: "timeout_seconds",
+  hold: "force value_date",
+  adjust_hold: "value_date",
+  void: "amount value_date",
 };
 
 /**
@@ -29,7 +20,8 @@ const fieldNames: Record<string, string | undefined> = {
  */
 function fieldsOf(given: object, type = (given as Fields).type): Fields {
   const fields: Fields = { ...given, type };
-  const names = `transaction_id ${fieldNames[String(type)] ?? "amount"}`.split(" ");
+  const own = requestFields[String(type)] ?? "amount";
+  const names = `transaction_id ${own} ${misplaced[String(type)] ?? ""}`.trim().split(" ");
   for (const name of names) {
     const value = name in fields ? fields[name] : (given as Fields)[name];
     if (typeof value === "function" || typeof value === "symbol") {

@@ -1,8 +1,9 @@
 // One try of a request.
 
 import { type Fields, object, text } from "./answers.js";
-import { isOfNode, isTransient, leavesDoubt } from "./classifier.js";
+import { isOfNode, isTransient, leavesDoubt, refusesPosition } from "./classifier.js";
 import { Refused } from "./errors.js";
+import { guarded } from "./repeats.js";
 import { onAbort } from "./waiting.js";
 
 export interface Reply {
@@ -31,32 +32,15 @@ export interface Attempt {
 const unconnected =
   /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
 
-/** After a 421, Node's fetch repeats a request and hides that response, unless the body is a stream. */
-export const fetchOnce: typeof fetch = (url, options) => {
-  const { process } = globalThis as { process?: { versions?: { undici?: string } } };
-  if (!process?.versions?.undici || typeof options?.body !== "string") return fetch(url, options);
-  const bytes = new TextEncoder().encode(options.body);
-  const body = new ReadableStream({
-    start(stream) {
-      stream.enqueue(bytes);
-      stream.close();
-    },
-  });
-  const headers = { ...options.headers, "Content-Length": String(bytes.length) };
-  const streamed = { ...options, headers, body, duplex: "half", credentials: "omit" };
-  return fetch(url, streamed as RequestInit);
-};
-
 export function problemOf(status: number, body: Fields): Refused {
   return new Refused(status, text(body.code), text(body.error), body);
 }
 
 /** Whether a reply is a refusal that no further try can change. */
-export function isLasting({ problem, cause, mayHaveRecorded }: Reply): boolean {
+export function isLasting({ problem, mayHaveRecorded }: Reply): boolean {
   // A gateway may have passed an operation on, and then only another try gives its outcome.
   if (!problem || (mayHaveRecorded && problem.status !== 413)) return false;
-  // A node before 1.3.0 cannot check a position; another one may.
-  return !isTransient(problem) && !cause.startsWith("after must be a whole number (");
+  return !isTransient(problem) && !refusesPosition(problem);
 }
 
 function reply(answer: Response, content: string, isRead: boolean): Reply {
@@ -87,6 +71,16 @@ function reply(answer: Response, content: string, isRead: boolean): Reply {
 }
 
 export async function attempt(send: typeof fetch, request: Attempt): Promise<Reply> {
+  const isRead = request.body === undefined || request.url.endsWith("?dry_run=true");
+  if (isRead) return once(send, request, isRead);
+  const guard = await guarded(send);
+  const last = await once(guard.send, request, isRead);
+  return last.status !== 200 && guard.hasHiddenResponse()
+    ? { ...last, mayHaveRecorded: true }
+    : last;
+}
+
+async function once(send: typeof fetch, request: Attempt, isRead: boolean): Promise<Reply> {
   const { url, headers, body, signal } = request;
   if (signal?.aborted) return { status: 0, cause: "aborted", mayHaveRecorded: false };
   const ending = new AbortController();
@@ -113,7 +107,7 @@ export async function attempt(send: typeof fetch, request: Attempt): Promise<Rep
       if (ending.signal.aborted) break;
       if (performance.now() < request.deadline) wait();
     }
-    return reply(answer, content, body === undefined || url.endsWith("?dry_run=true"));
+    return reply(answer, content, isRead);
   }
   try {
     wait();

@@ -1,4 +1,4 @@
-package import Ledger
+package import LedgerRecords
 
 /// What a search asks for.
 package struct OperationFilter: Hashable, Sendable {
@@ -49,7 +49,7 @@ package struct OperationFilter: Hashable, Sendable {
     return !terms.isEmpty
   }
 
-  /// Whether ``matches(_:_:)`` reads originals.
+  /// Whether ``matches(_:_:seenWith:)`` reads originals.
   package var hasTexts: Bool { clauses.contains { $0[0].isText } }
 
   package func includes(_ time: Int64) -> Bool {
@@ -57,9 +57,13 @@ package struct OperationFilter: Hashable, Sendable {
   }
 
   /// Whether all filters but the times match.
-  package func matches(_ operation: SearchedOperation, _ originals: Originals) -> Bool {
+  package func matches(
+    _ operation: DecidedOperation, _ originals: Originals,
+    seenWith sight: OperationSight = OperationSight()
+  ) -> Bool {
     var open = clauses
-    operation.forEachTerm(originals) { term in open.removeAll { $0.contains(term) } }
+    operation.forEachTerm(originals, seenWith: sight) { term in open.removeAll { $0.contains(term) }
+    }
     return open.isEmpty
   }
 }

@@ -1,4 +1,4 @@
-package import Ledger
+package import LedgerRecords
 
 /// One fact by which an operation can be found.
 package struct SearchTerm: Hashable, Sendable {
@@ -39,8 +39,16 @@ package struct SearchTerm: Hashable, Sendable {
     dayBlockSizes.map { SearchTerm(valueDate: valueDate.number, blockSize: $0) }
   }
 
+  /// The terms of an account that an operation concerns.
+  package static func of(_ account: AccountKey) -> [SearchTerm] {
+    [SearchTerm(.account, account.name), SearchTerm(.currency, account.currency.code.utf8)]
+  }
+
   /// Whether captures, voids and refunds take it over from their originals.
   package var isText: Bool { kind == .reference || kind == .metadata }
+
+  /// Whether it follows from the accounts that an operation concerns.
+  package var isOfAccount: Bool { kind == .account || kind == .currency }
 
   /// The terms of the reference and the metadata that an operation or a member states itself.
   package static func forEachText(of content: any OperationContent, _ take: (SearchTerm) -> Void) {
@@ -51,45 +59,46 @@ package struct SearchTerm: Hashable, Sendable {
   }
 }
 
-/// A decided operation, as far as one reader sees it. The index, the node's check of its hits and
-/// the audit all get their terms here.
-package struct SearchedOperation {
-  private let operation: ClientOperation
-  private let isApplied: Bool
-  /// One entry of each step that the reader sees. Those that the record states may be left out.
-  private let steps: [NamedEntry]
+/// What a reader with limited permissions sees of an operation.
+package struct OperationSight {
+  /// The positions of the legs that it may not see.
   package var hiddenMembers: Set<Int> = []
-  /// Nil if the reader sees all originals.
-  package var sight: Originals.Sight?
+  /// Nil if it sees all referenced operations.
+  package var originals: Originals.Sight?
 
-  package init(_ operation: ClientOperation, isApplied: Bool, steps: [NamedEntry]) {
-    (self.operation, self.isApplied, self.steps) = (operation, isApplied, steps)
-  }
+  /// The sight of a reader that sees everything.
+  package init() {}
+}
 
-  /// Calls `take` with each term, perhaps several times.
-  package func forEachTerm(_ originals: Originals, _ take: (SearchTerm) -> Void) {
-    func note(_ accounts: [AccountKey]) {
-      for account in accounts { take(SearchTerm(.account, account.name)) }
-      if let currency = accounts.first?.currency { take(SearchTerm(.currency, currency.code.utf8)) }
-    }
+extension DecidedOperation {
+  /// Calls `take` with each search term, perhaps several times. The index, the node's check of its
+  /// hits and the audit all get their terms here.
+  package func forEachTerm(
+    _ originals: Originals, seenWith sight: OperationSight = OperationSight(),
+    _ take: (SearchTerm) -> Void
+  ) {
     take(SearchTerm(.type, operation.typeName.utf8))
-    take(isApplied ? .applied : .rejected)
+    take(rejection == nil ? .applied : .rejected)
     for term in operation.valueDate.map(SearchTerm.of) ?? [] { take(term) }
     if let new = operation.content.definedCurrency { take(SearchTerm(.currency, new.code.utf8)) }
+    _ = concerns { account, member in
+      guard member.map(sight.hiddenMembers.contains) != true else { return false }
+      for term in SearchTerm.of(account) { take(term) }
+      return false
+    }
     if operation.isGroup { SearchTerm.forEachText(of: operation.content, take) }
-    for (place, member) in operation.members.enumerated() where !hiddenMembers.contains(place) {
-      note(member.accounts)
+    for (place, member) in operation.members.enumerated()
+    where !sight.hiddenMembers.contains(place) {
       if member.isForced { take(.forced) }
       if operation.isGroup { take(SearchTerm(.memberType, type(of: member).name.utf8)) }
       SearchTerm.forEachText(of: member, take)
       for reference in member.references {
         take(SearchTerm(.original, reference.id.bytes))
-        for source in isApplied ? originals.sources(of: reference.name, for: sight) : [] {
+        guard rejection == nil else { continue }
+        for source in originals.sources(of: reference.name, for: sight.originals) {
           SearchTerm.forEachText(of: source, take)
         }
       }
     }
-    guard !operation.content.references.isEmpty else { return }
-    for step in steps { note([step.sender, step.receiver]) }
   }
 }

@@ -8,7 +8,7 @@ struct CSVRows: RowSource {
   private(set) var remarks = Remarks()
   private var pending: CSVHeader.Text?
   private let amountPosition: Int
-  private let datePosition: Int?
+  private let hasDates: Bool
   /// Number of columns up to the last one that has a name.
   private let width: Int
   private let isExported: Bool
@@ -34,7 +34,7 @@ struct CSVRows: RowSource {
     firstFields = columns.map(\.fields.first)
     twins = columns.flatMap { column in column.fields.dropFirst().map { ($0, column.fields[0]) } }
     amountPosition = found.header.position(of: .amount) ?? 0
-    datePosition = columns.firstIndex(where: \.isValueDate)
+    hasDates = columns.contains(where: \.isValueDate)
     let last = columns.lastIndex { !$0.name.isEmpty || !$0.isUnknown } ?? 0
     width = found.header.line == nil ? columns.count : last + 1
     isExported = columns.count(where: \.isAdded) >= PaymentFile.addedColumns.count
@@ -42,7 +42,7 @@ struct CSVRows: RowSource {
       Array($0.name.utf8).shown
     }
     if !unread.isEmpty {
-      let advice = options.dateColumn == nil ? columns.compactMap(\.dateAdvice).first : nil
+      let advice = !hasDates ? columns.compactMap(\.dateAdvice).first : nil
       remarks.warn(
         "these columns are not read: \(unread.joined(separator: ", "))."
           + (advice.map { " " + $0 } ?? ""))
@@ -160,9 +160,12 @@ struct CSVRows: RowSource {
     for position in 0..<width {
       var cell = position < cells.count ? cells[position] : Cell(bytes: [])
       if !cell.isBlank { row.filledCount += 1 }
-      if position == datePosition { row.date = cell }
+      if header.columns[position].isValueDate {
+        try row.take(date: cell, of: header.columns[position])
+      }
       guard let field = firstFields[position] else {
-        try header.columns[position].requireNoEffect(of: cell, line: line)
+        try row.take(cell, of: header.columns[position])
+        if !hasDates { try header.columns[position].requireNoDate(in: cell, of: row) }
         continue
       }
       guard cell.bytes.reduce(0, |) < 0x80 || cell.isUTF8 else { throw text.invalid(line: line) }

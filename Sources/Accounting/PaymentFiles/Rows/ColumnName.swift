@@ -14,11 +14,24 @@ struct ColumnName {
   let unit: AmountUnit?
   /// Whether it is the `sequence` of an export.
   let isSequence: Bool
-  /// Whether an option says that it has the value date.
+  /// Whether it has the value date.
   let isValueDate: Bool
+  /// Whether it has that only if no other column does.
+  let isSecondDate: Bool
+  /// The key under which its cells are stored as metadata.
+  let metadataKey: [UInt8]?
+  /// Whether it says if the payment was made.
+  let isStatus: Bool
+  private let mayBeStatus: Bool
+  private let isHistory: Bool
   private let mayChangeEffect: Bool
   /// The local date, if it has the date on which to pay.
   private let today: String?
+
+  static let metadataPrefix: String = "metadata."
+
+  private static let statusNames: [String] = ["", "payment", "payout", "transaction", "transfer"]
+    .map { $0 + "status" }
 
   private static let dateNames = [
     "date", "executiondate", "paydate", "paymentdate", "payon", "reqdexctndt",
@@ -48,16 +61,47 @@ struct ColumnName {
     }
     isIgnored = fields.isEmpty && (isNamed || own != nil)
     isAdded = fields.isEmpty && PaymentFile.addedColumns.contains(where: isMeant)
-    isValueDate = options.dateColumn.map(isMeant) ?? false
-    let isUnread = fields.isEmpty && !isNamed && !isValueDate
+    let isFree: Bool = options.isHistory && fields.isEmpty && !isNamed
+    isValueDate =
+      options.dateColumn.map(isMeant) ?? (isFree && ["valuedate", "date"].contains(simple))
+    isSecondDate = options.dateColumn == nil && simple == "date"
+    let key: [UInt8] = Array(name.utf8.dropFirst(Self.metadataPrefix.utf8.count))
+    let isMetadata: Bool = isFree && name.lowercased().hasPrefix(Self.metadataPrefix)
+    metadataKey = isMetadata && !key.isEmpty ? key : nil
+    let isUnread = fields.isEmpty && !isNamed && !isValueDate && metadataKey == nil
+    isHistory = options.isHistory
+    isStatus = isUnread && Self.statusNames.contains(simple)
+    mayBeStatus = isStatus || isUnread && ["state", "result", "outcome"].contains(simple)
     mayChangeEffect =
-      isUnread && (simple == "status" || PaymentField.changesEffect(name, HoldOperation.name))
+      mayBeStatus || isUnread && PaymentField.changesEffect(name, HoldOperation.name)
     today = isUnread && Self.dateNames.contains(simple) ? options.today : nil
     unit = fields.contains(.amount) ? AmountUnit(name, currencies: options.currencies) : nil
     isSequence = isAdded && simple == "sequence"
   }
 
-  var isUnknown: Bool { fields.isEmpty && !isIgnored && !isAdded && !isValueDate }
+  var isUnknown: Bool {
+    fields.isEmpty && !isIgnored && !isAdded && !isValueDate && metadataKey == nil
+  }
+
+  /// Throws if the column is not read although its cell is a date. For a row without a date.
+  func requireNoDate(in cell: Cell, of row: FileRow) throws(FileFault) {
+    guard isHistory, isUnknown || isAdded && !row.isExported, cell.bytes.count >= 8,
+      cell.bytes.contains(where: \.isDigit)
+    else { return }
+    let (line, text, title) = (row.line, cell.trimmed, name.lowercased())
+    let isTitled: Bool =
+      ["date", "time", "datum", "created", "_at", "_on"].contains(where: title.hasSuffix)
+      || title.hasPrefix("date")
+    let isDate: Bool =
+      WrittenDate.mayBeDay(text) && WrittenDate.earliest(text) != nil
+      && (!text.allSatisfy(\.isDigit) || text.starts(with: "20".utf8))
+    guard isTitled || isDate else { return }
+    throw FileFault(
+      line: line,
+      "there is no \(PaymentFile.dateField), but '\(name)' is \(cell.bytes.shown). Say --column"
+        + " '\(PaymentFile.dateField)=\(name)' to book the rows on these dates, or --ignore-column"
+        + " '\(name)' to book them today.")
+  }
 
   /// How to read it, if it is not read and may have value dates.
   var dateAdvice: String? {
@@ -90,7 +134,9 @@ struct ColumnName {
     guard mayChangeEffect else { return }
     let value = cell.bytes.text
     // As in the lines of `syncpay events`.
-    let movesNothing = ["rejected", StepType.expiry.name].contains(value.lowercased())
+    let movesNothing: Bool =
+      ["rejected", StepType.expiry.name].contains(value.lowercased())
+      || mayBeStatus && RowStatus.isUnpaid(cell.bytes, inHistory: isHistory)
     guard movesNothing || PaymentField.changesEffect(name, value) else { return }
     throw FileFault(
       line: line,

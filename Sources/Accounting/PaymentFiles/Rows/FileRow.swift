@@ -51,6 +51,12 @@ struct FileRow: Sendable {
   var id, sender, receiver, amount, currency, reference: Cell?
   /// Its value date; blank if it has none, and nil if the file's dates are not read.
   var date: Cell?
+  private var hasDates: (first: Bool, second: Bool) = (false, false)
+  /// A date that was read without the offset of its time.
+  var ignoredOffset: [UInt8]?
+  var metadata: [(key: [UInt8], value: [UInt8])] = []
+  /// The column that says whether it was paid, and its cell.
+  var status: (column: String, text: [UInt8])?
 
   init(line: Int) { self.line = line }
 
@@ -83,6 +89,7 @@ struct FileRow: Sendable {
     func count(_ cell: Cell?) -> Int { cell?.bytes.count ?? 0 }
     return (transfer == nil ? 96 : 512) + count(id) + count(sender) + count(receiver)
       + count(amount) + count(currency) + count(reference) + (date == nil ? 0 : 48)
+      + metadata.reduce(0) { $0 + $1.key.count + $1.value.count + 20 }
   }
 
   /// Takes what the name of the amount's column says of the currency.
@@ -98,6 +105,31 @@ struct FileRow: Sendable {
       "the currency is \(given.bytes.shown), and the amount is in \(code). Correct one of"
         + " them, or say"
         + " --ignore-column currency.")
+  }
+
+  /// Takes a cell with the value date. The second kind of column fills in where the first is empty.
+  mutating func take(date cell: Cell, of column: ColumnName) throws(FileFault) {
+    let isRepeated: Bool =
+      column.isSecondDate
+      ? exchange(&hasDates.second, with: true) : exchange(&hasDates.first, with: true)
+    guard !isRepeated else {
+      throw FileFault(line: line, "the value date is given twice: remove one.")
+    }
+    if date?.isBlank ?? true || !column.isSecondDate && !cell.isBlank { date = cell }
+  }
+
+  /// Takes a cell that is no field. Throws if it asks for something else than a plain payment.
+  mutating func take(_ cell: Cell, of column: ColumnName) throws(FileFault) {
+    try column.requireNoEffect(of: cell, line: line)
+    if column.isStatus { status = (column.name, cell.bytes) }
+    guard let key = column.metadataKey, !cell.isBlank else { return }
+    guard String(validating: cell.bytes, as: UTF8.self) != nil else {
+      throw FileFault(line: line, "'\(column.name)' is not UTF-8. Name the file's --encoding.")
+    }
+    guard !metadata.contains(where: { $0.key == key }) else {
+      throw FileFault(line: line, "'\(column.name)' is given twice: remove one.")
+    }
+    metadata.append((key, cell.bytes))
   }
 
   /// Takes the column `sequence` of an export.

@@ -114,6 +114,16 @@ struct JSONRows: RowSource {
     return key
   }
 
+  private mutating func take(metadata cell: Cell, into row: inout FileRow) throws(FileFault) {
+    guard !cell.isBlank else { return }
+    guard cell.kind == .other, cell.bytes.contains(UInt8(ascii: "{")),
+      let members = try? Self.members(cell.bytes), members.allSatisfy({ !$0.key.isEmpty })
+    else { throw FileFault(line: row.line, "'metadata' must be an object whose keys have names.") }
+    for member in members {
+      try row.take(member.cell, of: key(ColumnName.metadataPrefix.utf8 + member.key).column)
+    }
+  }
+
   private mutating func row(_ object: [UInt8], line: Int) throws(FileFault) -> FileRow {
     let members: [Member]
     do { members = try Self.members(object) } catch {
@@ -124,12 +134,13 @@ struct JSONRows: RowSource {
     var row = FileRow(line: line)
     let keys = members.map { key($0.key) }
     for (member, key) in zip(members, keys) {
-      try key.column.requireNoEffect(of: member.cell, line: line)
+      if options.isHistory, key.column.isUnknown, key.column.name == "metadata" {
+        try take(metadata: member.cell, into: &row)
+        continue
+      }
+      try row.take(member.cell, of: key.column)
       if key.column.isValueDate {
-        guard row.date == nil else {
-          throw FileFault(line: line, "the value date is given twice: remove one.")
-        }
-        row.date = member.cell
+        try row.take(date: member.cell, of: key.column)
       } else if key.column.isUnknown || key.column.isAdded {
         row.others.append(Self.oneLine(object[member.range]))
         if !member.cell.isBlank, let name = unnamed.remove(key.column.name) {
@@ -149,6 +160,7 @@ struct JSONRows: RowSource {
     row.isExported = keys.count(where: \.column.isAdded) >= PaymentFile.addedColumns.count
     for (member, key) in zip(members, keys) {
       try row.take(key.column.unit)
+      if row.date == nil { try key.column.requireNoDate(in: member.cell, of: row) }
       if key.column.isSequence { row.take(sequence: member.cell) }
     }
     for key in keys {

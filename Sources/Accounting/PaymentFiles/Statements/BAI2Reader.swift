@@ -42,6 +42,9 @@ struct BAI2Reader {
   /// The accounts of the group, and the groups of the file.
   private var counts = (accounts: 0, groups: 0)
   private var isInFile = false
+  /// The statements of the group, and for each account and currency the place of its last one.
+  private var sections: [ReadStatement] = []
+  private var lastSections: [[String?]: Int] = [:]
 
   static func recognizes(_ lines: [ArraySlice<UInt8>]) -> Bool {
     zip(lines, lines.dropFirst()).contains { first, second in
@@ -111,7 +114,7 @@ struct BAI2Reader {
         (whole.opening, whole.closing) = (nil, nil)
         whole.faults.append("the bank marks it as deleted or as a test, so nothing is booked.")
       }
-      try files.add(whole)
+      join(whole)
     case (98, _, .some, false), (99, true, nil, _):
       _ = record.next()
       let (count, noun) = group == nil ? (counts.groups, "group") : (counts.accounts, "account")
@@ -120,9 +123,25 @@ struct BAI2Reader {
           line: line,
           "it counts \(ReportText.count(stated, noun)), and there are \(count). Is a part missing?")
       }
-      (isInFile, group) = (group != nil, nil)
+      for section in sections { try files.add(section) }
+      (isInFile, group, sections, lastSections) = (group != nil, nil, [], [:])
     default: throw FileFault(line: line, "the record \(record.code) is not in its place.")
     }
+  }
+
+  /// Adds a section to its group. A further one of an account continues the last one, unless their
+  /// balances show that each is complete.
+  private mutating func join(_ section: ReadStatement) {
+    let key: [String?] = [section.account, section.currency]
+    guard let place = lastSections[key], section.addsUp != true || sections[place].addsUp != true
+    else {
+      lastSections[key] = sections.count
+      return sections.append(section)
+    }
+    sections[place].entries += section.entries
+    sections[place].faults += section.faults
+    sections[place].opening = sections[place].opening ?? section.opening
+    sections[place].closing = section.closing ?? sections[place].closing
   }
 
   /// Nil for an empty field.

@@ -106,6 +106,11 @@ package struct BankEntry: Sendable {
   package var parts: [BankDetails] = []
   /// The number of the payments of a batch, if the bank states it.
   package var partCount: Int?
+  /// Whether a CSV file lists it as booked, but gives it no balance although all older rows have
+  /// one.
+  package var mayBePending: Bool = false
+  /// The position of its CSV file among those that were read, if nothing confirms the file's signs.
+  package var unconfirmedFile: Int?
 
   package init(line: Int) { self.line = line }
 }

@@ -12,6 +12,8 @@ package struct StatementFiles {
   package private(set) var statements: [ReadStatement] = []
   /// For each CSV file, options that state how it was read.
   package internal(set) var layouts: [BankFileOptions] = []
+  /// The bank's numbers of the account that is wanted, if the user has given any.
+  package var accountNumbers: [String] = []
   let options: BankFileOptions
   private let countMax: Int
   private var count = 0
@@ -39,7 +41,7 @@ package struct StatementFiles {
         try CamtReader.read(try TextSource(input, encoding: options.encoding), into: &self)
       } catch let fault {
         // An editor has saved it in its own encoding, and has left the declaration.
-        guard options.encoding == nil, fault.message.contains("invalid token") else { throw fault }
+        guard options.encoding == nil, fault.mayHaveOtherEncoding else { throw fault }
         statements.removeLast(statements.count - earlier.statements)
         count = earlier.count
         do {

@@ -20,8 +20,11 @@ package struct FileSurvey: Sendable {
   package var hasUnknownCurrency = false
   /// The first of these rows, each with the reason.
   package var firstRefused: [(line: Int, reason: String)] = []
-  /// Number of rows that equal an earlier one, with the same id.
-  package var repeatedCount = 0
+  /// The rows that equal an earlier one, with the same id.
+  package var repeated: RowSet = RowSet()
+  package var repeatedCount: Int { repeated.count }
+  /// Number of rows without a value date.
+  package var undatedCount: Int = 0
   /// The greatest number in ids of the form `PREFIX-number` that the file has; 0 if there is none.
   package var greatestIDNumber = 0
   /// Whether a spreadsheet would take a text for a formula.

@@ -13,6 +13,8 @@ struct Repeats {
     /// The hash of what must be equal if the key is.
     var content: Int
     var line: Int
+    /// The position of its row in the file.
+    var row: Int = 0
     var currency: Currency
     fileprivate var textByteCount: Int32 = 0
 

@@ -6,7 +6,7 @@ import SegmentLog
 struct Surveyor {
   private enum Warning: Hashable {
     case fragileID, repeatedRow, similarName, apostrophe, defaultCurrency, checkDigits,
-      shortenedNumber
+      shortenedNumber, offset
   }
 
   private let options: ReadingOptions
@@ -20,6 +20,7 @@ struct Surveyor {
   private var previous: PaymentDraft?
   private var isExported = false
   private var totalRows = TotalRows()
+  private var statuses: RowStatus = RowStatus()
 
   init(_ options: ReadingOptions, heldCountMax: Int, scratch: (() -> (any LogFile)?)?) {
     self.options = options
@@ -42,6 +43,8 @@ struct Surveyor {
     isExported = payment.isExported
     noteCurrency(payment)
     noteTexts(payment.row)
+    noteDate(payment.row)
+    try statuses.take(payment.row)
     try noteID(payment)
     let draft: PaymentDraft
     do { draft = try payment.draft() } catch {
@@ -70,9 +73,11 @@ struct Surveyor {
     if draft.receiver != previous?.receiver { try noteName(draft.receiver, line: line) }
     previous = draft
     guard let id = payment.row.id?.bytes else { return }
-    let mention = Repeats.Mention(
-      key: Self.hash(id), content: Self.hash(draft), line: line, draft.amountMinorUnits,
-      draft.currency)
+    let content: Int =
+      options.isHistory ? Self.hash(draft) ^ Self.hash(detailsOf: payment.row) : Self.hash(draft)
+    var mention = Repeats.Mention(
+      key: Self.hash(id), content: content, line: line, draft.amountMinorUnits, draft.currency)
+    mention.row = survey.rowCount - 1
     if let found = try ids.note(mention, text: id) { try take(id: found) }
   }
 
@@ -94,6 +99,19 @@ struct Surveyor {
     hasher.combine(draft.amountMinorUnits)
     hasher.combine(draft.currency)
     return hasher.finalize()
+  }
+
+  private static func hash(detailsOf row: FileRow) -> Int {
+    row.metadata.reduce(hash(row.date?.bytes ?? [])) { $0 &+ hash($1.key + [0] + $1.value) }
+  }
+
+  private mutating func noteDate(_ row: FileRow) {
+    if row.date?.isBlank ?? true { survey.undatedCount += 1 }
+    guard let text = row.ignoredOffset else { return }
+    warn(
+      .offset,
+      "line \(row.line): \(text.shown) is booked on the day as it is written, whatever its offset."
+        + " 'syncpay import' converts times to the zone of the books.")
   }
 
   private mutating func noteCurrency(_ payment: ReadPayment) {
@@ -184,7 +202,7 @@ struct Surveyor {
         line: later.line,
         "the id \(id) is that of another payment, in line \(found.firstLine). Give each its own.")
     }
-    survey.repeatedCount += 1
+    survey.repeated.insert(later.row)
     survey.totals[later.currency]?.count -= 1
     survey.totals[later.currency]?.minorUnits -= later.minorUnits
     warn(

@@ -34,7 +34,8 @@ struct AmountUnit {
     let parts: [String] = whole.flatMap {
       $0.lowercased().contains("amount") ? Self.tokens($0) : [$0]
     }
-    let defined: String? = parts.last { part in
+    let joined: [String] = Self.joinedWords(in: name)
+    let defined: String? = (parts + joined).last { part in
       currencies[code: part.uppercased().utf8] != nil
         && (try? Currency(iso4217: part.uppercased())) == nil
     }
@@ -55,6 +56,15 @@ struct AmountUnit {
         && (token == token.uppercased() && standsAlone || !Self.words.contains(token.lowercased()))
     }
     let isEuro: Bool = tokens.contains { ["euro", "euros"].contains($0.lowercased()) }
+    // `GBP_VOUCHER` is not GBP, also where it is not known to be a currency.
+    if defined == nil, let standard, standard == standard.uppercased(),
+      let longer = joined.last(where: {
+        $0.split(separator: "_").contains(standard[...]) && Self.isCode($0)
+      })
+    {
+      (code, symbol, unknownCode, isMereWord) = (nil, nil, longer, true)
+      return
+    }
     code = (defined ?? standard)?.uppercased() ?? (isEuro ? "EUR" : nil)
     symbol =
       tokens.first { Self.scales.contains($0.lowercased()) }
@@ -62,6 +72,22 @@ struct AmountUnit {
     guard code == nil, symbol == nil else { return }
     guard let other else { return nil }
     (unknownCode, isMereWord) = (other.uppercased(), other.last?.isLowercase == true)
+  }
+
+  /// All runs of several words that underscores join, the longest last.
+  private static func joinedWords(in name: String) -> [String] {
+    name.prefix(200).split { !$0.isLetter && !$0.isNumber && $0 != "_" }.flatMap { word in
+      let parts: [Substring] = Array(word.split(separator: "_").prefix(8))
+      return parts.indices.flatMap { end in (0..<end).map { parts[$0...end].joined(separator: "_") }
+      }
+    }.sorted { $0.count < $1.count }
+  }
+
+  private static func isCode(_ word: String) -> Bool {
+    Currency(code: word.utf8, exponent: 0) != nil
+      && word.lowercased().split(separator: "_").allSatisfy {
+        !qualifiers.contains($0) && !scales.contains(String($0))
+      }
   }
 
   private static func tokens(_ name: some StringProtocol) -> [String] {

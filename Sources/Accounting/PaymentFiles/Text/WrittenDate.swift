@@ -40,14 +40,14 @@ enum WrittenDate {
     return Day(first).description
   }
 
-  /// The value date that a text means, as 2026-01-02. `today`: nil if any day is near enough.
-  static func day(_ text: [UInt8], today: String?) throws(FileFault) -> String {
+  /// The value date that a text means. `today`: nil if any day is near enough.
+  static func day(_ text: [UInt8], today: String?) throws(FileFault) -> Day {
     let day = if let plain = Day(text: text) { plain } else { try meant(by: text) }
     if let today = today.flatMap({ Day(text: $0.utf8) }), day > today + 366 {
       throw FileFault(
         "the date \(text.shown) is read as \(day), which is more than 366 days ahead.")
     }
-    return day.description
+    return day
   }
 
   /// The day that a text means in an order; nil if there is none.
@@ -73,7 +73,7 @@ enum WrittenDate {
   static func withoutTime(_ text: [UInt8]) -> [UInt8] {
     let date = text.prefix { $0 != UInt8(ascii: ":") }
     guard date.count < text.count else { return text }
-    return Array(date[..<(date.lastIndex { " T".utf8.contains($0) } ?? 0)])
+    return Array(date[..<(date.lastIndex { " Tt".utf8.contains($0) } ?? 0)])
   }
 
   /// The one day that a text means. A time of day may follow it.
@@ -101,14 +101,30 @@ enum WrittenDate {
     return Day(first)
   }
 
+  /// The three parts of a date without separators, such as 20251003 or 03oct25. Digits whose year
+  /// is short or comes last need an order.
+  private static func parts(ofJoined text: String, _ order: DateOrder?) -> [String]? {
+    let digits: Substring = text.prefix(while: \.isNumber)
+    let month: Substring = text.dropFirst(digits.count).prefix(while: \.isLetter)
+    let year: Substring = text.dropFirst(digits.count + month.count)
+    if (1...4).contains(digits.count), isMonth(String(month)), year.first?.isNumber == true {
+      return [digits, month, year].map(String.init)
+    }
+    guard digits.count == 8 || digits.count == 6 && order != nil else { return nil }
+    let beginsWithYear: Bool =
+      order == nil
+      || ["19", "20"].contains(digits.prefix(2)) && digits.dropFirst(4).prefix(2) <= "12"
+    let count: Int = digits.count == 8 && beginsWithYear ? 4 : 2
+    return [digits.prefix(count), digits.dropFirst(count).prefix(2), digits.dropFirst(count + 2)]
+      .map(String.init)
+  }
+
   /// The days since 1970 that the beginning of a text may mean.
   private static func days(_ text: [UInt8], _ order: DateOrder? = nil) -> [Int] {
     var parts = text.prefix(40).split { "-./, ".utf8.contains($0) }.prefix(3).map {
       Array($0).text.lowercased()
     }
-    if let first = parts.first?.prefix(while: \.isNumber), first.count == 8 {
-      parts = [first.prefix(4), first.dropFirst(4).prefix(2), first.suffix(2)].map(String.init)
-    }
+    if let first = parts.first, let joined = Self.parts(ofJoined: first, order) { parts = joined }
     guard parts.count == 3 else { return [] }
     let named = parts.firstIndex { months.contains($0.prefix(3)) }
     let numbers = parts.compactMap { part in
@@ -123,7 +139,8 @@ enum WrittenDate {
     return orders.filter { named ?? $0[1] == $0[1] }.compactMap { order in
       let year = numbers[order[0]]
       return CivilDate(
-        year: year + (year < 70 ? 2000 : 0), month: numbers[order[1]], day: numbers[order[2]])?
+        year: year + (year < 70 && parts[order[0]].prefix(while: \.isNumber).count <= 2 ? 2000 : 0),
+        month: numbers[order[1]], day: numbers[order[2]])?
         .daysSince1970
     }
   }

@@ -99,7 +99,10 @@ package final class XMLReader {
     }
     guard isValid else {
       let reason = errorText(errorCode(parser)).map { String(cString: $0) } ?? "unknown error"
-      throw FileFault(line: line, "the XML is malformed or cut off: \(reason).")
+      var fault = FileFault(line: line, "the XML is malformed or cut off: \(reason).")
+      // XML_ERROR_INVALID_TOKEN.
+      fault.mayHaveOtherEncoding = errorCode(parser) == 4
+      throw fault
     }
     silentByteCount = events.isEmpty ? silentByteCount + piece.count : 0
     guard silentByteCount <= 1 << 20 else {

@@ -195,6 +195,8 @@ extension ReadStatement {
   /// Whether it has all entries of a day. A download may begin and end within one.
   func hasWholeDay(_ day: Day) -> Bool {
     guard !isInterim, let from, let through else { return false }
-    return format == .csv ? from < day && day < through : from <= day && day <= through
+    // BAI2 without a closing balance may report a part of the present day.
+    return format == .csv || format == .bai2 && closing == nil
+      ? from < day && day < through : from <= day && day <= through
   }
 }

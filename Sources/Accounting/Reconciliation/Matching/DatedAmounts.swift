@@ -1,3 +1,4 @@
+import Bytes
 import LedgerRecords
 
 /// An amount on a day, and its place in some list.
@@ -61,9 +62,17 @@ struct DatedAmounts {
   }
 
   func larger(than one: Dated, within reach: Int) -> Dated? {
+    sized(abs(one.amount) + 1 ... .max, beside: one, within: reach)
+  }
+
+  /// An amount of the same direction whose magnitude is in a range.
+  func sized(_ range: ClosedRange<Int128>, beside one: Dated, within reach: Int) -> Dated? {
     days(around: one.day, reach).lazy
-      .compactMap { sides[Side(day: $0, isDebit: one.amount < 0)]?.all.last }
-      .first { abs($0.amount) > abs(one.amount) }
+      .compactMap { sides[Side(day: $0, isDebit: one.amount < 0)]?.all }
+      .compactMap { all in
+        all.dropFirst(partition(all.count) { abs(all[$0].amount) < range.lowerBound }).first
+      }
+      .first { range.contains(abs($0.amount)) }
   }
 
   /// Several amounts of one day that add up to this one: all of them, or some among few.

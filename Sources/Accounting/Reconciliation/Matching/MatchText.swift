@@ -34,6 +34,14 @@ struct MatchText {
       || Set(texts[0].words).isSubset(of: texts[1].words)
   }
 
+  /// Whether both have a word that begins with the same three letters, or the same number.
+  func sharesWord(with other: MatchText) -> Bool {
+    let starts: Set<ArraySlice<UInt8>> = Set(
+      words.filter { $0.first?.isDigit == false }.map { $0.prefix(3) })
+    return other.words.contains { $0.count >= 3 && starts.contains($0.prefix(3)) }
+      || !Set(numbers).isDisjoint(with: other.numbers)
+  }
+
   private var words: [ArraySlice<UInt8>] { zip(bounds, bounds.dropFirst()).map { bytes[$0..<$1] } }
 
   /// Its numbers of three digits or more, without leading zeros, other than years.
@@ -82,6 +90,11 @@ struct KeyTable {
   /// The key that is a whole field.
   func key(_ text: MatchText) -> Int? {
     places[Self.hash(text.bytes)].flatMap { keys[$0] == text.bytes ? $0 : nil }
+  }
+
+  /// The keys in a text, and the whole text if that is a key, however short it is.
+  func allKeys(of text: MatchText) -> [Int] {
+    keys(in: text) + [key(text)].compactMap(\.self)
   }
 
   func mayBegin(_ tail: ArraySlice<UInt8>) -> Bool {

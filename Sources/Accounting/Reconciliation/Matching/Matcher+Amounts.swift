@@ -38,7 +38,7 @@ extension Matcher {
     matchGroups(.batch) { _ in "" }
     matchGroups(.batch) { $0.batchID }
     matchGroups(.batch) { $0.reference }
-    matchGroups(.batch) { String($0.other.prefix { $0 != "/" }) }
+    matchGroups(.batch) { String($0.group) }
     matchSubsets()
   }
 

@@ -57,6 +57,7 @@ struct Matcher {
   let bank: [BankItem]
   /// With the bank's sign.
   private(set) var ledger: [Movement]
+  /// The period, without a first day that the bank's opening balance may include.
   let days: ClosedRange<Day>
   /// Most days between two entries that only amounts or names link.
   let window: Int
@@ -72,6 +73,8 @@ struct Matcher {
   /// What the opening balances differ by, less the earlier entries that are linked; nil if the bank
   /// has no balances. If it is zero, nothing earlier is in transit.
   var carried: Int128?
+  /// The amounts of the earlier entries that were open; nil if the balances do not show them.
+  var amountsInTransit: Set<Int128>?
 
   init(bank: [BankItem], ledger: [Movement], days: ClosedRange<Day>, window: Int, decimals: Int) {
     (self.bank, self.ledger, self.days, self.window) = (bank, ledger, days, window)
@@ -95,7 +98,7 @@ struct Matcher {
       (ledger[entry].amount, isTaken[entry]) = (-ledger[entry].amount, false)
     }
     for probe in probes.indices { probes[probe].isLinked = false }
-    (links, carried) = (DisjointSets(count: bank.count + ledger.count), nil)
+    (links, carried, amountsInTransit) = (DisjointSets(count: bank.count + ledger.count), nil, nil)
   }
 
   private mutating func add(_ new: Probe) {
@@ -127,9 +130,16 @@ struct Matcher {
 
   func isOpen(entry: Int) -> Bool { !isTaken[entry] }
 
-  /// Whether weak evidence may link an entry: an earlier one only while something is in transit.
+  /// Whether weak evidence may link an entry: an earlier one only if it may be open.
   func mayBeInTransit(_ entry: Int) -> Bool {
-    ledger[entry].date >= days.lowerBound || carried != 0
+    ledger[entry].date >= days.lowerBound
+      || carried != 0 && amountsInTransit?.contains(ledger[entry].amount) != false
+  }
+
+  /// The earlier entries that are not linked, and were open by the balances.
+  func openItems(adding sum: Int128) -> OpenItems? {
+    OpenItems(
+      adding: sum, among: openEntries.filter { ledger[$0].date < days.lowerBound }, of: ledger)
   }
 
   /// Counts entries as the ledger's before the period.
@@ -162,10 +172,28 @@ struct Matcher {
     for probe in firstProbes[item]..<firstProbes[item + 1] { probes[probe].isLinked = true }
   }
 
-  /// Makes one item of these, and of all that they are linked with.
+  /// Whether an entry at the bank looks like a fee that only happens to have the amount of an open
+  /// item: it names no party, and has no word of the item's numbered reference, such as a cheque's.
+  func isUnrelated(_ probe: Int, toOpen entry: Int) -> Bool {
+    let (one, own) = (ledger[entry], bank[probes[probe].item].entry)
+    guard one.date < days.lowerBound, one.amount < 0, !own.isBatch,
+      !probes[probe].details.namesOnePayment,
+      one.reference.utf8.contains(where: \.isDigit), ProposalID.parts(of: one.id) == nil,
+      case let text = MatchText(probes[probe].details.summary), !text.bytes.isEmpty
+    else { return false }
+    return !text.sharesWord(with: MatchText(one.reference + " " + one.other))
+  }
+
+  /// Makes one item of these, and of all that they are linked with. Does nothing if only amounts
+  /// speak for it, and an entry ``isUnrelated(_:toOpen:)``.
   mutating func link(
     _ linked: some Collection<Int>, _ entries: some Collection<Int>, _ reason: MatchReason
   ) {
+    if [.amount, .batch].contains(reason), let probe = linked.first,
+      entries.contains(where: { isUnrelated(probe, toOpen: $0) })
+    {
+      return
+    }
     let nodes = linked.map { probes[$0].item } + entries.map { bank.count + $0 }
     links.join(nodes, reason)
     for place in linked {

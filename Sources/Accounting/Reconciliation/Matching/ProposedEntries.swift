@@ -52,10 +52,10 @@ struct ProposedEntries {
     payment.day < matcher.days.lowerBound && matcher.ledger[entry].date >= matcher.days.lowerBound
   }
 
-  /// The entries of the period that were proposed from an earlier statement.
+  /// The entries up to the period's end that were proposed from an earlier statement.
   func bookedEarlier(_ matcher: Matcher) -> [Int] {
     (opened + payments.filter { $0.day < matcher.days.lowerBound }).flatMap(\.entries)
-      .filter { matcher.days.contains(matcher.ledger[$0].date) }
+      .filter { matcher.ledger[$0].date <= matcher.days.upperBound }
   }
 
   /// Links them with open entries of their day and amount; first with those whose text they have.
@@ -117,7 +117,9 @@ struct ProposedEntries {
   /// Links those that the statements should have and lack: the bank has given them another day, or
   /// has joined or split them.
   mutating func matchChanged(_ matcher: inout Matcher, _ bank: BankAccount) {
-    let lacking: [Dated] = dated { bank.covers($0.day) }
+    let lacking: [Dated] = dated { [days = matcher.days] in
+      days.contains($0.day) && bank.covers($0.day)
+    }
     let reach: Int = max(matcher.window, Matcher.monthDayCount)
     let pairs = DatedAmounts.pairs(
       lacking, lacking.isEmpty ? [] : matcher.openAmounts, within: reach, sumsWithin: matcher.window
@@ -146,9 +148,10 @@ struct ProposedEntries {
       earlier.sorted { $0.day > $1.day }, matcher.openAmounts, within: Matcher.transitDayCountMax,
       sumsWithin: matcher.window
     ).filter { own, others in
-      own[0].place < count
-        || matcher.objection(matcher.probes[others[0].place].details, ledger[own[0].place - count])
-          == nil
+      let entries: [Int] = own.map { $0.place - count }.filter { $0 >= 0 }
+      let details: BankDetails = matcher.probes[others[0].place].details
+      return (own[0].place < count || matcher.objection(details, ledger[entries[0]]) == nil)
+        && !entries.contains { matcher.isUnrelated(others[0].place, toOpen: $0) }
     }
     let sums: [Int128] = pairs.map { $0.left.reduce(0) { $0 + $1.amount } }
     let chosen = (sums.onlySubset(adding: carried) ?? []).map { pairs[$0] }

@@ -20,7 +20,7 @@ struct DistantEntries {
 
   init(_ all: [Movement], _ result: Reconciliation) {
     for one in all where ProposalID.parts(of: one.id) == nil {
-      let isEarlier: Bool = one.date < result.bank.days.lowerBound
+      let isEarlier: Bool = one.date < result.firstDay
       guard !isEarlier || result.mayHaveEarlierInTransit else { continue }
       let amount: Int128 = one.amount * result.mirror.sign.factor
       if isEarlier, earlier[amount]?.date ?? .first <= one.date { earlier[amount] = one }
@@ -38,7 +38,7 @@ struct DistantEntries {
     }
     guard !named.isEmpty else { return nil }
     return details.searchedTexts.map(MatchText.init)
-      .flatMap { table.keys(in: $0) + [table.key($0)].compactMap(\.self) }
+      .flatMap(table.allKeys(of:))
       .compactMap { named[Key(text: $0, amount: one.amount)] }.first
   }
 }
@@ -46,6 +46,6 @@ struct DistantEntries {
 extension Reconciliation {
   /// False if the opening balances show that the bank has booked all other earlier entries.
   package var mayHaveEarlierInTransit: Bool {
-    unmatched.carried != 0 && (bank.closing == nil || remainder.earlier != 0)
+    unmatched.carried != 0 && earlierEntries != .booked
   }
 }

@@ -75,11 +75,12 @@ package struct Proposal {
       withhold(item, -open.difference, "it is \(open.status.rawValue): \(open.why)")
     }
     guard !wanted.isEmpty else { return }
+    wanted.sort { $0.dated.day < $1.dated.day }
     let rule: Withholding = Withholding(
       reconciliation, wanted: wanted.map(\.dated), distant: distant)
-    for (one, details) in wanted {
+    for (position, (one, details)) in wanted.enumerated() {
       let item: BankItem = reconciliation.bank.items[one.place]
-      if let why = rule.reason(for: one, isChecked: checked.contains(item.id)) {
+      if let why = rule.reason(at: position, isChecked: checked.contains(item.id)) {
         withhold(item, one.amount, why)
         continue
       }

@@ -3,37 +3,40 @@ import PaymentFiles
 
 /// Decides which of the entries that only the bank has may be booked.
 ///
-/// Paying a proposal must bring the account to the bank's balance. So an entry is withheld if the
-/// statements contradict themselves, if they may have it twice, or if the ledger may have its money
-/// in an entry that is matched with nothing: on another day, in a batch, or in parts.
+/// Paying a proposal must bring the account to the bank's balance. So an entry is proposed only if
+/// the statements show it for certain, and the ledger's unmatched entries cannot be the same money.
 struct Withholding {
+  /// Most entries for which the opening balances are explained anew.
+  private static let explainedCountMax: Int = 20
+
   private let result: Reconciliation
+  private let wanted: [Dated]
+  private let loose: UnmatchedEntries
   /// What speaks against all entries.
   private var general: String?
-  /// Unmatched entries of the ledger, by how much is known of them. `strays` were proposed, and the
-  /// statements should have them. `proposed` ones may be in other statements.
-  private let strays, proposed, proposedBatches, open, earlier, later: DatedAmounts
-  /// Entries of the ledger whose match may belong to another one.
-  private let rivals: DatedAmounts
-  /// By entry at the bank, an unmatched one of the ledger of which it may be a part.
+  private let strays, proposed, proposedBatches, open, unknown: DatedAmounts
+  /// By entry at the bank, an unmatched one of the ledger that it makes up with others of its day.
   private var batches: [Int: Dated] = [:]
+  private let sameMoney: SameMoney
+  private let similar: SimilarEntries
   /// What the doubtful entries that the ledger has may repeat.
   private let repeated: DatedAmounts
   private let distant: DistantEntries
+  /// The CSV files of which an entry is matched.
+  private let matchedFiles: Set<Int>
+  /// Whether the closing balances agree, and would not after all wanted entries were booked.
+  private let breaksAgreement: Bool
+  private let hasOppositeOpening: Bool
 
-  /// `wanted`: the candidates, with their places among the bank's entries.
+  /// `wanted`: the candidates by date, with their places among the bank's entries.
   init(_ result: Reconciliation, wanted: [Dated], distant: [Movement]) {
-    self.result = result
     let (bank, places) = (result.bank, Set(wanted.map(\.place)))
-    let loose: UnmatchedEntries = UnmatchedEntries(result)
+    (self.result, self.wanted, loose) = (result, wanted, UnmatchedEntries(result))
     (strays, proposed) = (DatedAmounts(loose.strays), DatedAmounts(loose.proposed))
-    (open, earlier) = (DatedAmounts(loose.open), DatedAmounts(loose.earlier))
-    later = DatedAmounts(loose.later)
-    let outside: Set<UInt64> = Set(
-      (loose.earlier + loose.later).map { result.ledger[$0.place].number })
+    (open, unknown) = (DatedAmounts(loose.open), DatedAmounts(loose.unknown))
+    let outside: Set<UInt64> = Set(loose.unknown.map { result.ledger[$0.place].number })
     self.distant = DistantEntries(
       distant + result.mirror.movements.filter { outside.contains($0.number) }, result)
-    rivals = DatedAmounts(UnmatchedEntries.rivals(in: result, proposed: proposed))
     proposedBatches = DatedAmounts(
       loose.proposed.filter { MatchText(result.ledger[$0.place].reference).namesBatch })
     repeated = DatedAmounts(
@@ -41,14 +44,33 @@ struct Withholding {
         guard let day = bank.items[place].mayRepeat, !places.contains(place) else { return nil }
         return Dated(place: place, day: day, amount: bank.items[place].amount)
       })
+    func named(_ all: [Dated]) -> [LooseEntry] {
+      all.sorted { ($0.day, $0.place) < ($1.day, $1.place) }
+        .map { LooseEntry(dated: $0, party: result.ledger[$0.place].other) }
+    }
+    let areFew: Bool =
+      loose.unknown.count <= SameMoney.fewCount && result.earlierEntries != .probablyBooked
+    sameMoney = SameMoney(
+      wanted: wanted.enumerated().map {
+        LooseEntry(
+          dated: Dated(place: $0, day: $1.day, amount: $1.amount),
+          party: bank.items[$1.place].entry.details.party.first ?? "")
+      }, open: named(loose.open + loose.strays + (areFew ? loose.unknown : [])),
+      unknown: areFew ? [] : named(loose.unknown), window: result.window, transit: result.transit)
+    similar = SimilarEntries(open: loose.open, unknown: loose.unknown, result)
+    (matchedFiles, hasOppositeOpening) = (
+      Self.matchedFiles(of: result), Self.hasOppositeOpening(result)
+    )
+    let sum: Int128 = wanted.reduce(0) { $0 + $1.amount }
+    breaksAgreement = result.ledgerClosing == bank.closing && sum != 0
     var candidates: DatedAmounts = DatedAmounts(wanted)
-    for whole in loose.strays + loose.proposed + loose.open + loose.earlier {
+    for whole in loose.strays + loose.proposed + loose.open {
       let parts: [Dated] = candidates.parts(of: whole, within: result.window) ?? []
       candidates.take(parts)
       for part in parts { batches[part.place] = whole }
     }
     // The ledger may have what lies between two statements.
-    let isBridged: Bool = result.ledgerClosing + wanted.reduce(0) { $0 + $1.amount } == bank.closing
+    let isBridged: Bool = result.ledgerClosing + sum == bank.closing
     if result.isSignDoubtful {
       general = "the sign of the account is in doubt"
     } else if bank.isContradictory || bank.areInConflict && !isBridged {
@@ -56,100 +78,108 @@ struct Withholding {
     }
   }
 
-  /// Why an entry is withheld; nil if it is not. `isChecked`: a person has found that it is new.
-  func reason(for one: Dated, isChecked: Bool) -> String? {
+  /// A match shows nothing if the opposite signs would give one too, as with a purchase and its
+  /// refund.
+  private static func matchedFiles(of result: Reconciliation) -> Set<Int> {
+    let doubtful: [BankItem] = result.bank.items.filter { $0.entry.unconfirmedFile != nil }
+    let (atBank, inLedger) = (Set(doubtful.map(\.amount)), Set(result.ledger.map(\.amount)))
+    var scores: [Int: Int] = [:]
+    for item in result.items where !doubtful.isEmpty {
+      for one in item.bank.map({ result.bank.items[$0] }) {
+        guard let file = one.entry.unconfirmedFile else { continue }
+        if item.status == .matched, !atBank.contains(-one.amount) { scores[file, default: 0] += 1 }
+        if item.status == .onlyAtBank, !atBank.contains(-one.amount), inLedger.contains(-one.amount)
+        {
+          scores[file, default: 0] -= 1
+        }
+      }
+    }
+    return Set(scores.filter { $0.value > 0 }.keys)
+  }
+
+  /// Whether the opening balances are about each other's negative, as when a card's file has what
+  /// is owed, and nothing is matched or was proposed before.
+  private static func hasOppositeOpening(_ result: Reconciliation) -> Bool {
+    guard let atBank = result.bank.opening, result.remainder.earlier != 0,
+      result.unmatched.proposed.isEmpty
+    else { return false }
+    let own: Int128 = result.mirror.opening * result.mirror.sign.factor
+    return 4 * abs(atBank + own) < abs(atBank - own)
+      && !result.items.contains { $0.status == .matched && !$0.bank.isEmpty }
+  }
+
+  /// Why a wanted entry is withheld; nil if it is not. `isChecked`: a person has found that it is
+  /// new.
+  func reason(at position: Int, isChecked: Bool) -> String? {
     guard general == nil, !isChecked else { return general }
-    let (item, window) = (result.bank.items[one.place], result.window)
-    if item.mayRepeat != nil || repeated.beside(one, within: item.entry.isBatch ? window : 0) != nil
+    let one: Dated = wanted[position]
+    if let doubt = doubt(about: one) { return doubt }
+    if let same = equal(to: one) { return "the ledger may have it as \(same.id)" }
+    var related: Int? = related(to: one)?.place
+    switch sameMoney.findings[position] {
+    case .entry(let place): related = place
+    case .cutOff: return "too many entries are unmatched to rule out that the ledger has it"
+    case nil: break
+    }
+    if let related {
+      return
+        "the ledger's \(result.ledger[related].id) is not matched, and one may include the other"
+    }
+    if explainsOpening(one) { return "the opening balances differ by its amount" }
+    return breaksAgreement ? "the closing balances agree without it" : nil
+  }
+
+  /// Why the statements do not show an entry for certain.
+  private func doubt(about one: Dated) -> String? {
+    let item: BankItem = result.bank.items[one.place]
+    if item.mayRepeat != nil
+      || repeated.beside(one, within: item.entry.isBatch ? result.window : 0) != nil
     {
       return "another statement may have the same entry"
     }
-    let (far, month) = (Matcher.transitDayCountMax, max(window, Matcher.monthDayCount))
-    let reversed: Dated = Dated(place: one.place, day: one.day, amount: -one.amount)
-    let equal: Dated? = [
-      strays.equal(to: one, within: far), open.equal(to: one, within: far),
-      earlier.equal(to: one, within: far), proposed.equal(to: one, within: 2 * window),
-      later.equal(to: one, within: month), strays.equal(to: reversed, within: window),
-      rivals.equal(to: one, within: far),
-    ].lazy.compactMap(\.self).first
-    if let same = equal.map({ result.ledger[$0.place] })
-      ?? distant.entry(like: one, item.entry.details)
-    {
-      return "the ledger may have it as \(same.id)"
+    if hasOppositeOpening {
+      return "the opening balances have opposite signs; check --signs and --sign"
     }
-    if one.amount == result.remainder.earlier { return "the opening balances differ by its amount" }
-    let isBatch: Bool = item.entry.isBatch
-    let mayBeBatch: Bool = isBatch || !item.entry.details.namesOnePayment
-    let related: Dated? = [
+    if item.entry.mayBePending { return "it has no balance, so it may be pending" }
+    guard let file = item.entry.unconfirmedFile, !matchedFiles.contains(file) else { return nil }
+    return "no balance or match confirms the signs of its file; state them with --signs"
+  }
+
+  /// An entry of the ledger with the same amount.
+  private func equal(to one: Dated) -> Movement? {
+    let (far, window) = (Matcher.transitDayCountMax, result.window)
+    let details: BankDetails = result.bank.items[one.place].entry.details
+    let reversed: Dated = Dated(place: one.place, day: one.day, amount: -one.amount)
+    let found: Dated? = [
+      strays.equal(to: one, within: far), open.equal(to: one, within: far),
+      loose.recurs(one, details) ? nil : proposed.equal(to: one, within: 2 * window),
+      strays.equal(to: reversed, within: window), open.equal(to: reversed, within: window),
+    ].lazy.compactMap(\.self).first
+    return found.map { result.ledger[$0.place] } ?? distant.entry(like: one, details)
+  }
+
+  /// An entry that may include this one or be a part of it, although no sum shows that. The other
+  /// parts may be in another statement.
+  private func related(to one: Dated) -> Dated? {
+    let (entry, window) = (result.bank.items[one.place].entry, result.window)
+    let month: Int = max(window, Matcher.monthDayCount)
+    return [
       result.bank.hasWholeDay(one.day) ? nil : proposedBatches.larger(than: one, within: window),
       batches[one.place], strays.beside(one, within: window),
-      proposed.beside(one, within: isBatch ? window : 0),
-      proposed.parts(of: one, within: window)?[0],
-      open.parts(of: one, within: mayBeBatch ? month : window)?[0],
-      earlier.parts(of: one, within: mayBeBatch ? month : window)?[0],
-      mayBeBatch ? open.possiblePart(of: one, within: month) : nil,
-      isBatch || mayBeBatch && result.remainder.earlier.signum() == one.amount.signum()
-        ? earlier.possiblePart(of: one, within: month) : nil,
+      proposed.beside(one, within: entry.isBatch ? window : 0),
+      proposed.parts(of: one, within: window)?[0], similar.entry(like: one, entry.details),
+      open.parts(of: one, within: month)?[0],
+      entry.isBatch || !entry.details.namesOnePayment
+        ? open.possiblePart(of: one, within: month) : nil,
+      entry.isBatch ? unknown.possiblePart(of: one, within: month) : nil,
     ].lazy.compactMap(\.self).first
-    return related.map {
-      "the ledger's \(result.ledger[$0.place].id) is not matched, and one may include the other"
-    }
-  }
-}
-
-/// The ledger's entries that are neither matched, nor explained, nor known to be in the bank's
-/// opening balance. Those from proposals have the day that the bank gave them.
-private struct UnmatchedEntries {
-  var strays: [Dated] = []
-  var proposed: [Dated] = []
-  /// Those that were not proposed: the open items, and those before and after the period.
-  var open: [Dated] = []
-  var earlier: [Dated] = []
-  var later: [Dated] = []
-
-  init(_ result: Reconciliation) {
-    let (bank, ledger) = (result.bank, result.ledger)
-    let unexplained = result.items.filter { $0.status == .onlyInLedger && !$0.isExplained }
-    let listed: Set<Int> = Set(unexplained.flatMap(\.ledger))
-    let isSettled: Bool = result.unmatched.carried == 0
-    // Open items explain the opening balances, and none of them came from a proposal.
-    let isExplained: Bool =
-      bank.closing != nil && result.remainder.earlier == 0
-      && !result.unmatched.proposed.contains { listed.contains($0.entries[0]) }
-    for payment in result.unmatched.proposed {
-      let one: Dated = Dated(place: payment.entries[0], day: payment.day, amount: payment.amount)
-      let isEarlier: Bool = one.day < bank.days.lowerBound
-      if bank.hasWholeDay(one.day) || isEarlier && listed.contains(one.place) {
-        strays.append(one)
-      } else if !isEarlier || !isSettled && !isExplained {
-        proposed.append(one)
-      }
-    }
-    for place in result.unmatched.entries {
-      let one: Dated = Dated(place: place, day: ledger[place].date, amount: ledger[place].amount)
-      if listed.contains(place) {
-        open.append(one)
-      } else if one.day > bank.days.upperBound {
-        later.append(one)
-      } else if one.day < bank.days.lowerBound, !isSettled {
-        earlier.append(one)
-      }
-    }
   }
 
-  /// The linked entries that may really be unmatched: there are more of them than the bank has, or
-  /// only the amount links them with an entry that a proposal may have booked on another day.
-  static func rivals(in result: Reconciliation, proposed: DatedAmounts) -> [Dated] {
-    result.items.filter { item in
-      if item.status == .uncertain { return item.ledger.count > item.bank.count }
-      guard item.why == MatchReason.amount.rawValue, let place = item.bank.first else {
-        return false
-      }
-      let linked: BankItem = result.bank.items[place]
-      let one: Dated = Dated(place: place, day: linked.date, amount: linked.amount)
-      return proposed.equal(to: one, within: 2 * result.window) != nil
-    }.flatMap(\.ledger).map {
-      Dated(place: $0, day: result.ledger[$0].date, amount: result.ledger[$0].amount)
-    }
+  /// Whether open items would explain the opening balances if the ledger had this entry already.
+  private func explainsOpening(_ one: Dated) -> Bool {
+    let rest: Int128 = result.remainder.earlier
+    guard rest != 0, wanted.count <= Self.explainedCountMax else { return rest == one.amount }
+    let earlier: [Int] = loose.unknown.filter { $0.day < result.firstDay }.map(\.place)
+    return OpenItems(adding: rest - one.amount, among: earlier, of: result.ledger, odds: 400) != nil
   }
 }

@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 import Evidence
-import Ledger
 import SegmentLog
 
 /// Committed batches that are named by files beside the logs. A log that ends before such a batch

@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 import SegmentLog
 
 /// Finds how far the logs of the given nodes are committed (Decisions/0001).

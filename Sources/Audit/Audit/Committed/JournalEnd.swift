@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 import SegmentLog
 
 /// The last batch that a node had applied, according to its journal. Applied batches are durable

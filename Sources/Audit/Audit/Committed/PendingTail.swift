@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 package import PlainText
-import Ledger
 import SegmentLog
 
 /// The batches at the end of a log that are not proven committed.

@@ -1,5 +1,5 @@
+import LedgerRecords
 package import Bytes
-import Ledger
 
 /// The voters from one batch of a log on. During a change of voters there are two sets, and each
 /// must give a majority (Raft §6). The latest configuration in a log applies, committed or not.

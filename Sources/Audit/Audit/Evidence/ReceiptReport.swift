@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 package import Evidence
 import FormatOne
@@ -21,6 +22,8 @@ package struct ReceiptReport: Sendable {
   package let checkpoint: LogCheckpoint
   /// The signers' names in the policy, and the time of each signature in seconds since 1970.
   package let witnesses: [(name: String, unixSeconds: UInt64)]
+  /// One sentence for each witness that has cosigned the event before the time of its stamp.
+  package let warnings: [String]
   /// The files that were used for the check; nil if no files were given.
   package private(set) var provenance: Provenance?
 
@@ -55,6 +58,21 @@ package struct ReceiptReport: Sendable {
     sequence = EventSequence(proof.index + 1)
     event = try Self.event(in: leaf)
     outcome = try Self.outcome(of: event, proof, trusted.checkpoint)
+    warnings = Self.warnings(about: event.stamp, proof.checkpoint, trust)
+  }
+
+  private static func warnings(about stamp: Stamp, _ note: SignedNote, _ trust: MemberTrust)
+    -> [String]
+  {
+    note.cosignatures(trust.witnesses.map(\.key)) { _ in true }.compactMap {
+      name, time, isVerified in
+      // The time is rounded down to a second.
+      let excess: Int128 = Int128(stamp.earliestNanoseconds) - (Int128(time) + 1) * 1_000_000_000
+      guard excess > WitnessClocks.allowanceDefault else { return nil }
+      return "Warning: the timestamp is at least \(ReportText.duration(Int64(clamping: excess)))"
+        + " after \(ReportText.safe(Array(name.utf8))) signed it, so one of their clocks was wrong."
+        + (isVerified ? "" : " The policy has no key to check that signature.")
+    }
   }
 
   /// The outcome of an event that is proven to be in the log.
@@ -139,7 +157,9 @@ extension ReceiptReport: Report {
     [
       ReportSection(role: .summary, sentences: lines), ReportSection(role: .facts, table: facts),
       provenance?.section,
-      ReportSection(role: .verdict(isNotApplied ? .wrong : .good), sentences: [verdict]),
+      ReportSection(
+        role: .verdict(isNotApplied ? .wrong : warnings.isEmpty ? .good : .unknown),
+        sentences: warnings + [verdict]),
     ].compactMap(\.self)
   }
 
@@ -203,7 +223,8 @@ extension ReceiptReport: Report {
         "witnesses": witnesses.map { witness -> JSONMembers in
           ["name": witness.name, "time": witness.unixSeconds]
         },
-      ] + (provenance.map { ["provenance": $0] } ?? [:])
+      ] + (warnings.isEmpty ? [:] : ["warnings": warnings])
+      + (provenance.map { ["provenance": $0] } ?? [:])
   }
 
   /// The fields of a payment, or a description of another operation.

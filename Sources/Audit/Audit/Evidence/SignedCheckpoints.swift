@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 package import Evidence
-import Ledger
 import PlainText
 package import SegmentLog
 package import Trust
@@ -84,6 +84,7 @@ package struct SignedCheckpoints: Sendable {
         try files.requireAccess(names.paths)
         gather(names, files)
       }
+      if policy != nil { gatherWitnessed(beside: directory, files) }
     }
     evaluate([:])
   }
@@ -118,6 +119,27 @@ package struct SignedCheckpoints: Sendable {
       }
     }
     for path in names.checkpoints { read(path, isGiven: false, files) }
+  }
+
+  /// Adds the checkpoints that a node has kept with the cosignatures of witnesses, if the policy
+  /// names such a witness.
+  private mutating func gatherWitnessed(beside directory: String, _ files: some LogFileSystem) {
+    let path: String = "\(directory)/evidence/\(WitnessedCheckpoints.fileName)"
+    for note in WitnessedCheckpoints.notes(in: (try? Self.text(path, in: files)) ?? "") {
+      guard let checkpoint = try? LogCheckpoint(note),
+        policy?.witnesses.contains(where: { !checkpoint.isOfNode($0.key) }) == true
+      else { continue }
+      notes.append((path, note))
+    }
+  }
+
+  /// Whether a majority of the nodes has signed a checkpoint, so that it lacks only the
+  /// cosignatures of outside witnesses. These come later, and only for some checkpoints.
+  func awaitsWitness(_ found: FoundCheckpoint) -> Bool {
+    guard found.rejection == .tooFewSignatures, let all = trust?.witnesses(over: found.checkpoint)
+    else { return false }
+    let nodes: [String] = all.filter { found.checkpoint.isOfNode($0.key) }.map(\.name)
+    return nodes.count < all.count && nodes.count(where: found.signers.contains) * 2 > nodes.count
   }
 
   private mutating func read(_ path: String, isGiven: Bool, _ files: some LogFileSystem) {
@@ -347,4 +369,9 @@ extension EvidenceError {
       "its signers had been replaced by an earlier signed membership change"
     }
   }
+}
+
+extension LogCheckpoint {
+  /// Whether a key is that of a node of this cluster, and not of an outside witness.
+  func isOfNode(_ key: NoteKey) -> Bool { key.name.hasPrefix(Self.origin(of: cluster) + "/node") }
 }

@@ -1,8 +1,8 @@
+import LedgerRecords
 package import Bytes
 import Evidence
 import HybridTime
 package import PlainText
-import Ledger
 package import SegmentLog
 import Trust
 
@@ -76,15 +76,19 @@ package struct WitnessClocks: Sendable {
     }
   }
 
-  /// Compares the stamps of one batch.
-  package mutating func compare(_ header: BatchHeader, _ records: borrowing RawSpan) {
+  /// Compares the stamps of one batch, or those of them whose corrected times are in a period.
+  package mutating func compare(
+    _ header: BatchHeader, _ records: borrowing RawSpan, during period: Range<Int64>? = nil
+  ) {
     for place in witnesses.indices {
       let limit: Int64 = witnesses[place].limit(of: header.index)
       guard header.correctedMax > limit else { continue }
       var (cursor, sequence) = (RecordCursor(records), header.firstSequence)
       while let stamp = try? cursor.next(in: records)?.stamp(in: records) {
         defer { sequence = sequence.next }
-        guard stamp.earliestNanoseconds > limit else { continue }
+        guard stamp.earliestNanoseconds > limit,
+          period?.contains(stamp.correctedNanoseconds) ?? true
+        else { continue }
         witnesses[place].lateCount += 1
         witnesses[place].lateNodes.insert(stamp.node)
         let excess: Int64 = stamp.earliestNanoseconds - limit

@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import Bytes
 import HybridTime
 import Ledger
@@ -15,6 +17,8 @@ struct AccountStatement {
   /// An empty line of the table, with the widths of its columns.
   var blank = TextLine()
   private(set) var count: UInt64 = 0
+  /// Whether an entry of the account has a value date, even one after the requested time.
+  var hasDates: Bool = false
 
   init(_ options: LedgerOptions, _ writer: BufferedOutput) {
     account = options.account
@@ -25,9 +29,11 @@ struct AccountStatement {
 
   /// Writes an entry of the account. `balance`: the sum of its certain entries so far.
   mutating func take(
-    _ timed: TimedEntry, _ certainty: MomentCertainty, balance: Int128
+    _ entry: BookEntry, _ certainty: MomentCertainty, balance: Int128
   ) throws(OutputError) {
-    let posting = Posting(timed: timed, certainty: certainty, balance: balance, blank: blank)
+    let posting = Posting(
+      entry: entry, certainty: certainty, balance: balance, blank: blank)
+    hasDates = hasDates || entry.valueDate != nil
     if count == 0 && format == .table { writer.row(posting.heading) }
     if count == 0 && format == .csv { try writeCSVHeading() }
     count += 1
@@ -78,6 +84,10 @@ struct AccountStatement {
       }
     }
     if !sheet.rows.isEmpty { try writer.line("\(ReportText.count(count, "posting")).") }
+    if hasDates {
+      try writer.line(
+        "Some entries have value dates. 'syncpay-audit statement --dates value' goes by them.")
+    }
     for line in sheet.statement.lines { try writer.line(line) }
     let renderer = TextRenderer(writer)
     for section in sheet.uncertainSections {
@@ -92,17 +102,17 @@ struct AccountStatement {
 
 /// A line of the statement.
 private struct Posting {
-  let timed: TimedEntry
+  let entry: BookEntry
   let certainty: MomentCertainty
   /// Balance after the posting, in minor units, from the certain postings alone.
   let balance: Int128
   let blank: TextLine
 
-  private var amount: Int128 { timed.named.entry.change }
-  private var otherParty: [UInt8] { timed.named.otherAccount.name }
+  private var amount: Int128 { entry.change }
+  private var otherParty: [UInt8] { entry.otherAccount }
 
   private func money(_ units: Int128) -> String {
-    Amount.text(minorUnits: units, currency: timed.currency)
+    Amount.text(minorUnits: units, currency: entry.account.currency)
   }
 
   /// Why the posting is not part of the balance; nil if it is.
@@ -143,33 +153,37 @@ private struct Posting {
 
   func writeLine(to writer: BufferedOutput) throws(OutputError) {
     let line = line(
-      TimeText.text(nanoseconds: timed.stamp.correctedNanoseconds),
-      String(timed.sequence.rawValue), amount: (amount > 0 ? "+" : "") + money(amount),
-      timed.currency.code, balance: remark == nil ? money(balance) : "–",
-      ReportText.safe(otherParty), timed.id.text + (remark.map { "  " + $0 } ?? ""))
+      TimeText.text(nanoseconds: entry.time.corrected),
+      String(entry.sequence.rawValue), amount: (amount > 0 ? "+" : "") + money(amount),
+      entry.account.currency.code, balance: remark == nil ? money(balance) : "–",
+      ReportText.safe(otherParty),
+      entry.text(.transactionID) + (entry.valueDate.map { "  dated \($0)" } ?? "")
+        + (entry.isForced ? "  forced" : "") + (remark.map { "  " + $0 } ?? ""))
     writer.row(line)
     try writer.spill()
   }
 
   /// The columns of ``writeCSV(_:to:)``, named like the JSON fields.
-  static let columns = [
-    "time", "sequence", "amount", "currency", "balance", "other_party", "transaction_id",
-    "certainty", "earliest", "latest", "latest_by",
-  ]
+  static let columns =
+    [
+      "time", "sequence", "amount", "currency", "balance", "other_party", "transaction_id",
+      "certainty", "earliest", "latest", "latest_by",
+    ] + EntryLayout.ledgerLine.fields.map(\.name)
 
   func writeCSV(_ csv: inout CSVLine, to writer: BufferedOutput) throws(OutputError) {
     csv.removeAll()
-    csv.field(time: timed.stamp.correctedNanoseconds)
-    csv.field(timed.sequence.rawValue)
+    csv.field(time: entry.time.corrected)
+    csv.field(entry.sequence.rawValue)
     csv.field(money(amount))
-    csv.field(timed.currency.code)
+    csv.field(entry.account.currency.code)
     csv.field(remark == nil ? money(balance) : "")
     csv.field(name: otherParty)
-    csv.field(text: timed.id.text)
+    csv.field(text: entry.text(.transactionID))
     csv.field(certainty.rawValue)
-    csv.field(time: timed.moment.earliest)
-    csv.field(time: timed.moment.latest)
-    csv.field(timed.moment.proof.rawValue)
+    csv.field(time: entry.time.earliest)
+    csv.field(time: entry.time.latest)
+    csv.field(entry.proof.moment.proof.rawValue)
+    for column in EntryLayout.ledgerLine.columns { csv.field(text: entry.text(column.field)) }
     csv.end()
     writer.text.append(contentsOf: csv.bytes)
     try writer.spill()
@@ -179,33 +193,34 @@ private struct Posting {
     json.removeAll()
     json.beginObject()
     json.key("sequence")
-    json.integer(timed.sequence.rawValue)
+    json.integer(entry.sequence.rawValue)
     json.key("time")
-    json.string(TimeText.text(nanoseconds: timed.stamp.correctedNanoseconds, decimals: 9))
+    json.string(TimeText.text(nanoseconds: entry.time.corrected, decimals: 9))
     json.key("transaction_id")
-    json.string(utf8: timed.id.bytes)
+    json.string(utf8: entry.transactionID ?? [])
     json.key("amount")
-    json.decimal(amount, decimals: timed.currency.exponent)
+    json.decimal(amount, decimals: entry.account.currency.exponent)
     json.key("balance")
     if certainty == .certain {
-      json.decimal(balance, decimals: timed.currency.exponent)
+      json.decimal(balance, decimals: entry.account.currency.exponent)
     } else {
       json.null()
     }
     json.key("currency")
-    json.string(timed.currency.code)
+    json.string(entry.account.currency.code)
     json.key("other_party")
     json.string(utf8: otherParty)
     json.key("certainty")
     json.string(certainty.rawValue)
-    for (name, time) in [("earliest", timed.moment.earliest), ("latest", timed.moment.latest)]
+    for (name, time) in [("earliest", entry.time.earliest), ("latest", entry.time.latest)]
       as [(StaticString, Int64?)]
     {
       json.key(name)
       if let time { json.string(TimeText.exact(time)) } else { json.null() }
     }
     json.key("latest_by")
-    json.string(timed.moment.proof.rawValue)
+    json.string(entry.proof.moment.proof.rawValue)
+    json.members(of: entry, as: .ledgerLine)
     json.endObject()
     json.endLine()
     writer.text.append(contentsOf: json.bytes)

@@ -1,7 +1,8 @@
+package import LedgerRecords
 package import Books
 package import Bytes
 import HybridTime
-package import Ledger
+import Ledger
 import SegmentLog
 
 /// Where a replay for the books has ended.
@@ -63,9 +64,8 @@ extension AgreedLog {
         guard event.movesMoney else { continue }
         let given =
           event.record.hasValueDate(in: records) ? event.operation(in: records)?.valueDate : nil
-        let day =
-          given
-          ?? calendar.day(of: event.sequence, time: event.stamp(in: records).correctedNanoseconds)
+        let day = calendar.day(
+          of: event.sequence, time: event.stamp(in: records).correctedNanoseconds, valueDate: given)
         for step in ledger.movements(of: event) {
           let units = step.entry.minorUnits
           sums[step.sender, default: PeriodSums()].add(
@@ -113,7 +113,7 @@ extension AgreedLog {
         for named in entries where name == nil || named.account.name == name {
           let entry = BookEntry(
             named, of: operation, expired: event.expiredHold(in: records),
-            corrected: stamp.correctedNanoseconds, PaymentMoment(stamp, batchStamp: header.stamp))
+            stamp: stamp, PaymentMoment(stamp, batchStamp: header.stamp))
           if case .stop = visit(entry, header.index) { return .stop }
         }
       }
@@ -128,28 +128,17 @@ extension AgreedLog {
   /// Gives a statement's entries the references of their originals. Reads the log again for that.
   package func addOriginalReferences(to statement: inout Statement) throws(AuditError) {
     let named = (statement.entries + statement.uncertain).filter { $0.original != nil }
-    guard let last = named.map(\.sequence).max() else { return }
-    var (originals, expired) = (Originals(), [EventSequence: TransactionID]())
-    var events = Set(named.compactMap { $0.original?.sequence })
+    var expired: [EventSequence: TransactionID] = [:]
     func name(_ entry: BookEntry) -> StepName? {
       let id = entry.original?.id ?? entry.original?.sequence.flatMap { expired[$0] }
       return id.map { StepName($0, member: entry.original?.member) }
     }
-    for _ in 0..<Originals.depthMax {
-      var ids = originals.missing(for: named.compactMap(name))
-      guard !ids.isEmpty || !events.isEmpty else { break }
-      try forEachBatch(through: committed) { header, records in
-        var (cursor, sequence) = (RecordCursor(records), header.firstSequence)
-        while let record = try? cursor.next(in: records) {
-          defer { sequence = sequence.next }
-          guard let client = try? ClientRecord(record, in: records) else { continue }
-          let id = client.id(in: records)
-          if events.remove(sequence) != nil { (expired[sequence], _) = (id, ids.insert(id)) }
-          // Only the first record of an id takes effect.
-          if ids.remove(id) != nil { originals.add([client.operation(in: records)]) }
-        }
-        return ids.isEmpty && events.isEmpty || sequence.rawValue > last ? .stop : .proceed
-      }
+    let originals: Originals = try self.originals(
+      through: named.map(\.sequence).max() ?? .zero,
+      at: Set(named.compactMap { $0.original?.sequence })
+    ) { ids in
+      expired = ids
+      return named.compactMap(name)
     }
     func completed(_ entry: BookEntry) -> BookEntry {
       var entry = entry
@@ -158,6 +147,32 @@ extension AgreedLog {
     }
     statement.entries = statement.entries.map(completed)
     statement.uncertain = statement.uncertain.map(completed)
+  }
+
+  /// Reads the operations that are `named`, those at some events, and those that these refer to.
+  /// All are logged no later than `last`. `named` gets the ids that were found at the events.
+  func originals(
+    through last: EventSequence, at given: Set<EventSequence> = [],
+    named: ([EventSequence: TransactionID]) -> [StepName]
+  ) throws(AuditError) -> Originals {
+    var (originals, events, found) = (Originals(), given, [EventSequence: TransactionID]())
+    for _ in 0..<Originals.depthMax {
+      var ids = originals.missing(for: named(found))
+      guard !ids.isEmpty || !events.isEmpty else { break }
+      try forEachBatch(through: committed) { header, records in
+        var (cursor, sequence) = (RecordCursor(records), header.firstSequence)
+        while let record = try? cursor.next(in: records) {
+          defer { sequence = sequence.next }
+          guard let client = try? ClientRecord(record, in: records) else { continue }
+          let id = client.id(in: records)
+          if events.remove(sequence) != nil { (found[sequence], _) = (id, ids.insert(id)) }
+          // Only the first record of an id takes effect.
+          if ids.remove(id) != nil { originals.add([client.operation(in: records)]) }
+        }
+        return ids.isEmpty && events.isEmpty || sequence > last ? .stop : .proceed
+      }
+    }
+    return originals
   }
 
   /// The last event that is certainly committed.

@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import Bytes
 import HybridTime
 import Ledger
@@ -43,26 +45,15 @@ struct AccountRange: Hashable, Sendable {
   var greatestWithUndatable: Int128 { greatest + undatable.positive }
 }
 
-/// An entry that moved money, with its operation's id and time.
-struct TimedEntry: Sendable {
-  let named: NamedEntry
-  let id: TransactionID
-  let stamp: Stamp
-  let moment: PaymentMoment
-
-  var sequence: EventSequence { named.entry.sequence }
-  var currency: Currency { named.sender.currency }
-}
-
 /// Uncertain payments in the log's order. All are counted, the first ``listedMax`` are kept.
 struct UncertainPayments: Sendable {
   /// Maximum number of payments that are kept and listed. The sums include all others too.
   static let listedMax = 10_000
 
   private(set) var count: UInt64 = 0
-  private(set) var listed: [TimedEntry] = []
+  private(set) var listed: [BookEntry] = []
 
-  mutating func take(_ payment: TimedEntry) {
+  mutating func take(_ payment: BookEntry) {
     count += 1
     if listed.count < Self.listedMax { listed.append(payment) }
   }
@@ -112,15 +103,17 @@ struct BalancesAtTime: Sendable {
   }
 
   /// Adds an entry that the whole log made. A payment is counted with its debit.
-  mutating func take(_ timed: TimedEntry, _ certainty: MomentCertainty) {
-    let (key, entry) = (timed.named.account, timed.named.entry)
-    let isListed = entry.side == .debit && account.map(timed.named.concerns) ?? true
+  mutating func take(_ entry: BookEntry, _ certainty: MomentCertainty) {
+    let key = entry.account
+    let isListed =
+      entry.side == .debit
+      && (account == nil || account == key.name || account == entry.otherAccount)
     switch certainty {
     case .certain:
       accounts[key, default: AccountRange()].certain += entry.change
       if entry.side == .debit { certainCount += 1 }
-    case .astride: if isListed { astride.take(timed) }
-    case .undatable: if isListed { undatable.take(timed) }
+    case .astride: if isListed { astride.take(entry) }
+    case .undatable: if isListed { undatable.take(entry) }
     case .after: break
     }
   }
@@ -171,16 +164,24 @@ extension UncertainPayments {
   }
 }
 
-extension TimedEntry {
+extension BookEntry {
+  /// The sender's entry as a row about its payment.
   fileprivate var row: [ReportCell] {
-    let earliest: ReportCell = moment.earliest.map { .time($0) } ?? "not known"
-    let latest: ReportCell = moment.latest.map { .latestTime($0) } ?? "not known"
+    let earliest: ReportCell = time.earliest.map { .time($0) } ?? "not known"
+    let latest: ReportCell = time.latest.map { .latestTime($0) } ?? "not known"
+    let reading: ClockReading = proof.stamp.reading
     return [
-      .number(sequence.rawValue), .text(id.text), earliest, latest,
-      .money(named.entry.minorUnits, currency), .text(currency.code),
-      "\(ReportText.safe(named.sender.name)) → \(ReportText.safe(named.receiver.name))",
-      "\(stamp.reading.status.name), \(stamp.reading.reference.name)",
+      .number(sequence.rawValue), .text(text(.transactionID)), earliest, latest,
+      .money(-change, account.currency), .text(account.currency.code),
+      "\(ReportText.safe(account.name)) → \(ReportText.safe(otherAccount))",
+      "\(reading.status.name), \(reading.reference.name)",
     ]
+  }
+
+  /// The sources of its time.
+  var proof: (stamp: Stamp, moment: PaymentMoment) {
+    guard let timing else { preconditionFailure("the audit reads its entries from the log") }
+    return timing
   }
 }
 
@@ -231,7 +232,7 @@ extension BalancesAtTime {
 // MARK: - JSON
 
 extension UncertainPayments: JSONObject {
-  var json: JSONMembers { ["count": count, "payments": listed] }
+  var json: JSONMembers { ["count": count, "payments": listed.map(\.paymentMembers)] }
 }
 
 extension AccountRange {
@@ -251,13 +252,15 @@ extension AccountRange {
   }
 }
 
-extension TimedEntry: JSONObject {
-  var json: JSONMembers {
+extension BookEntry {
+  /// The sender's entry as the JSON members of its payment.
+  fileprivate var paymentMembers: JSONMembers {
+    let (stamp, moment) = proof
     let payment: JSONMembers = [
-      "sequence": sequence, "transaction_id": ReceivedText(id.bytes),
-      "sender": ReceivedText(named.sender.name), "receiver": ReceivedText(named.receiver.name),
-      "amount": ExactNumber(named.entry.minorUnits, decimals: currency.exponent),
-      "currency": currency.code,
+      "sequence": sequence, "transaction_id": ReceivedText(transactionID ?? []),
+      "sender": ReceivedText(account.name), "receiver": ReceivedText(otherAccount),
+      "amount": ExactNumber(-change, decimals: account.currency.exponent),
+      "currency": account.currency.code,
     ]
     return payment + moment.json
       + [

@@ -1,6 +1,6 @@
+import Ledger
 import Bytes
 import HybridTime
-import Ledger
 import SegmentLog
 
 /// The time span of a log's events, from their stamps.

@@ -50,7 +50,26 @@ extension AgreedLog {
     }
   }
 
-  /// The same, and `visit` also receives the ledger after the batch. `AppliedEvents` reads both.
+  /// The ledger after a batch, to which other batches than the log's may be applied. `history` gets
+  /// the log's transactions, and returns what the ledger reads earlier ones from.
+  package func ledger(
+    after index: LogIndex, history: (any TransactionHistory) -> any TransactionHistory
+  ) throws(AuditError) -> LedgerState {
+    try requireBeginning()
+    let past: SealedTransactions = SealedTransactions(
+      base, copies: logs.filter { $0.source != base.source })
+    var ledger: ReplayedLedger = ReplayedLedger(
+      LedgerState(for: base.lastSequence.rawValue, of: history(past), in: files, isPartial: true))
+    var outcomes: [Outcome] = []
+    try forEachBatch(through: index) { header, records throws(AuditError) in
+      try ledger.apply(header, records, &outcomes)
+      return .proceed
+    }
+    return ledger.state
+  }
+
+  /// Like ``replay(through:isPartial:besides:_:)``, and `visit` also receives the ledger after the
+  /// batch. `AppliedEvents` reads both.
   package func replay(
     through limit: LogIndex, isPartial: Bool = false, besides byteCount: Int = 0,
     listing: EntryListing,

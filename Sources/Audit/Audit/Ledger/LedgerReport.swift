@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 package import Bytes
 import HybridTime
 import Ledger
@@ -83,15 +85,25 @@ extension AgreedLog {
     let moment = PaymentMoment(stamp, batchStamp: header.stamp)
     if event.movesMoney { past.see(moment) }
     let certainty = past.certainty(moment, event.sequence)
-    guard certainty != .after else { return }
+    guard certainty != .after else {
+      if account != nil, event.record.hasValueDate(in: records),
+        !ledger.entries(of: event, concerning: account).isEmpty
+      {
+        statement.hasDates = true
+      }
+      return
+    }
     let entries = ledger.entries(of: event, concerning: past.moment == .end ? account : nil)
     guard !entries.isEmpty else { return }
     past.takeUncertain(entries, certainty)
-    let id = event.client(in: records)?.id(in: records)
+    let id = event.client(in: records)?.id(in: records).bytes
+    // Only the lines of the account show fields of the operation.
+    let isShown: Bool = account.map { name in entries.contains { $0.concerns(name) } } ?? false
+    let operation: ClientOperation? = isShown ? event.operation(in: records) : nil
     for named in entries {
       if named.entry.step != nil { past.takeHeld(after: named.entry, of: named.account) }
       guard named.entry.type.movesMoney, let id else { continue }
-      let posting = TimedEntry(named: named, id: id, stamp: stamp, moment: moment)
+      let posting = BookEntry(named, of: operation, id: id, stamp: stamp, moment)
       past.take(posting, certainty)
       guard named.account.name == account else { continue }
       let balance = past.accounts[named.account]?.certain ?? 0

@@ -1,6 +1,6 @@
 package import Bytes
-import Ledger
-package import OldPayments
+package import Ledger
+import OldPayments
 package import SegmentLog
 import Synchronization
 
@@ -38,7 +38,7 @@ extension LedgerState {
   /// part of the log, so memory is not reserved for all of it. `besides`: bytes that the report
   /// holds meanwhile.
   package init(
-    for eventCount: UInt64, of past: SealedTransactions, in files: some LogFileSystem,
+    for eventCount: UInt64, of past: any TransactionHistory, in files: some LogFileSystem,
     holding heldCount: Int? = nil, isPartial: Bool = false, besides byteCount: Int = 0
   ) {
     self.init(seed: files.hashSeed)

@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 import Ledger
 package import SegmentLog
@@ -224,14 +225,15 @@ package final class AgreedLog<Files: LogFileSystem> {
     return try body(header, records.span.bytes)
   }
 
-  /// Calls `body` with the verified header and records of each batch in order, up to `limit`.
+  /// Calls `body` with the verified header and records of each batch in order, from
+  /// `first` up to `limit`.
   package func forEachBatch(
-    through limit: LogIndex,
+    from first: LogIndex = .zero, through limit: LogIndex,
     _ body: (BatchHeader, borrowing RawSpan) throws(AuditError) -> VisitAction
   ) throws(AuditError) {
     let last = min(limit, base.lastIndex)
-    meter.begin(total: base.byteCount(through: last))
-    let batches = OpenedBatches(base, through: last)
+    meter.begin(total: base.byteCount(through: last) - base.byteCount(through: min(first, last)))
+    let batches = OpenedBatches(base, from: first, through: last)
     let opened = PreparedAhead(in: files, burstCount: BatchOpener.aheadCountPreferred, batches.next)
     try opened.forEach { batch throws(AuditError) in
       guard let header = batch.header else {

@@ -22,7 +22,11 @@ package enum BackupProblem: Error, Sendable {
   /// A newer version wrote a part of the log. The string says which.
   case newerVersion(String)
   /// The log names no member with this number.
-  case notAMember(UInt16)
+  case notAMember(UInt16, members: [UInt16])
+  /// A new member needs a higher number than this.
+  case numberTaken(highest: UInt16)
+  /// The store with the backup does not respond. The string says why.
+  case unreachable(String)
   /// The backup has no checkpoint for the end that a restore is to have. The string says why.
   case notReached(String)
   /// The restore would open closed periods. The string names them.
@@ -51,9 +55,13 @@ package enum BackupProblem: Error, Sendable {
     case .notReached(let reason): "nothing is restored: \(reason)"
     case .reopens(let reason):
       "nothing is restored: \(reason) Give a later --until, or --reopen-periods."
-    case .notAMember(let number):
-      "the log names no member \(number). To add a node with a new number to the running "
-        + "cluster, give --join."
+    case .notAMember(let number, let members):
+      "the log names no member \(number), only \(members.map(String.init).joined(separator: ", "))."
+        + " To add a node with a new number to the running cluster, give --join."
+    case .numberTaken(let highest):
+      "nothing is restored: the log has had members up to \(highest). Give --join a higher"
+        + " --number."
+    case .unreachable(let sentence): sentence
     case .audit(let error): error.description
     case .log(let error): error.sentence
     }
@@ -64,6 +72,16 @@ package enum BackupProblem: Error, Sendable {
     if case .audit(.file(let error)) = self { return error.isAbsent || error.isUnreadable }
     if case .audit = self { return !isOfNewerVersion }
     return if case .unproven = self { true } else { false }
+  }
+
+  /// Whether another run, with other options or later, can use the files that were copied.
+  package var leavesCopyUsable: Bool {
+    switch self {
+    case .notTheKey, .notAMember, .numberTaken, .unreachable: true
+    case .taken, .notADirectory, .unnamed, .unfinished, .changed, .missing, .unproven,
+      .newerVersion, .notReached, .reopens, .audit, .log:
+      false
+    }
   }
 
   /// Whether a newer version wrote the log or its evidence.

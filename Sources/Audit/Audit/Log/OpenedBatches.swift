@@ -16,10 +16,10 @@ final class OpenedBatches {
   private var part = ReadPart()
   private var opener = BatchOpener(aheadCountMax: BatchOpener.aheadCountPreferred)
 
-  init(_ log: LogSurvey, through last: LogIndex) {
+  init(_ log: LogSurvey, from first: LogIndex = .zero, through last: LogIndex) {
     self.log = log
     self.last = last
-    index = log.firstIndex
+    index = max(first, log.firstIndex)
   }
 
   /// The next batch and the length of its records; nil after the last one.

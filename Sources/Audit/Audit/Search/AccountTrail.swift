@@ -1,5 +1,5 @@
+package import LedgerRecords
 import Bytes
-package import Ledger
 
 /// Finds the operations that concern an account, in the order of the log. A capture, a void or a
 /// refund names no account: it concerns those of its original.

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Books
 import Bytes
 import HybridTime
@@ -13,37 +14,55 @@ extension AgreedLog {
   {
     let texts = Set(filter.clauses.joined().filter(\.isText))
     var (found, originals) = ([FoundEvent](), Originals())
-    _ = try replay(through: committed, listing: .stepped) { header, records, outcomes, ledger in
+    // Whether these match depends on the accounts of the operations that they refer to.
+    var undecided: [(decided: DecidedOperation, event: FoundEvent)] = []
+    var relaxed: OperationFilter = filter
+    relaxed.clauses.removeAll { $0.contains(where: \.isOfAccount) }
+    let end = try replay(through: committed, listing: .stepped) {
+      header, records, outcomes, ledger in
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
         guard event.outcome.original == .zero, let operation = event.operation(in: records),
           let place = base.place(header.index)
         else { continue }
-        let (isApplied, stamp) = (event.outcome.code == .applied, event.stamp(in: records))
-        let searched = SearchedOperation(
-          operation, isApplied: isApplied, steps: ledger.entries(of: event))
+        let stamp = event.stamp(in: records)
+        let decided = DecidedOperation(
+          operation, sequence: event.sequence, outcome: .init(event.outcome.rejection),
+          entries: ledger.entries(of: event))
         var hasText = false
-        if isApplied, !texts.isEmpty {
-          searched.forEachTerm(originals) { hasText = hasText || texts.contains($0) }
+        if decided.outcome == .applied, !texts.isEmpty {
+          decided.forEachTerm(originals) { hasText = hasText || texts.contains($0) }
         }
         if hasText { originals.add([operation]) }
-        guard filter.includes(stamp.correctedNanoseconds), filter.matches(searched, originals)
-        else {
-          continue
-        }
+        guard filter.includes(stamp.correctedNanoseconds) else { continue }
+        let isMatch: Bool = filter.matches(decided, originals)
+        guard isMatch || !decided.attemptedNames.isEmpty && relaxed.matches(decided, originals)
+        else { continue }
         var record = ByteWriter()
         operation.encode(stamp: stamp, into: &record)
-        found.append(
-          FoundEvent(
-            sequence: event.sequence, index: header.index, segment: base.segments[place.segment].id,
-            stamp: stamp, record: record.bytes, outcome: event.outcome.code,
-            row: EventRow(event, ledger)))
+        let one = FoundEvent(
+          sequence: event.sequence, index: header.index, segment: base.segments[place.segment].id,
+          stamp: stamp, record: record.bytes, outcome: event.outcome.code,
+          row: EventRow(event, ledger))
+        if isMatch { found.append(one) } else { undecided.append((decided, one)) }
       }
-      if newestFirst, found.count / 2 > limit { found.removeFirst(found.count - limit) }
+      if newestFirst, found.count / 2 > limit {
+        found.removeFirst(found.count - limit)
+        undecided.removeAll { $0.event.sequence < found[0].sequence }
+      }
       return !newestFirst && found.count >= limit ? .stop : .proceed
     }
     if newestFirst || found.count < limit { try requireEnd() }
-    return Array((newestFirst ? found.reversed() : found).prefix(limit))
+    let referenced: Originals = try self.originals(
+      through: undecided.last?.event.sequence ?? .zero,
+      named: { _ in undecided.flatMap(\.decided.attemptedNames) })
+    for (given, event) in undecided {
+      var decided: DecidedOperation = given
+      decided.takeAttempts(from: referenced, raisedToLevel8: end.state.cluster.raisedToLevel8)
+      if filter.matches(decided, originals) { found.append(event) }
+    }
+    found.sort { newestFirst ? $0.sequence > $1.sequence : $0.sequence < $1.sequence }
+    return Array(found.prefix(limit))
   }
 
   /// Replays the log up to the last of some events, and gives them their outcomes and steps.

@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Ledger
 package import Reports
 

@@ -1,7 +1,7 @@
+import LedgerRecords
 package import Books
 import Bytes
 import HybridTime
-import Ledger
 import PlainText
 package import Reports
 package import SegmentLog

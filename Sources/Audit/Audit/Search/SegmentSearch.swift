@@ -1,6 +1,7 @@
+import Ledger
+package import LedgerRecords
 package import Bytes
 package import HybridTime
-package import Ledger
 import Reports
 package import SegmentLog
 

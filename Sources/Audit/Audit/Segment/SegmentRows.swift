@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import Reports
 import Bytes
 import HybridTime
@@ -35,13 +37,7 @@ package enum SegmentTable: String, CaseIterable, Sendable {
         [("node", .integer)], columns("clock_status clock_reference", .text), Self.moment,
         [("decimals", .integer)], exact("amount"), [("value_date", .day)],
       ]
-    case .entries:
-      parts = [
-        columns("account currency", .text), columns("number sequence member", .integer),
-        columns("transaction_id type other_account", .text),
-        columns("amount balance held_in held_out", .decimal), [("reference", .text)], Self.moment,
-        [("decimals", .integer)], exact("amount balance held_in held_out"), [("value_date", .day)],
-      ]
+    case .entries: parts = [EntryColumn.all.map { ($0.name, $0.type) }]
     case .accounts:
       parts = [
         columns("account currency", .text), columns("decimals sequence", .integer),
@@ -63,7 +59,7 @@ extension ArrowTable {
   private static let tenthOfLimit = Amount.turnoverLimit.magnitude / 10
 
   /// Adds an amount with four decimals; null if it needs more, or has too many digits.
-  fileprivate func money(_ minorUnits: Int128?, _ currency: Currency?) {
+  func money(_ minorUnits: Int128?, _ currency: Currency?) {
     guard var units = minorUnits, let exponent = currency?.exponent else { return decimal(nil) }
     for _ in min(exponent, 4)..<4 {
       guard units.magnitude < Self.tenthOfLimit else { return decimal(nil) }
@@ -76,9 +72,9 @@ extension ArrowTable {
     decimal(units)
   }
 
-  fileprivate func number(_ value: UInt64?) { integer(value.map { Int64(bitPattern: $0) }) }
+  func number(_ value: UInt64?) { integer(value.map { Int64(bitPattern: $0) }) }
 
-  fileprivate func time(_ nanoseconds: Int64) {
+  func time(_ nanoseconds: Int64) {
     integer(nanoseconds / 1000 - (nanoseconds % 1000 < 0 ? 1 : 0))
   }
 
@@ -144,7 +140,12 @@ struct EventRows {
         header: header, sequence: applied.sequence.rawValue, stamp: applied.stamp(in: records),
         id: operation?.id.bytes, operation: operation, isPlain: applied.record.kind == .payment)
       if let operations { Self.add(event, applied.outcome, named, to: operations) }
-      if let entries { for entry in named { Self.add(entry, of: event, to: entries) } }
+      guard let entries else { continue }
+      let moment: PaymentMoment = PaymentMoment(event.stamp, batchStamp: header.stamp)
+      for one in named {
+        let entry = BookEntry(one, of: operation, id: event.id, stamp: event.stamp, moment)
+        for column in EntryColumn.all { column.add(entry, entries) }
+      }
     }
   }
 
@@ -196,29 +197,5 @@ struct EventRows {
     operation.content.write(to: &json, ShownFields(.text))
     json.endObject()
     return json.bytes
-  }
-
-  private static func add(_ named: NamedEntry, of event: Event, to table: ArrowTable) {
-    let (entry, currency) = (named.entry, named.account.currency)
-    table.bytes(named.account.name)
-    table.text(currency.code)
-    table.number(entry.number)
-    table.number(event.sequence)
-    table.integer(entry.step?.member.map { Int64($0) })
-    table.bytes(event.id)
-    table.text(entry.type.name)
-    table.bytes(named.otherAccount.name)
-    table.money(entry.change, currency)
-    table.money(entry.sums.balance, currency)
-    table.money(entry.sums.heldIn, currency)
-    table.money(entry.sums.heldOut, currency)
-    table.bytes(event.operation?.reference(member: entry.step?.member))
-    table.moment(event.stamp, event.header)
-    table.integer(Int64(currency.exponent))
-    table.decimal(entry.change)
-    table.decimal(entry.sums.balance)
-    table.decimal(entry.sums.heldIn)
-    table.decimal(entry.sums.heldOut)
-    table.day(event.operation?.valueDate?.number)
   }
 }

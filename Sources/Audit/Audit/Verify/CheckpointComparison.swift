@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import Evidence
 package import SegmentLog
@@ -106,6 +107,9 @@ extension LogVerification {
     if ledger.members != checkpoint.members { return "the members differ" }
     if let signed = try? OutcomeTreeHead(among: checkpoint.otherLines), signed != ledger.outcomes {
       return "the outcomes differ"
+    }
+    if RestoreLineage(among: checkpoint.otherLines) != ledger.restores {
+      return "the restore marks differ"
     }
     return nil
   }

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import Evidence
 import Ledger
@@ -11,6 +12,8 @@ struct LedgerMark: Hashable, Sendable {
   let members: MembersReference?
   /// The tree of outcomes.
   let outcomes: OutcomeTreeHead
+  /// The restore marks up to that batch.
+  let restores: RestoreLineage
 }
 
 /// What the ledger showed of one segment.
@@ -26,6 +29,8 @@ struct SegmentReplay: Sendable {
   fileprivate(set) var marks: [LogIndex: LedgerMark] = [:]
   /// The records of the membership changes.
   fileprivate(set) var memberRecords: [MembersReference: [UInt8]] = [:]
+  /// The restore marks after each batch that has added one.
+  fileprivate(set) var restores: [RestoreLineage] = []
   /// The index in the footer, and the keys of the payments to compare it with.
   fileprivate var index: IndexCheck?
 
@@ -119,6 +124,7 @@ struct LedgerCheck: ~Copyable {
   mutating func apply(_ batch: CheckedBatch) throws(LogError) {
     guard replay.fault == nil else { return }
     let (index, current) = (batch.header.index, applied.count - 1)
+    let markCount: UInt32 = state.cluster.restores.count
     let reason: String?
     do throws(LedgerError) {
       reason = try apply(batch.header, batch.records.span.bytes)
@@ -134,9 +140,11 @@ struct LedgerCheck: ~Copyable {
       return
     }
     applied[current].last = index
+    if state.cluster.restores.count > markCount { replay.restores.append(state.cluster.restores) }
     if marking.contains(index) {
       replay.marks[index] = LedgerMark(
-        digest: state.digest, members: membersReference, outcomes: state.outcomeHead)
+        digest: state.digest, members: membersReference, outcomes: state.outcomeHead,
+        restores: state.cluster.restores)
     }
   }
 

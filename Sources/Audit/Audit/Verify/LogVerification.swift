@@ -1,6 +1,7 @@
+package import LedgerRecords
 package import Bytes
 import Evidence
-package import Ledger
+import Ledger
 import OldPayments
 import PlainText
 package import SegmentLog
@@ -272,6 +273,10 @@ package struct LogVerification: Sendable {
   private mutating func merge(_ replay: SegmentReplay) {
     ledgerMarks.merge(replay.marks) { first, _ in first }
     memberRecords.merge(replay.memberRecords) { first, _ in first }
+    otherNotes += replay.restores.map {
+      "\(directory): event \($0.sequence.rawValue) is \($0.words). The cluster was restored or"
+        + " forced before it, so operations that it had acknowledged may be missing."
+    }
     guard let found = replay.fault else { return }
     guard replay.isNewer else { return fault = found }
     let place = "batch \(found.index.rawValue) in \(found.path)"

@@ -2,7 +2,6 @@ import Bytes
 import Evidence
 import HybridTime
 package import PlainText
-import Ledger
 package import Reports
 import SegmentLog
 import Trust

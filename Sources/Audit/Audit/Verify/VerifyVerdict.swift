@@ -54,7 +54,7 @@ extension VerifyReport {
       .max { $0.checkpoint.index < $1.checkpoint.index }
   }
 
-  /// Untrusted checkpoints after the last covered batch.
+  /// Untrusted checkpoints after the last covered batch, except those that wait for a witness.
   private var uncovered: [FoundCheckpoint] {
     guard checkpoints.policy != nil else { return [] }
     let through = covering?.checkpoint.index ?? .zero
@@ -62,6 +62,7 @@ extension VerifyReport {
     return all.filter {
       $0.rejection != nil && $0.checkpoint.index > through
         && clusters.contains($0.checkpoint.cluster)
+        && (through == .zero || !checkpoints.awaitsWitness($0))
     }
   }
 
@@ -141,6 +142,8 @@ extension VerifyReport {
       return "Not signed enough: hashes are consistent\(agreement), but "
         + (covering == nil
           ? "no checkpoint that the policy trusts covers them"
+            + (uncovered.contains(where: checkpoints.awaitsWitness)
+              ? ": give one that a required witness has cosigned with --checkpoint" : "")
           : "the checkpoints after batch \(covering?.checkpoint.index.rawValue ?? 0) have too few "
             + "signatures that the policy trusts") + "\(ends)."
     case .signaturesNotChecked:

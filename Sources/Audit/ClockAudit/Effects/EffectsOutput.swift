@@ -1,6 +1,6 @@
+import LedgerRecords
 import Audit
 import Bytes
-import Ledger
 import PlainText
 import Reports
 

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 
 /// How another order changes the money in one currency, in minor units. Differences in opposite
 /// directions do not cancel out.
@@ -53,7 +53,7 @@ struct OperationEffects: Sendable {
     expiryCounts = (both.log.expiryCount, both.other.expiryCount)
     finalBalanceCount = both.finalBalanceCount
     var first: [ChangedOperation.Change: [Int]] = [:]
-    for index in both.positions.indices {
+    for index in both.positions.indices where both.operations.isCounted(index) {
       if both.positions[index] != index { movedCount += 1 }
       guard let change = both.change(of: index) else { continue }
       counts[change, default: 0] += 1

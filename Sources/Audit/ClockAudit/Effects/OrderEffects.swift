@@ -1,6 +1,7 @@
+package import LedgerRecords
 import Audit
 package import Bytes
-package import Ledger
+import Ledger
 import SegmentLog
 
 /// A plain payment that has another result in another order.
@@ -41,15 +42,23 @@ package struct OrderEffects: Sendable {
   package fileprivate(set) var stoppedAfter: EventSequence?
   /// Number of operations that were compared.
   let comparedCount: Int
+  /// Number of operations outside the period that lie among these in the log and have moved.
+  let movedOutsideCount: Int
 
   /// Number of accounts with another final balance.
   package var finalBalanceCount: Int { operations.finalBalanceCount }
 
   fileprivate init(_ both: Reordering, order: TimelineOrder, listed: Int) {
-    (self.order, comparedCount) = (order, both.positions.count)
+    (self.order, comparedCount) = (
+      order, both.positions.indices.count(where: both.operations.isCounted)
+    )
+    movedOutsideCount = both.positions.indices.count {
+      both.positions[$0] != $0 && !both.operations.isCounted($0)
+    }
     operations = OperationEffects(both, listed: listed)
     var first: (accepted: [Int], balanced: [Int]) = ([], [])
-    for (index, position) in both.positions.enumerated() where both.log.all[index].isPayment {
+    for (index, position) in both.positions.enumerated()
+    where both.log.all[index].isPayment && both.operations.isCounted(index) {
       let (one, two) = (both.log.all[index], both.other.all[position])
       if position != index { movedCount += 1 }
       if one.balances != two.balances { balanceCount += 1 }
@@ -74,17 +83,26 @@ package struct OrderEffects: Sendable {
 
 extension AgreedLog {
   /// Applies the log's operations in the order of another time, and compares the results with the
-  /// log's. It takes as many of the first batches as fit into the options' memory. `start`: the
+  /// log's. It takes as many of the scope's batches as fit into the options' memory. `start`: the
   /// time from which a supposed clock drifts.
   func effects(
-    _ options: SkewOptions, through limit: LogIndex, start: Int64
+    _ options: SkewOptions, in scope: SkewScope, start: Int64
   ) throws(AuditError) -> OrderEffects? {
     guard let order = options.effectsOf else { return nil }
     var operations: RecordedOperations = RecordedOperations()
     var log: ReplayResults = ReplayResults()
     var stoppedAfter: EventSequence?
-    _ = try replay(through: limit, isPartial: true, listing: .all) {
+    operations.period = scope.period
+    _ = try replay(through: scope.last, isPartial: true, listing: .all) {
       header, records, outcomes, ledger in
+      guard header.index >= scope.first else {
+        log.skip(records, outcomes, ledger)
+        if header.index.next == scope.first {
+          operations.begin(after: ledger)
+          log.begin(after: ledger)
+        }
+        return .proceed
+      }
       // The results of two replays, the order, and the ledger of the second replay.
       let byteCount: Int =
         operations.byteCount + 220 * operations.count + 100 * log.postingCount
@@ -98,8 +116,17 @@ extension AgreedLog {
       return .proceed
     }
     let errors: [Int64] = operations.errors(of: options.whatIf, start: start, seed: options.seed)
+    let isFromStart: Bool = operations.before == .zero
+    func opening(_ history: ((any TransactionHistory)?) -> any TransactionHistory)
+      throws(AuditError) -> LedgerState
+    {
+      guard isFromStart else { return try ledger(after: scope.first.previous) { history($0) } }
+      var empty: LedgerState = LedgerState(seed: files.hashSeed)
+      empty.readOriginals(from: history(nil))
+      return empty
+    }
     func reordered(_ permille: Int) throws(AuditError) -> Reordering {
-      try Reordering(operations, log, by: order, seed: files.hashSeed) {
+      try Reordering(operations, log, by: order, from: opening) {
         Int128(errors[$0]) * Int128(permille) / 1000
       }
     }

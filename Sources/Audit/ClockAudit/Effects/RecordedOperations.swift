@@ -1,3 +1,4 @@
+import LedgerRecords
 import Audit
 import Bytes
 import HybridTime
@@ -20,6 +21,11 @@ struct RecordedOperations: Sendable {
     let overdue: StepID?
   }
 
+  /// The last event before the first batch.
+  private(set) var before: EventSequence = .zero
+  /// The corrected times of the operations that count; nil for all. The batches at the ends of a
+  /// period have others too, which are applied but not reported.
+  var period: Range<Int64>?
   private var bytes: [UInt8] = []
   /// Where each record begins in `bytes`, and where the last one ends.
   private var offsets: [Int] = [0]
@@ -33,6 +39,24 @@ struct RecordedOperations: Sendable {
 
   var count: Int { sequences.count }
   var byteCount: Int { bytes.count + 16 * count + MemoryLayout<Batch>.stride * batches.count }
+
+  /// Whether an operation belongs to the report.
+  func isCounted(_ index: Int) -> Bool {
+    period?.contains(stamp(index).correctedNanoseconds) ?? true
+  }
+
+  /// Makes the batch after this ledger the first one.
+  mutating func begin(after ledger: borrowing LedgerState) {
+    before = ledger.lastSequence
+    noteNextExpiry(of: ledger)
+  }
+
+  private mutating func noteNextExpiry(of ledger: borrowing LedgerState) {
+    nextExpiry = nil
+    if let deadline = ledger.nextDeadline, let hold = ledger.dueHolds(by: .max, limit: 1).first {
+      nextExpiry = (deadline, hold)
+    }
+  }
 
   /// Adds the batch that `ledger` has just applied.
   mutating func append(
@@ -56,10 +80,7 @@ struct RecordedOperations: Sendable {
     }
     if hasRules { ruleChanges.append(batches.count + 1) }
     var open: (deadline: Int64, hold: StepID)? = nextExpiry
-    nextExpiry = nil
-    if let deadline = ledger.nextDeadline, let hold = ledger.dueHolds(by: .max, limit: 1).first {
-      nextExpiry = (deadline, hold)
-    }
+    noteNextExpiry(of: ledger)
     // A leader writes expiries in batches of their own, in the order of the deadlines.
     if hasExpiries { open = nextExpiry }
     let isOverdue: Bool = open?.deadline ?? .max <= header.stamp.earliestNanoseconds
@@ -120,24 +141,27 @@ struct RecordedOperations: Sendable {
     return ends
   }
 
-  /// Applies the operations to an empty ledger, in the order of these indexes. Each batch keeps its
-  /// stamp and its changes of rules.
+  /// Applies the operations to the ledger before them, in the order of these indexes. Each batch
+  /// keeps its stamp and its changes of rules.
   ///
   /// The log's expiries do not fit another order, in which other holds are open. So they are made
   /// again before each batch, as a leader would. Where the log's leader was late, this one is too:
   /// the log's own order must give the log's results.
   func apply(
-    inOrder order: [Int], batchEnds: [Int], seed: UInt64, to results: inout ReplayResults
+    inOrder order: [Int], batchEnds: [Int], from opening: OpeningLedger,
+    to results: inout ReplayResults
   ) throws(AuditError) {
     let history: History = History(self)
-    var ledger: LedgerState = LedgerState(seed: seed)
-    ledger.readOriginals(from: history)
-    ledger.reserve(UInt64(count))
+    var ledger: LedgerState = try opening { past in
+      history.past.withLock { $0 = past }
+      return history
+    }
+    if before == .zero { ledger.reserve(UInt64(count)) }
     ledger.listing = .all
     var start: Int = 0
     var outcomes: [Outcome] = []
     var records: [UInt8] = []
-    var ends: [EventSequence] = [.zero]
+    var ends: [EventSequence] = [before]
     for (batch, end) in zip(batches, batchEnds) {
       let expired: [StepID] = expiries(before: batch, ledger, history)
       var writer: ByteWriter = ByteWriter(capacity: 64 * expired.count)
@@ -173,7 +197,7 @@ struct RecordedOperations: Sendable {
     let logged: ArraySlice<UInt8> = bytes[offsets[index]..<offsets[index + 1]]
     guard logged[offsets[index] + Record.headerByteCount - 1] == EventKind.closePeriod.rawValue,
       case var operation = operation(index), var closing = operation.content.closing,
-      let seen = closing.unchangedSince, seen < sequences[index]
+      let seen = closing.unchangedSince, seen < sequences[index], seen >= before
     else { return logged }
     closing.unchangedSince =
       batchEnds[partition(batchEnds.count - 1) { batches[$0].lastSequence <= seen }]
@@ -192,7 +216,9 @@ struct RecordedOperations: Sendable {
     while true {
       let due: [StepID] = ledger.dueHolds(by: batch.stamp.earliestNanoseconds, limit: limit)
         .prefix {
-          StepID(sequences[history.index(of: $0.sequence)], member: $0.member) != batch.overdue
+          let logged: EventSequence =
+            $0.sequence <= before ? $0.sequence : sequences[history.index(of: $0.sequence)]
+          return StepID(logged, member: $0.member) != batch.overdue
         }
       if due.count < limit { return due }
       limit *= 4
@@ -200,21 +226,33 @@ struct RecordedOperations: Sendable {
   }
 }
 
+/// Makes the ledger with which a replay begins. Its argument gets the log's transactions, if there
+/// are earlier ones, and returns the history that the ledger must use.
+typealias OpeningLedger = (((any TransactionHistory)?) -> any TransactionHistory) throws(AuditError)
+  -> LedgerState
+
 /// The events of a replay, in which the ledger finds the payments that are refunded.
 private final class History: TransactionHistory {
   private let operations: RecordedOperations
-  /// For each event the index of its operation, or −1.
+  /// The log, for the events before the replay.
+  let past: Mutex<(any TransactionHistory)?> = Mutex(nil)
+  /// For each later event the index of its operation, or −1.
   let indexes: Mutex<[Int]> = Mutex([])
 
   init(_ operations: RecordedOperations) { self.operations = operations }
 
-  var searchableThrough: EventSequence { .zero }
+  var searchableThrough: EventSequence { operations.before }
 
   func index(of sequence: EventSequence) -> Int {
-    indexes.withLock { $0[Int(sequence.rawValue) - 1] }
+    indexes.withLock { $0[Int(sequence.rawValue - operations.before.rawValue) - 1] }
   }
 
-  func find(_ id: TransactionID, at sequence: EventSequence) -> LoggedTransaction? {
-    operations.read(index(of: sequence)) { .some(try LoggedTransaction(id, $0, in: $1)) }
+  func find(_ id: TransactionID, at sequence: EventSequence) throws(TransactionHistoryError)
+    -> LoggedTransaction?
+  {
+    guard sequence > operations.before else {
+      return try past.withLock { $0 }?.find(id, at: sequence)
+    }
+    return operations.read(index(of: sequence)) { .some(try LoggedTransaction(id, $0, in: $1)) }
   }
 }

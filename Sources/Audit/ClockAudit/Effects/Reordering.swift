@@ -1,6 +1,6 @@
+import LedgerRecords
 import Audit
 import HybridTime
-import Ledger
 
 /// The results of the same operations in the log's order and in the order of another time.
 struct Reordering {
@@ -28,7 +28,8 @@ struct Reordering {
 
   /// Replays the operations. `error`: the nanoseconds that are added to the time of an operation.
   init(
-    _ operations: RecordedOperations, _ log: ReplayResults, by order: TimelineOrder, seed: UInt64,
+    _ operations: RecordedOperations, _ log: ReplayResults, by order: TimelineOrder,
+    from opening: OpeningLedger,
     error: (Int) -> Int128
   ) throws(AuditError) {
     (self.operations, self.log, other) = (operations, log, ReplayResults(like: log))
@@ -53,7 +54,7 @@ struct Reordering {
     batchEnds = operations.batchEnds(inOrder: indexes, isWrong: isWrong)
     positions = indexes
     for (position, index) in indexes.enumerated() { positions[index] = position }
-    try operations.apply(inOrder: indexes, batchEnds: batchEnds, seed: seed, to: &other)
+    try operations.apply(inOrder: indexes, batchEnds: batchEnds, from: opening, to: &other)
   }
 
   /// Moves the definition of each currency before its first use. Whatever its clock says, a node

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Books
 import Bytes
 import Ledger
@@ -6,6 +7,8 @@ import Ledger
 final class AccountNumbers {
   private var numbers: [AccountKey: Int32] = [:]
   private(set) var keys: [AccountKey] = []
+  /// The balances before the replays, in minor units.
+  var openings: [AccountKey: Int128] = [:]
 
   func number(of key: AccountKey) -> Int32 {
     if let number = numbers[key] { return number }
@@ -53,18 +56,38 @@ struct ReplayResults {
   private var calendar: BookCalendar = BookCalendar()
   /// The number in `accounts` for each of the ledger's numbers, or −1.
   private var numbers: [Int32] = []
-  private var balances: [Int128] = []
+  /// Nil for an account that has no entry in this replay.
+  private var balances: [Int128?] = []
+  /// The calendar before the first batch.
+  private var openingCalendar: BookCalendar = BookCalendar()
 
   init() { accounts = AccountNumbers() }
 
   /// Empty results for another order of the same operations.
   init(like other: ReplayResults) {
     accounts = other.accounts
+    (calendar, openingCalendar) = (other.openingCalendar, other.openingCalendar)
     all.reserveCapacity(other.all.count)
     postings.reserveCapacity(other.postings.count + other.postings.count / 8)
   }
 
   var postingCount: Int { postings.count }
+
+  /// Takes a batch before the first one, for its closings and its zone.
+  mutating func skip(
+    _ records: borrowing RawSpan, _ outcomes: [Outcome], _ ledger: borrowing LedgerState
+  ) {
+    var events: AppliedEvents = AppliedEvents(records, outcomes)
+    while let event = events.next(in: records, of: ledger) { calendar.take(event, in: records) }
+  }
+
+  /// Makes the batch after this ledger the first one.
+  mutating func begin(after ledger: borrowing LedgerState) {
+    openingCalendar = calendar
+    for one in ledger.balances() where one.minorUnits != 0 {
+      accounts.openings[AccountKey(name: one.name, currency: one.currency)] = one.minorUnits
+    }
+  }
 
   /// Adds the batch that `ledger` has just applied. The ledger must list all entries.
   mutating func append(
@@ -115,7 +138,7 @@ struct ReplayResults {
       if numbers[account] < 0 {
         if named.isEmpty { named = ledger.entries(of: event) }
         numbers[account] = accounts.number(of: named[next - first].account)
-        balances += repeatElement(0, count: accounts.keys.count - balances.count)
+        balances += repeatElement(nil, count: accounts.keys.count - balances.count)
       }
       balances[Int(numbers[account])] = entry.sums.balance
       if entry.side == .credit {
@@ -130,7 +153,10 @@ struct ReplayResults {
   }
 
   /// The latest balance of an account, in minor units.
-  func balance(_ account: Int32) -> Int128 { account < balances.count ? balances[Int(account)] : 0 }
+  func balance(_ account: Int32) -> Int128 {
+    (account < balances.count ? balances[Int(account)] : nil) ?? accounts.openings[
+      accounts.keys[Int(account)]] ?? 0
+  }
 
   func postings(at position: Int) -> ArraySlice<Posting> {
     let end: Int = position + 1 < all.count ? all[position + 1].firstPosting : postings.count
@@ -145,7 +171,7 @@ struct ReplayResults {
 
   /// The day on which an operation is booked, if it was received at `time`.
   func date(at position: Int, time: Int64) -> Day {
-    all[position].valueDate >= 0
-      ? Day(Int(all[position].valueDate)) : calendar.day(of: all[position].sequence, time: time)
+    let given: Day? = all[position].valueDate >= 0 ? Day(Int(all[position].valueDate)) : nil
+    return calendar.day(of: all[position].sequence, time: time, valueDate: given)
   }
 }

@@ -16,6 +16,7 @@ final class JournalReader<Files: LogFileSystem> {
   private(set) var damage: String?
   private var log: AgreedLog<Files>?
   private var next = LogIndex.zero
+  private var last: LogIndex = LogIndex(.max)
   private var newest: Stamp?
 
   init(_ directory: String, in files: Files) {
@@ -48,7 +49,13 @@ final class JournalReader<Files: LogFileSystem> {
   var lastIndex: LogIndex { log?.lastIndex ?? .zero }
 
   /// Whether all batches have been read.
-  var isAtEnd: Bool { log.map { next > $0.lastIndex } ?? true }
+  var isAtEnd: Bool { log.map { next > min(last, $0.lastIndex) } ?? true }
+
+  /// From now on, reads only the batches that may have entries with these corrected times.
+  func limit(to period: Range<Int64>) {
+    let batches: ClosedRange<LogIndex>? = log?.batches(during: period, through: lastIndex)
+    (next, last) = (batches?.lowerBound ?? lastIndex.next, batches?.upperBound ?? .zero)
+  }
 
   /// The time of the batch that was read last.
   func newestNanoseconds(_ order: TimelineOrder) -> Int64 { newest?.time(order) ?? .min }
@@ -57,7 +64,7 @@ final class JournalReader<Files: LogFileSystem> {
   func nextBatch(
     _ body: (BatchHeader, borrowing RawSpan) throws(AuditError) -> Void
   ) -> Bool {
-    guard let log, next <= log.lastIndex else { return false }
+    guard let log, !isAtEnd else { return false }
     do throws(AuditError) {
       try log.withBatch(next) { header, records throws(AuditError) in
         newest = header.stamp

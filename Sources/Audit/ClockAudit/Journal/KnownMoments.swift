@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import HybridTime
-import Ledger
 
 /// A period in which one monotonic clock ran without a known disruption.
 private struct ClockRun: Hashable {

@@ -1,7 +1,7 @@
+import LedgerRecords
 package import Audit
 import Bytes
 import HybridTime
-import Ledger
 import PlainText
 package import Reports
 import SegmentLog

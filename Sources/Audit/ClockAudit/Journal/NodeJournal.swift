@@ -1,7 +1,7 @@
+import LedgerRecords
 import Audit
 import Bytes
 import HybridTime
-import Ledger
 import SegmentLog
 
 /// One reading of a node's clocks, in a compact form.
@@ -236,11 +236,12 @@ extension AgreedLog {
 
   /// Reads the journals beside the logs, the longest one of each node. Problems are added to the
   /// notes. They share `byteCountMax` bytes of memory; their later entries are not read.
-  func readJournals(byteCountMax: Int = .max) -> [NodeJournal] {
+  func readJournals(during period: Range<Int64>? = nil, byteCountMax: Int = .max) -> [NodeJournal] {
     var found: [NodeID: NodeJournal] = [:]
     let readers = journalReaders()
     for reader in readers {
       let directory = reader.directory
+      if let period { reader.limit(to: period) }
       let journal = read(reader, byteCountMax: byteCountMax / readers.count)
       for note in reader.notes { self.note(note) }
       if let damage = reader.damage { noteUnread(damage) }

@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 import HybridTime
-import Ledger
 import SegmentLog
 
 /// The offsets between two clocks that cause and effect allow, in nanoseconds.
@@ -159,13 +159,18 @@ struct CausalityPass: Sendable {
 
   /// `starts`: the corrected times at which the parts of the log's time begin, nanoseconds since
   /// 1970, ascending; not empty.
-  init(_ journals: [NodeJournal], partStarts starts: [Int64], listed: Int) {
+  /// `voters`: those before the first batch that is taken.
+  init(_ journals: [NodeJournal], partStarts starts: [Int64], listed: Int, voters: [NodeID] = []) {
+    self.voters = Set(voters)
     self.journals = journals
     self.starts = starts
     self.listed = listed
     report = CausalityReport(journals: journals.map(\.node))
     pairs = []
   }
+
+  /// Takes a change of the members.
+  mutating func take(_ change: MembershipChange) { voters = Set(change.voters) }
 
   /// Takes the next batch of the log, with the stamps of its events.
   mutating func take(
@@ -174,7 +179,7 @@ struct CausalityPass: Sendable {
     let leader = ClockMoment(header.stamp)
     while part + 1 < starts.count, leader.corrected >= starts[part + 1] { part += 1 }
     var newest: [ClockMoment] = []
-    if let change { voters = Set(change.voters) }
+    if let change { take(change) }
     for event in events.lazy.map(\.moment) where event.node != leader.node {
       // Of one node's events in a batch, the one with the latest raw time gives the tightest limit.
       // It is not always the last event, because the clock may have been set back in between.

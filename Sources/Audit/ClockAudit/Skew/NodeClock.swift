@@ -23,6 +23,8 @@ struct NodeClock: Sendable {
   /// The least certain error of the system clock, nanoseconds; 0 if none is certain. And the time
   /// that it was compared with.
   let systemClockError: (excess: Int64, reference: UInt8)
+  /// The corrected times of the first and the last stamp that prove such an error.
+  let wrongTimes: ClosedRange<Int64>?
   let syncLog: SyncLog
   /// Nil if no tolerance was given.
   let tolerance: ToleranceReport?
@@ -41,7 +43,8 @@ struct NodeClockPass: Sendable {
   private let reportedDrift: Int64?
   private let narrowing: BoundNarrowing
   private var narrowed: SpilledArray<Int64>
-  private var syncLog = SyncLog()
+  private var syncLog: SyncLog
+  private var wrongTimes: ClosedRange<Int64>?
   private var tolerance: ToleranceReport?
   private var shown: [(sample: SkewSample, narrowed: Int64)] = []
   private var previous: (sample: SkewSample, narrowed: Int64)?
@@ -90,10 +93,13 @@ struct NodeClockPass: Sendable {
   /// - `starts`: the corrected times at which the parts of the log's time begin, nanoseconds since
   ///   1970, ascending; not empty.
   /// - `reportedDrift`: the rate in the last clock report, parts per billion.
+  /// - `syncLog`: an empty log that knows the node's journal.
   init(
     _ stamps: SpilledArray<SkewSample>, known: [KnownMoment], starts: [Int64],
-    reportedDrift: Int64?, _ options: SkewOptions, _ files: TemporaryFiles
+    reportedDrift: Int64?, syncLog: SyncLog = SyncLog(), _ options: SkewOptions,
+    _ files: TemporaryFiles
   ) {
+    self.syncLog = syncLog
     self.stamps = stamps
     self.known = known
     self.starts = starts
@@ -174,7 +180,11 @@ struct NodeClockPass: Sendable {
     }
     guard sample.isComparable else { return }
     isComparable = true
-    let excess = Int64(clamping: sample.correction.magnitude) &- sample.bound
+    let excess: Int64 = sample.provenError
+    if excess > 0 {
+      let known: ClosedRange<Int64> = wrongTimes ?? sample.corrected...sample.corrected
+      wrongTimes = min(known.lowerBound, sample.corrected)...max(known.upperBound, sample.corrected)
+    }
     if excess > systemClockError.excess { systemClockError = (excess, sample.reference) }
   }
 
@@ -204,7 +214,7 @@ struct NodeClockPass: Sendable {
     let counts = ClockStatus.allCases.map { ($0, statuses[Int($0.rawValue)]) }
     let skew = NodeSkew(
       node: NodeID(node), count: stamps.count, offset: offset, bound: bound,
-      driftPartsPerBillion: slope.partsPerBillion,
+      driftPartsPerBillion: slope.drift?.rate, driftBoundPartsPerBillion: slope.drift?.bound,
       // The clock report contains the opposite rate: how much faster the reference runs.
       reportedDriftPartsPerBillion: reportedDrift.map { 0 &- $0 },
       statuses: Dictionary(uniqueKeysWithValues: counts.filter { $0.1 > 0 }),
@@ -214,6 +224,7 @@ struct NodeClockPass: Sendable {
       skew: skew, stamps: stamps, narrowed: narrowed, shown: shown, silences: silences,
       isNarrowed: isNarrowed,
       isComparable: isComparable, paymentCount: paymentCount, systemClockError: systemClockError,
+      wrongTimes: wrongTimes,
       syncLog: syncLog, tolerance: tolerance)
   }
 }
@@ -233,39 +244,5 @@ private struct ClockSpreads: Sendable {
   mutating func endReading() {
     offset.endReading()
     bound.endReading()
-  }
-}
-
-/// The slope of the least-squares line through offset over corrected time, from one reading
-/// (Welford 1962). Uses only stamps with a correction.
-private struct SlopeEstimate: Sendable {
-  private var first: (corrected: Int64, offset: Int64) = (0, 0)
-  private var count = 0.0
-  private var times = (least: 0.0, greatest: 0.0, mean: 0.0)
-  private var meanOffset = 0.0
-  private var numerator = 0.0
-  private var denominator = 0.0
-
-  mutating func take(_ sample: SkewSample) {
-    guard sample.isDisciplined else { return }
-    if count == 0 { first = (sample.corrected, sample.offset) }
-    let time = Double(sample.corrected &- first.corrected) * 1e-9
-    let offset = Double(sample.offset &- first.offset)
-    count += 1
-    times.least = min(times.least, time)
-    times.greatest = max(times.greatest, time)
-    let difference = time - times.mean
-    times.mean += difference / count
-    meanOffset += (offset - meanOffset) / count
-    numerator += difference * (offset - meanOffset)
-    denominator += difference * (time - times.mean)
-  }
-
-  /// Parts per billion. Nil if there are fewer than three stamps or they span less than one second.
-  var partsPerBillion: Int64? {
-    guard count >= 3, times.greatest - times.least >= 1 else { return nil }
-    // Nanoseconds per second are parts per billion.
-    let slope = (numerator / denominator).rounded()
-    return abs(slope) < 9e18 ? Int64(slope) : nil
   }
 }

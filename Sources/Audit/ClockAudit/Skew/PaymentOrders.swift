@@ -76,6 +76,13 @@ struct PaymentOrders: Sendable {
     while let payment = try payments.next() { meter.place(payment.place) }
   }
 
+  /// Number of payments that would be in another order than by corrected time, if the system clocks
+  /// that are proven wrong had not been corrected.
+  func wronglyMovedCount() throws(AuditError) -> Int {
+    guard clocks.contains(where: { $0.wrongTimes != nil }) else { return 0 }
+    return try compareWithCorrected { $0.provenError > 0 ? $0.raw : $0.corrected }.affectedCount
+  }
+
   /// Compares the order by `time`, nanoseconds, with the order by corrected time. Payments with
   /// equal corrected times count as in order.
   func compareWithCorrected(_ time: (SkewSample) -> Int64) throws(AuditError) -> Disorder {

@@ -1,9 +1,9 @@
+import LedgerRecords
 package import Reports
 import Audit
 package import Bytes
 import HybridTime
 package import PlainText
-import Ledger
 package import SegmentLog
 
 /// What the stamps of one segment say about each node's clock.

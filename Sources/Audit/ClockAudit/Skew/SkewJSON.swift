@@ -1,8 +1,9 @@
+import Ledger
+import LedgerRecords
 import Audit
 import Bytes
 import HybridTime
 public import PlainText
-import Ledger
 import Reports
 import SegmentLog
 
@@ -16,10 +17,10 @@ extension SkewReport: Report {
       [
         "verdict": verdict.json(plain: plain.verdict), "payment_count": plain.paymentCount,
         "other_operation_count": otherOperationCount,
-        "payment_outcomes": [
-          "applied": outcomes.applied, "duplicates": outcomes.duplicates,
-          "rejected": outcomes.rejected,
-        ] as JSONMembers,
+        "payment_outcomes": outcomes.map {
+          ["applied": $0.applied, "duplicates": $0.duplicates, "rejected": $0.rejected]
+            as JSONMembers
+        },
       ] + statement.json + ["nodes": nodes]
     let narrowed: JSONMembers =
       plain.boundsJSON.map { ["payment_bounds_ns": $0, "time_server_answers": answerCount] } ?? [:]
@@ -28,7 +29,8 @@ extension SkewReport: Report {
       + (witnesses.isEmpty ? [:] : ["witness_clocks": witnesses])
     let asked: JSONMembers = effects.map { ["effects_of_order": $0] } ?? [:]
     let last: JSONMembers = [
-      "affected": plain.affected, "operations": operationsJSON, "provenance": provenance,
+      "affected": plain.affected, "operations": operationsJSON, "summary": summary,
+      "moved_by_wrong_clocks": wronglyMovedCount, "provenance": provenance,
     ]
     return found + plain.orderJSON + narrowed + clocks + plain.countsJSON(.payment) + asked + last
   }
@@ -99,6 +101,7 @@ extension NodeSkew: JSONObject {
       "node": node, "stamps": count, "offset_ns": offset, "bound_ns": bound,
       "drift_ppb": driftPartsPerBillion, "reported_drift_ppb": reportedDriftPartsPerBillion,
       "epochs": epochCount, "statuses": JSONMembers(counts), "over_time": buckets,
+      "drift_bound_ppb": driftBoundPartsPerBillion,
     ]
   }
 }
@@ -156,6 +159,8 @@ extension SyncEvent.Kind {
     switch self {
     case .state: ["kind": "state"]
     case .step(let nanoseconds): ["kind": "step", "step_ns": nanoseconds]
+    case .correction(let nanoseconds): ["kind": "correction", "correction_step_ns": nanoseconds]
+    case .jump(let nanoseconds): ["kind": "jump", "jump_ns": nanoseconds]
     case .pause: ["kind": "pause"]
     }
   }

@@ -136,7 +136,7 @@ struct SkewPlots {
     guard !series.isEmpty else { return nil }
     return LinePlot(
       "What messages allow the corrected clocks to be apart", time, PlotAxis("microseconds"),
-      note: "A message is sent before it is received. Each band must contain 0, within the bounds.",
+      note: "A message is sent before it is received, so each difference lies inside its band.",
       marks: marks, series)
   }
 

@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Audit
 package import Bytes
 package import HybridTime
@@ -35,8 +36,14 @@ package struct SkewReport: Sendable {
   package let nodes: [NodeSkew]
   /// Number of payments in the log, including the other operations (``SkewSubject``).
   package let paymentCount: Int
-  /// Numbers of events by outcome, in the ledger rebuilt from the log.
-  package let outcomes: LedgerCounts
+  /// The corrected times of the events that count; nil for the whole log.
+  let period: Range<Int64>?
+  /// Numbers of events by outcome, in the ledger rebuilt from the log. Nil for a period, whose
+  /// report reads no earlier segment.
+  package let outcomes: LedgerCounts?
+  /// Number of payments that the system clocks which are proven wrong put in another order than
+  /// corrected time does.
+  package let wronglyMovedCount: Int
   /// Number of operations that are no payments outside groups.
   package let otherOperationCount: UInt64
   /// Order of payments by raw clocks, compared with the log's order.
@@ -123,17 +130,20 @@ extension AgreedLog {
     try requireBeginning()
     try requireEnd()
     let limit = options.includesUncommitted ? lastIndex : committed
-    let starts = try partStarts(through: limit, count: options.bucketCount)
-    let journals = readJournals(byteCountMax: options.heldByteCountMax)
+    let scope: SkewScope = try scope(of: options, through: limit)
+    let starts: [Int64] = scope.partStarts
+    let journals = readJournals(during: scope.journalPeriod, byteCountMax: options.heldByteCountMax)
     let reader = StampReader(
-      subject, CausalityPass(journals, partStarts: starts, listed: options.affectedLimit),
+      subject, during: scope.period,
+      CausalityPass(
+        journals, partStarts: starts, listed: options.affectedLimit, voters: scope.voters),
       in: files)
     let heldByteCount = journals.reduce(0) { $0 + $1.byteCount }
     var outside: WitnessClocks = try witnessClocks(options)
-    let (outcomes, otherCount) = try count(subject, through: limit, besides: heldByteCount) {
+    let outcomes: LedgerCounts? = try read(subject, in: scope, besides: heldByteCount) {
       header, records throws(AuditError) in
       try reader.take(header, records)
-      outside.compare(header, records)
+      outside.compare(header, records, during: scope.period)
       return .proceed
     }
     var stamps = try reader.finish()
@@ -141,14 +151,15 @@ extension AgreedLog {
     let known = Dictionary(
       uniqueKeysWithValues: journals.map { ($0.node, $0.knownMoments(options.limits)) })
     meter.begin(total: stamps.sortedByteCount, isEstimated: true, verb: "the log is read; sorted")
-    let clocks = try nodeClocks(&stamps, known.mapValues(\.moments), starts, options)
-    for skew in options.whatIf where !clocks.contains(where: { $0.node == skew.node }) {
+    let clocks = try nodeClocks(&stamps, known.mapValues(\.moments), journals, starts, options)
+    for skew in options.whatIf
+    where scope.period == nil && !clocks.contains(where: { $0.node == skew.node }) {
       throw .unknownNode(skew.node, known: clocks.map(\.node))
     }
     let payments = PaymentOrders(clocks: clocks, files: TemporaryFiles(files, meter: meter))
     let applied = try clocks.map { clock throws(AuditError) -> KnownPayments? in
       guard let journal = journals.first(where: { $0.node == clock.node }) else { return nil }
-      return try KnownPayments(journal, first: base.firstIndex, batchCounts: stamps.paymentCounts)
+      return try KnownPayments(journal, first: scope.first, batchCounts: stamps.paymentCounts)
     }
     let found = try OrderFindings(stamps, payments, applied, options.affectedLimit, in: files)
     let tolerance = options.tolerance.map { tolerance in
@@ -158,8 +169,9 @@ extension AgreedLog {
     }
     let start: Int64 = stamps.times?.lowerBound ?? 0
     return SkewReport(
-      nodes: clocks.map(\.skew), paymentCount: stamps.paymentCount, outcomes: outcomes,
-      otherOperationCount: otherCount,
+      nodes: clocks.map(\.skew), paymentCount: stamps.paymentCount, period: scope.period,
+      outcomes: outcomes,
+      wronglyMovedCount: try payments.wronglyMovedCount(), otherOperationCount: reader.otherCount,
       rawAgainstLog: found.raw.disorder, correctedAgainstLog: found.corrected.disorder,
       hybridAgainstLog: found.hybrid.disorder, rawAgainstCorrected: found.rawAgainstCorrected,
       pairs: stamps.pairs, allPairs: found.pairs, causality: causality.finish(),
@@ -168,34 +180,35 @@ extension AgreedLog {
       unreadJournals: unreadJournals, witnesses: outside.witnesses,
       unusedCheckpoints: options.checkpointPaths.filter { !outside.usedPaths.contains($0) },
       provenance: provenance(through: limit),
-      contradictedAnswers: contradictions(known.mapValues(\.moments)), tolerance: tolerance,
+      contradictedAnswers: contradictions(known.mapValues(\.moments), in: scope),
+      tolerance: tolerance,
       whatIf: options.whatIf.isEmpty
         ? nil : try WhatIfReport(options.whatIf, payments, start: start, seed: options.seed),
-      effects: subject == .operation ? try effects(options, through: limit, start: start) : nil,
+      effects: subject == .operation ? try effects(options, in: scope, start: start) : nil,
       statement: statement(isPendingShown: options.includesUncommitted), partStarts: starts,
       clocks: clocks, times: stamps.times, late: stamps.late + [stamps.lateCounts],
       leaders: stamps.leaders,
-      outages: Outage.all(clocks, journals, isWhole: unreadJournals.isEmpty),
+      outages: Outage.all(clocks, journals, isWhole: unreadJournals.isEmpty).filter {
+        scope.overlaps($0.times)
+      },
       overlaps: found.overlaps, densest: found.densest,
-      affected: try self.payments(found.affected, stamps.paymentCounts, subject))
+      affected: try self.payments(found.affected, stamps.paymentCounts, subject, scope))
   }
 
-  /// Reads the log, and returns the outcomes of payments and the number of other operations. The
-  /// pass over plain payments needs neither, so it rebuilds no ledger.
-  private func count(
-    _ subject: SkewSubject, through limit: LogIndex, besides byteCount: Int,
+  /// Reads the batches of the report, and returns the outcomes of payments. Only the report on all
+  /// operations of the whole log needs these, and rebuilds the ledger for them.
+  private func read(
+    _ subject: SkewSubject, in scope: SkewScope, besides byteCount: Int,
     _ visit: (BatchHeader, borrowing RawSpan) throws(AuditError) -> VisitAction
-  ) throws(AuditError) -> (LedgerCounts, UInt64) {
-    guard subject == .operation else {
-      try forEachBatch(through: limit, visit)
-      return (LedgerCounts(), 0)
+  ) throws(AuditError) -> LedgerCounts? {
+    guard subject == .operation, scope.period == nil else {
+      try forEachBatch(from: scope.first, through: scope.last, visit)
+      return nil
     }
-    let ledger = try replay(through: limit, besides: byteCount) {
+    let ledger = try replay(through: scope.last, besides: byteCount) {
       header, records, _ throws(AuditError) in try visit(header, records)
     }
-    let outcomes = ledger.state.counts
-    let operationCount = ledger.state.operationsByOutcome.reduce(0) { $0 + $1.2 }
-    return (outcomes, operationCount - min(operationCount, outcomes.events - outcomes.noted))
+    return ledger.state.counts
   }
 
   private func witnessClocks(_ options: SkewOptions) throws(AuditError) -> WitnessClocks {
@@ -211,20 +224,10 @@ extension AgreedLog {
     ) { base.place($0)?.hash }
   }
 
-  /// The corrected times at which `count` equal parts of the log's time begin, nanoseconds since
-  /// 1970; not empty. Earlier stamps belong to the first part.
-  private func partStarts(through limit: LogIndex, count: Int) throws(AuditError) -> [Int64] {
-    guard limit >= base.firstIndex else { return [0] }
-    let start = try withBatch(base.firstIndex) { header, _ in header.correctedMin }
-    let end = try withBatch(limit) { header, _ in header.correctedMax }
-    let count = Int64(max(1, count))
-    let width = max(1, max(0, end &- start) / count + 1)
-    return (0..<count).map { start &+ $0 &* width }
-  }
-
   /// Summarizes the stamps of each node, beside each other.
   private func nodeClocks(
-    _ stamps: inout StampPass, _ known: [NodeID: [KnownMoment]], _ starts: [Int64],
+    _ stamps: inout StampPass, _ known: [NodeID: [KnownMoment]], _ journals: [NodeJournal],
+    _ starts: [Int64],
     _ options: SkewOptions
   ) throws(AuditError) -> [NodeClock] {
     let temporary = TemporaryFiles(files, meter: meter)
@@ -232,9 +235,13 @@ extension AgreedLog {
     for number in 0...Int(NodeID.countMax) {
       guard let own = try stamps.stamps(of: number, in: temporary) else { continue }
       let (moments, drift) = (known[NodeID(UInt16(number))] ?? [], stamps.drifts[number])
+      let steps: [UInt32: Int64] = journals.first { $0.node.rawValue == number }?.hostSteps ?? [:]
+      let log: SyncLog = SyncLog(
+        hostSteps: steps, predecessors: stamps.predecessors, options.limits)
       passes.append(
         NodeClockPass(
-          own, known: moments, starts: starts, reportedDrift: drift, options, temporary))
+          own, known: moments, starts: starts, reportedDrift: drift, syncLog: log, options,
+          temporary))
     }
     return try together(passes, in: files) { $0.result() }.compactMap(\.self)
   }
@@ -242,11 +249,11 @@ extension AgreedLog {
   /// Reads payments by their places among the payments of the log, ascending. `counts`: for each
   /// batch from the first on, the number of payments up to its end.
   private func payments(
-    _ places: [Int], _ counts: SpilledArray<Int>, _ subject: SkewSubject
+    _ places: [Int], _ counts: SpilledArray<Int>, _ subject: SkewSubject, _ scope: SkewScope
   ) throws(AuditError) -> [AffectedPayment] {
     var found: [AffectedPayment] = []
     var reader = counts.reader()
-    var (index, first) = (base.firstIndex, 0)
+    var (index, first) = (scope.first, 0)
     while found.count < places.count, let end = try reader.next() {
       defer { (index, first) = (index.next, end) }
       guard places[found.count] < end else { continue }
@@ -257,7 +264,9 @@ extension AgreedLog {
           var place = first
           while let record = try cursor.next(in: records), found.count < places.count {
             defer { sequence = sequence.next }
-            guard subject.includes(record) else { continue }
+            guard subject.includes(record),
+              scope.contains(try record.stamp(in: records).correctedNanoseconds)
+            else { continue }
             if place == places[found.count], let view = try ClientRecord(record, in: records) {
               found.append(
                 AffectedPayment(
@@ -274,10 +283,10 @@ extension AgreedLog {
 
 /// Nodes with a known moment outside of the bound they had then, ordered by node number.
 private func contradictions(
-  _ known: [NodeID: [KnownMoment]]
+  _ known: [NodeID: [KnownMoment]], in scope: SkewScope
 ) -> [(node: NodeID, beyond: Int64)] {
   known.compactMap { node, moments in
-    let beyond = moments.lazy.map(\.beyondBound).max() ?? 0
+    let beyond = moments.lazy.filter { scope.contains($0.corrected) }.map(\.beyondBound).max() ?? 0
     return beyond > 0 ? (node, beyond) : nil
   }.sorted { $0.node < $1.node }
 }

@@ -12,6 +12,8 @@ package struct SkewOptions: Sendable {
   /// Whether to include batches that are not certainly committed.
   package var includesUncommitted = true
 
+  /// If set, only events with these corrected times count, nanoseconds since 1970.
+  package var period: Range<Int64>?
   /// If set, compare the payments' bounds with this tolerance.
   package var tolerance: ClockTolerance?
   /// Clock errors to inject, to show their effect on the order of payments.
@@ -85,6 +87,8 @@ struct SkewSample: BitwiseCopyable, Comparable, Sendable {
   var isExternal: Bool { reference == ClockReference.external.rawValue }
   /// Whether its interval may be compared with others of the same reference.
   var isComparable: Bool { moment.isComparable }
+  /// By how much the system clock was certainly wrong, nanoseconds; not positive if that is open.
+  var provenError: Int64 { isComparable ? Int64(clamping: correction.magnitude) &- bound : 0 }
   var isDisciplined: Bool { status != ClockStatus.unsynchronized.rawValue }
 }
 
@@ -115,9 +119,11 @@ package struct NodeSkew: Hashable, Sendable {
   /// Bounds, nanoseconds.
   package let bound: Spread
   /// How much faster the node's clock runs than corrected time, in parts per billion: the slope of
-  /// the least-squares line through offset over time. Nil if there are fewer than three stamps or
-  /// they span less than one second.
+  /// offset over time between steps. Nil if there are fewer than three stamps or they span less
+  /// than one second.
   package let driftPartsPerBillion: Int64?
+  /// The largest error of that rate, if the clock's rate was constant.
+  package let driftBoundPartsPerBillion: Int64?
   /// The same rate according to the node's last clock report; nil if there is none.
   package let reportedDriftPartsPerBillion: Int64?
   /// Number of stamps for each status that occurs.

@@ -1,13 +1,14 @@
+import LedgerRecords
 import Audit
 import Bytes
 import HybridTime
-import Ledger
 import PlainText
 package import Reports
 import SegmentLog
 
 extension ReportSection {
-  /// A section with a heading, sentences and a table. The table is omitted if it has no rows.
+  /// A section with a heading, sentences and a table. The table is omitted if it has no rows,
+  /// unless it has `names` for CSV.
   init(
     _ heading: String, _ sentences: [String] = [],
     _ columns: [(String, TextTable.Alignment)] = [], names: [String]? = nil,
@@ -15,18 +16,20 @@ extension ReportSection {
   ) {
     self.init(
       heading: heading, sentences: sentences,
-      table: rows.isEmpty ? nil : ReportTable(columns, names: names, rows), isLong: isLong)
+      table: rows.isEmpty && names == nil ? nil : ReportTable(columns, names: names, rows),
+      isLong: isLong)
   }
 }
 
 extension SkewReport {
   /// The sections of the text report: verdict, plots, and one section per question.
   package var sections: [ReportSection] {
-    let cost: [String] = effects.map { [$0.sentence(whatIf)] } ?? []
     var sections = [
-      ReportSection(role: .verdict(tone), sentences: verdict.lines + cost), leadSection,
+      ReportSection(role: .verdict(tone), sentences: summary), leadSection,
       ReportSection(role: .pictures { SkewPlots(self).all }),
     ]
+    let further: [String] = furtherFindings
+    if !further.isEmpty { sections.append(ReportSection("Further findings", further)) }
     sections += [clockSection, orderSection, certaintySection]
     if let bounds { sections.append(boundSection(bounds)) }
     if !causality.pairs.isEmpty { sections.append(causality.section) }
@@ -57,7 +60,8 @@ extension SkewReport {
 
   private var leadSection: ReportSection {
     guard let times, let bounds else {
-      return ReportSection(role: .lead, sentences: ["The log contains no payment."])
+      return ReportSection(
+        role: .lead, sentences: ["The \(period == nil ? "log" : "period") contains no payment."])
     }
     return ReportSection(
       role: .lead,
@@ -79,8 +83,8 @@ extension SkewReport {
         ("max", .right), ("epochs", .right), ("status", .left),
       ],
       names: [
-        "node", "stamps", "offset min", "offset median", "offset max", "drift ppm", "bound min",
-        "bound median", "bound max", "epochs", "status",
+        "node", "stamps", "offset min (ns)", "offset median (ns)", "offset max (ns)", "drift ppm",
+        "bound min (ns)", "bound median (ns)", "bound max (ns)", "epochs", "status",
       ],
       nodes.map { node in
         [
@@ -235,6 +239,10 @@ extension SyncEvent.Kind {
     case .state: "clock state"
     case .step(let nanoseconds):
       "system clock set by \(ReportText.duration(nanoseconds, signed: true))"
+    case .correction(let nanoseconds):
+      "corrected time stepped by \(ReportText.duration(nanoseconds, signed: true))"
+    case .jump(let nanoseconds):
+      "offset changed by \(ReportText.duration(nanoseconds, signed: true)), by either clock"
     case .pause: "disrupted: a pause or a step"
     }
   }

@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// The events that a skew report orders and counts. The report's types call them payments in
 /// either case. The raw value is the noun for one of them in a sentence.

@@ -110,7 +110,9 @@ extension SkewReport {
       uncheckedNodes: self.clocks.filter { !$0.isComparable }.map(\.node),
       journalCount: causality.journals.count, answerCount: answerCount,
       unreadJournals: unreadJournals,
-      witnessSentences: witnesses.map(\.sentence)
+      witnessSentences: witnesses.map {
+        period == nil ? $0.sentence : "In the period, " + $0.sentence.withFirstInLowerCase
+      }
         + unusedCheckpoints.map { "Not checked: \($0) has no witness's cosignature of this log." },
       isAfterCosignature: isLate,
       effectsStoppedAfter: effects?.stoppedAfter,
@@ -189,7 +191,8 @@ extension SkewReport {
 extension SkewReport {
   /// How many events the report orders, such as `90 operations`.
   var countText: String {
-    subject == .payment ? outcomes.paymentText : ReportText.count(paymentCount, subject.rawValue)
+    (subject == .payment ? outcomes?.paymentText : nil)
+      ?? ReportText.count(paymentCount, subject.rawValue)
   }
 }
 
@@ -241,13 +244,24 @@ extension SkewVerdict {
   /// One line about the tolerance, if one was given, one about the clocks and one about the
   /// payments.
   package var lines: [String] {
-    let doubt: String = "The tolerance is not proven, because a witness contradicts the bounds."
-    return [toleranceAnswer.map { isAfterCosignature ? doubt : $0 }].compactMap(\.self)
+    [toleranceLine].compactMap(\.self)
       + ["Clocks: \(clockSentence)", "\(subject.title): \(orderSentence)"]
   }
 
+  var toleranceLine: String? {
+    let doubt: String = "The tolerance is not proven, because a witness contradicts the bounds."
+    return toleranceAnswer.map { isAfterCosignature ? doubt : $0 }
+  }
+
   private var clockSentence: String {
-    var parts = clocks.map(\.sentence)
+    (clocks.map(\.sentence) + boundSentences + witnessSentences + notChecked).joined(separator: " ")
+  }
+
+  static let noWrongClock: String = "No clock is shown to be wrong."
+
+  /// What holds for all clocks together.
+  var boundSentences: [String] {
+    var parts: [String] = []
     if earlyCommitCount > 0 {
       parts.append(
         "\(ReportText.count(earlyCommitCount, "batch")) committed by the leader's clock before a "
@@ -256,12 +270,12 @@ extension SkewVerdict {
       parts.append("A bound is contradicted by the order of messages and \(subject.plural).")
     }
     if clocks.isEmpty, !isContradicted, !isNothingChecked {
-      parts.append("No clock is shown to be wrong.")
+      parts.append(Self.noWrongClock)
     }
     if !isContradicted, !isNothingChecked {
       parts.append("No stamp's bound is contradicted by what was checked.")
     }
-    return (parts + witnessSentences + notChecked).joined(separator: " ")
+    return parts
   }
 
   /// Whether neither a stamp nor a journal proves anything.
@@ -269,7 +283,7 @@ extension SkewVerdict {
     journalCount == 0 && clocks.isEmpty && !isContradicted && checkedNodeCount == 0
   }
 
-  private var notChecked: [String] {
+  var notChecked: [String] {
     var parts: [String] = []
     if !uncheckedNodes.isEmpty {
       let names = uncheckedNodes.map { String($0.rawValue) }.joined(separator: ", ")
@@ -292,7 +306,7 @@ extension SkewVerdict {
     return parts
   }
 
-  private var orderSentence: String {
+  var orderSentence: String {
     guard paymentCount > 0 else { return "The log contains none." }
     let all = countText
     var parts = [
@@ -318,4 +332,8 @@ extension SkewVerdict {
     }
     return parts.joined(separator: " ")
   }
+}
+
+extension String {
+  fileprivate var withFirstInLowerCase: String { prefix(1).lowercased() + dropFirst() }
 }

@@ -1,7 +1,7 @@
+import LedgerRecords
 import Audit
 import Bytes
 import HybridTime
-import Ledger
 import SegmentLog
 import Synchronization
 
@@ -20,6 +20,8 @@ private struct StampGroup: Sendable {
     let change: MembershipChange?
     /// Where its stamps end in `samples`.
     let end: Int
+    /// Whether it belongs to the period of the report.
+    let counts: Bool
   }
 
   var batches: [Batch] = []
@@ -38,16 +40,25 @@ final class StampReader {
     init(_ pass: StampPass) { self.pass = Mutex(pass) }
   }
 
+  /// Number of operations that are no plain payments.
+  private(set) var otherCount: UInt64 = 0
   private let subject: SkewSubject
+  private let period: Range<Int64>?
   private let shared: SharedPass
   private let groups: HandledBehind<StampGroup>
   private var group = StampGroup()
   private var eras = ContinuousHybridTime()
   private var paymentCount = 0
   private var drifts = [Int64?](repeating: nil, count: Int(NodeID.countMax) + 1)
+  /// For each node its last stamp, if that is outside the period.
+  private var skipped: [Stamp?] = [Stamp?](repeating: nil, count: Int(NodeID.countMax) + 1)
+  private var predecessors: [UInt64: SkewSample] = [:]
 
-  init(_ subject: SkewSubject, _ causality: CausalityPass, in files: some LogFileSystem) {
-    self.subject = subject
+  init(
+    _ subject: SkewSubject, during period: Range<Int64>?, _ causality: CausalityPass,
+    in files: some LogFileSystem
+  ) {
+    (self.subject, self.period) = (subject, period)
     let shared = SharedPass(StampPass(causality, TemporaryFiles(files)))
     self.shared = shared
     groups = HandledBehind(in: files) { group in shared.pass.withLock { $0.take(group) } }
@@ -55,12 +66,16 @@ final class StampReader {
 
   /// Reads the next batch.
   func take(_ header: BatchHeader, _ records: borrowing RawSpan) throws(AuditError) {
+    let start: Int = group.samples.count
     try decoding(header.index) { () throws(DecodeError) in
       var cursor = RecordCursor(records)
       var sequence = header.firstSequence
       while let record = try cursor.next(in: records) {
         let stamp = try record.stamp(in: records)
+        defer { sequence = sequence.next }
+        guard period == nil || admit(stamp, sequence) else { continue }
         let isPayment = subject.includes(record)
+        if record.isFromClient, !record.isPayment { otherCount += 1 }
         group.samples.append(
           SkewSample(
             stamp, sequence: sequence, place: paymentCount, hybrid: eras.position(stamp.hybrid),
@@ -71,13 +86,29 @@ final class StampReader {
           drifts[Int(stamp.node.rawValue)] =
             try ClockReport(record.body, in: records).driftPartsPerBillion
         }
-        sequence = sequence.next
       }
     }
     group.batches.append(
       StampGroup.Batch(
-        header: header, change: MembershipChange(firstOf: records), end: group.samples.count))
+        header: header, change: MembershipChange(firstOf: records), end: group.samples.count,
+        counts: group.samples.count > start
+          || period?.contains(header.stamp.correctedNanoseconds) ?? true))
     if group.samples.count >= Self.groupCount { handOver() }
+  }
+
+  /// Returns whether a stamp is in the period, and remembers what a step is measured against.
+  private func admit(_ stamp: Stamp, _ sequence: EventSequence) -> Bool {
+    let node: Int = Int(stamp.node.rawValue)
+    guard period?.contains(stamp.correctedNanoseconds) == true else {
+      skipped[node] = stamp
+      return false
+    }
+    if let before = skipped[node].take(), before.hybrid < stamp.hybrid,
+      before.reading.epoch != stamp.reading.epoch
+    {
+      predecessors[sequence.rawValue] = SkewSample(before, sequence: .zero, isPayment: false)
+    }
+    return true
   }
 
   private func handOver() {
@@ -92,7 +123,7 @@ final class StampReader {
     groups.finish()
     var pass = shared.pass.withLock { $0 }
     if let failure = pass.failure { throw failure }
-    pass.drifts = drifts
+    (pass.drifts, pass.predecessors) = (drifts, predecessors)
     return pass
   }
 }
@@ -110,6 +141,9 @@ struct StampPass: Sendable {
   private var nodes = [SortedRuns<SkewSample>?](repeating: nil, count: Int(NodeID.countMax) + 1)
   /// The rate in each node's last clock report, parts per billion.
   fileprivate(set) var drifts: [Int64?] = []
+  /// For the sequence of an event that begins an epoch, the node's stamp before it, if that is
+  /// outside the period.
+  fileprivate(set) var predecessors: [UInt64: SkewSample] = [:]
   /// Why not all stamps were evaluated.
   fileprivate var failure: AuditError?
   /// For each batch from the first on, the number of payments up to its end.
@@ -145,9 +179,13 @@ struct StampPass: Sendable {
     for batch in group.batches {
       for sample in group.samples[start..<batch.end] where sample.isPayment { take(sample) }
       try paymentCounts.append(paymentCount)
-      causality.take(batch.header, batch.change, group.samples[start..<batch.end])
+      if batch.counts {
+        causality.take(batch.header, batch.change, group.samples[start..<batch.end])
+      } else if let change = batch.change {
+        causality.take(change)
+      }
       start = batch.end
-      guard batch.header.term > term else { continue }
+      guard batch.counts, batch.header.term > term else { continue }
       term = batch.header.term
       leaders.append((batch.header.stamp.correctedNanoseconds, batch.header.stamp.node))
     }

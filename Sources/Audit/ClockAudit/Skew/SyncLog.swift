@@ -10,6 +10,11 @@ package struct SyncEvent: Hashable, Sendable {
     /// The system clock was set by this amount, nanoseconds. The correction jumped, corrected time
     /// did not.
     case step(nanoseconds: Int64)
+    /// Corrected time was stepped by this amount, nanoseconds. The system clock was not set.
+    case correction(nanoseconds: Int64)
+    /// The system clock moved by this amount against corrected time, nanoseconds. Nothing shows
+    /// which of the two has stepped.
+    case jump(nanoseconds: Int64)
     /// The node or its host was paused: the status is disrupted, but no step is visible.
     case pause
   }
@@ -54,16 +59,29 @@ package struct SyncLog: Sendable {
   /// Ordered by start.
   package private(set) var gaps: [SyncGap] = []
 
-  /// A jump of the correction by more than this is a step of the system clock, nanoseconds. Nodes
-  /// use the same limit.
-  private static let stepThreshold: Int64 = 50_000_000
+  /// A jump of the correction by more than this is a step of one of the two clocks, nanoseconds.
+  /// Nodes use the same limit.
+  static let stepThreshold: Int64 = 50_000_000
 
   private var last: SkewSample?
   /// The gap that has not ended.
   private var open: (start: Int64, paymentCount: Int, boundMax: Int64)?
 
+  /// By the node's journal: how far the system clock was set when each epoch began, nanoseconds.
+  private var hostSteps: [UInt32: Int64] = [:]
+  /// How fast the correction can change without a step, parts per billion.
+  private var partingMax: Int64 = 0
+
+  /// See ``StampPass/predecessors``.
+  private var predecessors: [UInt64: SkewSample] = [:]
+
   /// An empty log.
-  init() {}
+  init(
+    hostSteps: [UInt32: Int64] = [:], predecessors: [UInt64: SkewSample] = [:],
+    _ limits: AuditedClockLimits = AuditedClockLimits()
+  ) {
+    (self.hostSteps, self.predecessors, partingMax) = (hostSteps, predecessors, limits.partingMax)
+  }
 
   /// The logs of several nodes in one.
   init(_ logs: [SyncLog]) {
@@ -73,6 +91,7 @@ package struct SyncLog: Sendable {
 
   /// Takes the next stamp of one node, in the order in which the node made them.
   mutating func take(_ sample: SkewSample) {
+    if sample.epoch != last?.epoch, let before = predecessors[sample.sequence] { last = before }
     if let kind = change(sample) {
       events.append(
         SyncEvent(
@@ -102,11 +121,48 @@ package struct SyncLog: Sendable {
   /// What changed since the node's last stamp; nil if nothing did.
   private func change(_ sample: SkewSample) -> SyncEvent.Kind? {
     guard let last else { return .state }
-    let jump = sample.correction &- last.correction
-    if jump.magnitude > UInt64(Self.stepThreshold), last.isDisciplined {
-      return .step(nanoseconds: 0 &- jump)
-    }
+    if let step = step(from: last, to: sample) { return step }
     if sample.epoch == last.epoch, sample.status == last.status { return nil }
     return sample.status == ClockStatus.disrupted.rawValue ? .pause : .state
+  }
+
+  /// Which clock has stepped between two stamps; nil if none has.
+  private func step(from last: SkewSample, to sample: SkewSample) -> SyncEvent.Kind? {
+    let jump: Int64 = sample.offset &- last.offset
+    let elapsed: UInt64 = min(
+      (sample.raw &- last.raw).magnitude, (sample.corrected &- last.corrected).magnitude)
+    let drifted: Int128 = Int128(elapsed) * Int128(partingMax) / 1_000_000_000
+    guard Int128(jump.magnitude) > Int128(Self.stepThreshold) + drifted else { return nil }
+    let epochs: UInt32 = sample.epoch &- last.epoch
+    // A restart skips many epochs, and an epoch can end before the journal has a reading of it.
+    if (1...16).contains(epochs), hostSteps[sample.epoch] != nil, hostSteps[last.epoch] != nil {
+      let set: Int64 = (1...epochs).reduce(0) { $0 &+ (hostSteps[last.epoch &+ $1] ?? 0) }
+      if set != 0 { return .step(nanoseconds: set) }
+      return .correction(nanoseconds: 0 &- jump)
+    }
+    // A node calls its clock disrupted when the system clock jumps against the monotonic one, and
+    // begins an epoch when it steps corrected time.
+    if sample.status == ClockStatus.disrupted.rawValue || epochs == 0 && last.isDisciplined {
+      return .step(nanoseconds: jump)
+    }
+    return last.isDisciplined && sample.isDisciplined ? .jump(nanoseconds: jump) : nil
+  }
+}
+
+extension NodeJournal {
+  /// For each epoch with a reading, how far the system clock has jumped against the monotonic one
+  /// at its start, nanoseconds. The first epoch after a restart is left out, since that is unknown.
+  var hostSteps: [UInt32: Int64] {
+    var steps: [UInt32: Int64] = [:]
+    for (before, anchor) in zip(anchors, anchors.dropFirst()) where before.process == anchor.process
+    {
+      let jump: Int64 =
+        (anchor.moment.raw &- anchor.monotonic) &- (before.moment.raw &- before.monotonic)
+      let isStep: Bool = jump.magnitude > UInt64(SyncLog.stepThreshold)
+      // A reading may show the jump just before the node begins the next epoch.
+      let isEarly: Bool = isStep && anchor.moment.epoch == before.moment.epoch
+      steps[anchor.moment.epoch &+ (isEarly ? 1 : 0), default: 0] &+= isStep ? jump : 0
+    }
+    return steps
   }
 }

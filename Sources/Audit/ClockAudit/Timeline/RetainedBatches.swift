@@ -12,6 +12,8 @@ struct HeldEvent: BitwiseCopyable, Sendable {
   /// Where its batch has its rows. It has none there if its record says everything.
   var firstRow: Int32 = 0
   var rowCount: Int32 = 0
+  /// Whether a client has sent it.
+  var isOperation: Bool = false
 }
 
 /// Records of batches that are kept while some of their events wait to be shown.

@@ -62,8 +62,8 @@ package struct TimelineOptions: Sendable {
 package struct TimelineSummary: Hashable, Sendable {
   /// Number of events shown.
   package var shownCount: UInt64 = 0
-  /// Number of events shown after one with a higher sequence number.
-  package var outOfLogOrderCount: UInt64 = 0
+  /// Number of operations that are out of the log's order with at least one other.
+  package var reorderedCount: UInt64 = 0
   /// Number of events that were too late to be shown in order.
   package var lateCount: UInt64 = 0
   /// Number of events shown that are not certainly committed.

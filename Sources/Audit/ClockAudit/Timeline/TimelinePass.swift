@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Audit
 import Bytes
 import HybridTime
@@ -31,6 +32,7 @@ struct TimelinePass<Files: LogFileSystem> {
   /// For each node number the position in `sources`, or −1.
   private var sourceByNode = [Int16](repeating: -1, count: Int(NodeID.countMax) + 1)
   private var merge = KWayMerge<Entry>(sourceCount: 1)
+  private var late: LateEntries<Entry> = LateEntries()
   private var retained = RetainedBatches()
   private var printer: TimelinePrinter
   /// The journals, with their positions in `sources`.
@@ -106,21 +108,28 @@ struct TimelinePass<Files: LogFileSystem> {
   ) throws(AuditError) {
     let (record, sequence, outcome) = (event.record, event.sequence, event.outcome)
     if record.kind == .beacon { try heed(record, records, index) }
-    guard rows != nil || selection.isListed(event) && record.isFromClient else { return }
+    // The summary counts reordered operations as the skew report does, also those without a row.
+    let isCounted: Bool = record.isFromClient && options.account == nil && options.limit == .max
+    guard rows != nil || isCounted || selection.isListed(event) && record.isFromClient else {
+      return
+    }
     let stamp = event.stamp(in: records)
     let time = stamp.time(options.order)
     let number = source(of: stamp.node)
     sources[number].correction = stamp.reading.correctionNanoseconds
-    guard let rows, options.includes(time),
+    guard rows != nil || isCounted, options.includes(time),
       options.node.map({ $0 == stamp.node }) ?? true
     else { return }
     let position = position(of: stamp)
-    if first?.take(position) == false { return }
+    if record.isFromClient, options.limit == .max, options.order != .log {
+      printer.countOrder(position, tie: options.order == .hlc ? stamp.hybrid.logical : 0)
+    }
+    guard let rows, first?.take(position) != false else { return }
     let held = HeldEvent(
       slot: slot, bodyStart: Int32(record.body.lowerBound),
       bodyEnd: Int32(record.body.upperBound), kindNumber: record.kindNumber,
       outcome: outcome.code.rawValue, firstRow: rows.isEmpty ? 0 : retained.add(rows, to: slot),
-      rowCount: Int32(rows.count))
+      rowCount: Int32(rows.count), isOperation: record.isFromClient)
     try hold(
       held, source: number,
       TimelineKey(
@@ -138,7 +147,7 @@ struct TimelinePass<Files: LogFileSystem> {
     if options.order == .log {
       try show(entry, nil)
     } else if let lateness = sources[number].reorderer.push(entry) {
-      try show(entry, lateness)
+      try place(entry, lateness)
     } else {
       try drain(number)
     }
@@ -217,7 +226,7 @@ struct TimelinePass<Files: LogFileSystem> {
     _ = reader.nextBatch { header, records throws(AuditError) in
       try take(header, records, ofJournal: place, &lates)
     }
-    for (entry, lateness) in lates { try show(entry, lateness) }
+    for (entry, lateness) in lates { try self.place(entry, lateness) }
   }
 
   /// Moves the sorted events of a journal into the merge, and advances its watermark.
@@ -281,7 +290,7 @@ struct TimelinePass<Files: LogFileSystem> {
   /// Moves the sorted events of a source into the merge.
   private mutating func drain(_ number: Int) throws(AuditError) {
     while let entry = sources[number].reorderer.pop() {
-      if let lateness = merge.push(entry, source: number + 1) { try show(entry, lateness) }
+      if let lateness = merge.push(entry, source: number + 1) { try place(entry, lateness) }
     }
   }
 
@@ -312,7 +321,15 @@ struct TimelinePass<Files: LogFileSystem> {
   }
 
   private mutating func showMerged() throws(AuditError) {
-    while !printer.isFull, let entry = merge.next() { try show(entry, nil) }
+    while !printer.isFull, let entry = merge.next() {
+      while let earlier = late.next(before: entry) { try show(earlier, nil) }
+      try show(entry, nil)
+    }
+  }
+
+  /// Shows a late entry at once only if a later one has been shown.
+  private mutating func place(_ entry: Entry, _ lateness: Lateness) throws(AuditError) {
+    if !late.add(entry) { try show(entry, lateness) }
   }
 
   /// Shows all remaining events after the end of the log.
@@ -324,6 +341,7 @@ struct TimelinePass<Files: LogFileSystem> {
       merge.finish(source: number + 1)
     }
     try readRestOfJournals()
+    while let entry = late.next(before: nil) { try show(entry, nil) }
     try printer.end(summary)
   }
 

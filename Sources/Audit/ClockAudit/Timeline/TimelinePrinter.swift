@@ -1,7 +1,7 @@
+import LedgerRecords
 import Audit
 import Bytes
 import HybridTime
-import Ledger
 import PlainText
 import Reports
 import SegmentLog
@@ -15,6 +15,7 @@ struct TimelinePrinter {
   private var line = TextLine()
   private var identifier: [UInt8] = []
   private var newest = EventSequence.zero
+  private var reordered: ReorderedCount = ReorderedCount()
   /// The latest possible time of any event in the present group, and the number of its events.
   private var groupLatest = Int64.min
   private var groupEventCount: UInt64 = 0
@@ -63,11 +64,22 @@ struct TimelinePrinter {
     writer.row(line)
   }
 
+  /// Counts an operation for the summary. Without a limit, the pass gives the times of the
+  /// operations in the log's order, so that the count is also right for late rows. With a limit
+  /// only the shown operations count, by their sequences in the order of time.
+  mutating func countOrder(_ value: Int64, tie: UInt32 = 0) {
+    reordered.take(value, tie: tie)
+    summary.reorderedCount = reordered.count
+  }
+
   /// Shows the rows of an event.
   mutating func show(
     _ entry: TimelineEntry<HeldEvent>, _ lateness: Lateness?, _ batch: RetainedBatches.Batch
   ) throws(AuditError) {
     let held = entry.payload
+    if held.isOperation, options.limit < .max, summary.shownCount < UInt64(options.limit) {
+      countOrder(Int64(clamping: entry.key.sequence.rawValue))
+    }
     guard held.rowCount > 0 else { return try show(entry, EventRow(), lateness, batch) }
     for row in batch.rows.dropFirst(Int(held.firstRow)).prefix(Int(held.rowCount)) {
       try show(entry, row, lateness, batch)
@@ -89,7 +101,6 @@ struct TimelinePrinter {
       newest = max(newest, entry.key.sequence)
     }
     summary.shownCount += 1
-    if isBehind { summary.outOfLogOrderCount += 1 }
     if lateness != nil { summary.lateCount += 1 }
     if !batch.isCommitted { summary.uncommittedCount += 1 }
     let held = entry.payload
@@ -284,7 +295,7 @@ struct TimelinePrinter {
         ReportText.count(summary.shownCount, "event"),
         "payments received by \(summary.nodeCount) of "
           + ReportText.count(summary.knownNodeCount, "node"),
-        "\(ReportText.grouped(summary.outOfLogOrderCount)) out of log order",
+        "\(ReportText.grouped(summary.reorderedCount)) out of log order",
         "\(ReportText.grouped(summary.lateCount)) late",
         "\(ReportText.grouped(summary.uncommittedCount)) pending",
         "at most \(ReportText.count(summary.heldCountMax, "event")) in memory",

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Audit
 import Bytes
 import Ledger
@@ -17,6 +18,7 @@ struct TimelineRows {
   /// Whether events of this kind and outcome are shown.
   func isListed(_ event: AppliedEvent) -> Bool {
     showsAll || event.record.isPayment || event.movesMoney || event.outcome.code.isRejection
+      || event.record.kind == .restoreMark
   }
 
   /// The rows of the next event. Nil if it is not shown, and empty if its record says everything.

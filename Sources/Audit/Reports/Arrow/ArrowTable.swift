@@ -16,6 +16,7 @@ package enum ArrowType: Sendable {
   case time
   /// Days since 1970.
   case day
+  case boolean
 
   /// The number and the table of the type in `Schema.fbs`.
   fileprivate var description: (number: Int, fields: [FlatValue?]) {
@@ -27,6 +28,7 @@ package enum ArrowType: Sendable {
     case .wholeDecimal: (7, [.integer(38), .integer(0), .integer(128)])
     case .time: (10, [.integer(2), .string("UTC")])
     case .day: (8, [.integer(0)])
+    case .boolean: (6, [])
     }
   }
 }
@@ -79,6 +81,15 @@ package final class ArrowTable {
   /// Adds a day.
   package func day(_ value: Int?) {
     add(isNull: value == nil) { $0.values.integer(Int32(value ?? 0)) }
+  }
+
+  /// Adds a boolean, as one bit.
+  package func boolean(_ value: Bool) {
+    let bit: UInt8 = UInt8(rowCount % 8)
+    add(isNull: false) {
+      if bit == 0 { $0.values.integer(UInt8(0)) }
+      if value { $0.values.bytes[$0.values.count - 1] |= 1 << bit }
+    }
   }
 
   /// Adds a decimal, in units of its last place.

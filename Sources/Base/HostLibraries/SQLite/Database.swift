@@ -63,6 +63,10 @@ package final class Database {
     guard library.control(handle, "main", 38, &reserved) == 0 else {
       throw SQLiteError(description: "it needs SQLite 3.32 or later", isDamage: false)
     }
+    // SQLITE_FCNTL_PERSIST_WAL. Otherwise the last connection removes the write-ahead log when it
+    // closes, and the next start cannot tell that from a lost log.
+    var persists: Int32 = 1
+    try require(library.control(handle, "main", 10, &persists))
   }
 
   /// The size of checked pages.
@@ -78,14 +82,25 @@ package final class Database {
     checkedPages?.freeByteCountMin.store(byteCount, ordering: .relaxed)
   }
 
+  /// The raw values are those of `sqlite3_wal_checkpoint_v2`.
+  package enum CheckpointMode: Int32 {
+    /// Does not wait for readers.
+    case passive = 0
+    /// Waits for readers, until all pages are copied.
+    case full = 1
+    /// Also empties the log.
+    case truncate = 3
+  }
+
   /// Copies the write-ahead log into the database, as far as readers and the disk allow.
   /// `pageCount`: the valid pages in the log afterwards.
-  package func checkpoint(empties: Bool) throws(SQLiteError) -> (isComplete: Bool, pageCount: Int) {
+  package func checkpoint(_ mode: CheckpointMode) throws(SQLiteError) -> (
+    isComplete: Bool, pageCount: Int
+  ) {
     var count: Int32 = 0
-    // SQLITE_CHECKPOINT_TRUNCATE or _PASSIVE.
-    let status: Int32 = library.checkpoint(handle, "main", empties ? 3 : 0, &count, nil)
+    let status: Int32 = library.checkpoint(handle, "main", mode.rawValue, &count, nil)
     // After SQLITE_BUSY the count is known, and after SQLITE_FULL it is not.
-    if status != 5, status != 13 || !empties { try require(status) }
+    if status != 5, status != 13 || mode == .passive { try require(status) }
     return (status == 0, Int(count))
   }
 

@@ -19,6 +19,8 @@ package struct Answer: Sendable {
   package let bytes: [UInt8]
   /// The delay in `Retry-After`; nil if absent.
   package let retryAfter: Duration?
+  /// Whether the header `Allow` lists methods, and not that of the request.
+  package var excludesMethod: Bool = false
 
   /// An answer from its parts.
   package init(
@@ -51,23 +53,6 @@ package struct Answer: Sendable {
     let sentence = body?["error"]?.text ?? "the node answered \(status)"
     guard let code = body?["code"]?.text else { return sentence.printable }
     return "\(sentence) (\(code))".printable
-  }
-}
-
-/// A request that got no answer.
-package struct NoAnswer: Error, Equatable {
-  /// The reason, as text for people.
-  package let reason: String
-  /// Whether the node certainly did not receive the request.
-  package let isUnsent: Bool
-  /// Whether the node has answered, and refuses the client's credentials.
-  package let isDenial: Bool
-
-  /// A failure from its parts.
-  package init(reason: String, isUnsent: Bool = false, isDenial: Bool = false) {
-    self.reason = reason
-    self.isDenial = isDenial
-    self.isUnsent = isUnsent
   }
 }
 
@@ -183,6 +168,10 @@ package struct NodeClient: Sendable {
   /// Whether the key is sent only over HTTPS and to Unix sockets.
   private let isKeySecret: Bool
   private let proxy: HTTPProxy?
+  private let hasCertificate: Bool
+
+  /// Whether it identifies itself, so that a node may limit what it sees.
+  package var hasCredentials: Bool { apiKey != nil || hasCertificate }
 
   /// Runs `body` with a client and closes the client afterwards. `tls`: files for HTTPS.
   /// `apiKey`: sent with every request; with `isKeySecret` only over HTTPS and to Unix sockets.
@@ -228,7 +217,7 @@ package struct NodeClient: Sendable {
     http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
     // A key from a file ends with a line break.
     self.apiKey = apiKey?.filter { !$0.isWhitespace }
-    (self.isKeySecret, self.proxy) = (isKeySecret, proxy)
+    (self.isKeySecret, self.proxy, hasCertificate) = (isKeySecret, proxy, tls.certificate != nil)
   }
 
   /// Closes all connections.
@@ -265,15 +254,18 @@ package struct NodeClient: Sendable {
         ? (try? await Self.body(of: response, until: .now + .milliseconds(100))) ?? []
         : try await Self.body(of: response, until: deadline)
       let isText = request.reading == .parsed || request.reading == .bytes && response.status != .ok
-      return Answer(
+      var answer = Answer(
         status: Int(response.status.code), body: isText ? try? JSONDocument(parsing: bytes) : nil,
         text: isText ? String(decoding: bytes, as: UTF8.self) : "", bytes: bytes,
         retryAfter: response.headers.first(name: "retry-after").flatMap {
           HTTPDate.delay(
             retryAfter: $0, date: response.headers.first(name: "date"), now: Int64(time(nil)))
         })
+      let allowed: [Substring] = response.headers[canonicalForm: "allow"]
+      answer.excludesMethod = !allowed.isEmpty && !allowed.contains(request.method[...])
+      return answer
     } catch {
-      throw Self.noAnswer(error)
+      throw NoAnswer(error)
     }
   }
 
@@ -299,7 +291,7 @@ package struct NodeClient: Sendable {
         response.body.map { Array(buffer: $0) } ?? []
       )
     } catch {
-      throw Self.noAnswer(error)
+      throw NoAnswer(error)
     }
   }
 
@@ -320,44 +312,6 @@ package struct NodeClient: Sendable {
       guard let bytes = try await group.next() else { throw HTTPClientError.cancelled }
       return bytes
     }
-  }
-
-  private static func noAnswer(_ error: any Error) -> NoAnswer {
-    if let error = error as? HTTPClientError {
-      switch error {
-      case .deadlineExceeded, .readTimeout, .writeTimeout:
-        return NoAnswer(reason: "no answer in time")
-      case .connectTimeout: return NoAnswer(reason: "no connection in time", isUnsent: true)
-      case .remoteConnectionClosed: return NoAnswer(reason: "closed the connection")
-      default: return NoAnswer(reason: error.shortDescription)
-      }
-    }
-    let text = String(describing: error)
-    if text.contains("errno: 111") || text.contains("refused") {
-      return NoAnswer(reason: "connection refused", isUnsent: true)
-    }
-    if text.contains("errno: 104") || text.contains("reset") {
-      return NoAnswer(reason: "connection reset")
-    }
-    if text.contains("UnknownHost") || text.contains("DNS error") {
-      return NoAnswer(reason: "no such host", isUnsent: true)
-    }
-    if text.contains("CERTIFICATE_VERIFY_FAILED") || text.contains("unableToValidateCertificate") {
-      return NoAnswer(
-        reason: "its certificate has expired, is not for this address, or is not of an authority"
-          + " that is trusted here: name the authority's file with --ca",
-        isUnsent: true)
-    }
-    if text.contains("handshakeFailed") {
-      // An alert comes from a node that uses TLS.
-      let alert = text.firstRange(of: "ALERT_").map { text[$0.upperBound...].prefix { $0 != " " } }
-      return NoAnswer(
-        reason: alert.map { "the node ends the TLS handshake with the alert \($0.lowercased())" }
-          ?? "the node does not use TLS here: write http://", isUnsent: true)
-    }
-    // A socket that is missing or out of reach, for example.
-    let hasNotConnected = text.contains("connect(descriptor:")
-    return NoAnswer(reason: String(text.prefix(120)).printable, isUnsent: hasNotConnected)
   }
 }
 

@@ -71,11 +71,16 @@ extension Answer {
   package var isMarked: Bool { body?["source"] == "syncpay" }
 
   /// Whether a node says that it has no such route, as one of an earlier version does. It responds
-  /// with 405 if another method's route matches the path. Gateways use that code too, but not the
-  /// node's sentence.
+  /// with 405 if another method's route matches the path. Gateways use that code too, but with the
+  /// header `Allow` it means that nobody there takes the request's method.
   package var lacksRoute: Bool {
     body?["code"] == "path_unknown"
-      || status == 405 && body?["error"]?.text?.hasSuffix("; use one of these methods") == true
+      || status == 405 && body?["code"] == "method_not_allowed" && excludesMethod
+  }
+
+  /// Whether a node before 1.4.0 refuses a position in the feed. Those before 1.3.0 refuse all.
+  package var refusesPosition: Bool {
+    !isMarked && body?["code"] == "parameter_invalid" && body?["field"] == "after"
   }
 
   /// The code of an error that a node has written; nil if a gateway may have written it.

@@ -1,4 +1,5 @@
-package import CommandKit
+package import TerminalKit
+import SyncpayClient
 
 extension LoopbackCluster {
   /// A new cluster in `root`, an absolute path: copies of node files in `configs/`, each with its

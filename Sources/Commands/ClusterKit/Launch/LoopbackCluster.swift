@@ -1,4 +1,6 @@
-package import CommandKit
+package import TerminalKit
+package import SyncpayClient
+import CommandKit
 package import Glibc
 import HostFiles
 import PlainText

@@ -1,4 +1,4 @@
-package import CommandKit
+package import SyncpayClient
 
 /// What a node reports about itself, or why it reports nothing.
 package struct NodeReport: Sendable {
@@ -10,6 +10,8 @@ package struct NodeReport: Sendable {
   package let health: JSONDocument?
   /// Why `status` is missing.
   package let reason: String
+  /// Whether the node has responded that it is still starting.
+  package var isStarting: Bool = false
   /// What is wrong with a node that answers; empty if nothing is.
   package var remark = ""
 
@@ -92,10 +94,12 @@ package struct NodeReport: Sendable {
         return report
       }
       guard answer.isSuccess, let body = answer.body else {
-        return NodeReport(
+        let isStarting: Bool = answer.body?["code"]?.text == "starting"
+        var report = NodeReport(
           address: address, status: nil, health: nil,
-          reason: answer.body?["code"]?.text == "starting"
-            ? answer.sentence : "status \(answer.status)")
+          reason: isStarting ? answer.sentence : "status \(answer.status)")
+        report.isStarting = isStarting
+        return report
       }
       return NodeReport(address: address, status: body, health: await health?.body)
     } catch {

@@ -1,3 +1,4 @@
+import TerminalKit
 import PlainText
 package import SyncpayClient
 

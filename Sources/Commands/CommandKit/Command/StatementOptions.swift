@@ -1,3 +1,4 @@
+package import TerminalKit
 import ArgumentParser
 package import Books
 import Glibc
@@ -100,6 +101,9 @@ package struct StatementOptions: ParsableArguments {
           format, created: now, guardsFormulas: !rawText, offset: ZoneOption.offset)
       )
     } catch { throw CommandFailure(.refused, error.sentence + ".") }
+    if statement.hasBackdated, [.csv, .camt053].contains(format) {
+      Terminal.note(Statement.backdatedNote)
+    }
   }
 }
 

@@ -1,3 +1,4 @@
+import TerminalKit
 package import Audit
 import Glibc
 import HostFiles

@@ -1,3 +1,4 @@
+import TerminalKit
 package import ArgumentParser
 package import Books
 package import LedgerRecords

@@ -1,3 +1,4 @@
+package import TerminalKit
 import Glibc
 import SegmentLog
 import Subprocess

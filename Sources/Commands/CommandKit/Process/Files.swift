@@ -1,3 +1,4 @@
+package import TerminalKit
 import FoundationEssentials
 import Glibc
 import HostFiles

@@ -1,4 +1,5 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
 import LedgerRecords
 import PlainText
 
@@ -7,10 +8,15 @@ extension NodeOptions {
   /// Why an operation was not made. It is "rejected" if the ledger has decided so, and "refused" if
   /// it never reached the log.
   func verdict(_ answer: Answer, of request: NodeRequest) async -> String {
-    guard answer.status == 409, let word = answer.sentence.firstRange(of: "rejected") else {
+    let code: OutcomeCode? = answer.body?["code"]?.text.flatMap(OutcomeCode.init(name:))
+    guard answer.status == 409, code?.isRejection == true, code != .idReused else {
       return "refused: \(answer.sentence)"
     }
-    let text = String(answer.sentence[word.lowerBound...])
+    // The node's first words would repeat those of the caller.
+    let sentence: String = answer.sentence
+    let text: String =
+      sentence.firstRange(of: "rejected").map { String(sentence[$0.lowerBound...]) }
+      ?? "rejected: " + sentence
     guard answer.body?["duplicate"]?.bool != true else {
       return text + ". That is the outcome of an earlier try, and the id is used up: to try again,"
         + " use a new id."

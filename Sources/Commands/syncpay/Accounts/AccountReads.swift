@@ -1,5 +1,8 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import CommandKit
+import HybridTime
 import PlainText
 
 /// The options of every command that reads accounts or operations.
@@ -24,12 +27,28 @@ struct ReadOptions: ParsableArguments {
     return currencies.count == 1 ? currencies[0].text : nil
   }
 
+  private static let backdatedNote: String =
+    "The account has backdated entries, and this goes by the time of logging. For the books, use"
+    + " 'syncpay statement --dates value' or 'syncpay accounts show --on DAY'."
+
+  /// Says so if an entry that was logged after a time is dated before it.
+  func noteBackdated(of name: AccountName, in currency: String?, before time: String?) async {
+    guard let time, let end = try? TimeText.nanoseconds(time), end > 0 else { return }
+    let period: [(String, String?)] = [
+      ("from", TimeText.exact(end - 1)), ("to", TimeText.exact(end)),
+    ]
+    let statement: JSONDocument? = try? await get(
+      name.path + "/statement", period + [("currency", currency)])
+    if statement?["backdated"]?.bool == true { Terminal.note(Self.backdatedNote) }
+  }
+
   /// Shows up to `limit` elements of the list `name`, from as many pages as that takes.
-  /// `shape` makes the rows of an element in a table.
+  /// `shape` makes the rows of an element in a table. Returns the number of elements shown.
+  @discardableResult
   func list(
     _ name: String, _ path: String, _ query: [(String, String?)], limit: Int, columns: [String],
     rows shape: (JSONDocument) -> [JSONDocument] = { [$0] }
-  ) async throws {
+  ) async throws -> Int {
     guard limit > 0 else { throw ValidationError("--limit must be 1 or more.") }
     var (rows, count, cursor) = ([JSONDocument](), 0, String?.none)
     try await nodes.read { reader in
@@ -50,9 +69,22 @@ struct ReadOptions: ParsableArguments {
         cursor = try TransactionPage(page).cursor(after: cursor)
       } while cursor != nil && count < limit
     }
-    if !rows.isEmpty { nodes.show(rows, columns: columns) }
+    let isDated: Bool = !columns.contains("value_date") && rows.contains { $0["value_date"] != nil }
+    if !rows.isEmpty { nodes.show(rows, columns: columns, ifPresent: ["value_date", "force"]) }
+    if isDated { Terminal.note(Self.backdatedNote) }
     if count == 0 { Terminal.note("No \(name).") }
     if cursor != nil { Terminal.note("There may be more; raise --limit.") }
+    return count
+  }
+}
+
+extension Terminal {
+  /// For an empty list: says that its times do not find backdated payments, if it has any.
+  static func noteEmptyPeriod(_ query: [(String, String?)]) {
+    guard query.contains(where: { $0.0 == "to" && $0.1 != nil }) else { return }
+    note(
+      "The period goes by the time of logging. Backdated and imported payments are found by date"
+        + " with 'syncpay find --value-date-from DAY --value-date-through DAY'.")
   }
 }
 
@@ -81,12 +113,14 @@ struct AccountsShow: OperatorCommand {
   var on: String?
 
   func perform() async throws {
+    let currency: String? = try await reading.currency(of: name)
     let body = try await reading.get(
       name.path,
       [
-        ("currency", reading.currency(of: name)), ("at", at), ("on", on),
+        ("currency", currency), ("at", at), ("on", on),
         ("at_sequence", atSequence.map { String($0) }),
       ])
+    await reading.noteBackdated(of: name, in: currency, before: at)
     guard reading.nodes.format == .table else { return Terminal.data(body.description) }
     let members = (body.members ?? []).filter { $0.name != "entries" }
     let width = members.map(\.name.count).max() ?? 0
@@ -96,7 +130,7 @@ struct AccountsShow: OperatorCommand {
     }
     if let entries = body["entries"]?.elements, !entries.isEmpty {
       Terminal.line("These entries may have been made before or after that time:")
-      reading.nodes.show(entries, columns: AccountsEntries.columns)
+      reading.nodes.show(entries, columns: AccountsEntries.columns, ifPresent: ["force"])
     }
   }
 }
@@ -166,12 +200,14 @@ struct AccountsEntries: OperatorCommand {
   var limit = 100
 
   func perform() async throws {
+    let currency: String? = try await reading.currency(of: name)
     try await reading.list(
       "entries", name.path + "/entries",
       [
-        ("currency", reading.currency(of: name)), ("from", from), ("to", end.text),
+        ("currency", currency), ("from", from), ("to", end.text),
         ("reference", reference), ("order", order.rawValue),
       ], limit: limit, columns: Self.columns)
+    await reading.noteBackdated(of: name, in: currency, before: end.text)
   }
 }
 

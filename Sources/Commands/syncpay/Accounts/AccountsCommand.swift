@@ -1,5 +1,5 @@
+import SyncpayClient
 import ArgumentParser
-import CommandKit
 import LedgerRecords
 import PlainText
 
@@ -73,12 +73,15 @@ struct AccountChange: ParsableArguments {
   @Option(help: "Change it only if it has this version.")
   var expectedVersion: UInt64?
 
-  func make(_ fields: [(String, JSONDocument?)], amounts: AmountOptions? = nil) async throws {
+  /// `version` is expected unless the user has given one.
+  func make(
+    _ fields: [(String, JSONDocument?)], amounts: AmountOptions? = nil, version: UInt64? = nil
+  ) async throws {
     try await operation.make(
       "PATCH", name.path,
       fields + [
         ("currency", name.currency.map { .string($0) }),
-        ("expected_version", expectedVersion.map { .number(String($0)) }),
+        ("expected_version", (expectedVersion ?? version).map { .number(String($0)) }),
       ], amounts: amounts)
   }
 }
@@ -124,9 +127,9 @@ struct AccountsBlock: OperatorCommand {
     commandName: "block", abstract: "Stop spending from an account, with the state receive_only.",
     discussion: OperationOptions.discussion)
 
-  @OptionGroup var change: AccountChange
+  @OptionGroup var restriction: AccountRestriction
 
-  func perform() async throws { try await change.make([("state", "receive_only")]) }
+  func perform() async throws { try await restriction.make(.receiveOnly) }
 }
 
 /// `syncpay accounts freeze`.
@@ -135,9 +138,9 @@ struct AccountsFreeze: OperatorCommand {
     commandName: "freeze", abstract: "Stop all payments from and to an account.",
     discussion: OperationOptions.discussion)
 
-  @OptionGroup var change: AccountChange
+  @OptionGroup var restriction: AccountRestriction
 
-  func perform() async throws { try await change.make([("state", "frozen")]) }
+  func perform() async throws { try await restriction.make(.frozen) }
 }
 
 /// `syncpay accounts close`.

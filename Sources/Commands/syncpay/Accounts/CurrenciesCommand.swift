@@ -1,5 +1,6 @@
+import SyncpayClient
+import TerminalKit
 import ArgumentParser
-import CommandKit
 import PlainText
 
 /// `syncpay currencies`: the currencies that accounts may have.

@@ -1,3 +1,5 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import CommandKit
 import HybridTime
@@ -29,9 +31,10 @@ struct FindCommand: OperatorCommand {
       "time", "transaction_id", "type", "code", "sender", "receiver", "amount", "currency",
       "value_date", "reference", "principal",
     ]
-    try await reading.list(
-      "operations", "/v1/operations", search.query() + [("order", order.rawValue)], limit: limit,
-      columns: columns, rows: Self.rows)
+    let query: [(String, String?)] = try search.query() + [("order", order.rawValue)]
+    let count: Int = try await reading.list(
+      "operations", "/v1/operations", query, limit: limit, columns: columns, rows: Self.rows)
+    if count == 0 { Terminal.noteEmptyPeriod(query) }
   }
 
   /// The members. The refund of a whole group is a step for each payment that its entries show.
@@ -70,7 +73,7 @@ struct FindCommand: OperatorCommand {
         ("code", operation["code"]), ("sender", step["sender"] ?? step["account"]),
         ("receiver", step["receiver"]), ("amount", step["amount"]), ("currency", step["currency"]),
         ("value_date", operation["value_date"]), ("principal", operation["principal"]),
-        ("reference", step["reference"] ?? operation["reference"]),
+        ("reference", step["reference"] ?? operation["reference"]), ("force", step["force"]),
       ])
     }
   }

@@ -1,5 +1,5 @@
+import SyncpayClient
 import ArgumentParser
-import CommandKit
 import PlainText
 
 /// `syncpay hold`.
@@ -234,8 +234,9 @@ struct HoldsCommand: OperatorCommand {
 
   func perform() async throws {
     guard let hold else {
-      return try await reading.list(
+      try await reading.list(
         "holds", "/v1/holds", [("account", account)], limit: limit, columns: Self.columns)
+      return
     }
     let found = try await reading.get(
       "/v1/holds/" + hold.queryEncoded, [("member", member.map { String($0) })])

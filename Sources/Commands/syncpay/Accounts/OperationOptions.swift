@@ -1,5 +1,6 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
-import CommandKit
 import LedgerRecords
 import PaymentFiles
 import PlainText
@@ -95,8 +96,12 @@ extension NodeOptions {
     }
   }
 
-  /// Shows objects as a table with these members, or as JSON lines.
-  func show(_ rows: [JSONDocument], columns: [String]) {
+  /// Shows objects as a table with these members, or as JSON lines. The table also has those
+  /// of `ifPresent` that some row has.
+  func show(_ rows: [JSONDocument], columns usual: [String], ifPresent: [String] = []) {
+    let columns: [String] =
+      usual
+      + ifPresent.filter { name in !usual.contains(name) && rows.contains { $0[name] != nil } }
     guard format == .table else {
       for row in rows { Terminal.data(row.description) }
       return

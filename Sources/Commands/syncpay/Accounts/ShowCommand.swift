@@ -1,5 +1,6 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
-import CommandKit
 import PlainText
 
 /// `syncpay show`.
@@ -7,8 +8,9 @@ struct ShowCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "show", abstract: "Show an operation with its outcome and its entries.",
     discussion: """
-      Of a hold it also shows the state, and the captures, void or expiry that followed. With \
-      --format json these are the members holds and followed_by.
+      Of a hold it also shows the state, and the adjustments, captures, void or expiry that \
+      followed. With --format json these are the members holds and followed_by, and \
+      followed_by_complete is false if more may have followed.
 
       Exit codes: 0 it is in the log, applied or rejected; 1 the id is unknown.
       """)
@@ -50,11 +52,14 @@ struct ShowCommand: OperatorCommand {
       let later: [JSONDocument] = (ends + others).sorted {
         $0["sequence"]?.integer ?? 0 < $1["sequence"]?.integer ?? 0
       }
-      return (holds, later, isComplete && page?["next_cursor"] ?? .null == .null)
+      // Without the search, nothing proves that there was no adjustment or late capture.
+      return (holds, later, isComplete && page?["next_cursor"] == .null)
     }
     guard reading.nodes.format == .table else {
       let whole = operation.setting(["holds"], to: .array(holds))
-      return Terminal.data(whole.setting(["followed_by"], to: .array(later)).description)
+        .setting(["followed_by"], to: .array(later))
+        .setting(["followed_by_complete"], to: .bool(isComplete))
+      return Terminal.data(whole.description)
     }
     reading.nodes.show(operation: operation)
     Terminal.line("")
@@ -63,7 +68,7 @@ struct ShowCommand: OperatorCommand {
     if !later.isEmpty {
       Terminal.line("")
       let names = ["sequence", "transaction_id", "type"] + (members == nil ? [] : ["member"])
-      reading.nodes.show(later, columns: names + ["amount", "currency"])
+      reading.nodes.show(later, columns: names + ["amount", "currency"], ifPresent: ["force"])
     }
     if !isComplete { Terminal.note("More may have followed; see the entries of its accounts.") }
   }

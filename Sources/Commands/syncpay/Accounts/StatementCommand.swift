@@ -1,3 +1,5 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import Books
 import CommandKit
@@ -35,14 +37,16 @@ struct StatementCommand: OperatorCommand, FormattedCommand {
     let unreadable = CommandFailure(.refused, "the node's answer is no statement.")
     guard let decimals = found["decimals"]?.integer,
       let currency = Currency(code: options.currency.utf8, exponent: decimals),
-      let opening = BookSums({ found["opening"]?[$0]?.text })
+      let opening = AccountSums({ found["opening"]?[$0]?.text })
     else { throw unreadable }
     let key = AccountKey(name: Array(options.name.utf8), currency: currency)
+    func entry(_ row: JSONDocument?) throws -> BookEntry {
+      let read = BookEntry(of: key) { row?[$0]?.bool.map(String.init) ?? row?[$0]?.text }
+      guard let read else { throw unreadable }
+      return read
+    }
     func entries(_ name: String) throws -> [BookEntry] {
-      try (found[name]?.elements ?? []).map { row in
-        guard let entry = BookEntry(of: key, { row[$0]?.text }) else { throw unreadable }
-        return entry
-      }
+      try (found[name]?.elements ?? []).map(entry)
     }
     let format = form ?? (reading.nodes.format == .json ? .json : .table)
     if let days {
@@ -55,11 +59,12 @@ struct StatementCommand: OperatorCommand, FormattedCommand {
     var statement = Statement(of: key, period: period, opening: opening)
     (statement.entries, statement.uncertain) = (try entries("entries"), try entries("uncertain"))
     statement.openHolds = try (found["open_holds"]?.elements ?? []).map { row in
-      guard let entry = BookEntry(of: key, { row["entry"]?[$0]?.text }),
-        let hold = OpenHold(entry, remaining: row["remaining"]?.text)
-      else { throw unreadable }
+      guard let hold = OpenHold(try entry(row["entry"]), remaining: row["remaining"]?.text) else {
+        throw unreadable
+      }
       return hold
     }
+    statement.hasBackdated = found["backdated"]?.bool == true
     let now = Int64(time(nil)) * 1_000_000_000
     let isComplete = found["complete"]?.bool ?? (period.upperBound <= now)
     statement.finish(at: isComplete ? .max : min(now, period.upperBound - 1))

@@ -1,4 +1,5 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
 import LedgerRecords
 import PaymentFiles
 import PlainText
@@ -94,11 +95,16 @@ extension NodeOptions {
   func currencies() async -> CurrencyList {
     var brief = self
     brief.timeout = min(timeout, 3)
-    let listed = try? await brief.read {
-      try await $0.get("/v1/currencies")["currencies"]?.elements
-    }
-    return CurrencyList(
-      (listed ?? []).filter { $0["iso_4217"]?.bool == false }.compactMap {
+    let response: JSONDocument? = try? await brief.read { try await $0.get("/v1/currencies") }
+    return CurrencyList(defined: response ?? .null)
+  }
+}
+
+extension CurrencyList {
+  /// The currencies outside ISO 4217 in a response to `GET /v1/currencies`.
+  init(defined response: JSONDocument) {
+    self.init(
+      (response["currencies"]?.elements ?? []).filter { $0["iso_4217"]?.bool == false }.compactMap {
         Currency(code: ($0["currency"]?.text ?? "").utf8, exponent: $0["decimals"]?.integer ?? -1)
       })
   }

@@ -1,4 +1,5 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
 import LedgerRecords
 import PlainText
 
@@ -19,8 +20,8 @@ enum FileOutcome: Sendable {
   /// It was made. `isRepeated`: it had been made before; nil if an earlier request of this command,
   /// whose answer was lost, may have made it.
   case made(isRepeated: Bool?)
-  /// It was refused for good, before it reached the log.
-  case refused(reason: String)
+  /// It was refused for good, before it reached the log. `isIDReused`: its id has other contents.
+  case refused(reason: String, isIDReused: Bool = false)
   /// It is in the log, and the ledger has not applied it.
   case rejected(reason: String)
   /// There was no definite answer in time. `mayBeMade`: whether a node may have recorded it.
@@ -56,13 +57,18 @@ struct BatchPayer: Sendable {
     var outcome: FileOutcome?
     var isDone: Bool { outcome != nil }
     var tries = OutcomeClassifier()
+    /// What precedes the reason of a rejection that the response has not explained.
+    var unexplainedPrefix: String?
 
-    mutating func follow(_ verdict: OutcomeClassifier.Verdict, because reason: String) {
+    mutating func follow(
+      _ verdict: OutcomeClassifier.Verdict, because reason: String, code: String? = nil
+    ) {
       self.reason = reason
       switch verdict {
       case .retry: break
       case .rejected: outcome = .rejected(reason: reason)
-      case .refused: outcome = .refused(reason: reason)
+      case .refused:
+        outcome = .refused(reason: reason, isIDReused: code == OutcomeCode.idReused.name)
       case .inDoubt: outcome = .undecided(reason: reason, mayBeMade: true)
       }
     }
@@ -83,15 +89,10 @@ struct BatchPayer: Sendable {
     var rounds = NodeRounds(nodes, startingAt: first, policy, silent: silent)
     while !all.allSatisfy(\.isDone), let attempt = await rounds.next() {
       let places = Array(all.indices.filter { !all[$0].isDone }.prefix(countMax))
-      var body: [UInt8] = []
-      for place in places {
-        body += all[place].payment.body
-        body.append(UInt8(ascii: "\n"))
-      }
-      var request = NodeRequest(
-        method: "POST", path: sendsOperations ? "/v1/operations" : "/v1/payments", body: body,
-        contentType: "application/x-ndjson")
-      request.reading = .bytes
+      let bodies: [[UInt8]] = places.map { all[$0].payment.body }
+      let request: NodeRequest =
+        sendsOperations
+        ? .operations(bodies, isDry: false, isBrief: true) : .lines(bodies, to: "/v1/payments")
       let reply = await rounds.reply(to: request, attempt, with: client)
       let answer = try? reply.get()
       let lines = answer?.bytes.split(separator: UInt8(ascii: "\n")) ?? []
@@ -110,10 +111,35 @@ struct BatchPayer: Sendable {
         countMax = places.count == 1 ? payments.count : (places.count + 1) / 2
         rounds.stay(at: attempt)
       } else if verdicts[0] != .retry {
-        return (all.map(\.known), CommandFailure(.refused, reason))
+        return (await explained(all), CommandFailure(.refused, reason))
       }
     }
-    return (all.map(\.known), nil)
+    return (await explained(all), nil)
+  }
+
+  /// The outcomes. A brief response has only the code of a rejection, so this asks for the reasons.
+  private func explained(_ all: [Open]) async -> [FileOutcome] {
+    var outcomes: [FileOutcome] = all.map(\.known)
+    let places: [Int] = all.indices.filter { all[$0].unexplainedPrefix != nil }
+    guard !places.isEmpty else { return outcomes }
+    let trial: IDDryRun = IDDryRun(
+      reader: Reader(client: client, nodes: nodes, timeout: policy.total))
+    let items: [JSONDocument?]? = try? await trial.items(places.map { all[$0].payment.body })
+    for case (let place, let item?) in zip(places, items ?? []) where item["status"] == "rejected" {
+      outcomes[place] = .rejected(
+        reason: (all[place].unexplainedPrefix ?? "") + Self.cause(in: item))
+    }
+    return outcomes
+  }
+
+  /// The reason for a rejection, without the node's own first words, which say the same.
+  private static func cause(in item: JSONDocument) -> String {
+    let reason: String = item.reason
+    guard item["error"] != nil else {
+      let code: OutcomeCode? = item["code"]?.text.flatMap(OutcomeCode.init(name:))
+      return code.map { "\(Rejection($0).reason) (\($0.name))" } ?? reason
+    }
+    return reason.firstRange(of: ": ").map { String(reason[$0.upperBound...]) } ?? reason
   }
 
   private static let successStart = Array(#"{"status":"success","transaction_id":""#.utf8)
@@ -129,6 +155,9 @@ struct BatchPayer: Sendable {
     {
       return open.outcome = .made(isRepeated: false)
     }
+    if let item = BriefItem(line), item.id.elementsEqual(id), item.isApplied {
+      return open.outcome = .made(isRepeated: false)
+    }
     let answer = (try? JSONDocument(parsing: Array(line))) ?? .null
     guard let status = status(of: answer, about: id) else {
       let reason = "the node's answer is not JSON, or is about another payment"
@@ -139,17 +168,16 @@ struct BatchPayer: Sendable {
       return open.outcome = .made(isRepeated: isRepeated && open.tries.isInDoubt ? nil : isRepeated)
     }
     let code = answer["code"]?.text ?? ""
-    var reason = (answer["error"]?.text ?? "the node gives no reason") + " (\(code))"
+    var reason = answer.reason
     let verdict = open.tries.note(status: status, code: code)
     if verdict == .rejected {
-      // Without the node's own first words, which say the same.
-      if reason.contains(" rejected"), let colon = reason.firstRange(of: ": ") {
-        reason = String(reason[colon.upperBound...])
-      }
-      if isRepeated { reason = FileOutcome.usedUp + reason }
+      let prefix: String = isRepeated ? FileOutcome.usedUp : ""
+      reason = prefix + cause(in: answer)
+      if answer["error"] == nil { open.unexplainedPrefix = prefix }
     }
     // Permissions are checked before the id is looked up.
-    open.follow(verdict, because: status == 403 ? FileOutcome.unchecked + reason : reason)
+    open.follow(
+      verdict, because: status == 403 ? FileOutcome.unchecked + reason : reason, code: code)
   }
 
   /// The status that the payment with this id would have got alone; nil if it is about another.

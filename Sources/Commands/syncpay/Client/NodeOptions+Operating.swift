@@ -1,3 +1,5 @@
+import TerminalKit
+import SyncpayClient
 import CommandKit
 
 extension NodeOptions {

@@ -1,4 +1,5 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
 
 extension NodeOptions {
   /// The cluster that the addresses belong to.

@@ -1,4 +1,4 @@
-import CommandKit
+import SyncpayClient
 
 /// A payment as the client requests it. The client chooses the id, so the payment can be sent
 /// again.

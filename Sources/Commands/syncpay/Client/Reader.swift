@@ -1,10 +1,13 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
 
 /// Sends reads that any node can answer. Asks the nodes in turn until one answers.
 struct Reader: Sendable {
   let client: NodeClient
   let nodes: [NodeAddress]
   let timeout: Duration
+  /// Whether it asks again until the time is up, so that it outlasts an election.
+  var isPatient: Bool = false
   let silent = SilentNodes()
 
   /// Asks the nodes in turn until one gives a definite answer.
@@ -28,7 +31,9 @@ struct Reader: Sendable {
     var reasons: [String] = []
     // A node that is only busy will respond later, so it gets the whole time.
     var isBusy: Bool = false
-    while !rounds.isRoundOver || exchange(&isBusy, with: false), let attempt = await rounds.next() {
+    while !rounds.isRoundOver || exchange(&isBusy, with: false) || isPatient,
+      let attempt = await rounds.next()
+    {
       let node = attempt.node
       let answer: Answer
       do throws(NoAnswer) {
@@ -38,7 +43,7 @@ struct Reader: Sendable {
         if !reasons.contains(reason) { reasons.append(reason) }
         continue
       }
-      if answer.isSuccess, answer.body != nil { return answer }
+      if answer.isSuccess, answer.body != nil || request.reading == .bytes { return answer }
       if answer.isOfNode || answer.status == 413, statuses.contains(answer.status) { return answer }
       guard answer.isWorthRetrying || answer.isSuccess || !answer.isOfNode else {
         throw CommandFailure(.refused, "\(node.name): \(answer.sentence)")
@@ -49,6 +54,44 @@ struct Reader: Sendable {
     }
     throw CommandFailure(
       .unreachable, "no node answered: " + reasons.joined(separator: "; ") + ".")
+  }
+}
+
+extension Reader {
+  /// After an import the index of dates may be behind. A node waits 3 s before it says so.
+  func waitForIndex(_ query: [(String, String?)] = []) async throws {
+    for _ in 0..<200 {
+      let answer: Answer = try await answer("/v1/periods", query, or: [503])
+      guard answer.body?["code"]?.text == "index_building" else { return }
+      Terminal.progress("waiting for the node's index …")
+    }
+  }
+
+  /// Calls `take` with the elements of each page of a list, until it returns false.
+  func forEachPage(
+    of name: String, at path: String, _ query: [(String, String?)],
+    _ take: ([JSONDocument]) throws -> Bool
+  ) async throws {
+    var cursor: String?
+    repeat {
+      let page: JSONDocument = try await get(path, query + [("cursor", cursor)])
+      guard try take(page[name]?.elements ?? []) else { return }
+      cursor = try TransactionPage(page).cursor(after: cursor)
+    } while cursor != nil
+  }
+
+  /// Sends several requests at a time, and calls `take` with each position and its response.
+  func forEachAnswer(
+    to requests: some Sequence<NodeRequest>, or statuses: [Int],
+    _ take: (Int, Answer) throws -> Void
+  ) async throws {
+    try await withThrowingTaskGroup(of: (Int, Answer).self) { tasks in
+      for (place, request) in requests.enumerated() {
+        if place >= 8, let (done, answer) = try await tasks.next() { try take(done, answer) }
+        tasks.addTask { (place, try await answer(request, or: statuses)) }
+      }
+      for try await (done, answer) in tasks { try take(done, answer) }
+    }
   }
 }
 

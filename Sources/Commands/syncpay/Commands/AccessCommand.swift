@@ -1,5 +1,7 @@
-import ArgumentParser
 import CommandKit
+import TerminalKit
+import SyncpayClient
+import ArgumentParser
 import PlainText
 
 /// `syncpay access`: what each principal may do.

@@ -1,10 +1,12 @@
+import Backups
+import TerminalKit
+import SyncpayClient
 import FoundationEssentials
 import Buckets
 import ArgumentParser
 import Audit
 import Bytes
 import ClusterKit
-import CommandKit
 import Evidence
 import HostFiles
 import PlainText
@@ -32,8 +34,9 @@ struct BackupCommand: OperatorCommand {
       checked, and the hashes of a share that rotates. A damaged one is copied again.
 
       With --with-state it also saves one node's newest snapshot, with its files of ids and \
-      results, for 'syncpay restore --with-state'. --follow does that at most daily. If only the \
-      state cannot be saved, the log is saved and the command fails.
+      results, for 'syncpay restore --with-state'. --follow does that daily, and when the saved \
+      state becomes unusable. If only the state cannot be saved, the log is saved and the \
+      command fails.
 
       A segment that one node cannot send intact is copied from another. Run as root, the command \
       acts as the directory's owner.
@@ -71,7 +74,7 @@ struct BackupCommand: OperatorCommand {
   @Flag(help: "If the directory has a backup, add what is new to it.")
   var incremental = false
 
-  @Flag(help: "With --incremental or a bucket: check and repair all earlier segments.")
+  @Flag(help: "With --incremental or a bucket: check and repair all segments and the state.")
   var checkAll = false
 
   @Flag(help: "Also save a node's state, so that a restore need not replay the whole log.")
@@ -90,6 +93,9 @@ struct BackupCommand: OperatorCommand {
 
   @Flag(help: "Show a bucket's histories, or a directory's checkpoints, and ask no node.")
   var list = false
+
+  @Flag(help: "With --list: show the backup's members as NUMBER=HOST:PORT instead.")
+  var members: Bool = false
 
   @Flag(help: "Upload although the bucket has another ledger with this cluster's name.")
   var newLedger: Bool = false
@@ -118,12 +124,16 @@ struct BackupCommand: OperatorCommand {
     guard (0.01...3600).contains(interval ?? 1) else {
       throw ValidationError("--interval takes 0.01 to 3600 seconds.")
     }
+    guard list || !members else { throw ValidationError("--members needs --list.") }
     guard !list || !follow && !checkAll && !incremental && !withState else {
       throw ValidationError("--list makes no backup: give it alone.")
     }
   }
 
   func perform() async throws {
+    if members {
+      return try BackupList.showMembers(of: path, as: nodes.format, patience: nodes.timeoutDuration)
+    }
     if list { return try BackupList.show(path, as: nodes.format, patience: nodes.timeoutDuration) }
     HostMemory.keepFreed()
     try await BucketURL.isMeant(by: path) ? upload() : copy()
@@ -146,17 +156,7 @@ struct BackupCommand: OperatorCommand {
       url, store, trusted: try policy.map(Self.policy), checksAll: checkAll,
       allowsNewLedger: newLedger)
     try await nodes.withClient { client in
-      guard follow else {
-        var (time, sources) = (Date.now.timeIntervalSince1970, try await sources(client))
-        let history = try await backup.run(from: &sources)
-        await Self.announce(to: sources.map(\.node), client)
-        history.show(completeAsOf: time, as: nodes.format)
-        let upload: StateUpload = StateUpload(
-          history: history, nodes: sources.map(\.node), client: client,
-          timeout: nodes.timeoutDuration)
-        if withState { try await StateReport { try await upload.run(checksAll: checkAll) }.show() }
-        return
-      }
+      guard follow else { return try await uploadOnce(backup, client) }
       let follower = BackupFollower(backup.client)
       if let metrics { try await follower.serve(at: metrics) }
       let saving: Task<Void, any Error>? =
@@ -166,6 +166,32 @@ struct BackupCommand: OperatorCommand {
     }
   }
 
+  private func uploadOnce(_ backup: BucketBackup, _ client: NodeClient) async throws {
+    var (time, sources) = (Date.now.timeIntervalSince1970, try await sources(client))
+    var history: BucketHistory = try await backup.run(from: &sources)
+    await Self.announce(to: sources.map(\.node), client)
+    history.show(completeAsOf: time, as: nodes.format)
+    guard try withState || checkAll && !history.states().isEmpty else { return }
+    try await StateReport {
+      var triesLeft: Int = Self.stateTryCountMax
+      while true {
+        let upload: StateUpload = StateUpload(
+          history: history, nodes: sources.map(\.node), client: client,
+          timeout: nodes.timeoutDuration)
+        triesLeft -= 1
+        do { return try await upload.run(checksAll: checkAll) } catch is LaterStateError
+          where triesLeft > 0
+        {
+          history = try await backup.run(from: &sources)
+        }
+      }
+    }.show()
+  }
+
+  /// A busy node may replace all its snapshots during a long upload of the log. The log is then
+  /// brought up to date so often, and each time takes less.
+  private static let stateTryCountMax: Int = 5
+
   private func copy() async throws {
     let copied = try await nodes.withClient { client in
       let trusted = try policy.map(Self.policy)
@@ -174,8 +200,10 @@ struct BackupCommand: OperatorCommand {
       let increment = incremental ? try BackupIncrement(of: path, checksAll: checkAll) : nil
       defer { increment?.clear() }
       let sources = try await sources(client)
+      let hasState: Bool = increment != nil && FileStatus(StateFolder(inBackup: path).path) != nil
       let copied = try await LogCopy.make(
-        path, from: sources, policy: trusted, increment: increment, withState: withState)
+        path, from: sources, policy: trusted, increment: increment,
+        withState: withState || checkAll && hasState)
       await Self.announce(to: sources.map(\.node), client)
       return copied
     }

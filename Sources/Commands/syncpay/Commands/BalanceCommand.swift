@@ -1,5 +1,6 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
-import CommandKit
 import LedgerRecords
 import PlainText
 

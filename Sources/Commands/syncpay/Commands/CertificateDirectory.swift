@@ -1,5 +1,5 @@
+import TerminalKit
 import Certificates
-import CommandKit
 import HostFiles
 import PlainText
 import SegmentLog

@@ -1,6 +1,8 @@
+import CommandKit
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import ClusterKit
-import CommandKit
 import PlainText
 
 /// `syncpay clock`: the nodes' clocks.

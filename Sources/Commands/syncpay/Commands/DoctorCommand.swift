@@ -1,6 +1,7 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import ClusterKit
-import CommandKit
 import Telemetry
 import PlainText
 
@@ -101,6 +102,7 @@ extension ExaminedNode {
   fileprivate init(_ report: NodeReport, _ client: NodeClient) async {
     guard report.isReachable else {
       self.init(report.name, silence: report.reason)
+      isStarting = report.isStarting
       return
     }
     func get(_ path: String) async -> Answer? {

@@ -1,3 +1,5 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import Bytes
 import CommandKit
@@ -105,6 +107,7 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
       } while next != nil
     }
     Terminal.note("\(count) payment\(count == 1 ? "" : "s").")
+    if count == 0 { Terminal.noteEmptyPeriod(filter.query) }
     if output == .csv, !forceColumn, forcedCount > 0 {
       Terminal.note("warning: \(forcedCount) of them were forced; --force-column shows which.")
     }

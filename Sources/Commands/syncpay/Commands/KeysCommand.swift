@@ -1,6 +1,8 @@
+import CommandKit
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import Bytes
-import CommandKit
 import Glibc
 import HybridTime
 import LedgerRecords

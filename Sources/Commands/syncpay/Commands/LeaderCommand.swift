@@ -1,5 +1,7 @@
-import ArgumentParser
 import CommandKit
+import TerminalKit
+import SyncpayClient
+import ArgumentParser
 import PlainText
 
 /// `syncpay leader`: shows or changes the leader.

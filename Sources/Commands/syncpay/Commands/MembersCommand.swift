@@ -1,5 +1,7 @@
-import ArgumentParser
 import CommandKit
+import TerminalKit
+import SyncpayClient
+import ArgumentParser
 import LedgerRecords
 import PlainText
 

@@ -1,7 +1,8 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import Certificates
 import Bytes
-import CommandKit
 import Glibc
 import HybridTime
 import PlainText

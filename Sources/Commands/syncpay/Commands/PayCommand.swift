@@ -1,5 +1,6 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
-import CommandKit
 import LedgerRecords
 import PaymentFiles
 import PlainText
@@ -24,7 +25,8 @@ struct PayCommand: OperatorCommand {
       lines that were refused are printed, with the reason. Run the command again after an \
       interruption: no payment is made twice, because each has its id. If the file has no ids, \
       --ids NAME first writes a copy with ids, FILE.with-ids, and pays that; use the copy from \
-      then on. --timeout is the limit for each request. PaymentFiles.md says how files are read.
+      then on. --timeout is the limit for each request. PaymentFiles.md says how files are read. \
+      For the history of another ledger use 'syncpay import'.
 
       Exit codes: 0 the payment is on stable storage on a majority; 1 refused or rejected, with \
       the reason; 2 no definite answer in time: run the command again with the printed --id; 64 \

@@ -1,5 +1,6 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
-import CommandKit
 import Glibc
 import HostFiles
 import LedgerRecords
@@ -12,10 +13,6 @@ struct PayFile: Sendable {
   let options: FileOptions
   let reading: ReadingOptions
   let nodes: NodeOptions
-
-  /// Most payments of a request, and most bytes. Nodes accept more by default.
-  private static let paymentsMax = 8192
-  private static let byteCountMax = 2 << 20
 
   /// Number of payments by outcome.
   private struct Tally {
@@ -40,6 +37,7 @@ struct PayFile: Sendable {
     let payments: [FilePayment]
     let outcomes: [FileOutcome]
     let refusal: CommandFailure?
+    let duration: Duration
   }
 
   func run() async throws {
@@ -57,9 +55,11 @@ struct PayFile: Sendable {
     if file.isCreditTransfer, copy.take() != nil {
       Terminal.note("A pain.001 has its own ids, so no copy is written.")
     }
-    if !input.isPipe { warn(file.survey) }
-    if options.dryRun { try file.showDryRun(nodes.format) }
-    try file.survey.require(options, mark: reading.decimalMark)
+    if !input.isPipe { file.survey.warn() }
+    if options.dryRun {
+      try await showDryRun(of: &file)
+    }
+    try file.survey.require(options.file, mark: reading.decimalMark)
     guard !options.dryRun else {
       if let objection = copy?.objection(to: file) { throw FileFault(objection) }
       guard file.survey.refusedCount > 0 else { return Terminal.note("Nothing was paid.") }
@@ -82,13 +82,38 @@ struct PayFile: Sendable {
       return try await pay(&file, of: input.isPipe ? nil : host.byteCount ?? 0, sender)
     }
     if input.isPipe {
-      warn(file.survey)
+      file.survey.warn()
       if nodes.format == .table, fault == nil { Terminal.note(file.survey.sentence) }
     }
     var survey = file.survey
     if copy != nil { survey.skipped = skipped }
     report(&tally, survey)
     try conclude(tally, fault)
+  }
+
+  /// Shows how the file is read, and what the ledger would reject if a node can be asked.
+  private func showDryRun(of file: inout PaymentFile) async throws {
+    var brief: NodeOptions = nodes
+    brief.timeout = min(nodes.timeout, 3)
+    var (findings, failure): (LedgerFindings?, String) = (nil, "")
+    do {
+      findings = try await nodes.withClient { client in
+        let view: ClusterView = try await brief.reach(client)
+        guard !view.nodes.isEmpty else { throw CommandFailure(.unreachable, "no node answered.") }
+        let reader: Reader = Reader(
+          client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
+        var sender: FileSender = FileSender(reader, hasDates: file.hasDates)
+        if file.isCreditTransfer { try await sender.check(transfers: &file) }
+        return try await FileCheck(&file, sender, purpose: .payment).findings
+      }
+    } catch {
+      failure = (error as? CommandFailure)?.message ?? (error as? FileFault)?.message ?? "\(error)"
+    }
+    try file.rewind()
+    try file.showDryRun(nodes.format, ledger: findings?.json)
+    guard let findings else { return Terminal.note("The ledger was not checked: \(failure)") }
+    guard nodes.format == .table else { return }
+    for line in findings.lines { Terminal.line(line.printable) }
   }
 
   /// Reads a file. The cluster is asked for its currencies only if the file may need them.
@@ -109,13 +134,6 @@ struct PayFile: Sendable {
       reading.currencies.all.isEmpty ? try first.get() : try PaymentFile(onHost: input, reading),
       reading
     )
-  }
-
-  private func warn(_ survey: FileSurvey) {
-    for (line, reason) in survey.skipped {
-      Terminal.complain("line \(line) is not paid: \(reason).")
-    }
-    for warning in survey.warnings { Terminal.complain("warning: \(warning)") }
   }
 
   /// Throws unless every payment was made.
@@ -152,7 +170,7 @@ struct PayFile: Sendable {
   ) async throws -> (Tally, fault: CommandFailure?) {
     let requestsMax = options.parallel
     var fault: CommandFailure?
-    let start = ContinuousClock.now
+    let progress: FileProgress = FileProgress("payments")
     var tally = Tally()
     return try await withThrowingTaskGroup(of: Batch.self) { tasks in
       /// Answered batches that come after one that is not.
@@ -161,10 +179,13 @@ struct PayFile: Sendable {
       /// The next part. That of a file is read while the nodes work; a pipe could hold up their
       /// answers.
       var ahead: [ReadPayment]?
+      var size: BatchSize = BatchSize()
+      // The parts of a pipe keep their size, because each is checked as a whole.
+      let isSized: Bool = sender.sendsOperations && byteCount != nil
       while true {
         // The outcomes are shown in the order of the file, so a slow batch holds up later ones.
         while sentCount - shownCount < requestsMax, tally.undecided == 0, fault == nil {
-          let part = ahead.take() ?? Self.next(&file, &fault)
+          let part = ahead.take() ?? Self.next(&file, isSized ? size : nil, &fault)
           guard !part.isEmpty else { break }
           if sentCount == 0 {
             let bodies = part.lazy.compactMap { try? JSONDocument(parsing: $0.body) }
@@ -174,30 +195,36 @@ struct PayFile: Sendable {
           (sentCount, readCount) = (sentCount + 1, readCount + part.count)
           tasks.addTask {
             // Requests that are on their way together go to different nodes.
+            let begin: ContinuousClock.Instant = .now
             let sent = await sender.pay(
-              part, after: before, startingAt: requestsMax > 1 ? number : 0)
+              part, rows: Array(before..<before + part.count),
+              startingAt: requestsMax > 1 ? number : 0)
             return Batch(
               number: number, payments: sent.payments, outcomes: sent.outcomes,
-              refusal: sent.refusal)
+              refusal: sent.refusal, duration: .now - begin)
           }
         }
-        if byteCount != nil, ahead == nil, fault == nil { ahead = Self.next(&file, &fault) }
+        if byteCount != nil, ahead == nil, fault == nil {
+          ahead = Self.next(&file, isSized ? size : nil, &fault)
+        }
         guard let answered = try await tasks.next() else { return (tally, fault) }
         early[answered.number] = answered
+        size.note(answered.payments.count, took: answered.duration)
         while let batch = early.removeValue(forKey: shownCount) {
           shownCount += 1
           fault = fault ?? batch.refusal
           show(batch, &tally)
         }
-        progress(tally, (file.byteCount, byteCount), since: start)
+        progress.show(tally.total, done: file.byteCount, of: byteCount)
       }
     }
   }
 
   private static func next(
-    _ file: inout PaymentFile, _ fault: inout CommandFailure?
+    _ file: inout PaymentFile, _ size: BatchSize?, _ fault: inout CommandFailure?
   ) -> [ReadPayment] {
-    do { return try file.next(countMax: paymentsMax, byteCountMax: byteCountMax) } catch {
+    let countMax: Int = size?.count ?? BatchSize.countMax
+    do { return try file.next(countMax: countMax, byteCountMax: BatchSize.byteCountMax) } catch {
       fault = CommandFailure(.usage, error.message)
       return []
     }
@@ -216,7 +243,7 @@ struct PayFile: Sendable {
       case .made(false?): tally.made += 1
       case .made(true?): tally.repeated += 1
       case .made(nil): tally.madeOnce += 1
-      case .refused(let reason):
+      case .refused(let reason, _):
         tally.refused += 1
         showAlike()
         show([payment], "refused", reason, &tally)
@@ -263,21 +290,6 @@ struct PayFile: Sendable {
       ]
       tally.write(line.description)
     }
-  }
-
-  private func progress(
-    _ tally: Tally, _ bytes: (read: Int, total: Int?), since start: ContinuousClock.Instant
-  ) {
-    guard Terminal.isProgressShown else { return }
-    let seconds = max((ContinuousClock.now - start) / .seconds(1), 0.001)
-    var text = "\(tally.total) payments, \(Int(Double(tally.total) / seconds)) a second"
-    if let total = bytes.total, total > 0 {
-      let filled = min(bytes.read * 20 / total, 20)
-      text =
-        "[" + String(repeating: "#", count: filled) + String(repeating: " ", count: 20 - filled)
-        + "] \(min(bytes.read * 100 / total, 100)) %  " + text
-    }
-    Terminal.progress(text)
   }
 
   private func report(_ tally: inout Tally, _ survey: FileSurvey) {

@@ -1,3 +1,5 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import CommandKit
 import LedgerRecords
@@ -104,6 +106,9 @@ struct PolicySet: OperatorCommand {
 
   func perform() async throws {
     try await nodes.carryOut(request, "\(key) is \(value)".printable)
+    if key == PolicyKey.overdraft.name, ["no", "0"].contains(value) {
+      await nodes.warnOfOverdrafts()
+    }
   }
 }
 
@@ -133,5 +138,43 @@ struct PolicyStrict: OperatorCommand {
   func perform() async throws {
     nodes.show(
       done: try await nodes.operate(Self.set), Self.keys.joined(separator: " and ") + " are no")
+    await nodes.warnOfOverdrafts()
+  }
+}
+
+extension NodeOptions {
+  /// Names the negative accounts without a floor, which cannot pay once overdrafts are forbidden.
+  fileprivate func warnOfOverdrafts() async {
+    var (first, count): ([String], Int) = ([], 0)
+    do {
+      try await read { reader in
+        try await reader.forEachPage(of: "accounts", at: "/v1/accounts", [("limit", "1000")]) {
+          page in
+          for account in page
+          where account["floor"] == .null && account["available"]?.text?.first == "-" {
+            count += 1
+            let texts: [String] = ["account", "available", "currency"].map {
+              account[$0]?.text ?? ""
+            }
+            if first.count < 100 { first.append("  " + texts.joined(separator: "  ").printable) }
+          }
+          return true
+        }
+      }
+    } catch {
+      let reason: String = (error as? CommandFailure)?.message ?? "\(error)"
+      return Terminal.complain(
+        "warning: negative accounts without a floor can no longer pay. They cannot be listed:"
+          + " \(reason)"
+      )
+    }
+    guard count > 0 else { return }
+    Terminal.complain("warning: these negative accounts have no floor, so they can no longer pay:")
+    first.forEach(Terminal.note)
+    if count > first.count {
+      Terminal.note("  … and \(ReportText.grouped(count - first.count)) more")
+    }
+    Terminal.note(
+      "To let one pay again: syncpay accounts set NAME --currency CODE --floor unlimited")
   }
 }

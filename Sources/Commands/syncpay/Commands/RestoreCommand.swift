@@ -1,3 +1,6 @@
+import CommandKit
+import TerminalKit
+import SyncpayClient
 import Evidence
 import PlainText
 import HybridTime
@@ -6,7 +9,6 @@ import ArgumentParser
 import Audit
 import Backups
 import Bytes
-import CommandKit
 import Glibc
 import HostFiles
 import SegmentLog
@@ -123,50 +125,82 @@ struct RestoreCommand: OperatorCommand {
   func perform() async throws {
     HostMemory.keepFreed()
     let attached = AttachedBackups(patience: .seconds(timeout), salvages: true)
-    let history =
+    var history =
       BucketURL.isMeant(by: backup) ? try attached.attach(backup, allowsDamage: true) : nil
     if history == nil { try BucketHistory.requireNoDownload(at: backup) }
-    if let damage = history?.damage, let end = history?.newest?.checkpoint, until == nil {
-      throw CommandFailure(
-        .refused,
-        "\(damage) To restore what is before it, say --until \(end.lastSequence.rawValue)"
-          + " --reopen-periods.")
-    }
+    try requireEnd(of: history)
     if let history, try BucketURL(backup) == history.fixedURL {
       throw CommandFailure(.usage, "give \(history.url), and its end with --until.")
     }
-    var random = SystemRandomNumberGenerator()
     if until == nil, let later = try history?.continuation() {
       Terminal.complain(
         "warning: \(later) has later batches, which no manifest signs. An upload is running or was"
           + " interrupted, or the newest manifest is lost.")
     }
-    let state: RestoredState =
-      history.map { .bucket($0) } ?? .directory(StateFolder(inBackup: backup))
-    let seed: [UInt8] = (0..<NoteSigner.seedByteCount).map { _ in random.next() }
+    /// Whether the bucket has other objects in the place of damaged ones.
+    func avoids(_ damage: String) throws -> Bool {
+      guard let other = try attached.avoidDamage() else { return false }
+      try requireEnd(of: other)
+      let isWhole: Bool = other.newest == history?.newest
+      Terminal.complain(
+        "warning: \(damage) "
+          + (isWhole ? "Other objects have the same batches." : "An earlier upload is read."))
+      history = other
+      return true
+    }
+    while let missing = try attached.findMissing() {
+      if try avoids(missing.description) { continue }
+      guard until != nil else { throw missing }
+      break
+    }
+    var warnings: Set<String> = []
     while true {
       do throws(BackupProblem) {
-        return show(
-          try RestoredDirectory(
-            backup, at: data, number: number, policyPath: policy, keyPath: key,
-            newDirectoryID: UInt64.random(in: 1 ... .max, using: &random), stop: stop(in: history),
-            isBucket: history != nil, state: withState ? state : nil,
-            joiningSeed: join ? seed : nil, isCopy: attached.isCopy,
-            in: BucketFiles(GivenFiles(), with: attached), meter: Terminal.meter("verified")))
+        let restored: RestoredDirectory = try restore(history, attached) { warning in
+          if warnings.insert(warning).inserted { Terminal.complain("warning: \(warning)") }
+        }
+        return show(restored)
       } catch {
-        guard try attached.avoidDamage() else {
+        if case .unreachable(let sentence) = error { throw CommandFailure(.unreachable, sentence) }
+        guard try !error.leavesCopyUsable && avoids(error.sentence) else {
           throw CommandFailure(error.isOfNewerVersion ? .newerVersion : .refused, error.sentence)
         }
-        Terminal.complain("warning: \(error.sentence) Other objects have the same batches.")
       }
     }
   }
 
-  private func stop(in history: BucketHistory?) -> RestoreStop? {
+  /// Throws if the end of a bucket's log is damaged and the operator has not chosen an earlier one.
+  private func requireEnd(of history: BucketHistory?) throws(CommandFailure) {
+    guard let damage = history?.damage, let end = history?.newest?.checkpoint, until == nil else {
+      return
+    }
+    throw CommandFailure(
+      .refused,
+      "\(damage) To restore what is before it, say --until \(end.lastSequence.rawValue)"
+        + " --reopen-periods.")
+  }
+
+  private func restore(
+    _ history: BucketHistory?, _ attached: AttachedBackups, warn: @escaping (String) -> Void
+  ) throws(BackupProblem) -> RestoredDirectory {
+    var random: SystemRandomNumberGenerator = SystemRandomNumberGenerator()
+    let state: RestoredState =
+      history.map { .bucket($0) } ?? .directory(StateFolder(inBackup: backup))
+    let seed: [UInt8] = (0..<NoteSigner.seedByteCount).map { _ in random.next() }
+    return try RestoredDirectory(
+      backup, at: data, number: number, policyPath: policy, keyPath: key,
+      newDirectoryID: UInt64.random(in: 1 ... .max, using: &random),
+      stop: stop(in: history, attached),
+      isBucket: history != nil, state: withState ? state : nil, joiningSeed: join ? seed : nil,
+      isCopy: attached.isCopy, warn: warn, in: BucketFiles(GivenFiles(), with: attached),
+      meter: Terminal.meter("verified"))
+  }
+
+  private func stop(in history: BucketHistory?, _ attached: AttachedBackups) -> RestoreStop? {
     guard let until else { return nil }
     return RestoreStop(
       until, reopensPeriods: reopenPeriods, damage: history?.damage?.description,
-      search: history?.checkpoint(through:))
+      search: history.map { own in { try attached.checkpoint(of: own, through: $0) } })
   }
 
   private static func span(_ seconds: Int64) -> String {

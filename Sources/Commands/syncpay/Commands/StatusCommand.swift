@@ -1,6 +1,7 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import ClusterKit
-import CommandKit
 import PlainText
 
 /// `syncpay status`: every node in a table.
@@ -81,7 +82,11 @@ extension NodeReport {
         && !view.silent.contains { $0.node.url == node.url }
     }
     reports += await all(of: unasked, client: client, within: min(timeout, .seconds(1)))
-      .filter { report in view.members.contains { $0.key != nil && $0.key == report.key } }
+      .filter { report in
+        // After a restore without keys, the members no longer include an old node's key.
+        report.refusal?["code"]?.text == "outdated"
+          || view.members.contains { $0.key != nil && $0.key == report.key }
+      }
     var shown: Set<String> = []
     reports = reports.filter { $0.key.map { shown.insert($0).inserted } ?? true }
     addMissing(of: view, to: &reports)

@@ -1,3 +1,5 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import CommandKit
 import HybridTime
@@ -94,6 +96,7 @@ struct TransactionsCommand: OperatorCommand {
           "\(shown) payment\(shown == 1 ? "" : "s")\(next == nil ? "" : ", and there may be more")."
         )
       }
+      if shown == 0 { Terminal.noteEmptyPeriod(filter.query) }
       if let next { Terminal.note("More: --cursor \(next.printable)") }
     }
   }
@@ -110,13 +113,21 @@ struct TransactionsCommand: OperatorCommand {
       for transaction in page.transactions { Terminal.data(transaction.description) }
       return
     }
-    var table = TextTable([
-      .init("time", widthMin: 30), .init("transaction", widthMin: 30),
-      .init("sender", widthMin: 12), .init("receiver", widthMin: 12),
-      .init("amount", .right, widthMin: 12), .init("cur", widthMin: 3), .init("node"),
-      .init("sequence", .right),
-    ])
-    for transaction in page.transactions { table.add(Self.row(transaction)) }
+    // Only the first page has titles, so a date says what it is.
+    let dates: [String] = page.transactions.map {
+      $0["value_date"]?.text.map { "dated \($0)" } ?? ""
+    }
+    let isDated: Bool = dates.contains { !$0.isEmpty }
+    var table = TextTable(
+      [
+        .init("time", widthMin: 30), .init("transaction", widthMin: 30),
+        .init("sender", widthMin: 12), .init("receiver", widthMin: 12),
+        .init("amount", .right, widthMin: 12), .init("cur", widthMin: 3), .init("node"),
+        .init("sequence", .right),
+      ] + (isDated ? [.init("")] : []))
+    for (transaction, date) in zip(page.transactions, dates) {
+      table.add(Self.row(transaction) + (isDated ? [date] : []))
+    }
     Terminal.show(table, withTitles: isFirst)
   }
 

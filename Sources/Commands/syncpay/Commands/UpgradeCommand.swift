@@ -1,8 +1,10 @@
+import CommandKit
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import Audit
 import Backups
 import Bytes
-import CommandKit
 import FoundationEssentials
 import Glibc
 import HostFiles

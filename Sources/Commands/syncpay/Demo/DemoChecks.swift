@@ -1,5 +1,5 @@
+import SyncpayClient
 import ClusterKit
-import CommandKit
 import PlainText
 
 /// The checks that several demos share.

@@ -1,7 +1,8 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import BuildInfo
 import ClusterKit
-import CommandKit
 import PlainText
 
 /// `syncpay demo`: demonstrates the system and checks it, step by step.

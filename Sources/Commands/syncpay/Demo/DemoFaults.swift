@@ -1,6 +1,6 @@
+import TerminalKit
 import ArgumentParser
 import ClusterKit
-import CommandKit
 import Glibc
 
 /// `syncpay demo faults`.

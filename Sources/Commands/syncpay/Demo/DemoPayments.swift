@@ -1,6 +1,7 @@
+import SyncpayClient
+import TerminalKit
 import ArgumentParser
 import ClusterKit
-import CommandKit
 import LedgerRecords
 import PlainText
 

@@ -1,6 +1,7 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import ClusterKit
-import CommandKit
 import PlainText
 
 /// `syncpay demo validation`.

@@ -1,5 +1,5 @@
+import SyncpayClient
 import ClusterKit
-import CommandKit
 import LedgerRecords
 import PlainText
 

@@ -1,3 +1,5 @@
+import SyncpayClient
+import TerminalKit
 import ClusterKit
 import CommandKit
 import FoundationEssentials

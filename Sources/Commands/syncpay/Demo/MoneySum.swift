@@ -1,4 +1,4 @@
-import CommandKit
+import SyncpayClient
 
 /// An exact sum of amounts in one currency, for the demos' comparisons.
 struct MoneySum: Hashable, Sendable, CustomStringConvertible {

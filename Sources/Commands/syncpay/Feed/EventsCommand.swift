@@ -1,6 +1,7 @@
+import TerminalKit
+import SyncpayClient
 import ArgumentParser
 import Bytes
-import CommandKit
 import LedgerRecords
 import PlainText
 

@@ -1,5 +1,7 @@
+import TerminalKit
+import SyncpayClient
+import Books
 import Bytes
-import CommandKit
 import LedgerRecords
 
 /// Writes events to PostgreSQL: each page with the position in one transaction.
@@ -8,10 +10,10 @@ final class PostgresTarget: RelayTarget {
   private let schema: String
   private let skipped: [EventPosition]
   private let monitor: RelayMonitor
-  /// Whether the table `position` has that column; nil until the relay has tried to add it.
-  private var hasDetails: Bool?
-  /// The same for `value_date` in the tables of events.
-  private var hasDates: Bool?
+  /// The columns that the tables lack, and that the relay could not add.
+  private var missing: Set<PostgresColumn> = []
+  /// Whether this process has filled the columns that an earlier release has left empty.
+  private var hasFilled: Bool = false
 
   init(url: String, schema: String, skipped: [EventPosition], _ monitor: RelayMonitor)
     throws(CommandFailure)
@@ -59,11 +61,7 @@ final class PostgresTarget: RelayTarget {
       value_date date);
     CREATE INDEX ON \(schema).operations (transaction_id);
     CREATE TABLE \(schema).entries (
-      account text COLLATE "C", currency text, number bigint, sequence bigint NOT NULL,
-      transaction_id text NOT NULL, type text NOT NULL, member integer, other_account text NOT NULL,
-      amount numeric NOT NULL, balance numeric NOT NULL, available numeric NOT NULL,
-      received numeric NOT NULL, sent numeric NOT NULL, held_in numeric NOT NULL,
-      held_out numeric NOT NULL, reference text, time timestamptz NOT NULL, value_date date,
+      \(PostgresColumn.ofEntries.map(\.definition).joined(separator: ", ")),
       PRIMARY KEY (account, currency, number));
     CREATE VIEW \(schema).balances AS
       SELECT DISTINCT ON (account, currency) account, currency, balance, available, received, sent,
@@ -80,8 +78,10 @@ final class PostgresTarget: RelayTarget {
         SELECT to_regclass('\(schema).position') IS NOT NULL AS is_made \\gset
         \\if :is_made
         SELECT to_jsonb(p) FROM \(schema).position p FOR UPDATE;
-        SELECT 'dates ' || count(*) FROM pg_attribute WHERE attname = 'value_date'
-          AND attrelid IN ('\(schema).operations'::regclass, '\(schema).entries'::regclass);
+        SELECT relname || '.' || attname || ' ' || format_type(atttypid, NULL)
+          FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
+          WHERE relnamespace = '\(schema)'::regnamespace
+            AND relname IN ('position', 'operations', 'entries');
         \\endif
         """)
       guard let line = output.split(separator: "\n").first(where: { $0.hasPrefix("{") }) else {
@@ -95,31 +95,57 @@ final class PostgresTarget: RelayTarget {
       guard row["feed"]?.text == feed else {
         throw CommandFailure.otherFeed(row["feed"]?.text ?? "", in: schema, cure: "--schema")
       }
-      hasDetails = try await complete(
-        ["position"], with: "details jsonb", isThere: row["details"] != nil, was: hasDetails,
-        loss: "a restore between two starts goes unnoticed")
-      hasDates = try await complete(
-        ["operations", "entries"], with: "value_date date",
-        isThere: output.split(separator: "\n").contains("dates 2"), was: hasDates,
-        loss: "value dates are only in operations.document")
+      let types: [(Substring, Substring)] = output.split(separator: "\n").map { line in
+        (line.prefix { $0 != " " }, line.drop { $0 != " " }.dropFirst())
+      }
+      try await complete(
+        Dictionary(types) { $1 }, filled: row["details"]?["columns"]?.elements ?? [])
       return position
     } catch let refusal as Psql.Refusal { throw failure(refusal) }
   }
 
-  /// Adds a column to the tables of a relay before 1.3.0. Returns whether they have it now.
-  private func complete(
-    _ tables: [String], with column: String, isThere: Bool, was earlier: Bool?, loss: String
-  ) async throws -> Bool {
-    guard !isThere, earlier != false else { return isThere }
-    let statement = tables.map { "ALTER TABLE \(schema).\($0) ADD COLUMN IF NOT EXISTS \(column);" }
-      .joined(separator: " ")
-    do { try await psql.run(statement) } catch let refusal as Psql.Refusal
-      where refusal.state == "42501"
-    {
-      Terminal.complain("\(loss) until the table's owner runs: \(statement)")
+  /// Adds and fills the columns that an earlier release did not know. `present`: the types of the
+  /// tables' columns. `filled`: the columns of entries that the last writer has filled.
+  ///
+  /// If its role may not do that, or if it takes too long, the relay says so once and goes on.
+  private func complete(_ present: [Substring: Substring], filled: [JSONDocument]) async throws {
+    for column in PostgresColumn.all {
+      let type: Substring? = present["\(column.table).\(column.name)"]
+      if let type, !column.fits(type) {
+        guard missing.insert(column).inserted else { continue }
+        Terminal.complain(
+          "\(column.table).\(column.name) is a column of your own, so the relay does not fill it."
+            + " Rename it, and the relay adds its own.")
+        continue
+      }
+      if type != nil { missing.remove(column) }
+      guard !missing.contains(column) else { continue }
+      let isStale: Bool = type == nil || !hasFilled && !filled.contains(.string(column.name))
+      let statements: [String] = [
+        type == nil ? column.addition(in: schema) : nil, isStale ? column.filling(in: schema) : nil,
+      ].compactMap(\.self)
+      guard !statements.isEmpty, try await !run(statements.joined(separator: " ")) else { continue }
+      let loss: String = type == nil ? column.loss : "earlier entries may lack \(column.name)"
+      Terminal.complain(
+        "\(loss) until the table's owner runs: \(statements.joined(separator: " "))")
+      if type == nil { missing.insert(column) }
+    }
+    hasFilled = true
+  }
+
+  /// Returns false if the relay's role may not run the statements, or if they take too long.
+  private func run(_ statements: String) async throws -> Bool {
+    do {
+      try await psql.run(
+        """
+        SET LOCAL statement_timeout = '60s';
+        DO $$ BEGIN \(statements)
+        EXCEPTION WHEN query_canceled THEN RAISE program_limit_exceeded; END $$;
+        """)
+      return true
+    } catch let refusal as Psql.Refusal where ["42501", "54000"].contains(refusal.state) {
       return false
     }
-    return true
   }
 
   func begin(_ feed: String, at position: RelayPosition) async throws {
@@ -200,8 +226,12 @@ final class PostgresTarget: RelayTarget {
   }
 
   private func move(from start: RelayPosition, to end: RelayPosition) -> String {
-    let details =
-      hasDetails == true ? ", details = \(Psql.literal(end.details.description.utf8))::jsonb" : ""
+    let hasDetails: Bool = !missing.contains(.details)
+    // A relay of an earlier release drops this list, which shows that it has written rows.
+    let columns: [JSONDocument] = PostgresColumn.ofEntries.filter { !missing.contains($0) }
+      .map { .string($0.name) }
+    let text: String = end.details.setting(["columns"], to: .array(columns)).description
+    let details = hasDetails ? ", details = \(Psql.literal(text.utf8))::jsonb" : ""
     return """
       DO $$ BEGIN
         UPDATE \(schema).position SET next = \(end.next), updated = now()\(details)
@@ -214,16 +244,12 @@ final class PostgresTarget: RelayTarget {
       """
   }
 
-  /// Users may add further ones.
-  private static let entryColumns = """
-    account, currency, number, sequence, transaction_id, type, member, other_account, amount, \
-    balance, available, received, sent, held_in, held_out, reference, time
-    """
-
   /// Before version 15, a number in the text of an interval has 32 bits.
   private func insert(_ events: String) -> String {
     let (column, date) =
-      hasDates == false ? ("", "") : (", value_date", ", (d->>'value_date')::date")
+      missing.contains(.valueDate) ? ("", "") : (", value_date", ", (d->>'value_date')::date")
+    // Users may add further columns.
+    let columns: [PostgresColumn] = PostgresColumn.ofEntries.filter { !missing.contains($0) }
     return """
       WITH page AS (
         SELECT d, (d#>>'{event,stamp,corrected}')::bigint / 1000 AS microseconds
@@ -239,8 +265,8 @@ final class PostgresTarget: RelayTarget {
           d->>'currency', d->>'reference', d - 'entries'\(date)
         FROM page
       )
-      INSERT INTO \(schema).entries (\(Self.entryColumns)\(column))
-        SELECT \(Self.entryColumns)\(column)
+      INSERT INTO \(schema).entries (\(columns.map(\.name).joined(separator: ", ")))
+        SELECT \(columns.map(\.value).joined(separator: ", "))
         FROM page, jsonb_populate_recordset(NULL::\(schema).entries, d->'entries') e;
       """
   }

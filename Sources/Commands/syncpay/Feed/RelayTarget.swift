@@ -1,5 +1,6 @@
+import TerminalKit
+import SyncpayClient
 import Bytes
-import CommandKit
 import LedgerRecords
 
 /// Where a relay delivers events. It also keeps the relay's position.

@@ -1,4 +1,4 @@
-import CommandKit
+import SyncpayClient
 import LedgerRecords
 import PaymentFiles
 

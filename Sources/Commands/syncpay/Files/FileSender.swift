@@ -1,13 +1,13 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
 import LedgerRecords
 import PaymentFiles
 
 /// Sends the parts of a file, without the payments that the cluster has made under other ids or in
 /// another form.
 struct FileSender: Sendable {
-  private static let reusedEnd = "(transaction_id_reused)"
 
-  private let reader: Reader
+  let reader: Reader
   private let hasDates: Bool
   private var payer: BatchPayer
   /// By their places in the file.
@@ -34,22 +34,32 @@ struct FileSender: Sendable {
     payer.sendsOperations = true
   }
 
-  /// `count`: the number of payments before this part. `first`: the position of the first node.
+  /// Whether it sends operations, which take a node longer than plain payments.
+  var sendsOperations: Bool { payer.sendsOperations }
+
+  /// The outcomes of the payments that need not be sent, by their places in a part. `rows`: their
+  /// positions in the file.
+  func decided(in part: [ReadPayment], rows: [Int]) async throws -> [Int: FileOutcome] {
+    var found: [Int: FileOutcome] =
+      ExportCheck.concerns(part) ? try await ExportCheck(reader: reader).decided(part) : [:]
+    for place in part.indices where !decided.isEmpty && found[place] == nil {
+      found[place] = decided[rows[place]]
+    }
+    return found
+  }
+
+  /// `rows`: the positions of the payments in the file. `first`: the position of the first node.
   func pay(
-    _ part: [ReadPayment], after count: Int, startingAt first: Int
+    _ part: [ReadPayment], rows: [Int], startingAt first: Int = 0
   ) async -> (payments: [FilePayment], outcomes: [FileOutcome], refusal: CommandFailure?) {
     var payments = part.indices.map { place in
       FilePayment(
         line: part[place].line,
         body: payer.sendsOperations ? part[place].operation(hasMetadata: true) : part[place].body,
-        id: part[place].id, outcome: decided.isEmpty ? nil : decided[count + place])
-    }
-    guard ExportCheck.concerns(part) else {
-      let (outcomes, refusal) = await payer.pay(payments, startingAt: first)
-      return (payments, explained(outcomes), refusal)
+        id: part[place].id)
     }
     do {
-      for (place, outcome) in try await ExportCheck(reader: reader).decided(part) {
+      for (place, outcome) in try await decided(in: part, rows: rows) {
         payments[place].outcome = outcome
       }
     } catch {
@@ -59,9 +69,9 @@ struct FileSender: Sendable {
       )
     }
     var (outcomes, refusal) = await payer.pay(payments, startingAt: first)
+    guard ExportCheck.concerns(part) else { return (payments, explained(outcomes), refusal) }
     let reused = part.indices.filter {
-      guard case .refused(let reason) = outcomes[$0] else { return false }
-      return reason.hasSuffix(Self.reusedEnd)
+      if case .refused(_, isIDReused: true) = outcomes[$0] { true } else { false }
     }
     do {
       for place in try await ExportCheck(reader: reader).made(among: reused, in: part) {
@@ -74,13 +84,13 @@ struct FileSender: Sendable {
   /// The node's advice to use a new id would pay a file twice that was paid without its dates.
   private func explained(_ outcomes: [FileOutcome]) -> [FileOutcome] {
     outcomes.map { outcome in
-      guard hasDates, case .refused(let reason) = outcome, reason.hasSuffix(Self.reusedEnd) else {
+      guard hasDates, case .refused(_, isIDReused: true) = outcome else {
         return outcome
       }
       return .refused(
         reason:
           "this id was paid with other contents, perhaps without this date. A date cannot be added"
-          + " afterwards, and a new id would pay again " + Self.reusedEnd)
+          + " afterwards, and a new id would pay again (transaction_id_reused)", isIDReused: true)
     }
   }
 }

@@ -31,7 +31,7 @@ final class HostInput {
 
   /// The failure after a system call that has just set `errno`.
   private static func unreadable(_ name: String) -> FileFault {
-    FileFault("\(name) cannot be read: \(String(cString: strerror(errno))).")
+    FileFault(file: name, "cannot be read: \(String(cString: strerror(errno))).")
   }
 
   /// Length of a file; nil for a pipe.
@@ -53,7 +53,7 @@ final class HostInput {
     guard count >= 0, let now = FileVersion(of: descriptor) else { throw Self.unreadable(name) }
     // What is paid must be what was checked.
     guard start == nil || now == opened else {
-      throw FileFault("\(name) was changed while it was read.")
+      throw FileFault(file: name, "was changed while it was read.")
     }
     return piece
   }
@@ -77,7 +77,7 @@ final class HostInput {
     guard start == nil else { return input }
     let advice = "Set TMPDIR to a directory with free space."
     guard let file = PosixFileSystem().temporaryFileIfPossible() else {
-      throw FileFault("\(name) needs a temporary file. \(advice)")
+      throw FileFault(file: name, "needs a temporary file. \(advice)")
     }
     var byteCount = 0
     while case let bytes = try piece(at: byteCount), !bytes.isEmpty {

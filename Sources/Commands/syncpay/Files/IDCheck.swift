@@ -1,4 +1,5 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
 import LedgerRecords
 import PaymentFiles
 
@@ -9,29 +10,22 @@ import PaymentFiles
 struct IDCheck: Sendable {
   /// If so many of the first ids are unknown, the prefix is new.
   static let probeCount = 256
-  private static let requestsMax = 8
 
   let reader: Reader
   let prefix: String
 
   /// What the cluster knows of each id: nil for an unknown one. Nil if this client may not ask.
   func known(_ ids: [String]) async throws -> [JSONDocument?]? {
-    try await withThrowingTaskGroup(of: (Int, Answer).self) { tasks in
-      var found = [JSONDocument?](repeating: nil, count: ids.count)
-      var (sentCount, isForbidden) = (0, false)
-      for answeredCount in ids.indices {
-        while sentCount < min(ids.count, answeredCount + Self.requestsMax) {
-          let (position, path) = (sentCount, "/transactions/" + ids[sentCount].queryEncoded)
-          let query = [("consistency", Optional(Consistency.linearizable.rawValue))]
-          tasks.addTask { (position, try await reader.answer(path, query, or: [400, 403, 404])) }
-          sentCount += 1
-        }
-        guard let (position, answer) = try await tasks.next() else { break }
-        isForbidden = isForbidden || answer.status == 403
-        if answer.isSuccess { found[position] = answer.body }
-      }
-      return isForbidden ? nil : found
+    var found: [JSONDocument?] = ids.map { _ in nil }
+    var isForbidden: Bool = false
+    let query: [(String, String?)] = [("consistency", Consistency.linearizable.rawValue)]
+    try await reader.forEachAnswer(
+      to: ids.map { .get("/transactions/" + $0.queryEncoded, query) }, or: [400, 403, 404]
+    ) { place, answer in
+      isForbidden = isForbidden || answer.status == 403
+      if answer.isSuccess { found[place] = answer.body }
     }
+    return isForbidden ? nil : found
   }
 
   /// Whether the cluster has ids that the file would get. Throws if one is another payment's.

@@ -1,4 +1,4 @@
-import CommandKit
+import TerminalKit
 import Glibc
 import LedgerRecords
 import PaymentFiles

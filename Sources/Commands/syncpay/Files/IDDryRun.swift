@@ -1,4 +1,6 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
+import LedgerRecords
 
 /// Asks the cluster in dry runs what it knows of ids. That needs only the right to pay.
 struct IDDryRun: Sendable {
@@ -20,41 +22,53 @@ struct IDDryRun: Sendable {
 
   /// Precondition: the operations have different ids.
   func findings(_ operations: [[UInt8]]) async throws -> [Finding] {
-    var (findings, countMax) = ([Finding](), Self.countMax)
-    while findings.count < operations.count {
-      let part = operations[findings.count...].prefix(countMax)
-      let request = NodeRequest(
-        method: "POST", path: "/v1/operations?dry_run=true",
-        body: [UInt8(ascii: "[")] + part.joined(separator: [UInt8(ascii: ",")]) + [
-          UInt8(ascii: "]")
-        ])
-      let answer = try await reader.answer(request, or: [404, 413])
+    try await items(operations).map { $0.map(Self.finding) ?? .unknown }
+  }
+
+  /// What a dry run says of each operation; nil if the nodes cannot be asked for it.
+  /// `isBrief`: the items need no id, no entries and no reason for a rejection.
+  func items(_ operations: [[UInt8]], isBrief: Bool = false) async throws -> [JSONDocument?] {
+    var (items, countMax) = ([JSONDocument?](), Self.countMax)
+    // Brief items differ in little but their ids, so few must be parsed.
+    var parsed: [ArraySlice<UInt8>: JSONDocument] = [:]
+    while items.count < operations.count {
+      let part: ArraySlice<[UInt8]> = operations[items.count...].prefix(countMax)
+      let request: NodeRequest = .operations(part, isDry: true, isBrief: isBrief)
+      let answer: Answer = try await reader.answer(request, or: [404, 413])
       guard answer.isSuccess else {
         // Nodes before 1.2.0 have no such route, and no node takes a single payment that is too
         // long.
-        if answer.status == 404 || part.count == 1 { findings += part.map { _ in .unknown } }
+        if answer.status == 404 || part.count == 1 { items += part.map { _ in nil } }
         countMax = part.count == 1 ? Self.countMax : (part.count + 1) / 2
         continue
       }
-      guard let items = answer.body?.elements, items.count == part.count else {
+      let lines: [ArraySlice<UInt8>] = answer.bytes.split(separator: UInt8(ascii: "\n"))
+      let found: [JSONDocument] = lines.compactMap { line in
+        guard isBrief, let rest = BriefItem(line)?.rest else {
+          return try? JSONDocument(parsing: Array(line))
+        }
+        if parsed[rest] == nil { parsed[rest] = try? JSONDocument(parsing: "{".utf8 + Array(rest)) }
+        return parsed[rest]
+      }
+      guard found.count == part.count, lines.count == part.count else {
         throw CommandFailure(.unreachable, "the answer to a dry run does not fit the request.")
       }
-      findings += try items.map(Self.finding)
+      if let item = found.first(where: { $0["http_status"]?.integer ?? 200 >= 500 }) {
+        throw CommandFailure(
+          .unreachable, "the ids cannot be checked: \(item.reason). Run the command again.")
+      }
+      items += found
     }
-    return findings
+    return items
   }
 
-  private static func finding(_ item: JSONDocument) throws(CommandFailure) -> Finding {
-    let code = item["code"]?.text ?? ""
-    let reason = "\(item["error"]?.text ?? "") (\(code))"
-    guard item["http_status"]?.integer ?? 200 < 500 else {
-      throw CommandFailure(
-        .unreachable, "the ids cannot be checked: \(reason). Run the command again.")
-    }
+  private static func finding(_ item: JSONDocument) -> Finding {
+    let code: String? = item["code"]?.text
     guard item["duplicate"]?.bool == true else {
-      return code == "transaction_id_reused" ? .other : .unknown
+      return code == OutcomeCode.idReused.name ? .other : .unknown
     }
     return .same(
-      code == "applied" ? .made(isRepeated: true) : .refused(reason: FileOutcome.usedUp + reason))
+      code == "applied"
+        ? .made(isRepeated: true) : .refused(reason: FileOutcome.usedUp + item.reason))
   }
 }

@@ -1,4 +1,5 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
 import LedgerRecords
 import PaymentFiles
 import PlainText
@@ -21,6 +22,12 @@ extension FileSurvey {
       + (parts.isEmpty ? "" : ": " + parts.joined(separator: ", ")) + "."
   }
 
+  /// Prints the skipped lines and the warnings on standard error.
+  func warn() {
+    for (line, reason) in skipped { Terminal.complain("line \(line) is not paid: \(reason).") }
+    for warning in warnings { Terminal.complain("warning: \(warning)") }
+  }
+
   /// The count and the sum of each currency.
   var totalsJSON: JSONDocument {
     .array(
@@ -41,7 +48,7 @@ extension FileSurvey {
   }
 
   /// Throws if the file is not what `--expect-count` and `--expect-total` say.
-  func require(_ options: FileOptions, mark: DecimalMark?) throws(FileFault) {
+  func require(_ options: PaymentFileOptions, mark: DecimalMark?) throws(FileFault) {
     func differs(_ option: String) -> FileFault {
       FileFault("\(option) is not what the file has, which is \(sentence)")
     }
@@ -88,8 +95,8 @@ extension FileSurvey {
 }
 
 extension PaymentFile {
-  /// Prints what `--dry-run` shows.
-  mutating func showDryRun(_ format: OutputFormat) throws(FileFault) {
+  /// Prints what `--dry-run` shows. `ledger`: a further member in JSON.
+  mutating func showDryRun(_ format: OutputFormat, ledger: JSONDocument? = nil) throws(FileFault) {
     let (survey, first) = (survey, try next(countMax: 5))
     guard format == .table else {
       let rows = first.map { payment in
@@ -110,7 +117,8 @@ extension PaymentFile {
         "repeated": .number("\(survey.repeatedCount)"),
         "not_allowed": .number("\(survey.refusedCount)"), "first_not_allowed": .array(refused),
       ]
-      return Terminal.data(survey.addingSkipped(to: document).description)
+      let whole: JSONDocument = ledger.map { document.setting(["ledger"], to: $0) } ?? document
+      return Terminal.data(survey.addingSkipped(to: whole).description)
     }
     Terminal.line("Read as \(dialect).".printable)
     var table = TextTable(

@@ -1,4 +1,5 @@
-import CommandKit
+import SyncpayClient
+import TerminalKit
 import HybridTime
 import LedgerRecords
 import PaymentFiles

@@ -1,4 +1,5 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
 import LedgerRecords
 import PaymentFiles
 import PlainText
@@ -41,14 +42,7 @@ struct MirrorReader {
     return currency
   }
 
-  /// After an import the index of dates may be behind. A node waits 3 s before it says so.
-  func waitForIndex() async throws {
-    for _ in 0..<200 {
-      let answer = try await reader.answer("/v1/periods", [consistency], or: [503])
-      guard answer.body?["code"]?.text == "index_building" else { return }
-      Terminal.progress("waiting for the node's index …")
-    }
-  }
+  func waitForIndex() async throws { try await reader.waitForIndex([consistency]) }
 
   /// The last days of all closings, ascending.
   func closings() async throws -> [Day] {

@@ -1,3 +1,4 @@
+import TerminalKit
 import ArgumentParser
 import CommandKit
 import LedgerRecords
@@ -119,7 +120,8 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
   func perform() async throws {
     let form = form ?? (reading.nodes.format == .json ? .json : .table)
     let options: BankFileOptions = try fileOptions.options()
-    let read: StatementFiles = try StatementFiles(paths: files, options)
+    let read: StatementFiles = try StatementFiles(
+      paths: files, options, accountNumbers: bankAccount)
     let all: [ReadStatement] = read.statements
     if let writeLayout {
       guard let layout = read.layouts.first else {
@@ -179,7 +181,7 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
       mirror.movements += try await ledger.movements(in: currency, day + 1...day + 1).all
     }
     mirror.closedThrough = closings.last
-    return Reconciliation(bank, mirror, window: window, decided: decided)
+    return Reconciliation(bank, mirror, window: window, transit: transit, decided: decided)
   }
 
   private func write(_ bytes: [UInt8], to path: String) throws {

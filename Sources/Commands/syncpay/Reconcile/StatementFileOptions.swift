@@ -1,5 +1,5 @@
+import TerminalKit
 import ArgumentParser
-import CommandKit
 import LedgerRecords
 import PaymentFiles
 
@@ -75,8 +75,9 @@ struct StatementFileOptions: ParsableArguments {
 }
 
 extension StatementFiles {
-  init(paths: [String], _ options: BankFileOptions) throws {
+  init(paths: [String], _ options: BankFileOptions, accountNumbers: [String]) throws {
     self.init(options)
+    self.accountNumbers = accountNumbers
     for path in paths {
       try HostInput.reading(path) { input throws(FileFault) in
         try read(input, named: path == "-" ? "standard input" : path)
@@ -96,7 +97,7 @@ extension HostInput {
     throws(CommandFailure) -> Value
   {
     do { return try read(HostInput(path).whole()) } catch {
-      let isNamed = path == "-" || error.message.hasPrefix(path + " ")
+      let isNamed = path == "-" || error.namesFile
       throw CommandFailure(.usage, (isNamed ? "" : path + ": ") + error.message)
     }
   }

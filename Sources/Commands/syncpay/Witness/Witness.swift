@@ -1,3 +1,5 @@
+import TerminalKit
+import SyncpayClient
 import Audit
 import Bytes
 import CommandKit

@@ -1,3 +1,5 @@
+package import LedgerRecords
+
 /// Which accounts a list has.
 package struct AccountFilter: Sendable {
   private let currency: Currency?

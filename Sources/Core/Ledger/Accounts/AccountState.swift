@@ -1,3 +1,5 @@
+package import LedgerRecords
+
 /// An account as it is after some event.
 package struct AccountState: Hashable, Sendable, BitwiseCopyable {
   /// The sums of its entries.

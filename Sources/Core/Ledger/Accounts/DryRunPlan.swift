@@ -1,3 +1,4 @@
+package import LedgerRecords
 import Bytes
 
 /// What a dry run needs of the ledger. It is made beside the ledger, which then only copies.

@@ -1,3 +1,4 @@
+package import LedgerRecords
 import Bytes
 
 /// The accounts of one currency with a prefix, and what their entries add up to.

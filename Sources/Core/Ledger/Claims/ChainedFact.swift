@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 
 /// An account, or the steps of one event, before and after a segment. Each opening must equal the

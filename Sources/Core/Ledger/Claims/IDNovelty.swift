@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The claim that no event before a certain one has a transaction id: 24 bytes.

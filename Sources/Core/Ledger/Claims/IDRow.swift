@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 
 /// What a segment says of a transaction id.

@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 
 /// The payments that a ledger which was made from claims can refund.

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// What a refund reads of a payment's record. All zeros for another operation, and for an amount

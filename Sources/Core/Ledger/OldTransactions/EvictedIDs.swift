@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The times of the ids that a ledger no longer holds in memory, and of some others.

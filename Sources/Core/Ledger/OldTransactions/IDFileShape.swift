@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The layout of a file of transaction ids (<doc:OldTransactions>).

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// Writes a file of transaction ids, bucket by bucket.

@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 
 /// Reads the records of some successive batches, beginning with the batch that has an event.

@@ -1,3 +1,4 @@
+package import LedgerRecords
 import Bytes
 
 /// The transactions that a ledger no longer kept in memory at one moment. Any thread can search

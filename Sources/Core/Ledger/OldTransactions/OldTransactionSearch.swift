@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 
 /// The search for a transaction that may no longer be in memory. It reads files, so it is done

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import Synchronization
 

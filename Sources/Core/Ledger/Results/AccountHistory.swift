@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 
 /// The entries of an account, as of one moment of the ledger. Any thread can read it while the

@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 
 /// A place among the entries of an account.

@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 import Evidence
 import HybridTime

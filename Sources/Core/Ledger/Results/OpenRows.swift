@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The rows of the segment that is being applied, in one buffer.

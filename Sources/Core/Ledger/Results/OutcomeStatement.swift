@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 
 /// What the ledger did with a client's record, as a receipt proves it (<doc:OutcomeTree>).

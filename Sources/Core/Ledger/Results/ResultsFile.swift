@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// What a segment has of an account at a position.

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The rules of accounts, currencies and periods.

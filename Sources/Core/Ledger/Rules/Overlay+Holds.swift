@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The rules of holds, and of what ends them.

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The rules of payments and refunds.
@@ -6,14 +7,22 @@ extension Overlay {
     _ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState
   ) throws(Rejection) {
     let amount = balanced(step, between: parties)
-    try check(amount, of: step, between: parties, over: ledger)
-
-    openIfNew(parties.sender, over: ledger)
-    openIfNew(parties.receiver, over: ledger)
-    post(.payment, amount, between: parties)
+    try move(amount, of: step, between: parties, over: ledger)
     // A refund finds the others in their records, and a segment's claims have 64 bits for these.
     guard step.balancing != nil || member != nil || amount > Int128(Int64.max) else { return }
     set(newFacts(.payment, amount, between: parties))
+  }
+
+  /// Checks a payment, and makes its entries.
+  @inline(__always)
+  mutating func move(
+    _ amount: Int128, of step: OperationStep, between parties: Pair,
+    over ledger: borrowing LedgerState
+  ) throws(Rejection) {
+    try check(amount, of: step, between: parties, over: ledger)
+    openIfNew(parties.sender, over: ledger)
+    openIfNew(parties.receiver, over: ledger)
+    post(.payment, amount, between: parties)
   }
 
   /// The minor units that a payment or a hold asks for, lowered by its balancing.

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The one loop that applies every operation.

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The changes of one operation that the ledger has not taken yet.

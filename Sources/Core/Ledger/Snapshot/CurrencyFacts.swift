@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The currencies of a ledger with their turnovers, as snapshots and claims have them.

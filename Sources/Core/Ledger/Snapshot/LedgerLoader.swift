@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 
 /// Rebuilds a ledger from the pieces that ``LedgerState/writeSnapshot(_:)`` wrote.

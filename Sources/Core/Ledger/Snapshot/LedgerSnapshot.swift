@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The snapshot format of a ledger (<doc:LedgerSnapshots>): a sequence of pieces, each of which can

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The steps in a snapshot: items of u8 1 and facts, then one of u8 0 and the number of movements.

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// All accounts. A name and a currency together identify an account. An account keeps its number

@@ -1,3 +1,4 @@
+import LedgerRecords
 import CCacheLine
 
 /// A decoded event with everything that can be computed before earlier events have been applied.

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// Decoding a batch: everything that does not depend on the outcomes of its events.

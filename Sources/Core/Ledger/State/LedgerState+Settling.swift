@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// Deciding the outcomes of a batch's events.

@@ -1,7 +1,7 @@
 package import Bytes
 package import HybridTime
 // Whoever uses the ledger also uses its records.
-@_exported public import LedgerRecords
+package import LedgerRecords
 
 /// The deterministic ledger: double entry over 128-bit balances; each transaction id is applied
 /// once.

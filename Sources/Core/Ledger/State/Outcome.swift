@@ -1,3 +1,4 @@
+public import LedgerRecords
 public import Bytes
 
 /// The result of applying one event.

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// A 128-bit hash of the outcomes of a batch's events, for the running digest.

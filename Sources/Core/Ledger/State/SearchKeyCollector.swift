@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 
 /// Collects the search keys of payments while they are applied. This is cheaper than decoding the

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// ``AccountTerms`` without the upper halves of the limits, so an account fits two cache lines.

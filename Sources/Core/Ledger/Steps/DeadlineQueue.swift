@@ -1,3 +1,5 @@
+import LedgerRecords
+
 /// The deadlines of holds, as a binary heap with the earliest first.
 struct DeadlineQueue: Sendable {
   struct Deadline: Comparable, Hashable {

@@ -1,3 +1,4 @@
+package import LedgerRecords
 import Bytes
 package import HybridTime
 

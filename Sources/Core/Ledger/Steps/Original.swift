@@ -1,3 +1,4 @@
+package import LedgerRecords
 import Bytes
 
 /// An applied operation that a capture, a void or a refund names by its id.

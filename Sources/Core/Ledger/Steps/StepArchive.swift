@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 
 /// The facts of all steps as of one moment of the ledger, also those that have left its memory

@@ -1,3 +1,4 @@
+package import LedgerRecords
 import Bytes
 
 /// Whether a hold still reserves money, or how it ended. The raw value is its number in snapshots.

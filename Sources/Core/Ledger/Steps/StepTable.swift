@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 
 /// The facts of holds and captures, of the payments whose records do not state them, and of those

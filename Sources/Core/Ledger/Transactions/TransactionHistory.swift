@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 
 /// A payment in the log.

@@ -19,12 +19,19 @@ package struct ClusterFacts: Hashable, Sendable {
   package private(set) var memberNumberMax = NodeID(0)
   /// The event that raised the log to ``FeatureLevel/markedIDs``; nil below that level.
   package private(set) var markedIDsAfter: EventSequence?
+  /// The event that raised the log to feature level 8; nil below that level. After it, the metadata
+  /// and the value date of a plain payment count in deduplication by content, and a rejected
+  /// capture, void or refund concerns the accounts that it refers to.
+  package private(set) var raisedToLevel8: EventSequence?
   /// What clients may do.
   package private(set) var access = AccessTable()
   /// Whether the policy lets payments open accounts.
   package private(set) var opensAccounts = true
   /// Whether the policy forbids overdrafts.
   package private(set) var needsFunds = false
+
+  /// The restore marks so far.
+  package internal(set) var restores: RestoreLineage = RestoreLineage()
 
   /// The last day that is closed. Unlike the other facts it changes within a batch.
   package var closedThrough: Day?
@@ -50,10 +57,12 @@ package struct ClusterFacts: Hashable, Sendable {
     memberNumberMax = max(memberNumberMax, change.members.last?.id ?? memberNumberMax)
   }
 
-  mutating func setPolicy(_ key: PolicyKey, to value: Int64, at sequence: EventSequence) {
+  package mutating func setPolicy(_ key: PolicyKey, to value: Int64, at sequence: EventSequence) {
     policy.set(key, to: value)
     markedIDsAfter =
       policy[.featureLevel] >= FeatureLevel.markedIDs ? markedIDsAfter ?? sequence : nil
+    raisedToLevel8 =
+      policy[.featureLevel] >= 8 ? raisedToLevel8 ?? sequence : nil
     let isChecked: Bool = policy[.featureLevel] >= FeatureLevel.checkedClosings
     bookings = isChecked ? bookings ?? RecentBookings(unknownThrough: sequence) : nil
     needsFunds = policy[.overdraft] == 0
@@ -69,11 +78,13 @@ package struct ClusterFacts: Hashable, Sendable {
   /// (``AccessTable``). Then u16, the greatest member number. If there was a change of members: its
   /// sequence as u64, u8 count of former members, each of these with its name, and the change's
   /// record. If bit 7 of the first count is set, the zone's name (empty if it is not set) and the
-  /// last closed day (optional) precede the rules. The ``bookings`` follow ``markedIDsAfter``.
+  /// last closed day (optional) precede the rules. If bit 6 is set, the ``restores`` come before
+  /// those. The ``bookings`` follow ``markedIDsAfter``, and ``raisedToLevel8`` follows them.
   package func encode(into writer: inout ByteWriter) {
     let set = PolicyKey.allCases.filter { policy.isSet($0) }
     let hasBooks = policy.zoneName != nil || closedThrough != nil
-    writer.integer(UInt8(set.count) | (hasBooks ? 0x80 : 0))
+    writer.integer(UInt8(set.count) | (hasBooks ? 0x80 : 0) | (restores.count > 0 ? 0x40 : 0))
+    if restores.count > 0 { restores.encode(into: &writer) }
     if hasBooks {
       ClusterMember.encode(policy.zoneName ?? "", into: &writer)
       writer.optional(closedThrough) { $1.encode(into: &$0) }
@@ -84,6 +95,7 @@ package struct ClusterFacts: Hashable, Sendable {
     }
     if let markedIDsAfter { writer.integer(markedIDsAfter.rawValue) }
     bookings?.encode(into: &writer)
+    if let raisedToLevel8 { writer.integer(raisedToLevel8.rawValue) }
     access.encode(into: &writer)
     writer.integer(memberNumberMax.rawValue)
     guard let membership else { return }
@@ -100,6 +112,10 @@ package struct ClusterFacts: Hashable, Sendable {
   package init(decoding bytes: borrowing RawSpan) throws(DecodeError) {
     var reader = ByteReader(bytes)
     let count = try reader.integer(UInt8.self, in: bytes)
+    if count & 0x40 != 0 {
+      restores = try RestoreLineage(from: &reader, in: bytes)
+      guard restores.count > 0 else { throw .invalidField("facts.restores", offset: 0) }
+    }
     if count >= 0x80 {
       let name = try ClusterMember.text(from: &reader, in: bytes)
       if !name.isEmpty { setZone(name) }
@@ -108,7 +124,7 @@ package struct ClusterFacts: Hashable, Sendable {
         throw .invalidField("facts.books", offset: 0)
       }
     }
-    for _ in 0..<count & 0x7f {
+    for _ in 0..<count & 0x3f {
       let start = reader.offset
       let key = PolicyKey(rawValue: try reader.integer(UInt16.self, in: bytes))
       let value = try reader.signedVarint(in: bytes)
@@ -121,6 +137,9 @@ package struct ClusterFacts: Hashable, Sendable {
       markedIDsAfter = EventSequence(try reader.integer(UInt64.self, in: bytes))
     }
     if bookings != nil { bookings = try RecentBookings(from: &reader, in: bytes) }
+    if raisedToLevel8 != nil {
+      raisedToLevel8 = EventSequence(try reader.integer(UInt64.self, in: bytes))
+    }
     access = try AccessTable(from: &reader, in: bytes)
     let numberOffset = reader.offset
     let numberMax = NodeID(try reader.integer(UInt16.self, in: bytes))

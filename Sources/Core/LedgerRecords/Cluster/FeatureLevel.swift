@@ -13,9 +13,10 @@
 /// | 5 | checkpoints cover outcomes; nodes sign their plain form for witnesses |
 /// | 6 | the `webhook-id` of an event names its history; wide amounts; conditions; dates |
 /// | 7 | deduplication by content; the leg at fault in a group's refund; checked closings; cards |
+/// | 8 | restore marks |
 public enum FeatureLevel {
   /// The level of this version.
-  public static let current: Int64 = 7
+  public static let current: Int64 = 8
 
   /// The level of a log in which no event has set one.
   package static let first: Int64 = 1
@@ -47,6 +48,8 @@ public enum FeatureLevel {
   package static let boundedSnapshots: Int64 = 7
   /// ``AdjustHold``, forced postings with their role, and the state `receive_only`.
   package static let cards: Int64 = 7
+  /// ``RestoreMark``, and the ``RestoreLineage`` in checkpoints, snapshots and claims.
+  package static let restoreMarks: Int64 = 8
 
   /// The limits of addresses, names and principals, ascending, each with the level that allows it.
   private static let textLimits: [(byteCountMax: Int, level: Int64)] = [

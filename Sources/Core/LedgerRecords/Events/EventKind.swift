@@ -52,6 +52,8 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
   case closePeriod = 23
   /// Changes the amount or the timeout of a hold (``AdjustHold``).
   case adjustHold = 24
+  /// An operator has accepted a log that may lack acknowledged events (``RestoreMark``).
+  case restoreMark = 25
 
   /// The type that holds an event of this kind.
   package var type: any EventContent.Type {
@@ -80,6 +82,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
     case .zone: ZoneChange.self
     case .closePeriod: OperationEvent<ClosePeriod>.self
     case .adjustHold: OperationEvent<AdjustHold>.self
+    case .restoreMark: RestoreMark.self
     }
   }
 
@@ -109,6 +112,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
     case .check: FeatureLevel.conditions
     case .zone, .closePeriod: FeatureLevel.dates
     case .adjustHold: FeatureLevel.cards
+    case .restoreMark: FeatureLevel.restoreMarks
     }
   }
 
@@ -119,7 +123,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
       .void, .refund, .group, .check, .closePeriod, .adjustHold:
       true
     case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
-      .nodeEvent, .access, .expiry, .zone:
+      .nodeEvent, .access, .expiry, .zone, .restoreMark:
       false
     }
   }

@@ -24,6 +24,8 @@ public enum LogEvent: Hashable, Sendable {
   case expiry(HoldExpiry)
   /// A new zone of the books.
   case zone(ZoneChange)
+  /// An operator has accepted a log that may lack acknowledged events.
+  case restoreMark(RestoreMark)
 
   /// The event as the protocol that all kinds share.
   package var content: any EventContent {
@@ -37,6 +39,7 @@ public enum LogEvent: Hashable, Sendable {
     case .access(let event): event
     case .expiry(let event): event
     case .zone(let event): event
+    case .restoreMark(let event): event
     case .operation(let operation, let stamp): operation.event(stamp: stamp)
     }
   }
@@ -73,6 +76,7 @@ public enum LogEvent: Hashable, Sendable {
     case .access: self = .access(try AccessChange(body, in: records))
     case .expiry: self = .expiry(try HoldExpiry(body, in: records))
     case .zone: self = .zone(try ZoneChange(body, in: records))
+    case .restoreMark: self = .restoreMark(try RestoreMark(body, in: records))
     case .clockMeasurement, .logProgress, .nodeEvent, .openAccount, .changeAccount, .defineCurrency,
       .detailedPayment, .hold, .capture, .void, .refund, .group, .check, .closePeriod, .adjustHold,
       nil:

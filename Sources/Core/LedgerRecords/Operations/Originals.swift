@@ -72,16 +72,23 @@ package struct Originals: Sendable {
   }
 
   /// The sender and the receiver of each step that a member may make; empty if they are not known.
-  /// With `originalMember`, only that member of a refunded group counts.
+  /// With `originalMember`, only that member of a refunded group counts. `within`: the member's own
+  /// operation, which it may refer to even if that was rejected.
   package func parties(
-    of content: any OperationContent, originalMember: Int? = nil, depth: Int = 0
+    of content: any OperationContent, within own: ClientOperation? = nil,
+    originalMember: Int? = nil, depth: Int = 0
   ) -> [[AccountKey]] {
     guard let reference = content.references.first else {
       return content.accounts.count == 2 ? [content.accounts] : []
     }
-    guard depth < Self.depthMax, byID[reference.id] != nil else { return [[]] }
-    let name = StepName(reference.id, member: reference.name.member ?? originalMember)
-    let pairs = members(name).flatMap { parties(of: $0, depth: depth + 1) }
+    guard depth < Self.depthMax, let original = reference.id == own?.id ? own : byID[reference.id]
+    else { return [[]] }
+    let member = reference.name.member ?? originalMember
+    // A refund returns payments and captures, and the others use a hold.
+    let kinds: [EventKind] = reference.mayBePayment ? [.detailedPayment, .capture] : [.hold]
+    let named = member.map { original.members.dropFirst($0).prefix(1) } ?? original.members[...]
+    let pairs = named.filter { kinds.contains(type(of: $0).kind) }
+      .flatMap { parties(of: $0, within: own, depth: depth + 1) }
     return reference.mayBePayment ? pairs.map { $0.reversed() } : pairs
   }
 }

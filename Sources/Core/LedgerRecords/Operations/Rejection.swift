@@ -76,7 +76,23 @@ package struct Rejection: Error, Hashable, Sendable {
   package var reason: String { reason(naming: nil) }
 
   /// The same with the account at fault.
-  package func reason(naming account: AccountKey?) -> String { explanation(account).reason }
+  package func reason(naming account: AccountKey?) -> String {
+    cause(naming: account) + (cure.map { "; " + $0 } ?? "")
+  }
+
+  /// The cause alone.
+  package func cause(naming account: AccountKey?) -> String { explanation(account).cause }
+
+  /// How many legs, from the first on, are known to have found the holds and payments that they
+  /// refer to. The ledger checks the value date before any leg, and a leg's reference before its
+  /// other rules.
+  package var foundReferenceCount: Int {
+    if code == .periodClosed || code == .idReused { return 0 }
+    return (member ?? 0) + (isOfUnknownReference ? 0 : 1)
+  }
+
+  /// Whether the referenced hold or payment does not exist, or the client may not use it.
+  package var isOfUnknownReference: Bool { code == .holdUnknown || code == .paymentUnknown }
 
   /// The account at fault, if the operation itself names it.
   package func account(in operation: ClientOperation) -> AccountKey? {
@@ -94,7 +110,32 @@ package struct Rejection: Error, Hashable, Sendable {
     return faulty == .receiver || code == .aboveCeiling ? .receiver : nil
   }
 
-  private func explanation(_ key: AccountKey?) -> (field: String?, reason: String) {
+  /// What the client can do about it; nil if the cause says enough.
+  private var cure: String? {
+    switch code {
+    case .accountsFull: "use existing accounts"
+    case .insufficientFunds: "add money to it, or lower its floor"
+    case .unknownAccount: "open it first"
+    case .accountExists: "change it instead"
+    case .versionDiffers, .checkFailed: "read it again"
+    case .holdUnknown, .paymentUnknown: "in a group, name its member too"
+    case .holdCaptured: "refund that, or make a new hold"
+    case .holdVoided, .holdExpired: "make a new hold, or force a capture with an amount"
+    case .aboveHold: "adjust the hold, or force the capture"
+    case .belowCaptured: "void the hold to release the rest"
+    case .holdsOpen: "void them first"
+    case .periodClosed: faulty == .through ? nil : "give it an open day, and a new id"
+    case .periodNotOver: "close it later, with a new id"
+    case .zoneDiffers: "close it again, with a new id"
+    case .periodChanged: "review them, and close with a new id"
+    case .applied, .duplicate, .noted, .idReused, .balanceOverflow, .sameAccount, .exponentMismatch,
+      .accountFrozen, .accountClosed, .aboveCeiling, .balanceNotZero, .currencyExists,
+      .amountTooPrecise, .aboveRefundable, .holdsFull, .currenciesFull:
+      nil
+    }
+  }
+
+  private func explanation(_ key: AccountKey?) -> (field: String?, cause: String) {
     let name = key.map { " " + ReportText.safe($0.name) } ?? ""
     let role = faulty == .sender ? "the sender" : faulty == .receiver ? "the receiver" : nil
     let account = (role ?? (key == nil ? "an account" : "the account")) + name
@@ -108,57 +149,51 @@ package struct Rejection: Error, Hashable, Sendable {
     case .exponentMismatch:
       ("currency", "this ledger uses another number of decimals for the currency")
     case .accountsFull:
-      (nil, "the ledger has reached its maximum number of accounts; use existing accounts")
+      (nil, "the ledger has reached its maximum number of accounts")
     case .insufficientFunds:
-      (
-        "amount",
-        "the sender\(name) would fall below its floor; add money to it, or lower its floor"
-      )
+      ("amount", "the sender\(name) would fall below its floor")
     case .unknownAccount:
-      (nil, "\(account) does not exist in \(key?.currency.code ?? "this currency"); open it first")
+      (nil, "\(account) does not exist in \(key?.currency.code ?? "this currency")")
     case .accountFrozen: (nil, "\(account) is frozen")
     case .accountClosed: (nil, "\(account) is closed")
     case .aboveCeiling: ("amount", "the receiver\(name) would rise above its ceiling")
     case .accountExists:
-      ("account", "the account\(name) exists in this currency; change it instead")
+      ("account", "the account\(name) exists in this currency")
     case .versionDiffers:
-      ("expected_version", "the account\(name) has another version; read it again")
+      ("expected_version", "the account\(name) has another version")
     case .balanceNotZero: ("state", "only an account with a balance of 0 can be closed")
     case .currencyExists: ("currency", "the ledger has this currency already")
-    case .holdUnknown: ("hold", "no applied hold has this id; in a group, name its member too")
-    case .holdCaptured: ("hold", "a capture has ended the hold; refund that, or make a new hold")
+    case .holdUnknown: ("hold", "no applied hold has this id")
+    case .holdCaptured: ("hold", "a capture has ended the hold")
     case .holdVoided:
-      ("hold", "the hold was voided; make a new hold, or force a capture with an amount")
+      ("hold", "the hold was voided")
     case .holdExpired:
-      ("hold", "the hold has expired; make a new hold, or force a capture with an amount")
+      ("hold", "the hold has expired")
     case .amountTooPrecise: ("amount", "the amount has more decimals than the original's currency")
     case .aboveHold:
-      (
-        "amount",
-        "the amount is more than remains of the hold; adjust the hold, or force the capture"
-      )
+      ("amount", "the amount is more than remains of the hold")
     case .belowCaptured:
-      ("amount", "the new total must be more than was captured; void the hold to release the rest")
+      ("amount", "the new total must be more than was captured")
     case .paymentUnknown:
-      ("payment", "no applied payment or capture has this id; in a group, name its member too")
+      ("payment", "no applied payment or capture has this id")
     case .aboveRefundable: ("amount", "less than that remains to be refunded")
     case .holdsFull: (nil, "the ledger has as many open holds as the rule holds.open_max allows")
-    case .holdsOpen: ("state", "only an account without open holds can be closed; void them first")
+    case .holdsOpen: ("state", "only an account without open holds can be closed")
     case .checkFailed:
-      (nil, "the account\(name) does not meet \(faulty?.name ?? "a condition"); read it again")
+      (nil, "the account\(name) does not meet \(faulty?.name ?? "a condition")")
     case .currenciesFull:
       ("currency", "the ledger has 10,000 currencies with long codes or many decimals")
     case .periodClosed:
       (
         "value_date",
         faulty == .through
-          ? "that day is closed already" : "its date is closed; give it an open day, and a new id"
+          ? "that day is closed already" : "its date is closed"
       )
     case .periodNotOver:
-      ("through", "that day is not certainly over; close it later, with a new id")
-    case .zoneDiffers: (nil, "the rule books.zone has just changed; close it again, with a new id")
+      ("through", "that day is not certainly over")
+    case .zoneDiffers: (nil, "the rule books.zone has just changed")
     case .periodChanged:
-      ("unchanged_since", "the figures may have changed; review them, and close with a new id")
+      ("unchanged_since", "the figures may have changed")
     case .applied, .duplicate, .noted, .idReused: (nil, code.name)
     }
   }

@@ -1,6 +1,5 @@
 import Bytes
 import HybridTime
-import Ledger
 
 /// The least and greatest times of some events.
 struct EventTimes: Hashable, Sendable {

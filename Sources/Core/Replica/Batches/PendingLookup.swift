@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 
 /// Whether a payment waited for its result on this node at one moment.
 package enum PendingLookup: Sendable {

@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import DequeModule
 import HybridTime
-import Ledger
 import Raft
 
 /// Records from clients of this node that this node's ledger has not applied yet.
@@ -38,6 +38,8 @@ struct PendingRecords {
     var results: [SubmissionResult?] = []
     /// Number of records without a result.
     var openCount: Int
+    /// Whether all outcomes so far are from batches that a matching leader has just committed.
+    var isProved: Bool = true
     /// Those so far; nil if the client wants no entries.
     var decisions: [Decision]?
 
@@ -187,6 +189,11 @@ struct PendingRecords {
   /// Keeps decisions for the answer to the submission of `place`.
   mutating func add(_ decisions: some Sequence<Decision>, at place: Place) {
     slots[place.number - firstNumber].pending?.decisions?.append(contentsOf: decisions)
+  }
+
+  /// Records that an outcome in the submission of `place` needs the leader's confirmation.
+  mutating func requireConfirmation(at place: Place) {
+    if place.number >= firstNumber { slots[place.number - firstNumber].pending?.isProved = false }
   }
 
   /// Records the results of consecutive records, the first of which is at `place`. Returns the

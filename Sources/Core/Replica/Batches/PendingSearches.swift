@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// Single payments that are being searched for in files, in order of arrival.
 struct PendingSearches {

@@ -1,5 +1,6 @@
-import Bytes
 import Ledger
+import LedgerRecords
+import Bytes
 package import SegmentLog
 
 /// What a check of records for the log has found. Each is readable and of a kind allowed there.
@@ -7,8 +8,8 @@ struct RecordSurvey {
   private(set) var count = 0
   /// Number of changes of members.
   private(set) var membershipCount = 0
-  /// Whether a record sets the log's feature level.
-  private(set) var setsLevel = false
+  /// Whether a record sets the log's feature level, or is a restore mark.
+  private(set) var needsOwnBatch = false
   /// The highest feature level that a record needs.
   private(set) var featureLevel = FeatureLevel.first
 
@@ -23,7 +24,8 @@ struct RecordSurvey {
         let event = try LogEvent(record, in: span)
         featureLevel = max(featureLevel, event.content.featureLevel)
         if case .membership = event { membershipCount += 1 }
-        if case .policy(let change) = event, change.key == .featureLevel { setsLevel = true }
+        if case .policy(let change) = event, change.key == .featureLevel { needsOwnBatch = true }
+        if case .restoreMark = event { needsOwnBatch = true }
       }
       count += 1 + cursor.skipUsualPayments(in: span)
     }
@@ -33,12 +35,13 @@ struct RecordSurvey {
 extension Batch {
   /// The feature level that the records need; nil unless they are sound. Sound records are
   /// readable, match the count in the header, are of kinds allowed in a log, and include a change
-  /// of members exactly if the header says so. Such a change, or one of the level, is alone.
+  /// of members exactly if the header says so. Such a change, one of the level, and a restore mark
+  /// are alone in their batches.
   var levelOfSoundRecords: Int64? {
     recordsVerdict { batch in
       guard let survey = try? RecordSurvey(batch.records), survey.count == batch.header.count,
         survey.membershipCount == (batch.header.changesMembers ? 1 : 0),
-        survey.count == 1 || !(batch.header.changesMembers || survey.setsLevel)
+        survey.count == 1 || !(batch.header.changesMembers || survey.needsOwnBatch)
       else { return nil }
       return survey.featureLevel
     }

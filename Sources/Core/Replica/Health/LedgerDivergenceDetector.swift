@@ -1,6 +1,5 @@
 import Bytes
 import DequeModule
-import Ledger
 import Raft
 
 /// Compares this node's ledger digest with the other nodes' digests at the same log index.

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 package import HybridTime
-import Ledger
 import Raft
 import SegmentLog
 
@@ -13,6 +13,8 @@ package enum PaymentObstacle: Hashable, Sendable {
   case notMember
   /// A leader's log contradicts entries that are committed on this node.
   case contradicted(LogContradiction)
+  /// The cluster was restored, and this node's committed log is of the abandoned history.
+  case outdated(Outdatedness)
   /// The disk is short of free space.
   case diskShort
   /// The clock is not synchronized well enough, and the cluster's policy is to refuse payments
@@ -51,7 +53,7 @@ extension Replica {
   package func obstacle(_ reading: ClockReading) -> PaymentObstacle? {
     if isDraining { return .stopping }
     if !raft.membership.includes(id) { return .notMember }
-    if let contradiction, raft.role != .leader { return .contradicted(contradiction) }
+    if let historyObstacle { return historyObstacle }
     if fitness.isDiskShort { return .diskShort }
     if !isClockFit(reading) { return .clockUnfit }
     let limit = configuration.hybridAheadNanosecondsMax
@@ -76,6 +78,13 @@ extension Replica {
       return .leaderRefuses(leaderRefusal.reason)
     }
     return nil
+  }
+
+  /// Why this node's committed log is not to be relied on; nil if nothing speaks against it.
+  var historyObstacle: PaymentObstacle? {
+    if let outdatedness { return .outdated(outdatedness) }
+    guard let contradiction, raft.role != .leader else { return nil }
+    return .contradicted(contradiction)
   }
 
   /// Most records that wait for their results, if clients send many together.

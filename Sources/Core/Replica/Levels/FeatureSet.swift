@@ -1,4 +1,4 @@
-package import Ledger
+package import LedgerRecords
 
 /// The features that a node knows. Only the simulator and tests use other values than the defaults.
 package struct FeatureSet: Sendable {

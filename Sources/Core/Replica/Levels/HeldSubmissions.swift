@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// Submissions of this node's clients that wait until the log has the feature level that they need.
 /// They have no stamps yet, and no other node has seen them.

@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 
 /// What a node knows of the feature levels of its peers and of its log.
 struct KnownLevels {

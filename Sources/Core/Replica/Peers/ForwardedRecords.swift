@@ -1,6 +1,7 @@
+import Ledger
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 
 extension Record {
   /// The event of a record that no client sent. Throws unless it is canonical and may be forwarded.

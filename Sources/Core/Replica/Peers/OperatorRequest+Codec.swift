@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 
 extension OperatorRequest {
   private enum Form: UInt8 {

@@ -106,6 +106,7 @@ extension PeerFrame {
       let part = try ResultsPart(from: &reader, in: bytes)
       return .results(
         part, try reader.array(min(reader.remaining, ResultsPart.byteCount), in: bytes))
+    case .history: return .history(try PeerHistory(from: &reader, in: bytes))
     case .clockRequest:
       return .clockRequest(nonce: try reader.integer(UInt64.self, in: bytes))
     case .clockResponse:
@@ -161,7 +162,7 @@ extension PeerFrame {
         index: LogIndex(try reader.integer(UInt64.self, in: bytes)))
     case .greeting, .proof, .succession, .admitted, .append, .forward, .forwardRefused,
       .clockRequest, .clockResponse, .operatorRequest, .operatorResponse, .digest, .batchesRequest,
-      .batches, .refusal, .checkpoint, .signedByRecipient, .resultsRequest, .results:
+      .batches, .refusal, .checkpoint, .signedByRecipient, .resultsRequest, .results, .history:
       preconditionFailure("not a consensus message: \(kind)")
     }
   }

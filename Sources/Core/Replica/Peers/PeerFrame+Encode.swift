@@ -65,6 +65,7 @@ extension PeerFrame {
         part.encode(into: &writer)
         writer.append(contentsOf: bytes)
       }
+    case .history(let history): frame(.history, into: &writer) { history.encode(into: &$0) }
     case .clockRequest(let nonce): frame(.clockRequest, into: &writer) { $0.integer(nonce) }
     case .clockResponse(let answer):
       frame(.clockResponse, into: &writer) { answer.encode(into: &$0) }

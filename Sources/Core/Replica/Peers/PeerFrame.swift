@@ -45,7 +45,7 @@ package enum PeerFrame {
     case forward, forwardRefused, clockRequest, clockResponse
     case readRequest, readResponse, operatorRequest, operatorResponse, digest
     case batchesRequest, batches, refusal, checkpoint, proof, succession, admitted
-    case signedByRecipient, resultsRequest, results
+    case signedByRecipient, resultsRequest, results, history
   }
 
   static func frame(

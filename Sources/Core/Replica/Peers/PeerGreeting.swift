@@ -1,5 +1,5 @@
+import LedgerRecords
 package import Bytes
-import Ledger
 import Raft
 package import SegmentLog
 
@@ -21,6 +21,13 @@ package struct PeerIdentity: Hashable, Sendable {
   package var clientAddress: String
   /// The feature level of the peer's version (``FeatureLevel``).
   package var featureLevel: Int64
+  /// The history of the peer's log; nil if it repairs its log, or its version sends none.
+  package var history: PeerHistory?
+
+  /// ``history``, or one without restore marks for a version that knows none.
+  package var knownHistory: PeerHistory? {
+    history ?? (featureLevel < FeatureLevel.restoreMarks ? PeerHistory() : nil)
+  }
 
   /// An identity with these fields. The defaults mean that the peer does not know or send them.
   package init(
@@ -72,6 +79,8 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
   case versionTooOld
   /// The refusing node still reads its log.
   case starting
+  /// The committed logs of the two nodes differ, and a restore mark shows it.
+  case otherHistory
 
   /// What is wrong with the refused node, as the refusing node reports it.
   package var finding: String {
@@ -94,6 +103,7 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
     case .certificateInvalid: "its certificate has expired, or its authority is no longer trusted"
     case .versionTooOld: "its version has a lower feature level than the log: upgrade it"
     case .starting: "this node is starting"
+    case .otherHistory: "its log has another history, and one of the two was restored"
     }
   }
 
@@ -141,6 +151,9 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
       "the cluster uses features that this node's version does not know: upgrade the node to a"
         + " version with the log's feature level (syncpay members list)"
     case .starting: "the peer is starting"
+    case .otherHistory:
+      "the two logs have different histories, because the cluster was restored: restore or replace"
+        + " the node whose /readyz reports that it is outdated"
     }
   }
 }
@@ -149,7 +162,7 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
 /// cannot deny it, and other nodes cannot forge it.
 package struct SignedGreetings: Hashable, Sendable {
   /// Most bytes of both greetings together.
-  package static let transcriptByteCountMax = 1100
+  package static let transcriptByteCountMax = 1200
 
   /// The frames of both greetings, that of the dialling node first.
   package var transcript: [UInt8]
@@ -311,7 +324,9 @@ extension PeerFrame {
           ClusterMember.encode(text, into: &writer)
         }
         writer.integer(UInt16(clamping: greeting.identity.featureLevel))
-        if isLong { ClusterMember.encode(address, into: &writer) }
+        guard isLong || greeting.identity.history != nil else { return }
+        ClusterMember.encode(isLong ? address : "", into: &writer)
+        greeting.identity.history?.encode(into: &writer)
       }
     case .proof(let signature):
       frame(.proof, into: &writer) { $0.append(contentsOf: signature) }
@@ -357,7 +372,7 @@ extension PeerFrame {
         .appendResponse, .heartbeatRequest, .heartbeatResponse, .timeoutNow, .forward,
         .forwardRefused, .clockRequest, .clockResponse, .readRequest, .readResponse,
         .operatorRequest, .operatorResponse, .digest, .batchesRequest, .batches, .checkpoint,
-        .signedByRecipient, .resultsRequest, .results, nil:
+        .signedByRecipient, .resultsRequest, .results, .history, nil:
         throw PeerFrameError.notAGreeting
       }
     } catch let error as PeerFrameError {
@@ -368,11 +383,10 @@ extension PeerFrame {
   }
 
   private static func text(
-    _ reader: inout ByteReader, _ bytes: borrowing RawSpan, isLong: Bool = false
+    _ reader: inout ByteReader, _ bytes: borrowing RawSpan
   ) throws -> String {
     let text = try ClusterMember.text(from: &reader, in: bytes)
-    guard ClusterMember.isText(text),
-      isLong == (text.utf8.count > ClusterMember.shortTextByteCountMax)
+    guard ClusterMember.isText(text), text.utf8.count <= ClusterMember.shortTextByteCountMax
     else { throw PeerFrameError.notAGreeting }
     return text
   }
@@ -414,8 +428,14 @@ extension PeerFrame {
       // The first version had no such field.
       identity.featureLevel =
         reader.isAtEnd ? 1 : Int64(try reader.integer(UInt16.self, in: bytes))
-      if identity.clientAddress.isEmpty, let long = try? text(&reader, bytes, isLong: true) {
-        identity.clientAddress = long
+      if let long = try? ClusterMember.text(from: &reader, in: bytes) {
+        let isAddress: Bool =
+          identity.clientAddress.isEmpty && ClusterMember.isText(long)
+          && long.utf8.count > ClusterMember.shortTextByteCountMax
+        if isAddress { identity.clientAddress = long }
+        if isAddress || long.isEmpty, high >= PeerVersion.histories {
+          identity.history = try? PeerHistory(from: &reader, in: bytes)
+        }
       }
     }
     return PeerGreeting(

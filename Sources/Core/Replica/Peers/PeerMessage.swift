@@ -43,6 +43,8 @@ package enum PeerMessage: Sendable {
   case resultsRequest(ResultsPart)
   /// The bytes of that part. They are fewer at the end of the file, and none without the file.
   case results(ResultsPart, [UInt8])
+  /// The sender's restore marks, and whether it owes one.
+  case history(PeerHistory)
 }
 
 /// A part of the file with the results of a segment. The file is the same on all nodes.

@@ -13,8 +13,10 @@ package enum PeerVersion {
   package static let additions: UInt16 = 13
   /// Files of results. Without them, a node replays its own log. The request to set a zone.
   package static let results: UInt16 = 14
+  /// The history of a node's log, in its greeting and as a frame, and the refusal of another one.
+  package static let histories: UInt16 = 15
   /// The newest version that this build supports.
-  package static let newest = results
+  package static let newest = histories
 
   /// The version of a connection with a peer that supports these; nil if there is no common one.
   package static func agreed(with theirs: ClosedRange<UInt16>) -> UInt16? {
@@ -35,6 +37,7 @@ extension PeerMessage {
     case .clockResponse(let answer):
       answer.leap == .none ? PeerVersion.oldest : PeerVersion.additions
     case .resultsRequest, .results: PeerVersion.results
+    case .history: PeerVersion.histories
     case .raft, .append, .forward, .digest, .batches, .clockRequest, .checkpoint,
       .signedByRecipient, .succession:
       PeerVersion.oldest
@@ -102,6 +105,7 @@ extension ForwardRefusalReason {
 extension PeerRefusal {
   fileprivate var version: UInt16 {
     switch self {
+    case .otherHistory: PeerVersion.histories
     case .otherCluster, .noCommonVersion, .meantForAnother, .falseProof, .otherDirectory, .otherKey,
       .identityOfAnother, .notAMember, .alreadyConnected, .oldCopy, .busy, .otherCertificate,
       .certificateOfAnother, .certificateInvalid, .versionTooOld, .starting:

@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 package import Evidence
 package import HybridTime
@@ -245,6 +246,7 @@ package struct AppliedState: ~Copyable {
   var laterCheckpointLines: [String] {
     let level = ledger.cluster.policy[.featureLevel]
     return (level >= FeatureLevel.outcomes ? [ledger.outcomeHead.line] : [])
+      + [ledger.cluster.restores.line].compactMap(\.self)
       + features.checkpointLines.filter { $0.featureLevel <= level }.map(\.text)
   }
 }

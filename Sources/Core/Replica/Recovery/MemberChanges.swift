@@ -1,5 +1,5 @@
+package import LedgerRecords
 import Bytes
-package import Ledger
 package import Raft
 import SegmentLog
 

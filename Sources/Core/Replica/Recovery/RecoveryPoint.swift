@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 import Evidence
 import HybridTime

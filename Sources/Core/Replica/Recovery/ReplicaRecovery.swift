@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 package import Evidence
 import HybridTime
@@ -159,6 +160,19 @@ package struct ReplicaRecovery: ~Copyable {
 
   /// The members with their addresses, by the part of the log read so far.
   package var members: [ClusterMember] { changes.reachable }
+
+  /// The number of restore marks that are applied.
+  package var appliedMarkCount: UInt32 { state.ledger.cluster.restores.count }
+
+  /// The number of restore marks in the part of the log read so far, committed or not.
+  package var markCount: UInt32 {
+    var (count, index) = (appliedMarkCount, state.last.index.next)
+    while let batch = entries[index] {
+      if batch.restoreMark != nil { count += 1 }
+      index = index.next
+    }
+    return count
+  }
 
   /// Index and term of the last batch applied.
   package var applied: EntryID { state.last }

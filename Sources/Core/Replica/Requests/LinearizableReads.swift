@@ -19,11 +19,19 @@ package struct ReadAnswer: Hashable, Sendable {
 /// Pending linearizable reads of this node's clients. Many reads share one request to the leader
 /// (thesis §6.4).
 struct LinearizableReads {
+  /// What waits for the leader's confirmation.
+  enum Purpose {
+    /// The replica's own read after a start, see ``Replica/hasCaughtUp``.
+    case catchingUp
+    /// A client's read.
+    case read(token: UInt64)
+    /// Results that were found in this node's ledger, such as those of retries.
+    case outcomes(SubmissionAnswer)
+  }
+
   /// A waiting read.
   struct Waiting {
-    /// The client's token; nil for the replica's own read after a start, see
-    /// ``Replica/hasCaughtUp``.
-    let token: UInt64?
+    let purpose: Purpose
     /// The tick at which it arrived.
     let tick: Int
   }
@@ -50,8 +58,8 @@ struct LinearizableReads {
 
   var hasUnasked: Bool { !unasked.isEmpty }
 
-  mutating func add(token: UInt64?, tick: Int) {
-    unasked.append(Waiting(token: token, tick: tick))
+  mutating func add(_ purpose: Purpose, tick: Int) {
+    unasked.append(Waiting(purpose: purpose, tick: tick))
     count += 1
   }
 

@@ -1,5 +1,5 @@
+package import LedgerRecords
 package import Bytes
-package import Ledger
 
 /// An operator's request to the cluster. The leader carries it out by logging an event.
 package enum OperatorRequest: Hashable, Sendable {

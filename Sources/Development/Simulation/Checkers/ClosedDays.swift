@@ -1,6 +1,6 @@
+import LedgerRecords
 import Books
 import Bytes
-import Ledger
 import LedgerModel
 import SegmentLog
 
@@ -13,8 +13,9 @@ extension ModelLedger {
     /// The dates of the events that made entries.
     var dates: [(sequence: EventSequence, day: Day)] = []
     func date(_ sequence: EventSequence) -> Day {
-      self[sequence]?.operation?.valueDate
-        ?? calendar.day(of: sequence, time: self[sequence]?.time ?? 0)
+      calendar.day(
+        of: sequence, time: self[sequence]?.time ?? 0,
+        valueDate: self[sequence]?.operation?.valueDate)
     }
     for batch in batches {
       let bytes = batch.records

@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 import HybridTime
-import Ledger
 package import SegmentLog
 
 /// Log matching: two logs that hold an entry with the same index and term hold the same entry and,

@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 package import HybridTime
-import Ledger
 package import SegmentLog
 
 /// Checks that true time lies within the bound of every reading whose clock is synchronized, or in

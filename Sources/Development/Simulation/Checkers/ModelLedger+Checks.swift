@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 package import Ledger
 package import LedgerModel

@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 import Ledger
 import Raft

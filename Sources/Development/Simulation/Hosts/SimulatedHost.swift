@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import HybridTime
-import Ledger
 import NodeRuntime
 import Raft
 import Replica
@@ -19,6 +19,8 @@ final class SimulatedHost {
   /// Whether the node waits to be added to a cluster, instead of starting one.
   var isJoining = false
   var founding = Founding.afterTries
+  /// Whether its next process gets `--vouch-for-log`.
+  var isVouchedFor: Bool = false
   /// Whether the machine is unused.
   var isSpare = false
   /// Whether the disk was lost and the node still uses its old number.

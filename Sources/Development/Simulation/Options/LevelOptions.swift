@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 
 /// The versions in a world. A machine runs either this version or one earlier one.
 package struct LevelOptions: Sendable {

@@ -43,6 +43,12 @@ package enum Canary: String, Sendable, CaseIterable {
   case downMemberCounted = "down-member-counted"
   /// A client's record is logged before the log has the feature level that it needs.
   case levelNotAwaited = "level-not-awaited"
+  /// After a restore, a node grants a read because it has applied the leader's index.
+  case equalIndexTrusted = "equal-index-trusted"
+  /// After a restore, a node confirms a retry from its own ledger.
+  case retryConfirmedAlone = "retry-confirmed-alone"
+  /// Nodes do not compare their restore marks.
+  case restoreMarkIgnored = "restore-mark-ignored"
 }
 
 /// How the network delivers messages.
@@ -238,6 +244,8 @@ package struct SimulationOptions: Sendable {
 
   /// Whether a majority loses its disks after the world has settled.
   package var losesMajority: Bool
+  /// Whether a majority is otherwise restored from an earlier backup.
+  package var restoresMajority: Bool
 
   /// Draws the options from a seed.
   package init(seed: UInt64, canary: Canary = .none) {
@@ -256,6 +264,7 @@ package struct SimulationOptions: Sendable {
     hasScrub = random.chance(700)
     isSigning = random.chance(150)
     losesMajority = random.chance(250)
+    restoresMajority = random.chance(500)
     var versions = SeededGenerator(seed: seed, concern: .levelOptions)
     levels = LevelOptions(&versions)
     if levels.earlierPermille > 0 { faults.upgradeMean = versions.pick([1, 2, 4]) * Span.second }
@@ -269,7 +278,7 @@ package struct SimulationOptions: Sendable {
   /// Disables all faults, for tests of the simulator itself.
   package mutating func calm() {
     faults = .none
-    losesMajority = false
+    (losesMajority, restoresMajority) = (false, false)
     levels = LevelOptions()
     network.lossPermille = 0
     network.repeatPermille = 0
@@ -295,6 +304,11 @@ package struct SimulationOptions: Sendable {
     switch canary {
     case .none: break
     case .secondLedger: losesMajority = true
+    case .retryConfirmedAlone, .restoreMarkIgnored:
+      (losesMajority, restoresMajority) = (false, true)
+    case .equalIndexTrusted:
+      // Below the level of restore marks, only the hashes protect reads.
+      (losesMajority, restoresMajority, levels.earlierPermille) = (false, true, 1000)
     case .voteNotPersisted:
       nodeCount = 3
       useShortElections()

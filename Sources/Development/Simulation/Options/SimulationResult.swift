@@ -46,6 +46,10 @@ package struct SimulationStatistics: Sendable {
   package var newNodeCount = 0
   /// Worlds at whose end a majority lost its disks.
   package var lostMajorityCount = 0
+  /// Worlds at whose end a majority was restored from a backup.
+  package var restoreCount: Int = 0
+  /// Nodes that then knew that they were outdated.
+  package var outdatedCount: Int = 0
   /// Connections refused because of an unexpected data directory id.
   package var storesRefused = 0
   /// Machines that were taken back to the earlier version.
@@ -107,6 +111,8 @@ package struct SimulationStatistics: Sendable {
     memberChangeCount += other.memberChangeCount
     newNodeCount += other.newNodeCount
     lostMajorityCount += other.lostMajorityCount
+    restoreCount += other.restoreCount
+    outdatedCount += other.outdatedCount
     storesRefused += other.storesRefused
     takenBackCount += other.takenBackCount
     levelRaiseCount += other.levelRaiseCount
@@ -144,6 +150,7 @@ package struct SimulationStatistics: Sendable {
       "\(memberChangeCount) membership changes, \(newNodeCount) nodes under new numbers, "
         + "\(lostMajorityCount) lost majorities, "
         + "\(storesRefused) connections refused from nodes that lost their disks",
+      "\(restoreCount) majorities restored from a backup, \(outdatedCount) nodes outdated",
       "\(levelRaiseCount) feature levels raised after an upgrade, \(takenBackCount) nodes taken "
         + "back; payments that need the new level: \(newPaymentCount) acknowledged, "
         + "\(notUpgradedCount) refused for a member",

@@ -1,6 +1,7 @@
+import Ledger
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 import LedgerModel
 import NodeRuntime
 import Raft
@@ -30,7 +31,7 @@ extension World {
   }
 
   /// Sends payments together to a node.
-  private func send(_ operations: [Int]) {
+  func send(_ operations: [Int]) {
     let host = placeForClients()
     let calls = operations.map { workload.call($0, host: host, now: now) }
     schedule(.calls(calls[0]...calls[calls.count - 1]), in: clientLatency())
@@ -93,7 +94,7 @@ extension World {
       case .rejected(.idReused, _, _), .refused(.idReused): .idReused
       case .rejected(_, let sequence, let isRepeated):
         .stands(sequence: sequence.rawValue, isDuplicate: isRepeated)
-      case .refused(.inDoubt): .inDoubt
+      case .refused(.inDoubt), .refused(.unconfirmed): .inDoubt
       case .refused: .refused
       }
     trace.note(

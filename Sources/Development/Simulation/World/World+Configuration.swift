@@ -1,6 +1,7 @@
+import LedgerRecords
+import Ledger
 import Bytes
 import ClockSync
-import Ledger
 import NodeRuntime
 import Raft
 import Replica
@@ -32,6 +33,11 @@ extension World {
     if options.canary == .datedIntoClosedDay { configuration.ledgerCanary = .datesIntoClosedDays }
     if options.canary == .oldIDsForgotten { configuration.ledgerCanary = .forgetsOldIDs }
     if options.canary == .wrongFileSearched { configuration.ledgerCanary = .searchesWrongFile }
+    if options.canary == .equalIndexTrusted { configuration.historyCanary = .trustsEqualIndexes }
+    if options.canary == .retryConfirmedAlone {
+      configuration.historyCanary = .confirmsRetriesAlone
+    }
+    if options.canary == .restoreMarkIgnored { configuration.historyCanary = .ignoresRestoreMarks }
     configuration.appliesUncommitted = options.canary == .answeredBeforeCommit
     configuration.features = features(of: host)
     configuration.members = host.configured

@@ -1,6 +1,7 @@
+import Ledger
+import LedgerRecords
 import Audit
 import Bytes
-import Ledger
 import LedgerModel
 import NodeRuntime
 import Raft
@@ -69,7 +70,7 @@ extension World {
 
   /// Hosts of the current members, except those that lost their disk and still use their old
   /// number.
-  private var members: [SimulatedHost] {
+  var members: [SimulatedHost] {
     hosts.filter { membershipHistory.current.members.contains($0.id) && !$0.isGhost }
   }
 
@@ -89,7 +90,7 @@ extension World {
     }
   }
 
-  private var restlessness: String {
+  var restlessness: String {
     let nodes = members.map { host in
       guard let progress = host.process?.progress else {
         return "node \(host.id.rawValue): \(host.lostReason ?? "down")"

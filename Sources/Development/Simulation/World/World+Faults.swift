@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 import NodeRuntime
 import Raft
 import Replica
@@ -212,7 +212,8 @@ extension World {
 
   /// The next era of hybrid time: the highest one in any node's policy, plus 1.
   var nextEra: Int64 {
-    1 + (hosts.compactMap { $0.process?.node.snapshot().policy[.clockEra] }.max() ?? 0)
+    let live: [SimulatedHost] = liveHistory?.restored ?? hosts
+    return 1 + (live.compactMap { $0.process?.node.snapshot().policy[.clockEra] }.max() ?? 0)
   }
 }
 

@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 import NodeRuntime
 import Raft
 import Replica
@@ -96,7 +96,8 @@ extension World {
 extension SimulatedHost {
   /// The newest version of the peer protocol that its node supports.
   var peerVersion: UInt16 {
-    guard level < FeatureLevel.longTexts else { return PeerVersion.newest }
+    guard level < FeatureLevel.restoreMarks else { return PeerVersion.newest }
+    guard level < FeatureLevel.longTexts else { return PeerVersion.results }
     return level >= FeatureLevel.levelRequests ? PeerVersion.levelRequests : PeerVersion.oldest
   }
 }

@@ -28,8 +28,7 @@ extension World {
       schedule(.start(host.position), in: faultRandom.span(0...500 * Span.millisecond))
     }
     statistics.lostMajorityCount += 1
-    let end = now + Self.lostMajorityNanoseconds
-    run { now >= end }
+    run(for: Self.lostMajorityNanoseconds)
     check { () throws(Violation) in
       for host in lost
       where host.log.first.map({ $0.header.hash != checks.committed[LogIndex(1)]?.header.hash })

@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 import NodeRuntime
 import Raft
 import Replica
@@ -149,9 +149,13 @@ extension World {
 
   /// The identity that a host's node proves to its peers.
   private func identity(of host: SimulatedHost) -> PeerIdentity {
-    PeerIdentity(
+    var identity: PeerIdentity = PeerIdentity(
       directoryID: host.greetingDirectoryID, publicKey: publicKey(of: host),
       featureLevel: host.level)
+    if host.peerVersion >= PeerVersion.histories {
+      identity.history = host.process?.progress.history
+    }
+    return identity
   }
 
   private func notice(_ owner: Int, _ peer: Int, isUp: Bool) {

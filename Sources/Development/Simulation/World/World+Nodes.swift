@@ -1,7 +1,6 @@
 import Bytes
 import ClockSync
 import HybridTime
-import Ledger
 import LedgerModel
 import NodeRuntime
 import Raft
@@ -66,8 +65,13 @@ extension World {
     for answer in answers {
       check { () throws(Violation) in try checkAnswer(answer.call, answer.result) }
     }
+    if liveHistory != nil, !reads.granted.isEmpty || answers.contains(where: \.result.isOutcome) {
+      noteConfirmation(by: host, process)
+    }
     readGranted(host, process)
     if let reason = process.environment.haltReason {
+      // Without a restore mark, a node learns only from the majority's digests that it is outdated.
+      if liveHistory?.isRestored(host) == false { return stop(host) }
       fail(
         "a node halts only after a fault", "node \(host.id.rawValue) halted: \(reason)")
     }
@@ -161,6 +165,7 @@ extension World {
           + "\(leader.map { "\($0.rawValue)" } ?? "unknown")")
       guard role == .leader else { return }
       statistics.electionCount += 1
+      if liveHistory?.isRestored(host) == false { liveHistory?.hasOldLeader = true }
       if !isSettling, faultRandom.chance(options.faults.strikeLeaderPermille) {
         schedule(
           .strikeLeader(host.position, life: host.life),

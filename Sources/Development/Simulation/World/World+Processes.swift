@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import HybridTime
-import Ledger
 import NodeRuntime
 import Raft
 import Replica
@@ -26,7 +26,9 @@ extension World {
   private func launch(_ host: SimulatedHost) throws(LogError) {
     var recovery = try NodeRecovery(
       host.disk, directory: SimulatedHost.directory, configuration: replicaConfiguration(host),
-      ledgerSeed: 1, seed: nodeRandom.next(), monitor: SimulatedReplay(world: self))
+      ledgerSeed: 1, seed: nodeRandom.next(), isVouchedFor: host.isVouchedFor,
+      monitor: SimulatedReplay(world: self))
+    host.isVouchedFor = false
     host.life += 1
     host.pausedUntil = now
     host.isSuspect = host.isSuspect && host.disk.isDamaged

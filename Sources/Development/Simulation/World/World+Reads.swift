@@ -1,5 +1,6 @@
-import Bytes
 import Ledger
+import LedgerRecords
+import Bytes
 import LedgerModel
 import NodeRuntime
 import Replica

@@ -1,5 +1,5 @@
-import Bytes
 import Ledger
+import Bytes
 import NodeRuntime
 import Raft
 import Replica

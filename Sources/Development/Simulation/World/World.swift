@@ -1,9 +1,9 @@
+import LedgerRecords
 import Audit
 import Bytes
 import ClockSync
 import Evidence
 import HybridTime
-import Ledger
 import NodeRuntime
 import Raft
 import Replica
@@ -54,6 +54,8 @@ package final class World {
   var reads = ReadHistory()
   /// The payment that must succeed after the faults end.
   var probe = 0
+  /// The checker that replaces ``checks`` once a majority is restored; nil before.
+  var liveHistory: LiveHistory?
 
   /// Creates a world at its start.
   package init(_ options: SimulationOptions, keepsTrace: Bool = false) {
@@ -104,6 +106,7 @@ package final class World {
     run { isSettled }
     if violation == nil { check { () throws(Violation) in try checkEnd() } }
     if violation == nil, options.losesMajority { loseMajority() }
+    if violation == nil, options.restoresMajority, !options.losesMajority { restoreMajority() }
     statistics.virtualNanoseconds = now
     statistics.operationCount = workload.operations.count
     statistics.messageCount = network.sentCount
@@ -128,13 +131,24 @@ package final class World {
     }
   }
 
+  /// Handles the events of so many nanoseconds, or until the first violation.
+  func run(for nanoseconds: Int64) {
+    let end: Int64 = now + nanoseconds
+    run { now >= end }
+  }
+
   /// Schedules an event `delay` nanoseconds from now.
   func schedule(_ event: WorldEvent, in delay: Int64) {
     queue.push(event, at: now + max(delay, 0))
   }
 
-  /// Runs a check. The first violation ends the run.
+  /// Runs a check that assumes one history, unless a restore has begun a second one.
   func check(_ body: () throws(Violation) -> Void) {
+    if liveHistory == nil { checkAlways(body) }
+  }
+
+  /// Runs a check. The first violation ends the run.
+  func checkAlways(_ body: () throws(Violation) -> Void) {
     guard violation == nil else { return }
     do throws(Violation) {
       try body()
@@ -146,7 +160,7 @@ package final class World {
 
   /// Records that a property is violated.
   func fail(_ property: String, _ detail: @autoclosure () -> String) {
-    check { () throws(Violation) in throw Violation(property, detail()) }
+    checkAlways { () throws(Violation) in throw Violation(property, detail()) }
   }
 
   private func begin() {

@@ -1,4 +1,7 @@
+import LedgerRecords
+import TerminalKit
 import CommandKit
+import HybridTime
 import PlainText
 
 /// Runs reports on a long log, and measures their times and their memory.
@@ -29,6 +32,22 @@ struct AuditBenchmark: Sendable {
   ]
   private static let wholeEffects: [String] = ["skew", "--effects=raw", "--memory=8000"]
 
+  /// Stands for the options that select one hour.
+  private static let hour: String = "HOUR"
+  private static let periods: [Limit] = [
+    Limit(command: ["skew", hour], seconds: 1, byteCount: 600_000_000),
+    Limit(command: ["skew", "--effects=raw", hour], seconds: 20, byteCount: 600_000_000),
+  ]
+
+  /// The hour after noon, if the log is taken for one day.
+  private static func hour(of log: SealedLog) -> [String] {
+    let times: [Int64] = log.samples.map(\.stamp.correctedNanoseconds)
+    let (start, length) = (times.min() ?? 0, max((times.max() ?? 0) - (times.min() ?? 0), 24))
+    return zip(["--from", "--to"], [12, 13] as [Int64]).flatMap { option, hour in
+      [option, TimeText.exact(start + length / 24 * hour)]
+    }
+  }
+
   private let settings: EvidenceSettings
   private let program: String
   private let reports: [String]
@@ -53,15 +72,19 @@ struct AuditBenchmark: Sendable {
         .text("load", settings.load.rawValue), .count("runs", settings.runs),
       ])
     let usual: [Limit] = Self.limits.filter { reports.isEmpty || reports.contains($0.command[0]) }
-    for limit in usual + (reports.contains("effects") ? Self.effects : []) {
+    let optional: [Limit] =
+      (reports.contains("effects") ? Self.effects : [])
+      + (reports.contains("period") ? Self.periods : [])
+    for limit in usual + optional {
       let name = limit.command.joined(separator: " ")
+      let words: [String] = limit.command.flatMap { $0 == Self.hour ? Self.hour(of: log) : [$0] }
       var times: [Double] = []
       var byteCount = 0
       for run in 1...settings.runs {
         Terminal.progress("audit: \(name), run \(run) of \(settings.runs) …")
         let start = ContinuousClock.now
         let result = try await ChildProcess.run(
-          program, limit.command + [log.directory], within: .seconds(3600))
+          program, words + [log.directory], within: .seconds(3600))
         times.append((ContinuousClock.now - start).seconds)
         byteCount = max(byteCount, result.residentByteCountMax)
         // 6: the hashes are right, and there are no signatures to check.

@@ -1,6 +1,5 @@
 import Bytes
 import HybridTime
-import Ledger
 import SegmentLog
 
 /// Builds consecutive batches of generated payments, as a leader does.

@@ -1,5 +1,6 @@
+import TerminalKit
+import SyncpayClient
 import ClusterKit
-import CommandKit
 import Glibc
 import NIOCore
 import NIOPosix

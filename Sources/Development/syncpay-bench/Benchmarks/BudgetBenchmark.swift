@@ -1,5 +1,7 @@
+import TerminalKit
+import SyncpayClient
+import LedgerRecords
 import Bytes
-import CommandKit
 import Evidence
 import HostFiles
 import HybridTime

@@ -1,6 +1,7 @@
+import TerminalKit
+import SyncpayClient
 import Bytes
 import ClusterKit
-import CommandKit
 import LedgerRecords
 import NIOCore
 import NIOPosix

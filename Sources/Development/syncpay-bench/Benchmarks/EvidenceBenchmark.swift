@@ -1,10 +1,11 @@
+import TerminalKit
+import LedgerRecords
 import Audit
 import Bytes
 import ClockAudit
 import CommandKit
 import HostFiles
 import HybridTime
-import Ledger
 import PlainText
 import SegmentLog
 

@@ -1,3 +1,4 @@
+import TerminalKit
 import Bytes
 import CommandKit
 import Glibc

@@ -1,5 +1,5 @@
+import TerminalKit
 import Bytes
-import CommandKit
 import NIOCore
 import NIOPosix
 import PlainText

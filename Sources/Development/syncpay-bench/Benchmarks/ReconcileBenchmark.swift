@@ -1,3 +1,5 @@
+import SyncpayClient
+import TerminalKit
 import CommandKit
 import LedgerRecords
 import PlainText

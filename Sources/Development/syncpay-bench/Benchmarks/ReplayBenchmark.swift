@@ -1,7 +1,7 @@
+import TerminalKit
 import Audit
 import Bytes
 import ClockAudit
-import CommandKit
 import HostFiles
 import Ledger
 import SegmentLog

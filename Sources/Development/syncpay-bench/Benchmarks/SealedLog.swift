@@ -1,5 +1,6 @@
+import TerminalKit
+import LedgerRecords
 import Bytes
-import CommandKit
 import HostFiles
 import Ledger
 import SegmentLog

@@ -1,5 +1,6 @@
+import TerminalKit
+import SyncpayClient
 import Bytes
-import CommandKit
 import PlainText
 
 /// Measures searches in a long log, and what the index costs under a steady load.

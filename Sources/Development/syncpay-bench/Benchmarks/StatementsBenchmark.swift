@@ -1,5 +1,5 @@
+import TerminalKit
 import Bytes
-import CommandKit
 import NIOPosix
 import PlainText
 

@@ -1,9 +1,11 @@
+import TerminalKit
+import SyncpayClient
+import LedgerRecords
 import Bytes
 import ClusterKit
 import CommandKit
 import FoundationEssentials
 import Glibc
-import Ledger
 import NIOCore
 import PlainText
 

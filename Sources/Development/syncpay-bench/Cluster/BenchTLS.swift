@@ -1,3 +1,4 @@
+import SyncpayClient
 import Certificates
 import CommandKit
 import Glibc

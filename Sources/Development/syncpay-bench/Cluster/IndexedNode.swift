@@ -1,4 +1,5 @@
-import CommandKit
+import TerminalKit
+import SyncpayClient
 import NIOCore
 import NIOPosix
 import PlainText

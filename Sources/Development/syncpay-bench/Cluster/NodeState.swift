@@ -1,5 +1,6 @@
+import TerminalKit
+import SyncpayClient
 import Bytes
-import CommandKit
 import NIOCore
 import PlainText
 

@@ -1,5 +1,4 @@
 import ArgumentParser
-import CommandKit
 
 /// Options for starting the nodes of a cluster.
 struct NodeOptions: ParsableArguments {

@@ -1,5 +1,5 @@
+import SyncpayClient
 import ArgumentParser
-import CommandKit
 import PlainText
 
 extension LoadTarget: ExpressibleByArgument {}

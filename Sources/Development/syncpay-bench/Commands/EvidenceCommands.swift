@@ -96,7 +96,8 @@ struct AuditCommand: AsyncParsableCommand {
     name: .customLong("report"),
     help: """
       Measure only this report; repeatable. Default: ledger, verify, replay, timeline, skew. \
-      "effects" is skew with --effects, within the default memory and without a limit.
+      "effects" is skew with --effects, within the default memory and without a limit. \
+      "period" is skew for a 24th of the log.
       """)
   var reports: [String] = []
 

@@ -1,8 +1,9 @@
+import TerminalKit
+import SyncpayClient
+import LedgerRecords
 import ArgumentParser
 import Bytes
-import CommandKit
 import Glibc
-import Ledger
 import NIOCore
 import PlainText
 

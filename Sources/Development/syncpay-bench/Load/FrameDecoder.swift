@@ -1,5 +1,5 @@
+import TerminalKit
 import CLZ4
-import CommandKit
 
 /// Decodes LZ4 frames only. Its speed is the upper limit for a replay.
 struct FrameDecoder: ~Copyable {

@@ -1,6 +1,5 @@
 import ArgumentParser
 import Bytes
-import Ledger
 
 /// What the payments of a load are like.
 enum PaymentLoad: String, ExpressibleByArgument, CaseIterable, Sendable {

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 
 /// The generated records of a batch, with the values for its header.
 struct MadeRecords {

@@ -1,5 +1,6 @@
-import CommandKit
-import Ledger
+import TerminalKit
+import SyncpayClient
+import LedgerRecords
 import NIOCore
 import PlainText
 

@@ -1,3 +1,4 @@
+import TerminalKit
 import CommandKit
 import FoundationEssentials
 import Glibc

@@ -45,6 +45,10 @@ async function balanceAt({ account, currency }, at) {
   }
 }
 
+/** @param {Entry} entry */
+const when = (entry) => h("span", {}, h("time", {}, moment(entry.time)),
+  entry.value_date && h("small", { class: "aside" }, ` dated ${entry.value_date}`));
+
 /**
  * Saves a statement, by default of this month.
  * @param {Account} found
@@ -130,10 +134,12 @@ export async function account(query) {
         field("Before", input("to", to, example)), field("Reference", input("reference", reference))),
       page.entries.length === 0 ? note("There is no such entry on this page.")
         : table([">No.", "Time (UTC)", "Operation", "Type", "With", "Reference", ">Amount", ">Available", ">Balance"], page.entries.map((entry) => [
-          count(entry.number), h("time", {}, moment(entry.time)), operationLink(entry.transaction_id), entry.type,
+          count(entry.number), when(entry), operationLink(entry.transaction_id), entry.type,
           accountLink(entry.other_account, currency), references(entry),
           change(entry, entry.held_amount), money(entry.available), money(entry.balance),
         ])),
+      page.entries.some((entry) => entry.value_date)
+        && note("Some entries are backdated. This list goes by the time of logging; the statement below goes by date."),
       pager("account", query, page.next_cursor),
       may("read:events", name) && h("p", { class: "pager" }, link("operations", { account: name }, "Its operations, also rejected ones →"))),
     statementCard(found),

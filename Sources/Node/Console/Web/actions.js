@@ -178,15 +178,15 @@ export const closePeriod = (through, sequence) => ask({
  * Freezes an open account, and opens any other.
  * @param {import("./types.js").Account} account
  */
-export const setState = ({ account, currency, state }) => ask({
+export const setState = ({ account, currency, state, version }) => ask({
   title: `${state === "open" ? "Freeze" : "Reopen"} ${account}`, method: "PATCH", path: accountPath(account), fields: [],
-  fixed: { currency, state: state === "open" ? "frozen" : "open" },
+  fixed: { currency, state: state === "open" ? "frozen" : "open", expected_version: version },
   command: ["accounts", state === "open" ? "freeze" : "reopen"], subject: () => account,
 });
 
 /** @param {import("./types.js").Account} account */
-export const block = ({ account, currency }) => ask({
-  title: `Block spending from ${account}`, method: "PATCH", path: accountPath(account), fixed: { currency, state: "receive_only" },
+export const block = ({ account, currency, version }) => ask({
+  title: `Block spending from ${account}`, method: "PATCH", path: accountPath(account), fixed: { currency, state: "receive_only", expected_version: version },
   fields: [note("Money can still arrive, and open holds can be captured.")], command: ["accounts", "block"], subject: () => account,
 });
 

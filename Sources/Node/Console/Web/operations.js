@@ -4,12 +4,14 @@ import { Problem, filledPage, pairFilter, repeat } from "./api.js";
 import { address, banner, button, card, changed, choice, field, fill, filters, given, h, heading, input, note, pager, save } from "./dom.js";
 import { count } from "./format.js";
 import { item, originalOf, stepsOf, timeOf } from "./steps.js";
+import { operationTypes, postingTypes } from "./tables.js";
 
 /** @typedef {import("./types.js").OperationPage} OperationPage */
 
 const pageCount = 50;
 const savedCountMax = 100000;
-const types = ["payment", "hold", "adjust_hold", "capture", "void", "refund", "group", "open_account", "change_account", "define_currency", "close_period"];
+// The types that make postings come first.
+const types = [...new Set([...postingTypes, "group", ...operationTypes])].filter((type) => operationTypes.includes(type));
 const names = ["reference", "pair", "account", "currency", "type", "status", "first", "last", "original", "includes", "force", "value_date_from", "value_date_through"];
 
 /**

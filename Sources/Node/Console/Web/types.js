@@ -5,18 +5,14 @@
  *   held_in: string, held_out: string}} Sums
  * @typedef {Sums & {accounts: number}} Total
  * @typedef {{name: string, is_account: boolean, totals: Total[]}} Branch
- * @typedef {Sums & {account: string, floor: ?string, ceiling: ?string, state: string,
- *   version: number, entry_count: number, metadata: Record<string, string>}} Account
- * @typedef {Sums & {account: string, number: number, transaction_id: string, type: string,
- *   member?: number, other_account: string, amount: string, reference?: string, original_reference?: string,
- *   held_amount?: string, force?: boolean, time: string}} Entry
- * @typedef {{hold: string, member?: number, state: string, sender: string, receiver: string,
- *   currency: string, amount: string, captured: string, remaining: string, expires: ?string}} Hold
+ * @typedef {import("./tables.js").Account} Account
+ * @typedef {import("./tables.js").Entry & {time: string}} Entry
+ * @typedef {import("./tables.js").Hold} Hold
  * @typedef {{corrected: string, bound: string, node: string, status: string, reference: string}} Stamp
  * @typedef {{type: string, sender?: string, receiver?: string, account?: string, amount?: string,
  *   currency?: string, reference?: string, metadata?: Record<string, string>, hold?: string,
  *   payment?: string, member?: number, state?: string, floor?: ?string, ceiling?: ?string,
- *   final?: boolean, force?: boolean, timeout_seconds?: number, hidden?: boolean}} Step
+ *   final?: boolean, force?: boolean, timeout_seconds?: ?number, hidden?: boolean}} Step
  * @typedef {Step & {transaction_id: string, status: string, code: string, error?: string,
  *   duplicate: boolean, principal?: string, event: {sequence: number, stamp: Stamp},
  *   entries?: Entry[], operations?: Step[], refunded?: string, value_date?: string, through?: string, zone?: string,

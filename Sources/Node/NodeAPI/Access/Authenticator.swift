@@ -1,6 +1,6 @@
+package import LedgerRecords
 import Bytes
 package import Certificates
-package import Ledger
 import Telemetry
 
 /// Whether clients must prove for whom they act.
@@ -216,7 +216,7 @@ extension HTTPProblem {
     retryAfterSeconds: 1)
 
   fileprivate static func roleMissing(_ principal: String, _ endpoint: Endpoint) -> HTTPProblem {
-    let roles = endpoint.roles.map(\.name).joined(separator: " or ")
+    let roles = endpoint.sufficientRoles.map(\.name).joined(separator: " or ")
     return HTTPProblem(
       403, "role_missing", "\(principal) may not do this: it needs the role \(roles)")
   }

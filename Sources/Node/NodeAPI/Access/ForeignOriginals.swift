@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import Ledger
 
 /// A client learns nothing of a hold or a payment that it may not use, also by repeating another
@@ -37,10 +39,11 @@ extension NodeResources {
       }
     }
     if !probes.isEmpty {
-      let run = try await DryRun.begin(probes.map(\.operation), checkedPrefixes: nil, self)
+      let run = try await DryRun.begin(
+        probes.map(\.operation), checkedPrefixes: nil, long: .batchRequest, self)
       for (probe, outcome) in zip(probes, run.next(probes.count))
       where foreign[probe.place] == nil
-        && [.holdUnknown, .paymentUnknown].contains(outcome.rejection?.code)
+        && outcome.rejection?.isOfUnknownReference == true
       {
         foreign[probe.place] = probe.member
       }
@@ -54,7 +57,7 @@ extension NodeResources {
         member: request.isGroup ? member : nil)
       // A rejection that says no more than this stays a repetition.
       guard (try? results[place].get())?.rejection != rejection else { continue }
-      results[place] = .success(SettledOperation(operation: request, rejection: rejection))
+      results[place] = .success(DecidedOperation(request, outcome: .rejected(rejection)))
     }
     return results
   }

@@ -1,4 +1,5 @@
-import Ledger
+import LedgerRecords
+import Books
 
 /// What a reader of an operation may not see: the members and steps that concern only accounts
 /// which it may neither read nor pay from.
@@ -13,26 +14,26 @@ struct HiddenParts: Sendable {
   /// Nothing is hidden.
   init() {}
 
-  /// `steps`: one entry of each step that it made. `viewer`: see ``RequestParty/viewer``.
-  init(
-    of operation: ClientOperation, steps: @autoclosure () -> [NamedEntry], from viewer: RequestParty
-  ) {
-    guard viewer.isLimited, operation.content.stepCountMax > 1 else { return }
-    self.viewer = viewer
-    var seen: Set<Int?> = []
-    for step in steps() {
-      let member = step.entry.step?.member
-      if hides(step) { withHiddenSteps.insert(member) } else { seen.insert(member) }
+  /// `viewer`: see ``RequestParty/viewer``.
+  init(of decided: DecidedOperation, from viewer: RequestParty) {
+    let operation: ClientOperation = decided.operation
+    guard viewer.isLimited, decided.expired == nil, operation.content.stepCountMax > 1 else {
+      return
     }
+    self.viewer = viewer
+    withHiddenSteps = Set(decided.steps.filter(hides).map { $0.entry.step?.member })
     guard operation.isGroup else { return }
+    var seen: Set<Int?> = []
+    _ = decided.concerns { account, member in
+      if viewer.covers(account.name) { seen.insert(member) }
+      return false
+    }
     for (place, member) in operation.members.enumerated() where !seen.contains(place) {
-      // The accounts of a capture, a void or a refund that was not applied are not known.
+      // A client sees its own captures, voids and refunds that made no entries.
       let isOwn =
         member.accounts.isEmpty && !withHiddenSteps.contains(place)
         && operation.principal == viewer.principal
-      if !isOwn, !member.accounts.contains(where: { viewer.covers($0.name) }) {
-        members.insert(place)
-      }
+      if !isOwn { members.insert(place) }
     }
   }
 
@@ -50,4 +51,13 @@ struct HiddenParts: Sendable {
 extension RequestParty {
   /// Whether the rules cover one of a step's accounts.
   func covers(_ step: NamedEntry) -> Bool { covers(step.sender.name) || covers(step.receiver.name) }
+}
+
+extension DecidedOperation {
+  /// Whether it is a capture, a void, an adjustment or a refund that `principal` has sent, or a
+  /// group with one. Its sender may read it even if it concerns no account.
+  func refersToOther(for principal: String?) -> Bool {
+    principal != nil && expired == nil && operation.principal == principal
+      && !operation.content.references.isEmpty
+  }
 }

@@ -1,5 +1,5 @@
+import LedgerRecords
 package import Certificates
-import Ledger
 
 /// Which requests a listener serves, and to whom.
 package struct ListenerAccess: Sendable {

@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// A node may apply a change of rights after it has admitted a request, or may not have it yet.
 extension NodeResources {

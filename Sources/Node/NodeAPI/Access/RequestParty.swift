@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// Who sent a request, and the accounts that it may concern.
 package struct RequestParty: Equatable, Sendable {
@@ -75,14 +75,16 @@ package struct RequestParty: Equatable, Sendable {
   }
 
   /// The accounts whose holds and payments the party may refer to; nil for all. Throws if it has no
-  /// role for that. `mayCapture`: the role `capture` is one.
-  func scope(mayCapture: Bool) throws(HTTPProblem) -> OperationScope? {
+  /// role for that. `mayCapture`: the role `capture` is one. `isAdjustment`: it is, but does not
+  /// help.
+  func scope(mayCapture: Bool, isAdjustment: Bool) throws(HTTPProblem) -> OperationScope? {
     func prefixes(_ role: AccessRole) -> [[UInt8]] { with(role).map { $0.prefixes ?? [[]] } ?? [] }
     let scope = OperationScope(paying: prefixes(.pay), capturing: prefixes(.capture))
     guard !scope.paying.isEmpty || mayCapture && !scope.capturing.isEmpty else {
       throw HTTPProblem(
         403, "role_missing",
-        "\(principal ?? "") needs the role pay" + (mayCapture ? " or capture" : ""))
+        "\(principal ?? "") needs the role pay" + (mayCapture && !isAdjustment ? " or capture" : "")
+      )
     }
     return scope.paying == [[]] ? nil : scope
   }

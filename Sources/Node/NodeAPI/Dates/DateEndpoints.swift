@@ -1,8 +1,9 @@
+import SQLiteIndex
+import LedgerRecords
 import Books
 import Bytes
 import HybridTime
 import PlainText
-import Ledger
 
 extension Endpoint {
   /// Endpoints that close days, and that read by date.

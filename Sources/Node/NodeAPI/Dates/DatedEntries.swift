@@ -1,7 +1,9 @@
+import Ledger
+import SQLiteIndex
+import LedgerRecords
 import Books
 import Bytes
 import HybridTime
-import Ledger
 
 /// Where the entries of an account with certain dates may be. It is all that a statement needs of
 /// the index, so the snapshot is closed before the entries are read.
@@ -31,7 +33,7 @@ struct DatedEntries: Sendable {
     (self.key, self.days, self.sums, state) = (key, days, sums, store.state)
     isCut = displaced.count > countMax
     let (times, usual) = (try await node.withLedger { $0.times }, usualTimes(of: days))
-    let near: ClosedRange<EventSequence>? = try await node.readFiles(isLong: true) { _ in
+    let near: ClosedRange<EventSequence>? = try await node.readFiles(for: .longRead) { _ in
       try times?.events(from: usual.lowerBound, to: usual.upperBound)
     }
     var ranges = displaced.filter { near?.contains($0) != true }.map { $0...$0 }
@@ -61,13 +63,10 @@ struct DatedEntries: Sendable {
     while case let part = (0..<Endpoint.statementPartCount).compactMap({ _ in rest.next() }),
       !part.isEmpty
     {
-      let found: [LoggedEntry] = try await node.entries(part, of: key).filter {
-        $0.named.entry.type.movesMoney && days.contains($0.logged.day(in: state.calendar))
-      }
-      for item in try await node.withOriginalReferences(found) {
-        all.append(BookEntry(item))
-        all[all.count - 1].takeDate(from: state.calendar)
-      }
+      var found: [BookEntry] = try await node.entries(part, of: key).filter(\.isMovement)
+      for place in found.indices { found[place].takeDate(from: state.calendar) }
+      found.removeAll { $0.date.map(days.contains) != true }
+      all += try await node.withOriginalReferences(found).map(\.inStatement)
       guard all.count <= Endpoint.statementCountMax else { throw .statementTooLong }
     }
     return all
@@ -81,11 +80,5 @@ struct DatedEntries: Sendable {
       try await node.index.read(nil) { throw StoreDamage() }
     }
     return statement
-  }
-}
-
-extension LoggedOperation {
-  fileprivate func day(in calendar: BookCalendar) -> Day {
-    operation.valueDate ?? calendar.day(of: sequence, time: stamp.correctedNanoseconds)
   }
 }

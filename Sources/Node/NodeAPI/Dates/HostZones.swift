@@ -1,17 +1,15 @@
+import Ledger
+import LedgerRecords
 import Books
 import Glibc
 import HostFiles
-import Ledger
 
 extension BookZone {
   /// The zone with this name in the host's table; nil if it has none. Reads a file.
   static func ofHost(_ name: String) -> BookZone? {
-    guard name != utc.name else { return utc }
-    // The other files of that directory differ from host to host, or are no zones of IANA.
-    guard isName(name), name.first?.isUppercase == true else { return nil }
-    let directory = getenv("TZDIR").map { String(cString: $0) } ?? "/usr/share/zoneinfo"
-    let file = try? PosixFileSystem().content(directory + "/" + name)
-    return file.flatMap { ZoneFile.zone(named: name, $0) }
+    ZoneFile.zone(named: name, directory: getenv("TZDIR").map { String(cString: $0) }) {
+      try? PosixFileSystem().content($0)
+    }
   }
 }
 
@@ -21,7 +19,7 @@ extension NodeResources {
     guard operations.contains(where: { $0.content.closing != nil }) else { return operations }
     try await confirm(.linearizable)
     let name = try await withLedger { $0.cluster.zoneName }
-    guard let zone = try await readFiles(isLong: false, { _ in BookZone.ofHost(name) }) else {
+    guard let zone = try await readFiles(for: .shortRequest, { _ in BookZone.ofHost(name) }) else {
       // A retry needs no zone, because that is no part of its fingerprint.
       let ids = operations.filter { $0.content.closing != nil }.map(\.id)
       if try await logged(among: ids).isSuperset(of: ids) { return operations }

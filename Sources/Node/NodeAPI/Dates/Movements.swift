@@ -1,7 +1,8 @@
+import SQLiteIndex
+import LedgerRecords
 import Books
 import Bytes
 import PlainText
-import Ledger
 
 /// What `GET /v1/movements` is asked.
 struct MovementsQuery: Sendable {
@@ -73,7 +74,7 @@ extension Endpoint {
       var cursor: String?
       if dated.count > query.limit, let number = numbers.last {
         // A page ends with a whole operation.
-        let last: EventSequence = try await node.entries([number], of: key)[0].logged.sequence
+        let last: EventSequence = try await node.entries([number], of: key)[0].sequence
         numbers += number + 1..<(try await node.sums(of: key, after: [last])[0].entryCount + 1)
         cursor = query.cursor(after: last, dated.state)
       }
@@ -83,8 +84,10 @@ extension Endpoint {
           json.members(of: key)
           json.member("opening", sums.opening, key.currency)
           json.member("closing", sums.closing, key.currency)
-          json.member("movements", list: page) { json, entry in
-            json.object { entry.write(movementTo: &$0) }
+          json.member("movements", list: page) { json, given in
+            var entry: BookEntry = given
+            entry.reference = entry.reference ?? entry.originalReference
+            json.write(entry, as: .movement)
           }
           json.key("next_cursor")
           json.optional(cursor) { $0.string($1) }

@@ -1,6 +1,7 @@
+import SQLiteIndex
+import LedgerRecords
 import Books
 import Bytes
-import Ledger
 import Synchronization
 
 /// A request for a page of the trial balance.

@@ -1,10 +1,10 @@
-import PlainText
+package import PlainText
 
 /// The form of a value in the API: the part of JSON Schema (2020-12) that its description needs.
-struct APISchema: Sendable {
+package struct APISchema: Sendable {
   typealias Keyword = (name: String, value: any Encodable & Sendable)
 
-  indirect enum Form: Sendable {
+  package indirect enum Form: Sendable {
     /// One of the document's named schemas.
     case named(String)
     case scalar([String])
@@ -17,10 +17,10 @@ struct APISchema: Sendable {
   }
 
   /// A member of an object, or a parameter.
-  struct Field: Sendable {
-    let name: String
-    let schema: APISchema
-    let isRequired: Bool
+  package struct Field: Sendable {
+    package let name: String
+    package let schema: APISchema
+    package let isRequired: Bool
 
     /// `name` ends with `?` if the field may be absent.
     init(_ name: String, _ schema: APISchema) {
@@ -28,8 +28,12 @@ struct APISchema: Sendable {
     }
   }
 
-  var form: Form
-  var text = ""
+  /// What a string means, for the clients that have types for it.
+  package enum Meaning: Sendable { case amount, time, day }
+
+  package var form: Form
+  package var text = ""
+  package private(set) var meaning: Meaning?
   private(set) var keywords: [Keyword] = []
 
   init(_ form: Form, _ text: String = "") { (self.form, self.text) = (form, text) }
@@ -67,6 +71,12 @@ struct APISchema: Sendable {
     return changed
   }
 
+  func meaning(_ meaning: Meaning) -> Self {
+    var changed = self
+    changed.meaning = meaning
+    return changed
+  }
+
   func example(_ value: String) -> Self { with("examples", [value]) }
 
   func described(_ text: String) -> Self {
@@ -86,7 +96,7 @@ struct APISchema: Sendable {
   }
 
   /// The members of an object.
-  var fields: [Field] { if case .object(let fields, _) = form { fields } else { [] } }
+  package var fields: [Field] { if case .object(let fields, _) = form { fields } else { [] } }
 
   /// The same object without other members.
   var closed: Self { Self(.object(fields, isClosed: true), text) }
@@ -98,7 +108,7 @@ struct APISchema: Sendable {
 }
 
 extension APISchema: JSONObject {
-  var json: JSONMembers {
+  package var json: JSONMembers {
     (text.isEmpty ? [:] : ["description": text]) + shape
       + JSONMembers(keywords.map { ($0.name, $0.value) })
   }

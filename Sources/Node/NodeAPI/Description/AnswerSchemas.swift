@@ -1,11 +1,14 @@
+import LedgerRecords
+import Books
 import Ledger
 
 /// The bodies of answers. Later versions may add members.
 extension APISchema {
-  private static let money = string("With the currency's decimals")
-    .with("pattern", #"^-?[0-9]+(\.[0-9]+)?$"#).example("40.00")
+  package static let money = string("With the currency's decimals")
+    .with("pattern", #"^-?[0-9]+(\.[0-9]+)?$"#).example("40.00").meaning(.amount)
   private static let nanoseconds = string("Nanoseconds").with("pattern", "^-?[0-9]+$")
-  private static let moment = string("RFC 3339").example("2026-12-27T09:18:34.078639Z")
+  private static let moment = string("RFC 3339").example("2026-12-27T09:18:34.078639Z").meaning(
+    .time)
   private static let cursor = string("The cursor of the next page; null at the end").orNull
   private static let nodeName = string("The node that responds")
   private static let consistency = word("The consistency of the read", ["linearizable", "local"])
@@ -21,6 +24,27 @@ extension APISchema {
       "currency": string(), "balance": money, "available": money, "received": money, "sent": money,
       "held_in": money, "held_out": money,
     ])
+
+  private static func entry(_ text: String, _ layout: EntryLayout) -> APISchema {
+    let fields: [Field] = layout.columns.map { column in
+      let definition: EntryField.Definition = column.field.definition
+      var schema: APISchema =
+        switch definition.type {
+        case .text: column.field == .type ? stepType : string()
+        case .integer: integer()
+        case .amount: money
+        case .time: moment
+        case .day: day
+        case .flag: boolean()
+        case .object: pairs
+        }
+      if !definition.text.isEmpty { schema = schema.described(definition.text) }
+      let isRequired: Bool = column.isAlways || column.isNullable
+      return Field(
+        column.field.name + (isRequired ? "" : "?"), column.isNullable ? schema.orNull : schema)
+    }
+    return APISchema(.object(fields, isClosed: false), text)
+  }
 
   /// What an operation asked for, with the amount that it moved.
   private static let asked = object(
@@ -61,17 +85,8 @@ extension APISchema {
         "unchecked?": array(string(), "In a dry run: the accounts whose limits were not checked"),
         "refunded?": money, "refunded_members?": array(refunded),
       ])
-    let entry = sums.adding(
-      "The change of one account by one posting, and its sums after that",
-      [
-        "account": string(), "number": integer("1, 2, 3, … without gaps"), "sequence?": integer(),
-        "transaction_id": string(), "type": stepType, "member?": integer(),
-        "other_account": string(), "amount": money.described("The signed change of the balance"),
-        "reference?": string(), "time?": moment, "value_date?": day, "force?": boolean(),
-        "original_reference?": string("In lists: that of the hold or the payment that it names"),
-        "held_amount?": money.described(
-          "In lists: the total of a hold or an adjustment, or what a void or an expiry released"),
-      ])
+    let entry = Self.entry(
+      "The change of one account by one posting, and its sums after that", .listed)
     let hold = object(
       "A hold",
       [
@@ -192,15 +207,9 @@ extension APISchema {
         "sequence": integer("The last event that all pages include"), "next_cursor": cursor,
         "ledger?": string().orNull, "zone?": string("The zone of its last day"), "filter?": filter,
       ])
-    let movement = object(
-      "An entry that moved money",
-      [
-        "number": integer(), "transaction_id": string(), "date": day, "amount": money,
-        "other_account": string(),
-        "reference?": string("Its own, or that of the referenced operation"),
-        "end_to_end_id?": string("From a pain.001"),
-        "payment_information_id?": string("From a pain.001"),
-      ])
+    let movement = entry(
+      "An entry that moved money. Without a reference, it has that of the referenced operation",
+      .movement)
     let movements = object(
       "A page of entries in the order of the log. The balances of the last page include all pages",
       [
@@ -215,17 +224,7 @@ extension APISchema {
 
   private static var statement: APISchema {
     let sums = object("", ["balance": money, "held_in": money, "held_out": money])
-    let entry = sums.adding(
-      "An entry, and the interval of its true time",
-      [
-        "account": string(), "currency": string(), "number": integer(), "sequence": integer(),
-        "transaction_id": string().orNull, "type": stepType, "other_account": string(),
-        "amount": money, "reference": string().orNull, "time": moment, "earliest": moment.orNull,
-        "latest": moment.orNull, "end_to_end_id?": string("From a pain.001"), "value_date?": day,
-        "force?": boolean(),
-        "date?": day.described("With dates=value"),
-        "original_reference?": string("That of the hold or the payment that it names").orNull,
-      ])
+    let entry = Self.entry("An entry, and the interval of its true time", .statementJSON)
     return object(
       "The entries of an account in a period",
       [
@@ -236,6 +235,7 @@ extension APISchema {
         "open_holds": array(
           object("", ["entry": entry, "remaining": money]),
           "The holds that reserve money at the end; negative if it is the account's"),
+        "backdated?": boolean("Present if value dates make the statement by date differ"),
         "held_unlisted": money, "dates?": word("", ["value"]),
         "final?": boolean("With dates=value: whether its days are closed"),
         "complete?": boolean("Whether its entries and balances can no longer change"),
@@ -395,7 +395,7 @@ extension APISchema {
   }
 
   /// The named schemas of answers.
-  static var answers: [(String, APISchema)] {
+  package static var answers: [(String, APISchema)] {
     let problem = object(
       "Why a request failed",
       [

@@ -1,5 +1,5 @@
+import LedgerRecords
 import Books
-import Ledger
 
 /// What the description of the API says of an endpoint besides its row in the table.
 struct EndpointDescription {

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import PlainText
-import Ledger
 
 extension Endpoint {
   /// Endpoints that describe the API.

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Books
 import Bytes
-import Ledger
 
 /// The bodies and the parameters of requests.
 extension APISchema {
@@ -19,7 +19,8 @@ extension APISchema {
   private static let time = string("RFC 3339, a date, or seconds since 1970")
     .example("2026-01-02T03:04:05Z")
   static let day = string("A day").with("pattern", "^[0-9]{4}-[0-9]{2}-[0-9]{2}$").example(
-    "2026-11-30")
+    "2026-11-30"
+  ).meaning(.day)
   private static let member = integer(
     "The position of the referenced leg in its group", 0...GroupOperation.memberCountMax - 1)
 

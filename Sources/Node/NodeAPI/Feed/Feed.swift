@@ -1,6 +1,7 @@
+import LedgerRecords
+import Books
 import Bytes
 import HybridTime
-import Ledger
 import Synchronization
 
 /// The events of the log for all readers of a node. They share the windows that were read, and one
@@ -90,7 +91,7 @@ final class Feed: Sendable {
     }
     let deadline = ContinuousClock.now + .seconds(3)
     while mark == nil {
-      mark = try await node.readFiles(isLong: true) { [node] _ in
+      mark = try await node.readFiles(for: .longRead) { [node] _ in
         try node.hash(containing: sequence).map(EventPosition.mark)
       }
       if mark == nil { try await Self.awaitDisk(until: deadline) }
@@ -186,7 +187,7 @@ final class Feed: Sendable {
     }
     guard window.end.index > .zero else { return (waiter.position, false) }
     let first = window.events(after: after, through: window.end.sequence).first(
-      where: waiter.filter.passes)?.logged.sequence
+      where: waiter.filter.passes)?.sequence
     let last = first.map { EventSequence($0.rawValue - 1) } ?? window.end.sequence
     var position = waiter.position
     window.move(&position, to: last)

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import PlainText
-import Ledger
 import Synchronization
 
 extension Endpoint {

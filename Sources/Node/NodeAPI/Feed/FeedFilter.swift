@@ -1,5 +1,6 @@
+import LedgerRecords
+import Books
 import Bytes
-import Ledger
 
 /// Which events a reader of the feed asks for and may see.
 struct FeedFilter: Sendable {
@@ -10,7 +11,7 @@ struct FeedFilter: Sendable {
   let scope: [[UInt8]]
   /// An event must concern an account with one of these prefixes; nil for all events.
   private let prefixes: [[UInt8]]?
-  /// Whose captures, voids and refunds pass without an account. Rejected ones have none.
+  /// Whose captures, voids and refunds pass without an account. One with an unknown id has none.
   private let principal: String?
   /// Nil for all types.
   private let types: [String]?
@@ -30,20 +31,10 @@ struct FeedFilter: Sendable {
     }
   }
 
-  func passes(_ event: FeedEvent) -> Bool {
+  func passes(_ event: DecidedOperation) -> Bool {
     guard types?.contains(event.typeName) ?? true else { return false }
     guard let prefixes else { return true }
-    func covers(_ account: AccountKey) -> Bool {
-      prefixes.contains { account.name.starts(with: $0) }
-    }
-    if event.steps.contains(where: { covers($0.sender) || covers($0.receiver) }) { return true }
-    // Only a group names further accounts than those of its steps.
-    let operation = event.logged.operation
-    guard event.steps.isEmpty || event.expired == nil && operation.isGroup else {
-      return false
-    }
-    return operation.content.accounts.contains(where: covers)
-      || principal != nil && operation.principal == principal
-        && !operation.content.references.isEmpty
+    return event.concerns { account, _ in prefixes.contains { account.name.starts(with: $0) } }
+      || (event.entries.isEmpty || event.operation.isGroup) && event.refersToOther(for: principal)
   }
 }

@@ -1,7 +1,8 @@
+import LedgerRecords
+import Books
 import Bytes
 import HybridTime
 import PlainText
-import Ledger
 
 /// The text of some events for one reader of the feed.
 struct FeedPage: Sendable {
@@ -81,18 +82,18 @@ struct FeedPage: Sendable {
       let rest = window.events(after: position.next, through: end.sequence)
       let passing = select(from: rest)
       let events = rest.prefix(passing.count)
-      let bare = try await sums.settle(events, passing: passing, for: request.balances, feed.node)
-      let settled = addsUp ? await feed.node.withFaultyAccounts(bare) : bare
-      if !settled.isEmpty {
-        let marked = settled.compactMap(\.sequence).map {
+      let decided = try await sums.settle(
+        events, passing: passing, for: request.balances, feed.node)
+      if !decided.isEmpty {
+        let marked = decided.map(\.sequence).map {
           EventPosition($0, mark: window.mark(of: $0))
         }
         positions += marked
         texts.append(
           Task { [request] in
-            try await feed.node.readFiles(isLong: true) { _ in
-              var json = JSONWriter(capacity: (request.listsSteps ? 640 : 1600) * settled.count)
-              for (one, position) in zip(settled, marked) {
+            try await feed.node.readFiles(for: .longRead) { _ in
+              var json = JSONWriter(capacity: (request.listsSteps ? 640 : 1600) * decided.count)
+              for (one, position) in zip(decided, marked) {
                 if request.isStream { json.prefix("id: \(request.id(position))\ndata: ") }
                 Self.write(one, request, text, to: &json)
               }
@@ -103,7 +104,7 @@ struct FeedPage: Sendable {
       let isWhole = events.count == rest.count
       let last =
         isWhole
-        ? min(window.end.sequence, end.sequence) : events.last?.logged.sequence ?? position.next
+        ? min(window.end.sequence, end.sequence) : events.last?.sequence ?? position.next
       isAtEnd = isWhole && last >= end.sequence
       if !isAtEnd, last == position.next { try await Feed.awaitDisk(until: deadline) }
       if window.end.index > .zero { window.move(&position, to: last) }
@@ -114,7 +115,7 @@ struct FeedPage: Sendable {
   }
 
   /// Takes the next events for one part. Returns for each whether it passes the filter.
-  private mutating func select(from events: ArraySlice<FeedEvent>) -> [Bool] {
+  private mutating func select(from events: ArraySlice<DecidedOperation>) -> [Bool] {
     var passing: [Bool] = []
     let end = byteCount + Self.partByteCountMax
     for event in events {
@@ -128,18 +129,15 @@ struct FeedPage: Sendable {
   }
 
   private static func write(
-    _ settled: SettledOperation, _ request: Request, _ text: AnswerText, to json: inout JSONWriter
+    _ decided: DecidedOperation, _ request: Request, _ text: AnswerText, to json: inout JSONWriter
   ) {
     json.beginObject()
-    let hidden =
-      settled.expired == nil
-      ? HiddenParts(of: settled.operation, steps: settled.steps, from: request.viewer)
-      : HiddenParts()
-    text.members(of: settled, for: request.balances, hiding: hidden, into: &json)
-    if request.listsSteps, settled.expired == nil,
-      [.group, .refund].contains(type(of: settled.operation.content).kind)
+    let hidden = HiddenParts(of: decided, from: request.viewer)
+    text.members(of: decided, for: request.balances, hiding: hidden, into: &json)
+    if request.listsSteps, decided.expired == nil,
+      [.group, .refund].contains(type(of: decided.operation.content).kind)
     {
-      json.steps(settled.steps, of: settled.operation, hiding: hidden)
+      json.steps(decided.steps, of: decided.operation, hiding: hidden)
     }
     json.endObject()
     if request.isStream { json.endEvent() }

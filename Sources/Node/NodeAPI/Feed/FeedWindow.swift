@@ -1,6 +1,8 @@
+import Ledger
+import LedgerRecords
+import Books
 package import Bytes
 import HybridTime
-import Ledger
 package import SegmentLog
 
 /// How far a node has applied the log.
@@ -36,37 +38,22 @@ package protocol FeedResource: AccountResource {
   func batches(from first: EventSequence, through end: AppliedEnd, byteCount: Int) throws -> [Batch]
 }
 
-/// An operation that the ledger has decided, or an expiry that took effect.
-struct FeedEvent: Sendable {
-  /// Of an expiry: the operation that made the hold.
-  let logged: LoggedOperation
-  /// Length of its record; 0 for an expiry.
-  var recordByteCount = 0
-  var rejection: Rejection?
-  /// The hold that an expiry ended.
-  var expired: StepID?
-  /// The credit of each step, with sums that mean nothing.
-  var steps: [NamedEntry] = []
-
-  var typeName: String { expired == nil ? logged.operation.typeName : StepType.expiry.name }
-
-  /// Splits events so that the originals of each part fit into memory, even those of large groups.
-  static func parts(of events: [FeedEvent]) -> [ArraySlice<FeedEvent>] {
-    var (parts, start, count) = ([ArraySlice<FeedEvent>](), 0, 0)
-    for place in events.indices {
-      count += events[place].logged.operation.content.references.count
-      guard count >= 512 || place == events.count - 1 else { continue }
-      parts.append(events[start...place])
-      (start, count) = (place + 1, 0)
-    }
-    return parts
-  }
-
-  /// About the most bytes that its text can have. An escape takes six bytes for one of the record,
+extension DecidedOperation {
+  /// About the most bytes that its text can have. An escape takes six bytes for one of metadata,
   /// and two for one of a name or a reference.
   func textByteCountMax(hasEntries: Bool) -> Int {
-    let operation = logged.operation
-    let own = 512 + 6 * recordByteCount + 64 * operation.members.count
+    func byteCount(_ content: any OperationContent) -> Int {
+      let pairs: [Metadata.Pair] = content.metadata?.pairs ?? []
+      return pairs.reduce(2 * (content.reference?.count ?? 0)) {
+        $0 + 8 + 6 * ($1.key.count + $1.value.count)
+      }
+    }
+    var own: Int = 1024 + byteCount(operation.content)
+    if operation.isGroup, expired == nil {
+      for leg in operation.members {
+        own += leg.accounts.reduce(384 + byteCount(leg)) { $0 + 2 * $1.name.count }
+      }
+    }
     return steps.reduce(own) { sum, step in
       let reference = operation.reference(member: step.entry.step?.member)?.count ?? 0
       let texts = 2 * (step.sender.name.count + step.receiver.name.count + reference)
@@ -98,7 +85,8 @@ struct FeedWindow: Sendable {
 
   /// The event before its first one.
   let after: EventSequence
-  private(set) var events: [FeedEvent] = []
+  /// Each has only the receivers' entries.
+  private(set) var events: [DecidedOperation] = []
   /// The position at the end of each batch, ascending. Only a batch with events has a mark.
   private var ends: [FeedPosition] = []
   /// The first event of the first batch.
@@ -107,10 +95,12 @@ struct FeedWindow: Sendable {
   private(set) var end: AppliedEnd
 
   /// The events after one, up to another.
-  func events(after sequence: EventSequence, through last: EventSequence) -> ArraySlice<FeedEvent> {
-    let first = partition(events.count) { events[$0].logged.sequence <= sequence }
+  func events(after sequence: EventSequence, through last: EventSequence) -> ArraySlice<
+    DecidedOperation
+  > {
+    let first = partition(events.count) { events[$0].sequence <= sequence }
     return events[
-      first..<max(first, partition(events.count) { events[$0].logged.sequence <= last })]
+      first..<max(first, partition(events.count) { events[$0].sequence <= last })]
   }
 
   /// Moves a reader to an event of this window, or to the one before it.
@@ -132,7 +122,7 @@ struct FeedWindow: Sendable {
     after: EventSequence, through last: AppliedEnd, from node: some FeedResource
   ) async throws(ReadProblem) {
     (self.after, end) = (after, AppliedEnd(index: .zero, sequence: after))
-    let read = try await node.readFiles(isLong: true) { _ in
+    let read = try await node.readFiles(for: .longRead) { _ in
       let batches = try node.batches(after: after, through: last, byteCount: Self.byteCount)
       return (batches.map(\.header), try Self.records(of: batches, after: after))
     }
@@ -146,18 +136,18 @@ struct FeedWindow: Sendable {
     let (records, cut) = read.1
     end = AppliedEnd(index: header.index, sequence: cut ?? max(header.lastSequence, after))
     guard let start = records.first?.sequence else { return }
-    events = try await Self.decide(records, in: [start...end.sequence], node)
+    events = try await Self.decide(records, in: [start...end.sequence], node, for: .longRead)
   }
 
   /// A record that may be an event of the feed.
   fileprivate enum Candidate {
     /// `isPlain`: whether it may be a plain payment, whose outcome only the ledger has.
-    case operation(LoggedOperation, isPlain: Bool, byteCount: Int)
+    case operation(DecidedOperation, isPlain: Bool)
     case expiry(HoldExpiry, EventSequence, LogIndex)
 
     var sequence: EventSequence {
       switch self {
-      case .operation(let logged, _, _): logged.sequence
+      case .operation(let logged, _): logged.sequence
       case .expiry(_, let sequence, _): sequence
       }
     }
@@ -177,11 +167,10 @@ struct FeedWindow: Sendable {
         defer { sequence = sequence.next }
         guard sequence > after else { continue }
         if let client = try ClientRecord(record, in: span) {
-          let logged = LoggedOperation(
-            operation: client.operation(in: span), sequence: sequence, index: index,
-            stamp: client.stamp)
-          found.append(
-            .operation(logged, isPlain: record.kind == .payment, byteCount: record.body.count))
+          let logged = DecidedOperation(
+            client.operation(in: span), sequence: sequence,
+            place: .init(index: index, stamp: client.stamp), outcome: .unread)
+          found.append(.operation(logged, isPlain: record.kind == .payment))
           stepCount += logged.operation.content.stepCountMax
           byteCount += record.body.count
           guard stepCount < stepCountMax, byteCount < recordByteCountMax else {
@@ -198,27 +187,25 @@ struct FeedWindow: Sendable {
 
   /// The operations of single events, which ascend.
   static func operations(
-    at sequences: [EventSequence], from node: some AccountResource
-  ) async throws(ReadProblem) -> [FeedEvent] {
+    at sequences: [EventSequence], from node: some AccountResource, for purpose: ReadPurpose
+  ) async throws(ReadProblem) -> [DecidedOperation] {
     guard !sequences.isEmpty else { return [] }
-    let records = try await node.readFiles(isLong: true) { reader in
-      try sequences.map { sequence -> Candidate in
-        let logged = try reader.operation(at: sequence).logged
-        return .operation(logged, isPlain: true, byteCount: 0)
-      }
+    let records = try await node.readFiles(for: purpose) { reader in
+      try sequences.map { Candidate.operation(try reader.operation(at: $0), isPlain: true) }
     }
-    return try await decide(records, in: sequences.map { $0...$0 }, node)
+    return try await decide(records, in: sequences.map { $0...$0 }, node, for: purpose)
   }
 
   /// Adds their outcomes to records, and leaves out repetitions and expiries without effect.
   private static func decide(
-    _ records: [Candidate], in ranges: [ClosedRange<EventSequence>], _ node: some AccountResource
-  ) async throws(ReadProblem) -> [FeedEvent] {
+    _ records: [Candidate], in ranges: [ClosedRange<EventSequence>], _ node: some AccountResource,
+    for purpose: ReadPurpose
+  ) async throws(ReadProblem) -> [DecidedOperation] {
     let sequences = records.map(\.sequence)
     let (tree, history) = try await node.withLedger(isLong: sequences.count > 64) { ledger in
       (ledger.outcomeHistory, ledger.rejections(at: sequences))
     }
-    let decisions = try await node.readFiles(isLong: true) { _ in
+    let decisions = try await node.readFiles(for: purpose) { _ in
       var history = history
       return try ranges.reversed().map { try history?.decisions(in: $0) ?? [] }.reversed().flatMap(
         \.self)
@@ -230,49 +217,38 @@ struct FeedWindow: Sendable {
       : try await node.withLedger(isLong: stepCount > 64) { ledger in
         decisions.map { $0.steps.compactMap { ledger.named($0) } }
       }
-    return try await node.readFiles(isLong: true) { reader in
-      var (events, place) = ([FeedEvent](), 0)
+    let events = try await node.readFiles(for: purpose) { reader in
+      var (events, place) = ([DecidedOperation](), 0)
       events.reserveCapacity(records.count)
       let decided: Set<EventSequence> = Set(decisions.map(\.sequence))
       var applied = try tree?.areAppliedPlain(sequences.filter { !decided.contains($0) })[...]
       for record in records {
         guard place < decisions.count, decisions[place].sequence == record.sequence else {
-          if applied?.popFirst() == true,
-            case .operation(let logged, isPlain: true, let byteCount) = record
+          if applied?.popFirst() == true, case .operation(var event, isPlain: true) = record,
+            let payment = event.operation.content.asPayment
           {
-            events.append(FeedEvent(plain: logged, byteCount: byteCount))
+            let credit = Entry.credit(payment.minorUnits, at: event.sequence)
+            event.entries = [NamedEntry(credit, sender: payment.sender, receiver: payment.receiver)]
+            event.outcome = .applied
+            events.append(event)
           }
           continue
         }
-        var event = try FeedEvent(record, &reader)
-        (event.rejection, event.steps) = (decisions[place].rejection, steps[place])
+        var event: DecidedOperation =
+          switch record {
+          case .operation(let logged, _): logged
+          case .expiry(let expiry, let sequence, let index):
+            DecidedOperation(
+              try reader.operation(at: expiry.hold.sequence).operation, sequence: sequence,
+              place: .init(index: index, stamp: expiry.stamp), outcome: .unread,
+              expired: expiry.hold)
+          }
+        (event.outcome, event.entries) = (.init(decisions[place].rejection), steps[place])
         events.append(event)
         place += 1
       }
       return events
     }
-  }
-}
-
-extension FeedEvent {
-  /// An applied plain payment.
-  fileprivate init(plain logged: LoggedOperation, byteCount: Int) {
-    (self.logged, recordByteCount) = (logged, byteCount)
-    guard let payment = logged.operation.content.asPayment else { return }
-    let credit = Entry.credit(payment.minorUnits, at: logged.sequence)
-    steps = [NamedEntry(credit, sender: payment.sender, receiver: payment.receiver)]
-  }
-
-  /// An event without its outcome.
-  fileprivate init(_ record: FeedWindow.Candidate, _ reader: inout OperationReader) throws {
-    switch record {
-    case .operation(let logged, _, let byteCount):
-      (self.logged, recordByteCount) = (logged, byteCount)
-    case .expiry(let expiry, let sequence, let index):
-      let hold = try reader.operation(at: expiry.hold.sequence).logged.operation
-      logged = LoggedOperation(
-        operation: hold, sequence: sequence, index: index, stamp: expiry.stamp)
-      expired = expiry.hold
-    }
+    return try await node.withAttempts(events, for: purpose)
   }
 }

@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import Bytes
 import Ledger
 
@@ -18,17 +20,22 @@ struct RunningSums: Sendable {
   /// Adds the next events. Returns those that pass, with their entries. Of these, only the ones
   /// that `reader` may see have sums that mean something.
   mutating func settle(
-    _ events: ArraySlice<FeedEvent>, passing: [Bool], for reader: RequestParty?,
+    _ events: ArraySlice<DecidedOperation>, passing: [Bool], for reader: RequestParty?,
     _ node: some AccountResource
-  ) async throws(ReadProblem) -> [SettledOperation] {
+  ) async throws(ReadProblem) -> [DecidedOperation] {
     var places: ArraySlice<Int?> = []
     if let reader { places = try await find(events, passing: passing, for: reader, node)[...] }
-    var settled: [SettledOperation] = []
-    for (event, passes) in zip(events, passing) {
-      var entries = reader == nil ? event.steps : []
-      if reader != nil, passes { entries.reserveCapacity(2 * event.steps.count) }
-      for side in 0..<(reader == nil ? 0 : 2 * event.steps.count) {
-        let (step, place) = (event.steps[side / 2], places.removeFirst())
+    var passed: [DecidedOperation] = []
+    for (given, passes) in zip(events, passing) {
+      guard reader != nil else {
+        if passes { passed.append(given) }
+        continue
+      }
+      var entries: [NamedEntry] = []
+      let steps: [NamedEntry] = given.steps
+      if passes { entries.reserveCapacity(2 * steps.count) }
+      for side in 0..<2 * steps.count {
+        let (step, place) = (steps[side / 2], places.removeFirst())
         let entry = step.entry.repeated(
           on: side & 1 == 0 ? .debit : .credit, after: place.map { sums[$0] } ?? AccountSums())
         if let place { sums[place] = entry.sums }
@@ -37,30 +44,27 @@ struct RunningSums: Sendable {
         }
       }
       guard passes else { continue }
-      settled.append(
-        SettledOperation(
-          operation: event.logged.operation, sequence: event.logged.sequence,
-          place: event.logged.place, rejection: event.rejection,
-          entries: entries, expired: event.expired))
+      passed.append(given)
+      passed[passed.count - 1].entries = entries
     }
-    return settled
+    return passed
   }
 
   /// For the sender and the receiver of each step its place in the sums; nil if it has none. Reads
   /// the sums of the accounts that `reader` sees for the first time.
   private mutating func find(
-    _ events: ArraySlice<FeedEvent>, passing: [Bool], for reader: RequestParty,
+    _ events: ArraySlice<DecidedOperation>, passing: [Bool], for reader: RequestParty,
     _ node: some AccountResource
   ) async throws(ReadProblem) -> [Int?] {
     if sums.count > Self.accountCountMax { self = RunningSums(after: sequence) }
     var found: [Int?] = []
     var missing: [(account: AccountKey, first: EventSequence)] = []
-    func add(_ account: AccountKey, of event: FeedEvent, passes: Bool) {
+    func add(_ account: AccountKey, of event: DecidedOperation, passes: Bool) {
       var place = places.isEmpty ? nil : places[account]
       if place == nil, passes, reader.covers(account.name) {
         place = places.count
         places[account] = place
-        missing.append((account, event.logged.sequence))
+        missing.append((account, event.sequence))
       }
       found.append(place)
     }
@@ -74,7 +78,7 @@ struct RunningSums: Sendable {
     let histories = try await node.withLedger(isLong: missing.count > 64) { [missing] ledger in
       missing.map { (ledger.history(of: $0.account, at: [.sequence($0.first)]), $0.first) }
     }
-    sums += try await node.readFiles(isLong: true) { _ in
+    sums += try await node.readFiles(for: .longRead) { _ in
       try histories.map { given, sequence in
         var history = given
         guard let first = try history?.entries(of: sequence).first else {

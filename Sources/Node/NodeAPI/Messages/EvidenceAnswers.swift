@@ -1,6 +1,6 @@
+import LedgerRecords
 import Evidence
 import PlainText
-import Ledger
 import NodeRuntime
 import SegmentLog
 

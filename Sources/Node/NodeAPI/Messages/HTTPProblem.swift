@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import PlainText
-import Ledger
 
 /// An error answer: `{"error":"sentence","code":"…","field":"…","source":"syncpay"}`.
 package struct HTTPProblem: Error, Hashable {
@@ -311,7 +311,7 @@ extension HTTPProblem {
   static func outcomeUnknown(_ id: TransactionID) -> HTTPProblem {
     HTTPProblem(
       503, "outcome_unknown",
-      "The outcome is not known yet: ask GET /transactions/\(id.text), or send the payment again "
+      "The outcome is not known yet: ask GET /v1/operations/\(id.text), or send the payment again "
         + "with the same transaction_id, which is always safe", retryAfterSeconds: 1)
   }
 
@@ -334,15 +334,15 @@ extension HTTPProblem {
     rejected(Rejection(code), of: nil, sequence: sequence)
   }
 
-  /// `account`: the one at fault.
-  static func rejected(_ rejection: Rejection, of account: AccountKey?, sequence: EventSequence)
-    -> HTTPProblem
-  {
+  /// `account`: the one at fault. `reason` replaces the rejection's own.
+  static func rejected(
+    _ rejection: Rejection, of account: AccountKey?, sequence: EventSequence, reason: String? = nil
+  ) -> HTTPProblem {
     guard rejection.code != .idReused else { return .idReused }
     var problem = HTTPProblem(
       409, rejection.code.name,
       "The payment was rejected at sequence \(sequence.rawValue): "
-        + rejection.reason(naming: account),
+        + (reason ?? rejection.reason(naming: account)),
       field: rejection.field ?? (rejection.code == .unknownAccount ? "receiver" : nil))
     problem.account = account?.name
     return problem

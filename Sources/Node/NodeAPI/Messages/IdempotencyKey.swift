@@ -1,4 +1,4 @@
-import Ledger
+import LedgerRecords
 
 /// The header `Idempotency-Key`, by which many clients and libraries name a request that they may
 /// send again. It gives an id to a payment that has none.

@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 import Synchronization
 
 /// What distinguishes this ledger from all others, also from those of the same name: the mark of

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 
 extension TransactionQuery {
   static let parameters = ["limit", "cursor", "account", "from", "to", "node", "order"]

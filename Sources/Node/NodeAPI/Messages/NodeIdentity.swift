@@ -1,6 +1,6 @@
+package import LedgerRecords
 package import Bytes
 package import Telemetry
-package import Ledger
 
 /// Identity of a node. It does not change while the node runs, except for the names in the log.
 package struct NodeIdentity: Sendable {

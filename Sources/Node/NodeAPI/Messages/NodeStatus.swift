@@ -1,7 +1,7 @@
+package import LedgerRecords
 package import Bytes
 package import ClockSync
 package import HybridTime
-package import Ledger
 package import NodeRuntime
 package import Raft
 package import Replica

@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import HybridTime
 import PlainText
-import Ledger
 package import Replica
 
 /// Kinds of operator requests. Each has its own path and body.

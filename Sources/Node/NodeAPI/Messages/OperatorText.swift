@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import HybridTime
 import PlainText
-import Ledger
 import NodeRuntime
 
 /// JSON answers for operators: members, leader, rules.

@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 import Replica
 
 /// The answer to payments in the packed form: the magic, u32 count, and for each payment, in order,
@@ -48,7 +48,7 @@ enum PackedAnswer {
     case .duplicate(let sequence): (OutcomeCode.duplicate.rawValue, sequence)
     case .rejected(let code, let sequence, _): (code.rawValue, sequence)
     case .refused(.idReused): (OutcomeCode.idReused.rawValue, .zero)
-    case .refused(.inDoubt): (Code.inDoubt, .zero)
+    case .refused(.inDoubt), .refused(.unconfirmed): (Code.inDoubt, .zero)
     case .refused(.unavailable): (Code.notRecorded, .zero)
     }
   }
@@ -57,4 +57,7 @@ enum PackedAnswer {
 extension SubmissionResult {
   /// Whether nothing was recorded because of an obstacle.
   var isUnavailable: Bool { if case .refused(.unavailable) = self { true } else { false } }
+
+  /// Whether this node has an outcome that no leader has confirmed.
+  var isUnconfirmed: Bool { if case .refused(.unconfirmed) = self { true } else { false } }
 }

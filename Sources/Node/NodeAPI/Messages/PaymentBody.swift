@@ -1,6 +1,6 @@
+package import LedgerRecords
 import Bytes
 package import PlainText
-package import Ledger
 
 /// Parses the body of `POST /payment` in one pass. It has no side effects, and its input is
 /// bounded.

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import PlainText
-import Ledger
 import Replica
 
 /// The payments of a request in JSON: an array of objects, or one object in each line. Each object

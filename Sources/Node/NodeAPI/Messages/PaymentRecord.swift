@@ -1,6 +1,6 @@
+package import LedgerRecords
 package import Bytes
 package import HybridTime
-package import Ledger
 
 /// An applied or logged payment, read from the log.
 package struct PaymentRecord: Hashable, Sendable {

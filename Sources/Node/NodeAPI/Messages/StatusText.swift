@@ -1,8 +1,8 @@
+import LedgerRecords
 import Bytes
 import Evidence
 import HybridTime
 package import PlainText
-import Ledger
 import NodeRuntime
 import Raft
 import Replica

@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 import HostFiles
-import Ledger
 package import Replica
 package import Synchronization
 package import Telemetry

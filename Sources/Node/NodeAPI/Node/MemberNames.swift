@@ -1,5 +1,5 @@
+package import LedgerRecords
 package import Bytes
-package import Ledger
 import Synchronization
 
 /// Names of the cluster's nodes, from the log. They are the same on every node.

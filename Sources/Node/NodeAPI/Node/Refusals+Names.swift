@@ -7,6 +7,7 @@ extension PaymentObstacle {
     case .stopping: "stopping"
     case .notMember: "not_a_member"
     case .contradicted: "contradicted"
+    case .outdated: "outdated"
     case .diskShort: "disk_full"
     case .clockUnfit: "clock_unfit"
     case .clockAhead: "clock_ahead"
@@ -31,7 +32,7 @@ extension SubmissionRefusal {
   package var name: String {
     switch self {
     case .unavailable(let obstacle): obstacle.name
-    case .inDoubt: "in_doubt"
+    case .inDoubt, .unconfirmed: "in_doubt"
     case .idReused: "id_reused"
     }
   }

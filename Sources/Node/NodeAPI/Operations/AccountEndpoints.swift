@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import Bytes
 import PlainText
 import Ledger
@@ -215,10 +217,10 @@ extension NodeResources {
     let sequences = accounts.map(\.state.terms.metadataSequence)
     let wanted = Set(sequences).subtracting([.zero]).sorted()
     guard !wanted.isEmpty else { return sequences.map { _ in Metadata() } }
-    return try await readFiles(isLong: isLong) { reader in
+    return try await readFiles(for: isLong ? .longRead : .shortRequest) { reader in
       var found: [EventSequence: ClientOperation] = [:]
       for sequence in wanted {
-        found[sequence] = try reader.operation(at: sequence).logged.operation
+        found[sequence] = try reader.operation(at: sequence).operation
       }
       return zip(accounts, sequences).map { found[$1]?.metadata(of: $0.key) ?? Metadata() }
     }

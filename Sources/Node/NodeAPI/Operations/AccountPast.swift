@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import Bytes
 import HybridTime
 import PlainText
@@ -39,20 +41,11 @@ struct EntriesQuery: Sendable {
 
   var isFiltered: Bool { from != nil || to != nil || reference != nil }
 
-  func passes(_ logged: LoggedOperation, member: Int?) -> Bool {
-    let time = logged.stamp.correctedNanoseconds
+  func passes(_ entry: BookEntry) -> Bool {
+    let time = entry.time.corrected
     return time >= from ?? .min && time < to ?? .max
-      && (reference == nil || logged.operation.reference(member: member) == reference)
+      && (reference == nil || entry.reference == reference)
   }
-}
-
-/// An entry with the operation that made it.
-struct LoggedEntry: Sendable {
-  let named: NamedEntry
-  let logged: LoggedOperation
-  let moment: PaymentMoment
-  /// See ``NodeResources/withOriginalReferences(_:)``.
-  var originalReference: [UInt8]?
 }
 
 extension Endpoint {
@@ -63,13 +56,13 @@ extension Endpoint {
     let query = try EntriesQuery(request.query, of: key)
     return try await node.page { () async throws(HTTPProblem) in
       var rest = try await node.numbers(for: query, of: key, count: state.sums.entryCount)
-      var (page, readCount) = ([LoggedEntry](), 0)
+      var (page, readCount) = ([BookEntry](), 0)
       while !rest.isEmpty, page.count < query.limit, readCount < EntriesQuery.readCountMax {
         let count = max(query.limit - page.count, query.isFiltered ? 100 : 1)
         let numbers = query.isNewestFirst ? rest.suffix(count) : rest.prefix(count)
         let found = try await node.entries(numbers, of: key)
         for next in query.isNewestFirst ? found.reversed() : found where page.count < query.limit {
-          if query.passes(next.logged, member: next.named.entry.step?.member) { page.append(next) }
+          if query.passes(next) { page.append(next) }
           rest = query.isNewestFirst ? rest.dropLast() : rest.dropFirst()
         }
         readCount += found.count
@@ -91,15 +84,8 @@ extension Endpoint {
 }
 
 extension JSONWriter {
-  fileprivate mutating func entries(_ list: [LoggedEntry]) {
-    key("entries")
-    beginArray()
-    for item in list {
-      entry(
-        item.named, of: item.logged.operation, time: item.logged.stamp.entryTime,
-        originalReference: item.originalReference, isListed: true)
-    }
-    endArray()
+  fileprivate mutating func entries(_ list: [BookEntry]) {
+    member("entries", list: list) { $0.write($1, as: .listed) }
   }
 }
 
@@ -119,7 +105,7 @@ private struct BalanceAtTime: Sendable {
   var astride = Turnover()
   /// Those whose time no stamp proves.
   var undatable = Turnover()
-  var listed: [LoggedEntry] = []
+  var listed: [BookEntry] = []
   /// The operation of the last entry, and its net change so far.
   private var last = (sequence: EventSequence.zero, change: Int128(0))
 
@@ -134,7 +120,7 @@ private struct BalanceAtTime: Sendable {
   }
 
   /// Adds the next entry. An operation is atomic, so only the net change of its entries can count.
-  mutating func add(_ entry: Entry, _ certainty: MomentCertainty) {
+  mutating func add(_ entry: BookEntry, _ certainty: MomentCertainty) {
     let before = last.sequence == entry.sequence ? last.change : 0
     let after = before + entry.change
     last = (entry.sequence, after)
@@ -175,7 +161,7 @@ extension NodeResources {
     let made: AccountHistory? = try await withLedger {
       $0.history(of: key, at: sequences.map { .sequence($0) })
     }
-    return try await readFiles(isLong: true) { _ in
+    return try await readFiles(for: .longRead) { _ in
       guard var history = made else { throw DerivedFileProblem.damaged }
       return try sequences.reversed().map { try history.sums(after: $0) }.reversed()
     }
@@ -183,7 +169,7 @@ extension NodeResources {
 
   func entries(
     _ numbers: some RandomAccessCollection<UInt64> & Sendable, of key: AccountKey
-  ) async throws(HTTPProblem) -> [LoggedEntry] {
+  ) async throws(HTTPProblem) -> [BookEntry] {
     let made: AccountHistory? = try await withLedger {
       $0.history(of: key, at: numbers.map { .number($0) })
     }
@@ -200,16 +186,20 @@ extension NodeResources {
       }
     }
     return zip(found, stepped).map { found, stepped in
-      let accounts = found.record.logged.operation.content.accounts
+      let (logged, moment) = found.record
+      let accounts = logged.operation.content.accounts
       let named =
         stepped
         ?? NamedEntry(found.entry, sender: accounts.first ?? key, receiver: accounts.last ?? key)
-      return LoggedEntry(named: named, logged: found.record.logged, moment: found.record.moment)
+      var entry = BookEntry(
+        named, of: logged.operation, expired: logged.expired, stamp: logged.stamp, moment)
+      entry.operation = logged.operation
+      return entry
     }
   }
 
   private typealias EntryRecord = (
-    entry: Entry, record: (logged: LoggedOperation, moment: PaymentMoment)
+    entry: Entry, record: (logged: DecidedOperation, moment: PaymentMoment)
   )
 
   private func records(_ numbers: ArraySlice<UInt64>, in made: AccountHistory?) async -> Result<
@@ -217,12 +207,12 @@ extension NodeResources {
   > {
     guard !numbers.isEmpty else { return .success([]) }
     do {
-      let found: [EntryRecord] = try await readFiles(isLong: true) { reader in
+      let found: [EntryRecord] = try await readFiles(for: .longRead) { reader in
         var history: AccountHistory? = made
         return try numbers.reversed().map { number in
           guard let entry = try history?.lastEntry(by: .number(number)), entry.number == number
           else { throw DerivedFileProblem.damaged }
-          return (entry, try reader.operation(at: entry.sequence))
+          return (entry, try reader.timedOperation(at: entry.sequence))
         }
       }
       return .success(found.reversed())
@@ -239,7 +229,7 @@ extension NodeResources {
     }
     guard query.from != nil || query.to != nil else { return numbers }
     let times = try await withLedger { $0.times }
-    let events = try await readFiles(isLong: true) { _ in
+    let events = try await readFiles(for: .longRead) { _ in
       try times?.events(from: query.from, to: query.to)
     }
     guard let events else { return 1..<1 }
@@ -285,7 +275,7 @@ extension NodeResources {
   private func range(of key: AccountKey, at time: Int64) async throws(HTTPProblem) -> BalanceAtTime
   {
     let times = try await withLedger { $0.times }
-    let ranges = try await readFiles(isLong: true) { _ in try times?.ranges(at: time) ?? [] }
+    let ranges = try await readFiles(for: .longRead) { _ in try times?.ranges(at: time) ?? [] }
     var comparedCount = ranges.count
     guard comparedCount <= BalanceAtTime.comparedCountMax else { throw .tooUncertain }
     let ends = [AccountSums()] + (try await sums(of: key, after: ranges.map(\.events.upperBound)))
@@ -308,8 +298,8 @@ extension NodeResources {
         let found = try await entries(numbers.prefix(Endpoint.statementPartCount), of: key)
         numbers = numbers.dropFirst(found.count)
         for item in found {
-          let certainty = item.moment.certainty(at: time)
-          balance.add(item.named.entry, certainty)
+          let certainty = item.timing?.moment.certainty(at: time) ?? .undatable
+          balance.add(item, certainty)
           if certainty == .astride, balance.listed.count < BalanceAtTime.listedCountMax {
             balance.listed.append(item)
           }

@@ -1,5 +1,7 @@
+package import LedgerRecords
+import Books
 package import Bytes
-package import HybridTime
+import HybridTime
 import PlainText
 package import Ledger
 package import SegmentLog
@@ -15,33 +17,31 @@ package protocol AccountResource: Sendable {
   /// Arranges all accounts by name, in steps.
   func arrangeAccounts() async throws(ReadProblem)
 
-  /// Calls `body` on a thread that may wait for files. `isLong`: below the priority of payments.
+  /// Calls `body` on a thread that may wait for files.
   func readFiles<Value: Sendable>(
-    isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
+    for purpose: ReadPurpose, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
   ) async throws(ReadProblem) -> Value
 }
 
-/// An operation with its place in the log.
-package struct LoggedOperation: Sendable {
-  package let operation: ClientOperation
-  package let sequence: EventSequence
-  package let index: LogIndex
-  package let stamp: Stamp
-  /// If the event is an expiry: its hold, which ``operation`` has made.
-  var expired: StepID?
+/// What files are read for. Each purpose has its own threads, so that the response to a write never
+/// waits for a statement, a search or the feed.
+package enum ReadPurpose: Sendable {
+  /// A request that needs only a few look-ups.
+  case shortRequest
+  /// The response to a large batch request.
+  case batchRequest
+  /// A page, a statement, the feed or the index.
+  case longRead
 
-  package init(
-    operation: ClientOperation, sequence: EventSequence, index: LogIndex, stamp: Stamp,
-    expired: StepID? = nil
-  ) {
-    self.operation = operation
-    self.sequence = sequence
-    self.index = index
-    self.stamp = stamp
-    self.expired = expired
+  /// The purpose of a request that needs so many look-ups, and is not a long read.
+  static func request(lookupCount: Int) -> ReadPurpose {
+    lookupCount > NodeResources.shortLookupCountMax ? .batchRequest : .shortRequest
   }
 
-  var place: LogPlace { LogPlace(index: index, stamp: stamp) }
+  /// The same purpose, unless a short request turns out to need too many look-ups.
+  func growing(to lookupCount: Int) -> ReadPurpose {
+    self == .shortRequest ? .request(lookupCount: lookupCount) : self
+  }
 }
 
 /// Reads operations from the log. It keeps the last block, so neighbours cost little.
@@ -50,15 +50,19 @@ package struct OperationReader {
   private let read: (EventSequence) throws -> BatchPart?
   private var last: BatchPart?
   /// The last result. A group has thousands of entries, which all ask for it.
-  private var result: (logged: LoggedOperation, moment: PaymentMoment)?
+  private var result: (logged: DecidedOperation, moment: PaymentMoment)?
 
   package init(read: @escaping (EventSequence) throws -> BatchPart?) { self.read = read }
 
-  /// The operation of an event, and when it was made; of an expiry, that of its hold. Throws if the
-  /// event is neither.
-  mutating func operation(
+  /// The operation or the expiry of an event, with its outcome unread. Throws if it is neither.
+  mutating func operation(at sequence: EventSequence) throws -> DecidedOperation {
+    try timedOperation(at: sequence).logged
+  }
+
+  /// The same with the interval of its true time.
+  mutating func timedOperation(
     at sequence: EventSequence
-  ) throws -> (logged: LoggedOperation, moment: PaymentMoment) {
+  ) throws -> (logged: DecidedOperation, moment: PaymentMoment) {
     if let result, result.logged.sequence == sequence { return result }
     if last?.events.contains(sequence) != true { last = try read(sequence) }
     guard let last else { throw LogError.failed }
@@ -71,15 +75,14 @@ package struct OperationReader {
     } else if case .expiry(let expiry) = try LogEvent(record, in: bytes.span.bytes),
       expiry.hold.sequence < sequence
     {
-      (operation, stamp) = (
-        try self.operation(at: expiry.hold.sequence).logged.operation, expiry.stamp
-      )
+      (operation, stamp) = (try self.operation(at: expiry.hold.sequence).operation, expiry.stamp)
       expired = expiry.hold
     } else {
       throw LogError.failed
     }
-    let logged = LoggedOperation(
-      operation: operation, sequence: sequence, index: header.index, stamp: stamp, expired: expired)
+    let logged = DecidedOperation(
+      operation, sequence: sequence, place: .init(index: header.index, stamp: stamp),
+      outcome: .unread, expired: expired)
     let found = (logged, PaymentMoment(stamp, batchStamp: header.stamp))
     result = found
     return found
@@ -88,11 +91,13 @@ package struct OperationReader {
 
 extension AccountResource {
   /// The steps of these events, which ascend, each as its credit. The sums of these mean nothing.
-  package func steps(at sequences: [EventSequence]) async throws(ReadProblem) -> [[NamedEntry]] {
+  package func steps(at sequences: [EventSequence], for purpose: ReadPurpose)
+    async throws(ReadProblem) -> [[NamedEntry]]
+  {
     guard !sequences.isEmpty else { return [] }
     let isLong = sequences.count > NodeResources.shortLookupCountMax
     let made = try await withLedger(isLong: isLong) { $0.rejections(at: sequences) }
-    let steps = try await readFiles(isLong: false) { _ in
+    let steps = try await readFiles(for: purpose.growing(to: sequences.count)) { _ in
       var history = made
       return Array(try sequences.reversed().map { try history?.steps(at: $0) ?? [] }.reversed())
     }
@@ -116,11 +121,11 @@ extension NodeResources {
     }
   }
 
-  /// See ``AccountResource/readFiles(isLong:_:)``.
+  /// See ``AccountResource/readFiles(for:_:)``.
   func readFiles<Value: Sendable>(
-    isLong: Bool, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
+    for purpose: ReadPurpose, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
   ) async throws(HTTPProblem) -> Value {
-    do { return try await accounts.readFiles(isLong: isLong, body) } catch {
+    do { return try await accounts.readFiles(for: purpose, body) } catch {
       throw HTTPProblem(error)
     }
   }

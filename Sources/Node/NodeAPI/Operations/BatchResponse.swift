@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import PlainText
 import Ledger
 import Synchronization
@@ -105,12 +107,13 @@ package final class BatchResponse: Sendable {
 
   /// Writes the members of the operation at `place`. `result`: nil if the run needs none.
   private func write(_ place: Int, _ result: OperationRun.Outcome?, to json: inout JSONWriter) {
-    if run.wantsEntries, case .success(let settled)? = result {
-      return run.node.text.members(of: settled, for: reader, into: &json)
+    if run.wantsEntries, case .success(let decided)? = result {
+      return run.node.text.members(of: decided, for: reader, into: &json)
     }
     let id = run.operations[place].id
-    switch result?.map(\.brief) ?? run.decided(at: place).map(\.brief) {
-    case .success(let outcome): json.members(of: outcome, id: id)
+    switch result?.map(KnownOutcome.init) ?? run.outcome(at: place) {
+    case .success(let outcome):
+      json.members(of: outcome, id: id, unchecked: (try? result?.get())?.unchecked ?? [])
     case .failure(let problem): problem.writeItem(id: id.bytes, to: &json)
     }
   }

@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import Bytes
 import HybridTime
 import Ledger
@@ -10,9 +12,11 @@ final class DryRun: Sendable {
 
   private init(_ trial: consuming DryRunLedger) { self.trial = Mutex(trial) }
 
-  /// `checkedPrefixes`: of the accounts whose limits are checked; nil for all.
+  /// `checkedPrefixes`: of the accounts whose limits are checked; nil for all. `long`: the purpose
+  /// under which it reads files if it needs many look-ups.
   static func begin(
-    _ operations: [ClientOperation], checkedPrefixes: [[UInt8]]?, _ node: NodeResources
+    _ operations: [ClientOperation], checkedPrefixes: [[UInt8]]?, long: ReadPurpose,
+    _ node: NodeResources
   ) async throws(HTTPProblem) -> DryRun {
     var plan = DryRunPlan(operations)
     if case let references = plan.references, !references.isEmpty {
@@ -20,7 +24,7 @@ final class DryRun: Sendable {
       let search = try await node.withLedger(isLong: isLong) {
         $0.originalSearch(for: references)
       }
-      let complete = try await node.readFiles(isLong: isLong) { [plan] _ in
+      let complete = try await node.readFiles(for: isLong ? long : .shortRequest) { [plan] _ in
         var plan = plan
         return try plan.take(search) ? plan : nil
       }
@@ -29,7 +33,7 @@ final class DryRun: Sendable {
     }
     let isLong = plan.lookupCount > NodeResources.shortLookupCountMax
     let excerpt = try await node.withLedger(isLong: isLong) { [plan] in plan.excerpt(of: $0) }
-    return try await node.readFiles(isLong: isLong) { [plan] _ in
+    return try await node.readFiles(for: isLong ? long : .shortRequest) { [plan] _ in
       DryRun(try DryRunLedger(plan, excerpt, checkedPrefixes: checkedPrefixes))
     }
   }
@@ -44,28 +48,32 @@ final class DryRun: Sendable {
     trial.withLock { trial in (0..<count).map { _ in trial.next() } }
   }
 
-  /// The same as answers. Those with a known id get the answer of a repetition.
+  /// The same as answers. Those with a known id get the answer of a repetition, which is read from
+  /// the log unless the client wants only its outcome.
   func next(
-    _ operations: ArraySlice<ClientOperation>, _ node: NodeResources
+    _ operations: ArraySlice<ClientOperation>, wantsEntries: Bool, _ node: NodeResources
   ) async throws(HTTPProblem) -> [OperationRun.Outcome] {
     let outcomes = next(operations.count)
-    var repeated = try await node.settled(
-      outcomes.compactMap { outcome in
-        guard case .known(let sequence, let code) = outcome.known else { return nil }
-        return DecidedOperation(sequence: sequence, code: code, isDuplicate: true)
-      })[...]
+    let known: [(ClientOperation, KnownOutcome)] = zip(operations, outcomes).compactMap {
+      guard case .known(let sequence, let code) = $1.known else { return nil }
+      return ($0, KnownOutcome(sequence: sequence, code: code, isDuplicate: true))
+    }
+    let isRead: Bool = wantsEntries || known.contains { $0.0.scope != nil }
+    let all: [DecidedOperation] =
+      isRead ? try await node.decided(known.map(\.1)) : known.map { DecidedOperation($0, $1) }
+    var repeated: ArraySlice<DecidedOperation> = all[...]
     return zip(operations, outcomes).map { operation, outcome in
       switch outcome.known {
       case .conflict: return .failure(.idReused)
       case .known:
-        var settled = repeated.removeFirst()
-        (settled.sequence, settled.place) = (nil, nil)
-        return .success(settled)
+        var decided = repeated.removeFirst()
+        (decided.sequence, decided.place) = (.zero, nil)
+        return .success(decided)
       case .new:
-        return .success(
-          SettledOperation(
-            operation: operation, rejection: outcome.rejection, entries: outcome.entries,
-            isDuplicate: outcome.isRepetition, unchecked: outcome.unchecked))
+        var decided = DecidedOperation(
+          operation, outcome: .init(outcome.rejection), entries: outcome.entries)
+        (decided.isDuplicate, decided.unchecked) = (outcome.isRepetition, outcome.unchecked)
+        return .success(decided)
       }
     }
   }

@@ -1,6 +1,8 @@
+import Ledger
+import LedgerRecords
+import Books
 import Bytes
 import HybridTime
-import Ledger
 
 /// Deduplication by content: the rule `payment.duplicate_window_seconds`.
 ///
@@ -20,8 +22,12 @@ struct DuplicateWindow {
 
   /// The id of a payment in a window: the window's start, as in a ULID, and 80 bits of SHA-256.
   ///
+  /// `ignored` is ``PaymentBody/ignoredContent(_:)``.
+  ///
   /// HAZARD: nodes that derive different ids pay twice. A change needs a feature level.
-  func id(of payment: ClientOperation, inWindow number: Int64) -> TransactionID {
+  func id(
+    of payment: ClientOperation, ignored: [UInt8] = [], inWindow number: Int64
+  ) -> TransactionID {
     var anonymous = ClientOperation(
       id: TransactionID(high: 0, low: 0), payment.content.asRequested, principal: payment.principal)
     anonymous.valueDate = payment.valueDate
@@ -29,23 +35,41 @@ struct DuplicateWindow {
     writer.signedVarint(seconds)
     writer.signedVarint(number)
     anonymous.encode(stamp: .unset, into: &writer)
-    let bytes = writer.bytes
+    let bytes = writer.bytes + ignored
     let bits = Digest256Hasher.digest(bytes.span.bytes).bytes.prefix(10)
       .reduce(UInt128(0)) { $0 << 8 | UInt128($1) }
     return TransactionID(
       unixMilliseconds: UInt64(max(number, 0) * seconds * 1000), randomHigh: UInt16(bits >> 64),
       randomLow: UInt64(truncatingIfNeeded: bits))
   }
+
+  /// Explains the rejection of a payment without an id. Removing its cause would not help, because
+  /// the next equal payment counts as a retry.
+  func reason(for rejection: Rejection, of account: AccountKey?) -> String {
+    rejection.cause(naming: account)
+      + ". Equal payments without a transaction_id get this same result within the window of"
+      + " \(seconds) seconds (payment.duplicate_window_seconds); to try again, give the payment"
+      + " its own transaction_id"
+  }
+}
+
+/// The id that a payment gets from its contents.
+struct DerivedID {
+  let id: TransactionID
+  let window: DuplicateWindow
 }
 
 extension NodeResources {
+  /// A payment without an id, and the contents of its request that the payment does not have.
+  typealias AnonymousPayment = (payment: ClientOperation, ignored: [UInt8])
+
   /// The id of a single payment by its contents. Nil if the rule is off, or if the request is
   /// invalid. `parse` returns nil if the client has given an id.
   func idByContent(
-    _ parse: (PaymentRules) throws(HTTPProblem) -> ClientOperation?
-  ) async throws(HTTPProblem) -> TransactionID? {
+    _ parse: (PaymentRules) throws(HTTPProblem) -> AnonymousPayment?
+  ) async throws(HTTPProblem) -> DerivedID? {
     guard let window = DuplicateWindow(status.publishedPolicy()) else { return nil }
-    let parsed: ClientOperation?
+    let parsed: AnonymousPayment?
     do {
       parsed = try await parsing { rules throws(HTTPProblem) in try parse(rules.withoutLimits) }
     } catch {
@@ -53,17 +77,31 @@ extension NodeResources {
       guard error.status == 400, !error.isUnknownCurrency else { throw error }
       return nil
     }
-    guard let payment = parsed else { return nil }
+    guard let (payment, given) = parsed else { return nil }
+    var raised: EventSequence?
+    if !given.isEmpty {
+      raised = try await withLedger { $0.cluster.raisedToLevel8 }
+    }
+    let ignored: [UInt8] = raised == nil ? [] : given
     let now = status.status().clock.correctedNanoseconds
     let number = now / window.nanoseconds
     // The clock of the node that took the first payment may be in the next window already.
-    let neighbours = [number - 1, number + 1].map { window.id(of: payment, inWindow: $0) }
-    for id in neighbours where (try? await ledger.lookup(id))?.isPending == true { return id }
-    let known = try await prechecks(neighbours.map { ($0, payment.fingerprint) })
-    for case (let id, .known(let sequence, _)) in zip(neighbours, known) {
-      let first = try await readFiles(isLong: false) { try $0.operation(at: sequence).logged.stamp }
-      if first.correctedNanoseconds >= now - window.nanoseconds { return id }
+    let neighbours = [number - 1, number + 1].map {
+      window.id(of: payment, ignored: ignored, inWindow: $0)
     }
-    return window.id(of: payment, inWindow: number)
+    for id in neighbours where (try? await ledger.lookup(id))?.isPending == true {
+      return DerivedID(id: id, window: window)
+    }
+    // A payment from before the level was raised has an id without the ignored contents.
+    let earlier: [TransactionID] =
+      ignored.isEmpty ? [] : (number - 1...number + 1).map { window.id(of: payment, inWindow: $0) }
+    let ids: [TransactionID] = neighbours + earlier
+    let known = try await prechecks(ids.map { ($0, payment.fingerprint) })
+    for case (let id, .known(let sequence, _)) in zip(ids, known)
+    where neighbours.contains(id) || sequence < raised ?? .zero {
+      let first = try await readFiles(for: .shortRequest) { try $0.operation(at: sequence).time }
+      if first >= now - window.nanoseconds { return DerivedID(id: id, window: window) }
+    }
+    return DerivedID(id: window.id(of: payment, ignored: ignored, inWindow: number), window: window)
   }
 }

@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import Bytes
 import HybridTime
 import PlainText
@@ -26,7 +28,7 @@ extension Endpoint {
       try await operate(VoidOperation.self, variable: "hold", request, node)
     },
     Endpoint(
-      "POST", "/v1/holds/{hold}/adjust", for: [.pay, .capture],
+      "POST", "/v1/holds/{hold}/adjust", for: [.pay], alsoAdmitting: [.capture],
       "changes the amount or the timeout of a hold", parameters: [dryRun]
     ) { request, node async throws(HTTPProblem) in
       try await operate(AdjustHold.self, variable: "hold", request, node)
@@ -102,14 +104,14 @@ extension NodeResources {
   /// See `StepArchive.facts(of:)`.
   fileprivate func facts(of sequence: EventSequence) async throws(HTTPProblem) -> [StepFacts] {
     let archive = try await withLedger { $0.stepArchive }
-    return try await readFiles(isLong: false) { _ in try archive.facts(of: sequence) }
+    return try await readFiles(for: .shortRequest) { _ in try archive.facts(of: sequence) }
   }
 
   /// The operations that made holds, from the log.
   fileprivate func operations(of holds: [NamedFacts]) async throws(HTTPProblem) -> [ClientOperation]
   {
-    try await readFiles(isLong: holds.count > 1) { reader in
-      try holds.map { try reader.operation(at: $0.facts.id.sequence).logged.operation }
+    try await readFiles(for: holds.count > 1 ? .longRead : .shortRequest) { reader in
+      try holds.map { try reader.operation(at: $0.facts.id.sequence).operation }
     }
   }
 
@@ -117,7 +119,7 @@ extension NodeResources {
   func refunded(of steps: [[NamedEntry]]) async throws(HTTPProblem) -> [[(NamedEntry, Int128)]] {
     guard steps.contains(where: { !$0.isEmpty }) else { return steps.map { _ in [] } }
     let archive = try await withLedger { $0.stepArchive }
-    return try await readFiles(isLong: steps.count > 1) { _ in
+    return try await readFiles(for: steps.count > 1 ? .longRead : .shortRequest) { _ in
       try steps.map { own in
         let facts = try own.first.map { try archive.facts(of: $0.entry.sequence) } ?? []
         return own.map { step in
@@ -128,7 +130,7 @@ extension NodeResources {
   }
 }
 
-extension SettledOperation {
+extension DecidedOperation {
   func refundableSteps(hiding hidden: HiddenParts) -> [NamedEntry] {
     steps.filter { [.payment, .capture].contains($0.entry.type) && !hidden.hides($0) }
   }

@@ -1,7 +1,9 @@
+import Ledger
+import LedgerRecords
+import Books
 import Bytes
 import HybridTime
 import PlainText
-import Ledger
 
 extension Endpoint {
   /// The parameter that asks what would happen, without doing it.
@@ -68,22 +70,26 @@ extension Endpoint {
         return isEmpty ? try parse(none.span.bytes) : try parse(body)
       }
     }
+    var derived: DerivedID?
     if type.kind == PaymentOperation.kind {
-      let derived = try await node.idByContent { rules throws(HTTPProblem) in
+      derived = try await node.idByContent { rules throws(HTTPProblem) in
         let parsed = try read(rules)
-        return parsed.hasOwnID ? nil : parsed.operation
+        return parsed.hasOwnID ? nil : (parsed.operation, [])
       }
-      if let derived { given.append(("transaction_id", derived.bytes, "the contents")) }
+      if let derived { given.append(("transaction_id", derived.id.bytes, "the contents")) }
     }
     let operation = try await node.parsing(read).operation
     let run = try await node.operate([operation], isDry: isDry, for: request.party)
-    let settled = try await run.results(0..<1)[0].get()
+    var decided = try await run.results(0..<1)[0].get()
+    if let derived, let rejection = decided.rejection, !isDry || decided.isDuplicate {
+      decided.reason = derived.window.reason(for: rejection, of: rejection.account(in: operation))
+    }
     var json = JSONWriter(capacity: 1536)
     json.beginObject()
-    node.text.members(of: settled, for: request.party.with(.readBalances), into: &json)
+    node.text.members(of: decided, for: request.party.with(.readBalances), into: &json)
     json.endObject()
-    var answer = HTTPAnswer(settled.rejection == nil ? 200 : 409, json.bytes)
-    answer.isIdempotencyHit = settled.isDuplicate
+    var answer = HTTPAnswer(decided.rejection == nil ? 200 : 409, json.bytes)
+    answer.isIdempotencyHit = decided.isDuplicate
     return answer
   }
 
@@ -156,21 +162,10 @@ extension Endpoint {
     guard let found = try await node.lookup(id, for: request.party),
       found.known != .unknown || !found.isPending
     else { throw .operationInDoubt(id) }
-    guard let decided = DecidedOperation(found.known) else {
+    guard let known = KnownOutcome(found.known) else {
       throw .transactionUnknown(id.text, consistency)
     }
-    return try await node.answer(about: decided, id, to: request.party, consistency)
-  }
-}
-
-extension DecidedOperation {
-  /// Nil if the id is unknown.
-  init?(_ lookup: TransactionLookup) {
-    switch lookup {
-    case .applied(let sequence): self.init(sequence: sequence, code: .applied)
-    case .rejected(let sequence, let code): self.init(sequence: sequence, code: code)
-    case .unknown: return nil
-    }
+    return try await node.answer(about: known, id, to: request.party, consistency)
   }
 }
 
@@ -219,7 +214,8 @@ extension RequestParty {
     if operation.members.contains(where: { $0.isForced }) { try require(.force) }
     operation.principal = principal
     if let reference = operation.content.references.first {
-      operation.scope = try scope(mayCapture: !reference.mayBePayment)
+      operation.scope = try scope(
+        mayCapture: !reference.mayBePayment, isAdjustment: operation.content is AdjustHold)
     }
     return operation
   }
@@ -228,21 +224,23 @@ extension RequestParty {
 extension NodeResources {
   /// The answer to a look-up of an operation that the ledger has decided.
   func answer(
-    about decided: DecidedOperation, _ id: TransactionID, to party: RequestParty,
+    about known: KnownOutcome, _ id: TransactionID, to party: RequestParty,
     _ consistency: ReadConsistency
   ) async throws(HTTPProblem) -> HTTPAnswer {
-    let hidden = try await require(party, mayRead: decided.sequence, id, consistency)
-    let write = try await lookedUp(try await settled([decided]), hiding: [hidden], for: party)
+    let hidden = try await require(party, mayRead: known.sequence, id, consistency)
+    let found: [DecidedOperation] = try await decided([known])
+    // The response is correct without the account at fault.
+    let all = (try? await accounts.withAttempts(found, for: .shortRequest)) ?? found
+    let write = try await lookedUp(all, hiding: [hidden], for: party)
     var json = JSONWriter(capacity: 1536)
     write(0, &json)
     return HTTPAnswer(200, json.bytes)
   }
 
   /// Reads what else a look-up says of operations. Returns what writes the one at a place.
-  func lookedUp(_ given: [SettledOperation], hiding hidden: [HiddenParts], for party: RequestParty)
+  func lookedUp(_ all: [DecidedOperation], hiding hidden: [HiddenParts], for party: RequestParty)
     async throws(HTTPProblem) -> @Sendable (Int, inout JSONWriter) -> Void
   {
-    let all = await accounts.withFaultyAccounts(given)
     let refunded = try await refunded(of: zip(all, hidden).map { $0.refundableSteps(hiding: $1) })
     let (text, reader) = (text, party.with(.readBalances))
     return { place, json in

@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import Bytes
 import HybridTime
 import Ledger
@@ -6,24 +8,25 @@ import Synchronization
 
 /// The operations of one request after they were submitted, or their dry run.
 final class OperationRun: Sendable {
-  typealias Outcome = Result<SettledOperation, HTTPProblem>
+  typealias Outcome = Result<DecidedOperation, HTTPProblem>
 
   let node: NodeResources
   let operations: [ClientOperation]
   /// It has a result for each operation, unless this is a dry run.
   private let submitted: SubmissionAnswer
   private let dry: DryRun?
+  private let party: RequestParty
   /// Whether the client wants more than the outcome and the sequence of each operation.
   let wantsEntries: Bool
-  /// False if ``decided(at:)`` says all that the client wants and may know.
+  /// False if ``outcome(at:)`` says all that the client wants and may know.
   let needsResults: Bool
 
   fileprivate init(
     _ operations: [ClientOperation], submitted: SubmissionAnswer = SubmissionAnswer(results: []),
-    dry: DryRun? = nil, wantsEntries: Bool, _ node: NodeResources
+    dry: DryRun? = nil, wantsEntries: Bool, for party: RequestParty, _ node: NodeResources
   ) {
     (self.operations, self.submitted, self.dry, self.node) = (operations, submitted, dry, node)
-    self.wantsEntries = wantsEntries
+    (self.wantsEntries, self.party) = (wantsEntries, party)
     needsResults = wantsEntries || dry != nil || operations.contains { $0.scope != nil }
   }
 
@@ -35,59 +38,62 @@ final class OperationRun: Sendable {
     let requests = operations[part]
     do throws(HTTPProblem) {
       let results =
-        if let dry { try await dry.next(requests, node) } else { try await settled(part) }
+        if let dry { try await dry.next(requests, wantsEntries: wantsEntries, node) } else {
+          try await decided(part)
+        }
       let shown = try await node.concealingForeignOriginals(in: results, from: requests)
       let isRejected = shown.contains { (try? $0.get().rejection) != nil }
       guard wantsEntries, isRejected else { return shown }
-      var named = await node.accounts.withFaultyAccounts(shown.compactMap { try? $0.get() })[...]
+      var named = await node.explained(shown.compactMap { try? $0.get() }, to: party)[...]
       return shown.map { $0.map { named.popFirst() ?? $0 } }
     } catch {
       guard !isDry else { return requests.map { _ in .failure(error) } }
       // They are in the log, so the client must not take this for a refusal.
       return part.map { place in
-        decided(at: place).flatMap { _ in .failure(.operationInDoubt(operations[place].id)) }
+        outcome(at: place).flatMap { _ in .failure(.operationInDoubt(operations[place].id)) }
       }
     }
   }
 
   /// Only repetitions are read from the log and its results, and what a very long list has made.
-  private func settled(_ part: Range<Int>) async throws(HTTPProblem) -> [Outcome] {
-    var unread: [(place: Int, decided: DecidedOperation)] = []
+  private func decided(_ part: Range<Int>) async throws(HTTPProblem) -> [Outcome] {
+    var unread: [(place: Int, known: KnownOutcome)] = []
     var outcomes: [Outcome] = part.map { place in
-      decided(at: place).map { decided in
-        var settled = SettledOperation(operations[place], decided)
-        if let decision = decision(of: decided) {
-          settled.place = LogPlace(index: decision.index, stamp: decision.stamp)
-          (settled.rejection, settled.entries) = (decision.rejection, decision.entries)
-        } else if wantsEntries || decided.isDuplicate && operations[place].scope != nil {
-          unread.append((place - part.lowerBound, decided))
+      outcome(at: place).map { known in
+        var decided = DecidedOperation(operations[place], known)
+        if let decision = decision(of: known) {
+          decided.place = DecidedOperation.Place(index: decision.index, stamp: decision.stamp)
+          (decided.outcome, decided.entries) = (.init(decision.rejection), decision.entries)
+        } else if wantsEntries || known.isDuplicate && operations[place].scope != nil {
+          unread.append((place - part.lowerBound, known))
         }
-        return settled
+        return decided
       }
     }
-    for (waiting, settled) in zip(unread, try await node.settled(unread.map(\.decided))) {
-      outcomes[waiting.place] = .success(settled)
+    for (waiting, decided) in zip(unread, try await node.decided(unread.map(\.known))) {
+      outcomes[waiting.place] = .success(decided)
     }
     return outcomes
   }
 
-  private func decision(of decided: DecidedOperation) -> Decision? {
+  private func decision(of known: KnownOutcome) -> Decision? {
     let all = submitted.decisions
-    let place = partition(all.count) { all[$0].sequence < decided.sequence }
-    return !decided.isDuplicate && place < all.count && all[place].sequence == decided.sequence
+    let place = partition(all.count) { all[$0].sequence < known.sequence }
+    return !known.isDuplicate && place < all.count && all[place].sequence == known.sequence
       ? all[place] : nil
   }
 
   /// What the submission says of an operation. Precondition: this is no dry run.
-  func decided(at place: Int) -> Result<DecidedOperation, HTTPProblem> {
+  func outcome(at place: Int) -> Result<KnownOutcome, HTTPProblem> {
     switch submitted.results[place] {
     case .applied(let sequence, _, _):
-      .success(DecidedOperation(sequence: sequence, code: .applied))
+      .success(KnownOutcome(sequence: sequence, code: .applied))
     case .duplicate(let sequence):
-      .success(DecidedOperation(sequence: sequence, code: .applied, isDuplicate: true))
+      .success(KnownOutcome(sequence: sequence, code: .applied, isDuplicate: true))
     case .rejected(let code, let sequence, let isRepeated):
-      .success(DecidedOperation(sequence: sequence, code: code, isDuplicate: isRepeated))
-    case .refused(.inDoubt): .failure(.operationInDoubt(operations[place].id))
+      .success(KnownOutcome(sequence: sequence, code: code, isDuplicate: isRepeated))
+    case .refused(.inDoubt), .refused(.unconfirmed):
+      .failure(.operationInDoubt(operations[place].id))
     case .refused(.idReused): .failure(.idReused)
     case .refused(.unavailable(let obstacle)):
       .failure(HTTPProblem(notRecorded: node.status.explain(obstacle)))
@@ -112,13 +118,14 @@ extension NodeResources {
     let operations = try await withZones(given)
     guard !isDry else {
       try await confirm(.linearizable)
-      let dry = try await DryRun.begin(operations, checkedPrefixes: party.checkedPrefixes, self)
+      let dry = try await DryRun.begin(
+        operations, checkedPrefixes: party.checkedPrefixes, long: .longRead, self)
       try await requireRecordable(dry.newOperations(among: operations))
-      return OperationRun(operations, dry: dry, wantsEntries: wantsEntries, self)
+      return OperationRun(operations, dry: dry, wantsEntries: wantsEntries, for: party, self)
     }
     let answer = try await submit(
       submissions(of: operations), wantingCount: wantsEntries ? Self.wantingCountMax : 0)
-    return OperationRun(operations, submitted: answer, wantsEntries: wantsEntries, self)
+    return OperationRun(operations, submitted: answer, wantsEntries: wantsEntries, for: party, self)
   }
 
   /// Divides a list, so that other clients' payments are applied between its parts.

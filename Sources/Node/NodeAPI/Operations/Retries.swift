@@ -1,6 +1,7 @@
+import LedgerRecords
 import Bytes
 import Ledger
-import Replica
+package import Replica
 import Synchronization
 
 // A retry gets its first outcome, whatever setting or rule has changed since. So before a node
@@ -74,21 +75,24 @@ extension NodeResources {
     return Set(zip(ids, known).filter { $1 != .new }.map(\.0))
   }
 
-  /// Replaces the refusals that a setting or a rule has caused by the first outcomes, where there
-  /// are such.
+  /// Replaces refusals by the first outcomes, where there are such. A client takes a refusal for
+  /// proof that the operation was not made, so a retry that this node recognizes never gets one.
   func withFirstOutcomes(
     _ given: [SubmissionResult], of submissions: [SubmittedRecords]
   ) async -> [SubmissionResult] {
-    guard let consistency = given.lazy.compactMap(\.lookupBeforeRefusal).first else { return given }
+    guard given.contains(where: \.isUnavailable) else { return given }
+    let consistency: ReadConsistency =
+      given.contains(where: \.isRefusedByRule) ? .linearizable : .local
     let identities = submissions.flatMap(\.identities)
-    let places = given.indices.filter { given[$0].lookupBeforeRefusal != nil }
+    let places = given.indices.filter { given[$0].isUnavailable }
     let known = try? await prechecks(
       places.map { (identities[$0].id, identities[$0].fingerprint) }, consistency)
-    var results = given
-    for (number, place) in places.enumerated() {
-      results[place] =
-        known.map { SubmissionResult($0[number]) ?? given[place] } ?? .refused(.inDoubt)
+    var found: [SubmissionResult] = places.enumerated().map { number, place in
+      known.map { SubmissionResult($0[number]) ?? given[place] } ?? .refused(.inDoubt)
     }
+    if consistency == .local { found = await ledger.confirmed(found) }
+    var results = given
+    for (place, result) in zip(places, found) { results[place] = result }
     return results
   }
 
@@ -103,7 +107,7 @@ extension NodeResources {
       let recalled = try await withLedger(isLong: isLong) { ledger in
         operations.map { ledger.recallPrecheck($0.id, fingerprint: $0.fingerprint) }
       }
-      return try await readFiles(isLong: isLong) { _ in
+      return try await readFiles(for: .request(lookupCount: operations.count)) { _ in
         try zip(recalled, operations).map { recall, operation in
           switch recall {
           case .known(let known): known
@@ -116,6 +120,11 @@ extension NodeResources {
 }
 
 extension HTTPProblem {
+  static let retryUnconfirmed: HTTPProblem = HTTPProblem(
+    503, "outcome_unknown",
+    "This node has an earlier request with the same transaction_id, but no leader confirms that "
+      + "the cluster has it too; send the same request to another node", retryAfterSeconds: 1)
+
   static func retryUnchecked(because cause: HTTPProblem) -> HTTPProblem {
     HTTPProblem(
       503, "outcome_unknown",
@@ -124,17 +133,26 @@ extension HTTPProblem {
   }
 }
 
+extension LedgerResource {
+  /// Results that were looked up in this node's ledger, as a client may get them.
+  package func confirmed(_ found: [SubmissionResult]) async -> [SubmissionResult] {
+    guard found.contains(where: \.isOutcome), (try? await confirmReads()) == nil else {
+      return found
+    }
+    return found.map(\.withoutConfirmation)
+  }
+}
+
 extension SubmissionResult {
-  /// How its id is looked up if a limit for clocks or the reserve of the disk has refused it.
-  fileprivate var lookupBeforeRefusal: ReadConsistency? {
-    guard case .refused(.unavailable(let obstacle)) = self else { return nil }
+  /// Whether a limit for clocks or the leader has refused it. The node still follows the log then,
+  /// so it can look the id up in the cluster's newest state. A node with a full disk cannot.
+  fileprivate var isRefusedByRule: Bool {
+    guard case .refused(.unavailable(let obstacle)) = self else { return false }
     return switch obstacle {
-    // A node with a full disk stops following the log, so it could not confirm a read.
-    case .diskShort: .local
-    case .clockUnfit, .clockAhead, .logAhead, .leaderRefuses: .linearizable
-    case .stopping, .notMember, .contradicted, .clockSettling, .overloaded, .noLeader, .catchingUp,
-      .stalled, .behind, .notUpgraded:
-      nil
+    case .clockUnfit, .clockAhead, .logAhead, .leaderRefuses: true
+    case .stopping, .notMember, .contradicted, .outdated, .diskShort, .clockSettling, .overloaded,
+      .noLeader, .catchingUp, .stalled, .behind, .notUpgraded:
+      false
     }
   }
 }

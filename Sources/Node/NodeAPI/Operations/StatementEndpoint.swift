@@ -1,7 +1,9 @@
+import SQLiteIndex
+import Ledger
+import LedgerRecords
 import Books
 import Bytes
 import HybridTime
-import Ledger
 
 extension Endpoint {
   /// Most entries in a node's statement.
@@ -36,7 +38,7 @@ extension Endpoint {
       () async throws(HTTPProblem) in
       let statement: Statement = try await read()
       let created = node.wallNanoseconds()
-      let text = try await node.readFiles(isLong: true) { _ in
+      let text = try await node.readFiles(for: .longRead) { _ in
         Result { () throws(StatementError) in try statement.text(form.format, created: created) }
       }
       switch text {
@@ -62,16 +64,35 @@ extension Endpoint {
     }
     // Before the entries, so that they include all that was logged by this time.
     let logTime: Int64 = await Self.logTime(past: period.upperBound, node)
-    let (numbers, opening) = try await node.budget.run(in: .page) { () async throws(HTTPProblem) in
+    let (numbers, opening, last) = try await node.budget.run(in: .page) {
+      () async throws(HTTPProblem) in
       try await Self.numbers(of: key, near: period, node)
     }
+    let isBackdated: Bool = await hasEntry(
+      of: key, after: last, datedBefore: period.upperBound, node)
     func read() async throws(HTTPProblem) -> Statement {
-      var statement: Statement = Statement(of: key, period: period, opening: BookSums(opening))
+      var statement: Statement = Statement(of: key, period: period, opening: opening)
+      statement.hasBackdated = isBackdated
       try await fill(&statement, with: numbers, node)
       statement.finish(at: logTime)
       return statement
     }
     return (numbers.count, read)
+  }
+
+  /// Whether an entry after an event is backdated to a day that begins before a time. The figures
+  /// do not depend on that, so the statement does not fail while the index is being built.
+  private static func hasEntry(
+    of key: AccountKey, after event: EventSequence?, datedBefore time: Int64, _ node: NodeResources
+  ) async -> Bool {
+    guard let event, time > 0 else { return false }
+    let days: Range<Day> = Day.first..<Day(at: time - 1) + 1
+    let found: [EventSequence]? = try? await node.withIndex { store async throws(HTTPProblem) in
+      try await node.index.read(store) {
+        try store.displaced(of: key, in: days, after: event, countMax: 1)
+      }
+    }
+    return found?.isEmpty == false
   }
 
   /// The log's time. If only an idle log has not passed the cut-off yet, this moves it there.
@@ -85,12 +106,13 @@ extension Endpoint {
     return time
   }
 
-  /// The entries of the period, and those around it whose stamps reach into it.
+  /// The entries of the period, and those around it whose stamps reach into it. `last`: the last
+  /// event that may have one of them; nil if the log ends there.
   private static func numbers(
     of key: AccountKey, near period: Range<Int64>, _ node: NodeResources
-  ) async throws(HTTPProblem) -> (Range<UInt64>, before: AccountSums) {
+  ) async throws(HTTPProblem) -> (Range<UInt64>, before: AccountSums, last: EventSequence?) {
     let (times, end) = try await node.withLedger { ($0.times, $0.lastSequence) }
-    let (first, last) = try await node.readFiles(isLong: true) { _ in
+    let (first, last) = try await node.readFiles(for: .longRead) { _ in
       let before = try times?.ranges(at: max(period.lowerBound, .min + 1) - 1) ?? []
       let after = try times?.ranges(at: period.upperBound - 1) ?? []
       let starts = [
@@ -107,17 +129,21 @@ extension Endpoint {
     let sums = try await node.sums(of: key, after: [first, last])
     // Earlier stamps belong to the period if they were logged late. This is a binary search for
     // the first such entry, which begins with the last one because there is rarely any.
-    var (before, low, probe) = (sums[0], UInt64(0), sums[0].entryCount)
-    while low < before.entryCount {
-      let item: LoggedEntry = try await node.entries([probe], of: key)[0]
-      if Statement.isPast(period.lowerBound, atLogTime: item.moment.logTime) {
-        before = item.named.entry.sumsBefore
+    var (low, high, probe) = (UInt64(0), sums[0].entryCount, sums[0].entryCount)
+    while low < high {
+      let item: BookEntry = try await node.entries([probe], of: key)[0]
+      if Statement.isPast(period.lowerBound, atLogTime: item.timing?.moment.logTime ?? .min) {
+        high = probe - 1
       } else {
         low = probe
       }
-      probe = (low + before.entryCount + 1) / 2
+      probe = (low + high + 1) / 2
     }
-    return (before.entryCount + 1..<sums[1].entryCount + 1, before)
+    var before: AccountSums = sums[0]
+    if high < before.entryCount {
+      before = high == 0 ? AccountSums() : try await node.entries([high], of: key)[0].sums
+    }
+    return (before.entryCount + 1..<sums[1].entryCount + 1, before, last < end ? last : nil)
   }
 
   private static func fill(
@@ -129,7 +155,7 @@ extension Endpoint {
       let found = try await node.withOriginalReferences(
         node.entries(numbers.prefix(statementPartCount), of: key))
       numbers = numbers.dropFirst(found.count)
-      for entry in found.map(BookEntry.init) {
+      for entry in found.map(\.inStatement) {
         statement.take(entry)
         if !statement.isOver { holds.take(entry) }
       }
@@ -144,23 +170,12 @@ extension Endpoint {
       var (part, found) = (earlier.suffix(512), [BookEntry]())
       earlier = earlier.dropLast(part.count)
       while !part.isEmpty {
-        let more = try await node.entries(part, of: key).map(BookEntry.init)
+        let more = try await node.entries(part, of: key).map(\.inStatement)
         (part, found) = (part.dropFirst(more.count), found + more)
       }
       for entry in found.reversed() { holds.take(entry) }
     }
     statement.openHolds = holds.all
-  }
-}
-
-extension BookEntry {
-  init(_ item: LoggedEntry) {
-    self.init(
-      item.named, of: item.logged.operation, expired: item.logged.expired,
-      corrected: item.logged.stamp.correctedNanoseconds, item.moment)
-    // A node shows no other metadata, which could take many times the memory of the rest.
-    metadata = metadata.filter { ["end_to_end_id", "payment_information_id"].contains($0.key) }
-    originalReference = String(decoding: item.originalReference ?? [], as: UTF8.self)
   }
 }
 

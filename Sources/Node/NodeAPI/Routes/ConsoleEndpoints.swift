@@ -1,9 +1,9 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import Console
 import HybridTime
 import PlainText
-import Ledger
 import NodeRuntime
 import Telemetry
 

@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 import NIOCore
 
 /// One method of one resource of the HTTP API.
@@ -17,6 +17,9 @@ package final class Endpoint: Sendable {
   /// The roles that may use it, each of them alone. Empty: everybody, also load balancers and
   /// monitors.
   let roles: [AccessRole]
+  /// The roles with which a request can succeed. The others are admitted only because a release
+  /// has done so, and the ledger then rejects their requests.
+  let sufficientRoles: [AccessRole]
   /// Purpose, for the documentation. It begins in lower case and has no full stop.
   let summary: String
   /// Names of the query parameters. If there are none, the query is ignored.
@@ -28,12 +31,13 @@ package final class Endpoint: Sendable {
   let answer: Answer
 
   init(
-    _ method: String, _ path: String, for roles: [AccessRole], _ summary: String,
+    _ method: String, _ path: String, for roles: [AccessRole],
+    alsoAdmitting others: [AccessRole] = [], _ summary: String,
     parameters: [String] = [], contents: [BodyContent] = [.json], _ answer: @escaping Answer
   ) {
     self.method = method
     self.path = path
-    self.roles = roles
+    (self.roles, sufficientRoles) = (roles + others, roles)
     self.summary = summary
     self.parameters = parameters
     self.contents = contents
@@ -58,7 +62,7 @@ package final class Endpoint: Sendable {
   /// The roles for the documentation.
   var rolesText: String {
     roles == AccessRole.allCases
-      ? "any" : roles.isEmpty ? "–" : roles.map { "`\($0.name)`" }.joined(separator: " ")
+      ? "any" : roles.isEmpty ? "–" : sufficientRoles.map { "`\($0.name)`" }.joined(separator: " ")
   }
 
   /// Whether a request changes the cluster.

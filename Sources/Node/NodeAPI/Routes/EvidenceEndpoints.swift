@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import Evidence
 import Ledger
@@ -9,13 +10,14 @@ extension Endpoint {
   static let evidence = [
     Endpoint(
       "GET", "/v1/payments/{id}/receipt", for: [.readEvents, .audit],
-      "proves that an operation was applied"
+      "proves that an operation was applied", parameters: [ReadConsistency.parameter]
     ) { request, node async throws(HTTPProblem) in
       try await receipt(request, node, ofRejection: false)
     },
     Endpoint(
       "GET", "/v1/receipts/{id}", for: [.readEvents, .audit],
-      "proves that an operation was applied, or that it was rejected"
+      "proves that an operation was applied, or that it was rejected",
+      parameters: [ReadConsistency.parameter]
     ) { request, node async throws(HTTPProblem) in
       try await receipt(request, node, ofRejection: true)
     },
@@ -98,17 +100,24 @@ extension Endpoint {
     _ request: EndpointRequest, _ node: NodeResources, ofRejection: Bool
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let id = try TransactionID(given: request.name)
+    // Signed evidence stays available in an outage, unless this log is known to be the wrong one.
     // A limited party gets the same steps, and so the same errors, whether or not the id exists.
-    var found = request.party.isLimited ? nil : try await node.lookup(id, for: request.party)
-    if request.party.isLimited || found.map({ $0.known == .unknown && !$0.isPending }) == true {
+    let isDoubted: Bool =
+      ["outdated", "contradicted"].contains(node.status.status().unavailability?.code)
+    let consistency: ReadConsistency = try request.query.consistency(default: .linearizable)
+    let waits: Bool =
+      try request.query.consistency(default: isDoubted ? .linearizable : .local) == .linearizable
+    var found =
+      request.party.isLimited || waits ? nil : try await node.lookup(id, for: request.party)
+    if found.map({ $0.known == .unknown && !$0.isPending }) ?? true {
       // Another node may have received this payment a moment ago.
-      try await node.confirm(.linearizable)
+      try await node.confirm(consistency)
       found = try await node.lookup(id, for: request.party)
     }
     guard let found else { throw HTTPProblem(ReadProblem.stopping) }
     // A receipt has the whole record, and all steps.
     func requireWhole(_ sequence: EventSequence) async throws(HTTPProblem) {
-      let hidden = try await node.require(request.party, mayRead: sequence, id, .linearizable)
+      let hidden = try await node.require(request.party, mayRead: sequence, id, consistency)
       guard hidden.isEmpty else {
         throw HTTPProblem(
           403, "members_hidden",
@@ -125,7 +134,7 @@ extension Endpoint {
       guard let proof, proof.outcome != nil else { throw .notApplied(code) }
       return HTTPAnswer(text: proof.description)
     case .unknown:
-      throw found.isPending ? .unsigned : .transactionUnknown(id.text, .linearizable)
+      throw found.isPending ? .unsigned : .transactionUnknown(id.text, consistency)
     }
   }
 
@@ -167,7 +176,7 @@ extension NodeResources {
     }
     // After a start, the stored checkpoint may be ahead of the ledger.
     guard let tree, tree.size >= head.size else { throw .unsigned }
-    let (branches, rejection, entries) = try await readFiles(isLong: false) { _ in
+    let (branches, rejection, entries) = try await readFiles(for: .shortRequest) { _ in
       var history = rejections
       return (
         try tree.branches(for: sequence, size: head.size), try history?.rejection(at: sequence),

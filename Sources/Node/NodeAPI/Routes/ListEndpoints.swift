@@ -1,3 +1,5 @@
+import LedgerRecords
+import Books
 import Bytes
 import Ledger
 
@@ -56,9 +58,9 @@ extension Endpoint {
     case .applied(let sequence):
       guard let record = await node.ledger.record(at: sequence) else {
         // It is of another type, or the log cannot be read.
-        let decided = DecidedOperation(sequence: sequence, code: .applied)
+        let known = KnownOutcome(sequence: sequence, code: .applied)
         do throws(HTTPProblem) {
-          return try await node.answer(about: decided, id, to: request.party, consistency)
+          return try await node.answer(about: known, id, to: request.party, consistency)
         } catch {
           throw error.status == 404 ? error : .recordUnreadable(sequence)
         }
@@ -78,11 +80,10 @@ extension Endpoint {
 }
 
 extension RequestParty {
-  /// Whether it may read an operation whatever its steps are.
-  func covers(_ operation: ClientOperation) -> Bool {
-    // A rejected capture, void or refund has no accounts.
-    let isOwn = !operation.content.references.isEmpty && operation.principal == principal
-    return !isLimited || isOwn || operation.content.accounts.contains { covers($0.name) }
+  /// Whether it may read an operation.
+  func covers(_ decided: DecidedOperation) -> Bool {
+    !isLimited || decided.refersToOther(for: principal)
+      || decided.concerns { account, _ in covers(account.name) }
   }
 
   /// Whether the rules cover one of a payment's accounts.
@@ -123,7 +124,7 @@ extension NodeResources {
     }
   }
 
-  /// Answers as for an unknown payment unless the party's rules cover the one at `sequence`.
+  /// Answers as for an unknown payment unless the party may read the operation.
   /// Returns what the party may not see of it.
   @discardableResult
   func require(
@@ -132,22 +133,20 @@ extension NodeResources {
   ) async throws(HTTPProblem) -> HiddenParts {
     guard party.isLimited else { return HiddenParts() }
     let unknown = HTTPProblem.transactionUnknown(id.text, consistency)
-    let operation = try? await readFiles(isLong: false) {
-      try $0.operation(at: sequence).logged.operation
+    guard var found = try? await readFiles(for: .shortRequest, { try $0.operation(at: sequence) })
+    else { throw unknown }
+    let isKnown = party.covers(found)
+    if !found.operation.content.references.isEmpty || found.operation.isGroup {
+      do throws(ReadProblem) {
+        found =
+          try await FeedWindow.operations(at: [sequence], from: accounts, for: .shortRequest)
+          .first ?? found
+      } catch {
+        throw isKnown ? HTTPProblem(error) : unknown
+      }
     }
-    guard let operation else { throw unknown }
-    let content = operation.content
-    let isKnown = party.covers(operation)
-    guard !content.references.isEmpty || operation.isGroup else {
-      guard isKnown else { throw unknown }
-      return HiddenParts()
-    }
-    let steps: [NamedEntry]
-    do { steps = try await accounts.steps(at: [sequence])[0] } catch {
-      throw isKnown ? HTTPProblem(error) : unknown
-    }
-    guard isKnown || steps.contains(where: party.covers) else { throw unknown }
-    return HiddenParts(of: operation, steps: steps, from: party.viewer)
+    guard party.covers(found) else { throw unknown }
+    return HiddenParts(of: found, from: party.viewer)
   }
 
   /// For a linearizable read, waits until this node's state is up to date.

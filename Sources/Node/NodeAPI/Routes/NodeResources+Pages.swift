@@ -1,3 +1,5 @@
+import SQLiteIndex
+
 /// Writes the text of a page that was read.
 typealias PageText = @Sendable () -> [UInt8]
 

@@ -1,6 +1,7 @@
+import LedgerRecords
+import Books
 import Bytes
 import HybridTime
-import Ledger
 import Replica
 
 extension Endpoint {
@@ -105,12 +106,15 @@ extension Endpoint {
     func parse(_ rules: PaymentRules) throws(HTTPProblem) -> PaymentDraft {
       try request.party.draft(fields, rules: rules, makeID: node.makeTransactionID)
     }
-    var derived: TransactionID?
+    var derived: DerivedID?
     if fields.transactionID == nil {
       derived = try await node.idByContent { rules throws(HTTPProblem) in
-        ClientOperation(try parse(rules))
+        let content: [UInt8] = try request.read { body throws(HTTPProblem) in
+          ignored.isEmpty ? [] : try PaymentBody.ignoredContent(body)
+        }
+        return (ClientOperation(try parse(rules)), content)
       }
-      fields.transactionID = derived?.bytes
+      fields.transactionID = derived?.id.bytes
     }
     let draft = try await node.parsing(parse)
     let record: PaymentRecord
@@ -125,17 +129,20 @@ extension Endpoint {
         throw .recordUnreadable(sequence)
       }
       (record, isDuplicate) = (first, true)
-    case .rejected(let code, let sequence, _)
-    where ![.idReused, .unknownAccount, .accountFrozen, .accountClosed].contains(code):
-      // The code says which account is at fault, so the log is not read.
-      let rejection = Rejection(code)
+    case .rejected(let code, let sequence, _) where code != .idReused:
+      var rejection = Rejection(code)
+      // The other codes say which account is at fault, so the log is not read for them.
+      if [.unknownAccount, .accountFrozen, .accountClosed].contains(code) {
+        let found = try? await node.decided([KnownOutcome(sequence: sequence, code: code)])
+        rejection = found?.first?.rejection ?? rejection
+      }
+      let account: AccountKey? = rejection.account(in: ClientOperation(draft))
       let problem = HTTPProblem.rejected(
-        rejection, of: rejection.account(in: ClientOperation(draft)), sequence: sequence)
+        rejection, of: account, sequence: sequence,
+        reason: derived?.window.reason(for: rejection, of: account))
       throw (node.problem(result, draft.id, [sequence: problem]) ?? problem).ignoring(ignored)
     case .rejected, .refused:
-      let problem: HTTPProblem? = node.problem(
-        result, draft.id, await node.rejections(among: [result]))
-      throw (problem ?? .outcomeUnknown(draft.id)).ignoring(ignored)
+      throw (node.problem(result, draft.id, [:]) ?? .outcomeUnknown(draft.id)).ignoring(ignored)
     }
     let isCertain = waits == nil ? nil : await node.payments.awaitPassed(record.stamp)
     var answer = HTTPAnswer(
@@ -149,7 +156,8 @@ extension Endpoint {
 }
 
 extension NodeResources {
-  /// Submits the records of one request. Throws if none was recorded, all for the same reason.
+  /// Submits the records of one request. Throws if none was recorded, all for the same reason, or
+  /// if it is a retry of which no outcome can be confirmed.
   func submit(
     _ submissions: [SubmittedRecords], wantingCount: Int = 0
   ) async throws(HTTPProblem) -> SubmissionAnswer {
@@ -159,6 +167,10 @@ extension NodeResources {
       answer.results.allSatisfy({ $0.isUnavailable })
     {
       throw HTTPProblem(notRecorded: status.explain(obstacle))
+    }
+    if !answer.results.contains(where: \.isOutcome), answer.results.contains(where: \.isUnconfirmed)
+    {
+      throw .retryUnconfirmed
     }
     return answer
   }
@@ -174,7 +186,7 @@ extension NodeResources {
       var problem = rejections[sequence] ?? .rejected(code, sequence: sequence)
       problem.isDuplicate = isRepeated
       return problem
-    case .refused(.inDoubt): return .outcomeUnknown(id)
+    case .refused(.inDoubt), .refused(.unconfirmed): return .outcomeUnknown(id)
     case .refused(.unavailable(let obstacle)):
       return HTTPProblem(notRecorded: status.explain(obstacle))
     }

@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 import Evidence
-import Ledger
 
 /// What a node has for a backup of its state.
 package enum StateOffer: Sendable {

@@ -1,5 +1,5 @@
+import LedgerRecords
 import PlainText
-import Ledger
 
 extension Endpoint {
   /// Endpoints for the state of the node.

@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import HybridTime
-import Ledger
 import Raft
 import Replica
 
@@ -141,7 +141,13 @@ struct ClockDriver<Environment: HostEnvironment> {
         rawNanoseconds: time.rawNanoseconds)
       switch answer {
       case .sample(let sample):
-        record(sample, from: exchange.source, at: time)
+        let members: [UInt64] =
+          replica.members.map(\.directoryID) + [replica.configuration.directoryID]
+        if NodeReferenceID.mayLoop(sample, members: members) {
+          clock.recordFailure(.loop, from: exchange.source)
+        } else {
+          record(sample, from: exchange.source, at: time)
+        }
         poll(time, &replica)
       case .kissOfDeath(let code):
         clock.recordFailure(.kissOfDeath(code), from: exchange.source)
@@ -151,6 +157,12 @@ struct ClockDriver<Environment: HostEnvironment> {
     } catch {
       clock.recordFailure(.refused(error), from: exchange.source)
     }
+  }
+
+  /// Handles a request that was not sent, because another source is the same server.
+  mutating func noteDuplicate(_ server: UInt16) {
+    _ = exchanges.end(.server(server))
+    clock.recordFailure(.duplicate, from: .server(server))
   }
 
   /// Adds a sample to the clock and to the journal.

@@ -1,7 +1,7 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import HybridTime
-import Ledger
 
 extension ClockSourceReport {
   /// A source's state for the log; `nil` if the source has no samples or is the host's own clock.

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import Evidence
-import Ledger
 import Raft
 import Replica
 import SegmentLog
@@ -74,11 +74,14 @@ struct CheckpointDriver<Environment: HostEnvironment> {
     environment.send(.signedByRecipient(message), to: peer)
   }
 
-  /// Whether a checkpoint that a peer returned is signed by this node and lies beyond the end of
-  /// its log. The data directory is then an old copy.
-  func isBeyondLog(_ message: SignedCheckpoint, _ replica: borrowing Replica) -> Bool {
-    guard let index = cosigning?.indexSigned(message) else { return false }
-    return index > replica.raft.last.index && replica.raft.voteRestriction == nil
+  /// The restore marks of a checkpoint that a peer returned, if this node has signed it and it lies
+  /// beyond the end of the log. The data directory is then an old copy, or was restored.
+  func marks(ifBeyondLog message: SignedCheckpoint, _ replica: borrowing Replica) -> RestoreLineage?
+  {
+    guard let checkpoint = cosigning?.ownCheckpoint(message),
+      checkpoint.index > replica.raft.last.index, replica.raft.voteRestriction == nil
+    else { return nil }
+    return RestoreLineage(among: checkpoint.otherLines) ?? RestoreLineage()
   }
 
   private mutating func carryOut(_ effects: [CosigningEffect], _ replica: inout Replica) {

@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 package import Evidence
-import Ledger
 import Raft
 import Replica
 package import SegmentLog
@@ -302,13 +302,13 @@ extension Cosigning {
     return SignedCheckpoint(note: own.description)
   }
 
-  /// The batch of a checkpoint that this node has signed; `nil` if it has not signed it.
-  func indexSigned(_ message: SignedCheckpoint) -> LogIndex? {
+  /// A checkpoint that this node has signed; `nil` if it has not signed it.
+  func ownCheckpoint(_ message: SignedCheckpoint) -> LogCheckpoint? {
     guard let note = try? SignedNote(parsing: message.note),
       let checkpoint = try? LogCheckpoint(note), checkpoint.cluster == cluster,
       keys.identity.keys.haveSigned(note)
     else { return nil }
-    return checkpoint.index
+    return checkpoint
   }
 }
 

@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 package import HybridTime
 package import Ledger
@@ -50,6 +51,7 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
   package let snapshotSequence: EventSequence
   /// Snapshots that could not be used, with the reason.
   package let snapshotNotes: [SnapshotNote]
+  private let owedMark: OwedMark<FileSystem>
   private var replica: Replica?
   private var worker: StorageWorker<FileSystem>?
 
@@ -60,7 +62,7 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
   /// - `seed`: for the replica's random numbers.
   /// - `ledgerSeed`: for the hash tables of a ledger that starts empty.
   /// - `isVouchedFor`: the operator confirms that no committed entry is missing from this log,
-  ///   although the disk lost part of it. The node then votes normally.
+  ///   although the disk lost part of it. The node then votes normally, and owes a restore mark.
   /// - `signedThrough`: the batch of a checkpoint that this node has signed. A log that ends before
   ///   it has lost durable entries.
   /// - `reserveByteCount`: free disk space below which the node refuses payments.
@@ -105,6 +107,10 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
     let mayHaveLost =
       isBehind || hardStateFile.state.isTailSuspect
       || !last.isAtLeastAsUpToDate(as: hardStateFile.state.voteFloor)
+    let owed: OwedMark<FileSystem> = OwedMark(files: files, directory: directory)
+    // Before the hard state lets the node vote. A node that has lost nothing refuses the flag.
+    if isVouchedFor, mayHaveLost { try owed.record(after: opened.recovery.markCount) }
+    configuration.owedMarkCount = try owed.count(beyond: opened.recovery.appliedMarkCount)
     let voteRestriction = try Self.limitVotes(
       in: &hardStateFile, last: last, isBehind: isBehind, isVouchedFor: isVouchedFor)
     let remembered = hardStateFile.state
@@ -112,8 +118,7 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
       // A term is stored before its entries, so this hard state does not belong to this log.
       throw .hardStateDamaged(path: directory + "/" + HardStateFile<FileSystem>.fileName)
     }
-    isBehindSigned = isBehind
-    directoryID = configuration.directoryID
+    (owedMark, isBehindSigned, directoryID) = (owed, isBehind, configuration.directoryID)
     self.start = hardStateFile.state.start
     (self.logDirectory, results) = (logDirectory, opening.results)
     lostResults = opened.lostResults
@@ -184,6 +189,7 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
       throw .failed
     }
     guard let forced else { return false }
+    try owedMark.record(after: replica.loggedMarks.count)
     _ = try worker.perform([
       .command(
         .hardState(forced.votingState, commit: replica.state.last.index, isTailSuspect: false)),

@@ -1,5 +1,5 @@
+package import LedgerRecords
 package import Bytes
-package import Ledger
 import OldPayments
 import Raft
 package import Replica
@@ -219,7 +219,7 @@ package struct NodeRepair<FileSystem: LogFileSystem>: ~Copyable {
       return []
     case .raft, .append, .forward, .forwardRefused, .clockRequest, .clockResponse,
       .operatorRequest, .operatorResponse, .digest, .refused, .succession, .signedByRecipient,
-      .checkpoint, .resultsRequest, .results:
+      .checkpoint, .resultsRequest, .results, .history:
       return []
     }
   }

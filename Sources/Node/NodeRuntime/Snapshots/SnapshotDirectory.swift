@@ -1,5 +1,5 @@
-package import Bytes
 import Ledger
+package import Bytes
 import Raft
 package import Replica
 package import SegmentLog
@@ -115,9 +115,14 @@ package struct SnapshotDirectory<FileSystem: LogFileSystem>: Sendable {
     }
   }
 
+  /// Removes a snapshot.
+  package func remove(_ id: SnapshotID) throws(FileError) {
+    try files.remove(path + "/" + id.fileName)
+  }
+
   /// Removes the snapshots after a batch, as far as possible.
   func remove(after index: LogIndex) {
-    for id in ids() where id.applied > index { try? files.remove(path + "/" + id.fileName) }
+    for id in ids() where id.applied > index { try? remove(id) }
   }
 
   private func removeOld() throws(SnapshotProblem) {

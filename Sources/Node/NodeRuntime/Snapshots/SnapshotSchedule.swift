@@ -40,6 +40,13 @@ package struct SnapshotSchedule: Hashable, Sendable {
     return true
   }
 
+  /// Reports that a snapshot is damaged. Returns whether another one must be made now.
+  package mutating func damaged() -> Bool {
+    guard eventsMin > 0, !isBuilding else { return false }
+    isBuilding = true
+    return true
+  }
+
   /// Reports that the node stops with the ledger after event `sequence`. Returns whether a snapshot
   /// would shorten the next start enough.
   package mutating func stopping(_ sequence: EventSequence) -> Bool {

@@ -1,3 +1,4 @@
+package import LedgerRecords
 package import Bytes
 package import Ledger
 import OldPayments
@@ -5,6 +6,13 @@ import Raft
 import Replica
 package import SegmentLog
 package import Trust
+
+/// A snapshot that this version cannot load.
+package struct DamagedSnapshotError: Error, CustomStringConvertible {
+  let id: SnapshotID
+
+  package var description: String { "\(id) is damaged, or of another version" }
+}
 
 /// The snapshots of a data directory with their files of ids and results, for backups and audits.
 package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
@@ -41,7 +49,7 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
       let (cluster, last) = try SnapshotReader.header(of: file)
       return try body(file, cluster, last)
     } catch is SnapshotProblem {
-      throw StateError("\(id) is damaged, or of another version")
+      throw DamagedSnapshotError(id: id)
     }
   }
 

@@ -7,6 +7,7 @@ import NodeRuntime
 /// Sends requests to NTP servers over UDP (RFC 5905). Each server has its own connected socket, so
 /// the kernel drops datagrams from other addresses. If an address stays silent, the server's name
 /// is resolved again and another of its addresses is used, as a pool needs (RFC 4330 §10).
+/// No two servers use the same address, because it would then vote twice.
 ///
 /// `@unchecked Sendable`: everything after `init` happens on `loop`.
 final class NTPClient: @unchecked Sendable {
@@ -21,7 +22,12 @@ final class NTPClient: @unchecked Sendable {
   private var unanswered: [UInt16: Int] = [:]
   /// The addresses of each server that were tried in this round.
   private var tried: [UInt16: Set<SocketAddress>] = [:]
+  /// The address that each server uses or has used last.
+  private var chosen: [UInt16: SocketAddress] = [:]
+  private var reportedDuplicates: Set<UInt16> = []
   private var isClosed = false
+  /// Called on `loop` for each request that is not sent, because another server has its address.
+  var duplicated: ((UInt16) -> Void)?
   /// Called on `loop` with each received datagram.
   var answered: ((UInt16, [UInt8], HostTime) -> Void)?
 
@@ -54,6 +60,10 @@ final class NTPClient: @unchecked Sendable {
       guard !self.isClosed else {
         return self.loop.makeFailedFuture(ChannelError.ioOnClosedChannel)
       }
+      guard let remote = self.choose(from: resolved, for: server) else {
+        self.reportDuplicate(server)
+        return self.loop.makeFailedFuture(ChannelError.operationUnsupported)
+      }
       return DatagramBootstrap(group: self.loop)
         .channelInitializer { channel in
           channel.eventLoop.makeCompletedFuture {
@@ -61,7 +71,7 @@ final class NTPClient: @unchecked Sendable {
               Receiver(client: self, server: server))
           }
         }
-        .connect(to: self.choose(from: resolved, for: server))
+        .connect(to: remote)
     }.whenComplete { (result: Result<any Channel, any Error>) in
       self.resolving.remove(server)
       switch result {
@@ -75,14 +85,40 @@ final class NTPClient: @unchecked Sendable {
     }
   }
 
-  /// The first address that was not tried; if all were, the round begins again. Precondition:
-  /// `addresses` is not empty.
-  private func choose(from addresses: [SocketAddress], for server: UInt16) -> SocketAddress {
+  /// The first address that was not tried; if all were, the round begins again. Nil if other
+  /// servers have all its addresses.
+  private func choose(from found: [SocketAddress], for server: UInt16) -> SocketAddress? {
+    let resolved: [SocketAddress] = found.map(Self.unmapped)
+    chosen[server] = nil
+    let addresses: [SocketAddress] = resolved.filter { !chosen.values.contains($0) }
+    // With one address of each family, a name stands for one host and not for a pool.
+    let isHost: Bool = Set(resolved.map(\.protocol)).count == Set(resolved).count
+    guard let first = addresses.first, !isHost || addresses == resolved else { return nil }
     var known = tried[server, default: []].intersection(addresses)
     let fresh = addresses.first { !known.contains($0) }
     if fresh == nil { known = [] }
-    tried[server] = known.union([fresh ?? addresses[0]])
-    return fresh ?? addresses[0]
+    tried[server] = known.union([fresh ?? first])
+    chosen[server] = fresh ?? first
+    return fresh ?? first
+  }
+
+  /// The IPv4 address that an IPv6 address stands for (RFC 4291 §2.5.5.2), or the address itself.
+  private static func unmapped(_ address: SocketAddress) -> SocketAddress {
+    let prefix: String = "::ffff:"
+    guard let text = address.ipAddress, text.hasPrefix(prefix), let port = address.port else {
+      return address
+    }
+    return (try? SocketAddress(ipAddress: String(text.dropFirst(prefix.count)), port: port))
+      ?? address
+  }
+
+  private func reportDuplicate(_ server: UInt16) {
+    // The request may still be on the caller's stack.
+    loop.execute { self.duplicated?(server) }
+    guard reportedDuplicates.insert(server).inserted else { return }
+    logger.warning(
+      "time.servers lists one server twice, and it counts once",
+      metadata: ["server": "\(servers[Int(server)])"])
   }
 
   func close() {

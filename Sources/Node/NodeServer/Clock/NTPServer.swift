@@ -17,6 +17,7 @@ final class NTPServer: @unchecked Sendable {
   private let loop: any EventLoop
   private let address: HostPort
   private let reading: @Sendable () -> ServedTime
+  private let referenceID: UInt32
   private var channel: (any Channel)?
 
   /// The time data for one answer.
@@ -32,8 +33,10 @@ final class NTPServer: @unchecked Sendable {
   }
 
   init(
-    loop: any EventLoop, address: HostPort, reading: @escaping @Sendable () -> ServedTime
+    loop: any EventLoop, address: HostPort, directoryID: UInt64,
+    reading: @escaping @Sendable () -> ServedTime
   ) {
+    referenceID = NodeReferenceID.of(directoryID: directoryID)
     self.loop = loop
     self.address = address
     self.reading = reading
@@ -45,7 +48,7 @@ final class NTPServer: @unchecked Sendable {
       .channelOption(.socketOption(.so_reuseaddr), value: 1)
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          try channel.pipeline.syncOperations.addHandler(Responder(self.reading))
+          try channel.pipeline.syncOperations.addHandler(Responder(self.referenceID, self.reading))
         }
       }
       .bind(host: address.host, port: address.port)
@@ -59,8 +62,11 @@ final class NTPServer: @unchecked Sendable {
     typealias InboundIn = AddressedEnvelope<ByteBuffer>
     typealias OutboundOut = AddressedEnvelope<ByteBuffer>
     private let reading: @Sendable () -> ServedTime
+    private let referenceID: UInt32
 
-    init(_ reading: @escaping @Sendable () -> ServedTime) { self.reading = reading }
+    init(_ referenceID: UInt32, _ reading: @escaping @Sendable () -> ServedTime) {
+      (self.referenceID, self.reading) = (referenceID, reading)
+    }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
       let received = reading()
@@ -69,7 +75,7 @@ final class NTPServer: @unchecked Sendable {
         let request = try? NTPPacket(
           datagram: Array(envelope.data.readableBytesView.prefix(NTPPacket.byteCount)))
       else { return }
-      let state = Self.state(received)
+      let state = state(received)
       guard
         let answer = NTPPacket.makeServerResponse(
           to: request, receiveNanoseconds: received.reading.correctedNanoseconds,
@@ -84,16 +90,14 @@ final class NTPServer: @unchecked Sendable {
     /// Ignored: an answer to a port that the client has closed causes an error here.
     func errorCaught(context: ChannelHandlerContext, error: any Error) {}
 
-    private static func state(_ time: ServedTime) -> NTPPacket.ServerState {
+    private func state(_ time: ServedTime) -> NTPPacket.ServerState {
       let isTrue =
         time.reading.reference == .external
         && (time.reading.status == .synchronized || time.reading.status == .holdover)
       return NTPPacket.ServerState(
         leap: isTrue ? time.leap : .unsynchronized, stratum: isTrue ? time.stratum : 16,
         rootDelayNanoseconds: 0, rootDispersionNanoseconds: time.reading.boundNanoseconds,
-        // "SYNC". Clients detect loops by comparing this id with the IPv4 addresses of servers.
-        // These four letters are not such an address.
-        referenceID: 0x5359_4e43, referenceTimeNanoseconds: time.estimatedNanoseconds)
+        referenceID: referenceID, referenceTimeNanoseconds: time.estimatedNanoseconds)
     }
   }
 }

@@ -5,13 +5,22 @@ import NIOHTTP1
 /// response.
 ///
 /// TCP shows no difference between such a client and one that has gone, until data is sent: a
-/// closed socket then resets the connection. Every response begins with the `H` of `HTTP`, so this
-/// handler sends that byte at once, and takes it out of the response.
+/// closed socket then resets the connection. Every response begins with `HTTP/1.1 `, so this
+/// handler sends these bytes ahead one by one, and takes them out of the response. A client may
+/// read some and close later, so the pauses between them add up to a long poll's longest wait.
 final class ClientProbe: ChannelOutboundHandler {
   typealias OutboundIn = IOData
   typealias OutboundOut = IOData
 
-  private var isAhead: Bool = true
+  private static let start: [UInt8] = Array("HTTP/1.1 ".utf8)
+  /// The pause after each byte but the last.
+  private static let pauseMilliseconds: [Int64] = [
+    100, 400, 1000, 2500, 5000, 10_000, 15_000, 15_000,
+  ]
+
+  /// The bytes that were sent, and that the response has not yet been shortened by.
+  private var aheadCount: Int = 0
+  private var timer: Scheduled<Void>?
 
   /// Precondition: the next bytes of the connection are the beginning of a response.
   static func begin(on channel: any Channel) {
@@ -22,15 +31,27 @@ final class ClientProbe: ChannelOutboundHandler {
     try? pipeline.addHandler(ClientProbe(), position: .before(encoder))
   }
 
-  func handlerAdded(context: ChannelHandlerContext) {
-    context.writeAndFlush(wrapOutboundOut(.byteBuffer(ByteBuffer(string: "H"))), promise: nil)
+  func handlerAdded(context: ChannelHandlerContext) { sendByte(context) }
+
+  func handlerRemoved(context: ChannelHandlerContext) { timer.take()?.cancel() }
+
+  private func sendByte(_ context: ChannelHandlerContext) {
+    let byte: ByteBuffer = ByteBuffer(integer: Self.start[aheadCount])
+    if aheadCount < Self.pauseMilliseconds.count {
+      let pause: TimeAmount = .milliseconds(Self.pauseMilliseconds[aheadCount])
+      timer = context.eventLoop.assumeIsolated().scheduleTask(in: pause) { self.sendByte(context) }
+    }
+    aheadCount += 1
+    context.writeAndFlush(wrapOutboundOut(.byteBuffer(byte)), promise: nil)
   }
 
   func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
-    guard isAhead, case .byteBuffer(var bytes) = unwrapOutboundIn(data), bytes.readableBytes > 0
+    guard aheadCount > 0, case .byteBuffer(var bytes) = unwrapOutboundIn(data),
+      bytes.readableBytes > 0
     else { return context.write(data, promise: promise) }
-    isAhead = false
-    bytes.moveReaderIndex(forwardBy: 1)
+    timer.take()?.cancel()
+    // The encoder writes the whole head at once.
+    bytes.moveReaderIndex(forwardBy: exchange(&aheadCount, with: 0))
     context.write(wrapOutboundOut(.byteBuffer(bytes)), promise: promise)
   }
 }

@@ -85,8 +85,10 @@ final class RequestHandler: ChannelDuplexHandler {
   private var closes = false
   private var waiting = CircularBuffer<Input>(initialCapacity: 0)
   private var isReadHeld = false
-  /// Whether no request may wait for new events, because the client or the server is going.
+  /// Whether no request may wait for new events, because the client is gone or the server stops.
   private var isWaitingOver = false
+  /// Whether the client has ended its side of the connection. It may still read.
+  private var isInputClosed = false
   /// Whether the parser has stopped after a request for another protocol. It would keep all further
   /// bytes in memory.
   private var hasLeftHTTP = false
@@ -128,8 +130,8 @@ final class RequestHandler: ChannelDuplexHandler {
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     switch event {
     case ChannelEvent.inputClosed:
-      endWaiting()
-      if isReading { ClientProbe.begin(on: context.channel) }
+      isInputClosed = true
+      probeClient()
       accept(.end)
     case is ReaderStalled: cutStream()
     case is ChannelShouldQuiesceEvent:
@@ -213,7 +215,7 @@ final class RequestHandler: ChannelDuplexHandler {
     let sent =
       encoder?.writeAndFlush(NIOAny(ByteBuffer())) ?? context.eventLoop.makeSucceededVoidFuture()
     sent.assumeIsolated().whenComplete { _ in
-      if self.isWaitingOver || !mayLinger {
+      if self.isWaitingOver || self.isInputClosed || !mayLinger {
         channel.close(promise: nil)
       } else {
         LingeringClose.begin(on: channel)
@@ -374,6 +376,7 @@ extension RequestHandler {
       }
     }
     if isWaitingOver { endWaiting() }
+    if isInputClosed, stream == nil { probeClient() }
   }
 
   /// Writes the answer to the present request, or to one that cannot be read.
@@ -446,6 +449,18 @@ extension RequestHandler {
   /// Whether the node works on a request that changes nothing, and has not begun its response.
   private var isReading: Bool {
     task != nil && stream == nil && ["GET", "HEAD"].contains(exchange?.facts.method)
+  }
+
+  /// Sends a client whose input has ended something harmless. If it is gone, the connection is then
+  /// reset, which ends the request.
+  private func probeClient() {
+    guard let context else { return }
+    if isReading {
+      ClientProbe.begin(on: context.channel)
+    } else if case .events? = stream, unwritten.isEmpty {
+      let comment: ByteBuffer = ByteBuffer(string: ":\n\n")
+      context.writeAndFlush(wrapOutboundOut(.body(.byteBuffer(comment))), promise: nil)
+    }
   }
 
   private func endWaiting() {

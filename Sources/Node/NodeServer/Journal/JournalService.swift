@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HybridTime
-import Ledger
 import Logging
 import NIOCore
 import NIOPosix

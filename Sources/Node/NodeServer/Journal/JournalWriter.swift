@@ -1,7 +1,8 @@
+import Ledger
+import LedgerRecords
 import Bytes
 import HostFiles
 import HybridTime
-import Ledger
 import SegmentLog
 
 /// Records for one batch of the journal.

@@ -1,8 +1,8 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import Evidence
 import HybridTime
-import Ledger
 import NodeRuntime
 import Raft
 import Replica

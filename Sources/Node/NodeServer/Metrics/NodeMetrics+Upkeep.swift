@@ -1,7 +1,9 @@
-import HybridTime
 import Ledger
+import LedgerRecords
+import HybridTime
 import NodeAPI
 import NodeRuntime
+import Replica
 import Synchronization
 import Telemetry
 
@@ -85,6 +87,20 @@ extension NodeMetrics {
       "The identity of the node's ledger; always 1, and absent while the log is empty",
       by: [Metric.Label("ledger", "as in GET /v1/members", atMost: 1)]
     ) { $0.ledgerIdentity.map { [Sample(1, labels: [$0])] } ?? [] },
+    NodeMetric(
+      .gauge, "restore_mark_info",
+      "The newest restore mark in the log; always 1, and absent if the log has none",
+      by: [Metric.Label("mark", "its id, as in the timeline", atMost: 1)]
+    ) { $0.node.restores.ids.prefix(1).map { Sample(1, labels: [RestoreMark.text(of: $0)]) } },
+    NodeMetric(.gauge, "restore_marks", "Restore marks in the log") {
+      [Sample(Int($0.node.restores.count))]
+    },
+    NodeMetric(
+      .gauge, "restore_mark_owed", "Whether this node was restored and its log has no mark for that"
+    ) { [Sample($0.node.history.owedMarkCount > 0 ? 1 : 0)] },
+    NodeMetric(
+      .gauge, "evidence_key_missing", "Whether the log names a signing key that this node lacks"
+    ) { [Sample($0.needsEvidenceKey ? 1 : 0)] },
     NodeMetric(
       .gauge, "may_found", "Whether the node could start a new ledger if its data were lost"
     ) {

@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import HybridTime
@@ -35,6 +36,8 @@ struct Scrape: Sendable {
   let ledgerIdentity: String?
   let lostResultsCount: Int
   let index: IndexState?
+  /// Whether the log names an evidence key that this node has lost.
+  let needsEvidenceKey: Bool
   /// Monotonic clock at this instant, nanoseconds.
   let monotonicNanoseconds: Int64
 

@@ -72,6 +72,8 @@ final class PeerConnection: ChannelInboundHandler {
     case closed
   }
 
+  /// The peer that this node has admitted, even if the peer has not admitted this node.
+  private var admitted: ProvenPeer?
   private var handshake: PeerHandshake
   private let clock: HostClock
   private let counters: NodeCounters
@@ -249,7 +251,8 @@ extension PeerConnection {
       case .decideAgain(let peer, let text): decide(peer, succession: text)
       case .established(let peer): establish(peer)
       case .refused(let refusal, let newer):
-        owner?.refused(self, refusal, newer, by: nil)
+        // Only a peer that has proved its key is believed about the history of this node's log.
+        owner?.refused(self, refusal, newer, by: refusal == .otherHistory ? admitted : nil)
         fail("refused: \(refusal)")
       case .end(let reason):
         channel?.flush()
@@ -268,7 +271,9 @@ extension PeerConnection {
 
   private func decide(_ peer: ProvenPeer, succession: String?) {
     switch owner?.decide(self, peer, succession: succession) ?? .refuse(.busy) {
-    case .admit: perform(handshake.admit())
+    case .admit:
+      admitted = peer
+      perform(handshake.admit())
     case .needSuccession where succession == nil: perform(handshake.needSuccession())
     case .needSuccession: perform(handshake.refuse(.notAMember))
     case .refuse(let refusal, let newer): perform(handshake.refuse(refusal, newer))
@@ -416,5 +421,17 @@ private final class FrameOpener: @unchecked Sendable {
     default: break
     }
     return message
+  }
+}
+
+extension PeerConnection {
+  /// Maximum time between two connections that count as opened by both nodes at once, nanoseconds.
+  private static let crossingNanosecondsMax: Int64 = 1_000_000_000
+
+  /// Whether both nodes opened a connection at the same time, and `new` is the one to close. Both
+  /// close the one that the node with the higher number opened. `isLower`: this node is the other.
+  func crosses(_ new: PeerConnection, isLower: Bool) -> Bool {
+    isDialled == isLower && new.isDialled != isLower
+      && new.createdMonotonicNanoseconds - createdMonotonicNanoseconds < Self.crossingNanosecondsMax
   }
 }

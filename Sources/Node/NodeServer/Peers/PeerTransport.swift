@@ -1,5 +1,5 @@
+import LedgerRecords
 import Bytes
-import Ledger
 import Logging
 import NIOCore
 import NIOPosix
@@ -85,8 +85,6 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
   private static let unlistedMax = 16
   /// Time without a connection after which a member with a lower number is dialled, nanoseconds.
   private static let lowerNanoseconds: Int64 = 5_000_000_000
-  /// Maximum time between two connections that count as opened by both nodes at once, nanoseconds.
-  private static let crossingNanosecondsMax: Int64 = 1_000_000_000
   private static let retryMillisecondsMin: Int64 = 50
   private static let retryMillisecondsMax: Int64 = 1000
   /// Maximum delay before a peer is dialled again after a refusal, in either direction.
@@ -269,7 +267,8 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
   }
 
   private func handshake(dialled: NodeID?) -> PeerHandshake {
-    var random = SystemRandomNumberGenerator()
+    var (random, credentials) = (SystemRandomNumberGenerator(), credentials)
+    credentials.identity.history = delegate?.history
     return PeerHandshake(
       credentials, dialled: dialled, members: delegate?.membersSequence ?? .zero,
       nonce: (0..<PeerGreeting.nonceByteCount).map { _ in random.next() })
@@ -375,6 +374,9 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     let admission = delegate?.admission(of: peer.node, peer.identity, by: steps)
     if case .refused(let refusal)? = admission {
       if connection.isDialled { refusedDials.insert(peer.node) }
+      if connection.isDialled, refusal == .otherKey, let history = peer.identity.history {
+        delegate?.metUnauthenticated(history, at: peer.node)
+      }
       report(refusal, of: peer.node)
       return .refuse(refusal)
     }
@@ -399,7 +401,9 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     accepted.removeValue(forKey: ObjectIdentifier(connection))
     guard !isClosing else { return false }
     if let dialled = dialledPeer(connection), dialled != number { return false }
-    if let old = connections[number], hasCrossed(old, connection, number) { return false }
+    if connections[number]?.crosses(connection, isLower: credentials.node < number) == true {
+      return false
+    }
     dials[number]?.connection = nil
     // A new connection of the same process means that the peer has given up the old one.
     let old = connections.updateValue(connection, forKey: number)
@@ -421,7 +425,10 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     by peer: ProvenPeer?
   ) {
     if let newer, let start = credentials.newerStart(by: newer) {
-      delegate?.isOldCopy(newerStart: start)
+      delegate?.isOldCopy(newerStart: start, announced: newer.greeting?.identity.knownHistory)
+    }
+    if refusal == .otherHistory, let peer, connections[peer.node] == nil {
+      delegate?.peerSaid(.refused(refusal), peer: peer.node, at: clock.now())
     }
     let number = peer?.node ?? dialledPeer(connection)
     guard let number else { return }
@@ -439,19 +446,6 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
 
   /// The last refusal of each peer that refuses this node. From any thread.
   var refusals: [NodeID: PeerRefusal] { refusing.withLock { $0 } }
-
-  /// Whether both nodes opened a connection at the same time, and `new` is the one to close. Both
-  /// nodes close the connection that the node with the higher number opened.
-  private func hasCrossed(
-    _ old: PeerConnection, _ new: PeerConnection, _ peer: NodeID
-  ) -> Bool {
-    func isLowers(_ connection: PeerConnection) -> Bool {
-      connection.isDialled == (credentials.node < peer)
-    }
-    return isLowers(old) && !isLowers(new)
-      && new.createdMonotonicNanoseconds - old.createdMonotonicNanoseconds
-        < Self.crossingNanosecondsMax
-  }
 
   func received(_ message: PeerMessage, from peer: NodeID, at time: HostTime) {
     delegate?.peerSaid(message, peer: peer, at: time)

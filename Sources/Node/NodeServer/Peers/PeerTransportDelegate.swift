@@ -1,5 +1,4 @@
 import Bytes
-import Ledger
 import NodeRuntime
 import Replica
 import SegmentLog
@@ -9,6 +8,10 @@ import Trust
 protocol PeerTransportDelegate: AnyObject {
   /// Sequence of the last change of members that the node knows.
   var membersSequence: EventSequence { get }
+  /// The history of the node's log; nil while it repairs the log.
+  var history: PeerHistory? { get }
+  /// A process with an unknown key has responded at a member's address, with this history.
+  func metUnauthenticated(_ history: PeerHistory, at peer: NodeID)
   /// Whether the peer is accepted. `identity`: what it has proved. `steps`: the signed changes of
   /// members that it sent.
   func admission(
@@ -23,8 +26,8 @@ protocol PeerTransportDelegate: AnyObject {
   /// A connection to the peer is established.
   func peerConnected(_ peer: NodeID, _ identity: PeerIdentity)
   /// This node runs on an old copy of its data directory: a peer has presented this node's
-  /// signature with a newer start number.
-  func isOldCopy(newerStart: UInt64)
+  /// signature with a newer start number. `announced`: the history in that signed greeting.
+  func isOldCopy(newerStart: UInt64, announced: PeerHistory?)
   /// The connection to the peer is closed.
   func peerLost(_ peer: NodeID)
   /// A message arrived.
@@ -34,6 +37,8 @@ protocol PeerTransportDelegate: AnyObject {
 }
 
 extension PeerTransportDelegate {
+  var history: PeerHistory? { nil }
+  func metUnauthenticated(_ history: PeerHistory, at peer: NodeID) {}
   var isEmptyFounder: Bool { false }
   func tried(_ peer: NodeID, _ result: ConnectionAttempt) {}
 }

@@ -1,6 +1,6 @@
+import LedgerRecords
 package import Bytes
 import ClockSync
-import Ledger
 package import Logging
 package import NodeAPI
 import NodeRuntime

@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import Configuration
-import Ledger
 import Logging
 import NodeAPI
 

@@ -1,8 +1,8 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import HostFiles
 import HybridTime
-import Ledger
 import Logging
 import NIOCore
 import NodeAPI

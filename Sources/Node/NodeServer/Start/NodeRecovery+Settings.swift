@@ -1,6 +1,6 @@
+import LedgerRecords
 import Bytes
 import HostFiles
-import Ledger
 import Logging
 import NodeAPI
 import NodeRuntime
@@ -21,6 +21,8 @@ extension NodeRecovery<PosixFileSystem> {
     if DirectoryMark.ledgerElsewhere.text(in: settings.dataDirectory) != nil {
       configuration.founding = .never
     }
+    configuration.outdatedness = DirectoryMark.outdated.text(in: settings.dataDirectory)
+      .flatMap(Outdatedness.init(text:))
     do {
       try self.init(
         PosixFileSystem(), directory: settings.dataDirectory, configuration: configuration,

@@ -53,11 +53,12 @@ package struct Diagnosis {
         continue
       }
       if let reason = node.silence {
-        let cure = reason.contains("is starting") ? "Wait for it." : "Start it, or replace it."
+        let cure = node.isStarting ? "Wait for it." : "Start it, or replace it."
         problem(.members, "it does not answer (\(reason))", cure)
         continue
       }
       examineState(node)
+      examineRestore(node)
       examineStorage(node)
       examineDamage(node)
       examineIndex(node)
@@ -99,6 +100,19 @@ package struct Diagnosis {
     where node.samples(name).contains(where: { $0.value != 0 }) {
       problem(
         .log, "syncpay_\(name) is not 0", "Run `syncpay-audit verify` on all nodes' directories.")
+    }
+  }
+
+  private mutating func examineRestore(_ node: ExaminedNode) {
+    if node["restore_mark_owed"] == 1, node.refusal == nil {
+      warning(
+        .log, "it was restored, and the log has no restore mark for that",
+        "Restore or remove the other members, and then run `syncpay cluster finalize`.")
+    }
+    if node["evidence_key_missing"] == 1 {
+      problem(
+        .log, "it lacks the signing key that the log names, so its signatures do not count",
+        "Run `syncpay members rotate-key` for this node.")
     }
   }
 
@@ -240,9 +254,11 @@ package struct Diagnosis {
         .clocks, "its other time servers can outvote the one on its host",
         "If that one uses NTS, remove the others from the node's settings.")
     }
-    if let correction = node["clock_correction_seconds"], abs(correction) > 1 {
+    let excess: Double =
+      abs(node["clock_correction_seconds"] ?? 0) - (node["clock_bound_seconds"] ?? .infinity)
+    if excess > 1 {
       warning(
-        .clocks, "its host's clock is wrong by \(Int(abs(correction))) s", "Run chrony there.")
+        .clocks, "its host's clock is wrong by at least \(Int(excess)) s", "Run chrony there.")
     }
   }
 

@@ -18,6 +18,8 @@ package struct ExaminedNode: Sendable {
   package let name: String
   /// Why it does not answer; nil if it does.
   let silence: String?
+  /// Whether it gives no answer because it is still starting.
+  package var isStarting: Bool = false
   /// Why it takes no payments; nil if it takes them.
   package var refusal: String?
   /// What is wrong with its place in the cluster; empty if nothing is.

@@ -28,7 +28,7 @@ struct BankWords {
     case balance(isAlone: Bool)
   }
 
-  private static func set(_ text: String) -> Set<String> {
+  static func set(_ text: String) -> Set<String> {
     Set(text.split(separator: " ").map(String.init))
   }
 
@@ -36,7 +36,7 @@ struct BankWords {
     "d dr db deb dbit debit débit debet debe s soll belastung af out outgoing withdrawal -")
   private static let credits: Set<String> = set(
     "c cr cre crdt credit crédit h haben haber gutschrift bij in incoming deposit +")
-  private static let booked: Set<String> = set(
+  static let booked: Set<String> = set(
     """
     booked book posted cleared completed complete settled executed processed reconciled paid done \
     success successful succeeded ok gebucht umsatzgebucht abgeschlossen ausgeführt geboekt \

@@ -89,6 +89,13 @@ struct StatementCells {
     line.isPending = [.date, .balance].contains {
       BankWords.mentionsUnbooked(row[columns.places[$0]])
     }
+    if dates == [nil, nil], line.label == .plain, row[columns.places[.date]].isEmpty {
+      // A bank gives a purchase its own date at once, and the posting date when it books it.
+      let isMade: Bool = columns.texts.contains {
+        columns.isDate($0) && WrittenDate.earliest(row[$0]) != nil
+      }
+      if isMade || words.states("", as: .unbooked) == true { line.isPending = true }
+    }
     let account: String = row[columns.places[.account]].bankText()
     (line.account, line.currency) = (account.isEmpty ? nil : account, try currency(row))
     line.debit = try number(.debit, line)?.value

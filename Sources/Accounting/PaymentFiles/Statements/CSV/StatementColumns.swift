@@ -187,6 +187,11 @@ struct StatementColumns {
     return isUnique && !title.isEmpty && Int(title) == nil ? title : "\(place + 1)"
   }
 
+  /// Whether a column has the title of a date.
+  func isDate(_ place: Int) -> Bool {
+    Self.names.contains { [.date, .valueDate].contains($0.0) && $0.1.contains(word(place)) }
+  }
+
   func isType(_ place: Int) -> Bool { word(place).hasSuffix("type") }
 
   /// Whether a title is absent, or is like `D/H`.

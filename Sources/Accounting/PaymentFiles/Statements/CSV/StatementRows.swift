@@ -56,6 +56,19 @@ struct StatementRows {
         "nothing shows which of its rows is the newest, so it has no balances.")
       running = RunningBalance([])
     }
+    let entries: [RunningBalance.Row] = (isNewestFirst ? rows.reversed() : rows).filter {
+      $0.amount != .zero
+    }
+    let newest: Set<Int> = Set(entries.drop { $0.balance != nil }.map(\.line))
+    if read.closing == nil, (1..<max(entries.count, 1)).contains(newest.count),
+      (isNewestFirst ? rows.first : rows.last)?.balance == nil,
+      entries.suffix(newest.count).allSatisfy({ $0.balance == nil })
+    {
+      for place in statement.entries.indices where newest.contains(statement.entries[place].line) {
+        statement.entries[place].mayBePending = true
+      }
+      statement.notes.append("its newest rows have no balance, so they may be pending.")
+    }
     statement.opening = read.opening ?? running.opening
     statement.closing = read.closing ?? running.closing
     let last = dates.max() ?? .first

@@ -31,9 +31,15 @@ struct StatementTable {
         var table = Self(columns: columns)
         try table.readRows(&text, first: (line, whole), &files)
         try table.requireNoEntry(in: titles)
+        try table.requireOneAccount(files.accountNumbers)
         let read = try TableReader(table.rows, headers: table.headers, columns, files.options)
           .read()
-        for statement in read.statements { try files.add(statement) }
+        for var statement in read.statements {
+          for place in statement.entries.indices where !read.areSignsKnown {
+            statement.entries[place].unconfirmedFile = files.layouts.count
+          }
+          try files.add(statement)
+        }
         return files.layouts.append(read.layout)
       }
       if !whole.allSatisfy(\.isBlank) { titles.append((line, whole)) }
@@ -96,6 +102,33 @@ struct StatementTable {
       }
       try files.count(line: line)
       rows.append(row)
+    }
+  }
+
+  /// Throws if a column that is read as text has one of the wanted accounts, and other values too.
+  /// It may name the account of each row, or the other party's.
+  private func requireOneAccount(_ numbers: [String]) throws(FileFault) {
+    func plain(_ text: some Sequence<UInt8>) -> [UInt8] {
+      text.filter { $0.isDigit || ($0 | 0x20) &- 0x61 < 26 }.map { $0 | 0x20 }
+    }
+    let wanted: [[UInt8]] = numbers.map { plain($0.utf8) }
+    func isWanted(_ cell: [UInt8]) -> Bool {
+      // Files for cards show only the last digits.
+      let own: [UInt8] = Array(plain(cell).drop { $0 == UInt8(ascii: "x") })
+      return wanted.contains {
+        $0 == own || own.count >= 4 && $0.reversed().starts(with: own.reversed())
+      }
+    }
+    guard columns.places[.account] == nil, !wanted.isEmpty else { return }
+    for place in columns.texts + [columns.places[.party]].compactMap(\.self) {
+      guard rows.contains(where: { isWanted($0[place]) }),
+        let other = rows.first(where: { !$0[place].isEmpty && !isWanted($0[place]) })
+      else { continue }
+      throw FileFault(
+        line: other.line,
+        "\(columns.name(place)) has the --bank-account, and also \(other[place].shown). If it names"
+          + " the account of each row, say --column account=\(place + 1); otherwise --ignore-column"
+          + " \(place + 1).")
     }
   }
 

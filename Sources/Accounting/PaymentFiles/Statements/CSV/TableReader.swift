@@ -38,24 +38,34 @@ struct TableReader {
   }
 
   /// Returns the statements, and options that state how they were read.
-  func read() throws(FileFault) -> (statements: [ReadStatement], layout: BankFileOptions) {
+  func read() throws(FileFault) -> (
+    statements: [ReadStatement], layout: BankFileOptions, areSignsKnown: Bool
+  ) {
     var reading: Questions.Reading = try questions.decide(
       rowCount: lines.count,
       hasBalances: lines.contains { $0.balance != nil || $0.label != .plain }, read: read)
     if !reading.isConfirmed, let note = signs.note(reading.answers) {
       reading.statements[0].notes.append(note)
     }
+    let areSignsKnown: Bool = reading.isConfirmed || signs.areEvident(in: lines)
     var layout: BankFileOptions = options
     columns.state(in: &layout)
     cells.state(in: &layout)
     signs.state(reading.answers, in: &layout)
+    // A layout must not confirm what this file has left open.
+    if !areSignsKnown { layout.signs = nil }
+    if areSignsKnown, layout.signs == nil,
+      lines.contains(where: { $0.debit != nil || $0.credit != nil })
+    {
+      layout.signs = .amount
+    }
     roles.state(reading.answers, in: &layout)
     if !isCurrencyUsed(reading.answers), let name = layout.columns.removeValue(forKey: .currency) {
       layout.ignoredColumns.append(name)
     } else if case .known = isCurrencyUsed, columns.mayHaveForeignCurrency {
       layout.columns[.currency] = options.columns[.currency]
     }
-    return (reading.statements, layout)
+    return (reading.statements, layout, areSignsKnown)
   }
 
   private func read(_ answers: Questions.Answers) throws(FileFault) -> Questions.Reading {
@@ -104,7 +114,7 @@ struct TableReader {
       let isSum: Bool = groups[group].sums.include(signs.amount(of: line, answers))
       guard line.label == .total(isAlone: true) || isSum && line.label != .plain else {
         throw FileFault(
-          line: line.row.line, roles.refusal(line, "has an amount, but no date like 2026-11-30"))
+          line: line.row.line, roles.refusal(ofUndated: line, among: lines))
       }
       groups[group].statement.leaveOut(.total, line: line.row.line)
       guard !isSum, groups.count == 1 else { continue }

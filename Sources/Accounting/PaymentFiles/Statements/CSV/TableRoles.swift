@@ -88,15 +88,29 @@ struct TableRoles {
 
   /// The message for a row that may be no entry.
   func refusal(_ line: TableLine, _ doubt: String) -> String {
-    let cells: [[UInt8]] = line.row.cells
-    let texts: [Int] = [columns.places[.party]].compactMap(\.self) + columns.texts + cells.indices
-    let place: Int =
-      line.labelPlace ?? texts.first { !BankWords.words(line.row[$0]).isEmpty }
-      ?? cells.lastIndex { !$0.isEmpty } ?? 0
+    let (cells, place): ([[UInt8]], Int) = (line.row.cells, labelPlace(of: line))
     let meanings: [WordMeaning] = (line.date == nil ? [] : [.entry]) + [.balance, .skip]
     return "the row with \(cells[place].shown) in \(columns.name(place)) \(doubt). Say "
       + meanings.map { "--word '\($0.rawValue)=\(BankWords.label(cells[place]))'" }
       .joined(separator: " or ") + "."
+  }
+
+  /// The message for a row with an amount and no date. It offers no word that entries have too.
+  func refusal(ofUndated line: TableLine, among lines: [TableLine]) -> String {
+    let labels: Set<String> = Set(
+      lines.lazy.filter(\.mayBeEntry).flatMap { $0.row.cells.map(BankWords.label) })
+    guard labels.contains(BankWords.label(line.row[labelPlace(of: line)])) else {
+      return refusal(line, "has an amount, but no date like 2026-11-30")
+    }
+    return "the row has an amount, but no date like 2026-11-30. If such rows are pending, say"
+      + " --word 'unbooked='."
+  }
+
+  private func labelPlace(of line: TableLine) -> Int {
+    let cells: [[UInt8]] = line.row.cells
+    let texts: [Int] = [columns.places[.party]].compactMap(\.self) + columns.texts + cells.indices
+    return line.labelPlace ?? texts.first { !BankWords.words(line.row[$0]).isEmpty }
+      ?? cells.lastIndex { !$0.isEmpty } ?? 0
   }
 
   func isBalance(_ line: TableLine, _ answers: Questions.Answers) -> Bool {

@@ -200,6 +200,14 @@ struct TableSigns {
     areFeesSeparate(answers) ? signed(line.fee, .fee, answers) : .zero
   }
 
+  /// Whether the signs need no balance to confirm them. That holds if an option states them, and if
+  /// several rows all have a minus sign: as credits, they would be a card without any purchase.
+  func areEvident(in lines: [TableLine]) -> Bool {
+    let entries: [TableLine] = lines.filter(\.mayBeEntry)
+    return options.signs != nil || options.words[.debit] ?? options.words[.credit] != nil
+      || place == nil && entries.count >= 3 && entries.allSatisfy { $0.amount?.isNegative == true }
+  }
+
   /// What the user should know if no balance confirms it.
   func note(_ answers: Questions.Answers) -> String? {
     guard options.fees == nil, areFeesSeparate(answers) else { return nil }

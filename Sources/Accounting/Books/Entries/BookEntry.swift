@@ -1,0 +1,145 @@
+package import LedgerRecords
+package import Bytes
+package import HybridTime
+package import Ledger
+import PlainText
+
+/// The change of one account by one posting, with everything that responses, statements and exports
+/// say about it. ``EntryField`` lists its fields. Amounts are in minor units, and texts are UTF-8.
+package struct BookEntry: Sendable {
+  package let account: AccountKey
+  /// The name of the account with the posting's other entry.
+  package var otherAccount: [UInt8] = []
+  /// An account numbers its entries from 1.
+  package var number: UInt64 = 0
+  /// Its event, or zero in a dry run.
+  package var sequence: EventSequence = .zero
+  /// The id of its operation. An expiry has that of its hold, or none.
+  package var transactionID: [UInt8]?
+  /// The name of its ``StepType``. A newer node may send other names.
+  package var type: String = ""
+  /// Whether it is of a payment, a capture or a refund.
+  package var isMovement: Bool = false
+  /// The position of its leg, or nil outside a group.
+  package var member: Int?
+  package var side: EntrySide = .credit
+  /// The signed change of the balance.
+  package var change: Int128 = 0
+  /// What a posting that moves no money has reserved or released.
+  package var heldAmount: Int128?
+  /// The account's sums after it.
+  package var sums: AccountSums = AccountSums()
+  package var reference: [UInt8]?
+  /// The reference of the hold or the payment that it refers to, if that was looked up.
+  package var originalReference: [UInt8]?
+  package var isForced: Bool = false
+  /// The date that the client gave.
+  package var valueDate: Day?
+  /// Its day in the books, after ``takeDate(from:)``.
+  package var date: Day?
+  /// Its corrected time, and the interval that timestamps prove, in nanoseconds since 1970.
+  package var time: (corrected: Int64, earliest: Int64?, latest: Int64?) = (0, nil, nil)
+  /// The sources of its ``time``, if it was read from the log.
+  package private(set) var timing: (stamp: Stamp, moment: PaymentMoment)?
+
+  // The following are its details, which the response to a write does not need.
+
+  /// The metadata of its leg, and that of its group under other keys, ascending by key.
+  package var metadata: [(key: String, value: String)] = []
+  /// The hold that it makes or changes, and the signed change of what that reserves.
+  var held: (name: StepName?, id: StepID?, change: Int128)?
+  /// The hold or the payment that it refers to. The record of an expiry has only its hold's event.
+  package private(set) var original: (id: TransactionID?, sequence: EventSequence?, member: Int?)?
+  /// Its operation, while the references of originals are looked up among those of its page.
+  package var operation: ClientOperation?
+
+  /// An empty entry.
+  package init(of account: AccountKey) { self.account = account }
+
+  /// An entry without its details. `id` is the text of the operation's id, and `stamp` is nil in a
+  /// dry run. For an expiry, `operation` is nil or has made the hold.
+  package init(_ named: NamedEntry, of operation: ClientOperation?, id: [UInt8]?, stamp: Stamp?) {
+    let entry: Entry = named.entry
+    (account, otherAccount, transactionID) = (named.account, named.otherAccount.name, id)
+    (number, member, side) = (entry.number, entry.step?.member, entry.side)
+    (type, isMovement) = (entry.type.name, entry.type.movesMoney)
+    (change, sums, heldAmount) = (entry.change, entry.sums, isMovement ? nil : entry.statedUnits)
+    if let stamp { (sequence, time.corrected) = (entry.sequence, stamp.correctedNanoseconds) }
+    guard let operation else { return }
+    reference = operation.reference(member: member)
+    if entry.type != .expiry {
+      (valueDate, isForced) = (operation.valueDate, operation.isForced(entry))
+    }
+  }
+
+  /// The same for an entry in the log, with the interval of its true time.
+  package init(
+    _ named: NamedEntry, of operation: ClientOperation?, id: [UInt8]?, stamp: Stamp,
+    _ moment: PaymentMoment
+  ) {
+    self.init(named, of: operation, id: id, stamp: stamp)
+    (time.earliest, time.latest, timing) = (moment.earliest, moment.latest, (stamp, moment))
+  }
+
+  /// An entry in the log with its details. `expired` is the hold that an expiry has ended.
+  package init(
+    _ named: NamedEntry, of operation: ClientOperation?, expired: StepID?, stamp: Stamp,
+    _ moment: PaymentMoment
+  ) {
+    self.init(named, of: operation, id: operation?.id.bytes, stamp: stamp, moment)
+    if let step = named.entry.step {
+      let used: StepName? = expired == nil ? operation?.original(of: named.entry) : nil
+      original =
+        expired.map { (operation?.id, $0.sequence, $0.member) }
+        ?? used.map { ($0.id, nil, $0.member) }
+      if step.heldChange != 0 || step.type == .hold {
+        let id: StepID = expired ?? StepID(sequence, member: member)
+        let own: StepName? = operation.map { StepName($0.id, member: id.member) }
+        held = (used ?? own, id, side == .credit ? step.heldChange : -step.heldChange)
+      }
+    }
+    guard let operation, expired == nil else { return }
+    metadata = operation.content.metadata?.texts ?? []
+    if let member, let own = operation.members.dropFirst(member).first?.metadata?.texts {
+      metadata = (own + metadata.filter { pair in !own.contains { $0.key == pair.key } }).sorted {
+        $0.key < $1.key
+      }
+    }
+  }
+
+  /// The entry as a statement keeps it. It loses its operation and most of its metadata, which
+  /// could take many times the memory of the rest, and which the reader may have no permission to
+  /// see. An expiry shows its hold only as ``originalReference``.
+  package var inStatement: BookEntry {
+    var entry: BookEntry = self
+    entry.operation = nil
+    entry.metadata.removeAll { pair in !EntryField.ofBanks.contains { $0.name == pair.key } }
+    if type == StepType.expiry.name { (entry.transactionID, entry.reference) = (nil, nil) }
+    return entry
+  }
+
+  /// The name of its ``original``, if that is known.
+  package var originalName: StepName? {
+    original?.id.map { StepName($0, member: original?.member) }
+  }
+
+  /// Sets ``originalReference``. `name` is that of its ``original``.
+  package mutating func takeReference(of name: StepName, from originals: Originals) {
+    let accounts = [account, AccountKey(name: otherAccount, currency: account.currency)]
+    originalReference = originals.reference(
+      of: name, returnedBetween: side == .credit ? accounts : accounts.reversed())
+  }
+
+  /// Sets its ``date``.
+  package mutating func takeDate(from calendar: BookCalendar) {
+    date = calendar.day(of: sequence, time: time.corrected, valueDate: valueDate)
+  }
+}
+
+extension AccountKey {
+  package var text: String { String(decoding: name, as: UTF8.self) }
+
+  func money(_ minorUnits: Int128) -> String {
+    Amount.text(minorUnits: minorUnits, currency: currency)
+  }
+}

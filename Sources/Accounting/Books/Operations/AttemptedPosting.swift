@@ -1,0 +1,49 @@
+package import Bytes
+package import LedgerRecords
+
+/// A posting that a rejected capture, void, adjustment or refund would have made. The record of
+/// such a request names no account, so the accounts come from the referenced hold or payment.
+package struct AttemptedPosting: Hashable, Sendable {
+  /// The position of its leg, or nil outside a group.
+  package let member: Int?
+  package let sender: AccountKey
+  package let receiver: AccountKey
+}
+
+extension DecidedOperation {
+  /// The legs of a rejected operation whose referenced hold or payment the ledger had found and
+  /// allowed. The other legs prove nothing: their client may have guessed an id.
+  private var foundLegs: [(position: Int, content: any OperationContent)] {
+    guard let rejection, !operation.content.references.isEmpty else { return [] }
+    let legs: [any OperationContent] = operation.members
+    return legs.indices.prefix(rejection.foundReferenceCount)
+      .filter { !legs[$0].references.isEmpty }.map { ($0, legs[$0]) }
+  }
+
+  /// The operations that ``takeAttempts(from:raisedToLevel8:)`` needs.
+  package var attemptedNames: [StepName] { foundLegs.flatMap(\.content.references).map(\.name) }
+
+  /// Finds the ``attempts`` of a rejected operation. Below feature level 8 only adjustments have
+  /// any, so that searches over the logs of earlier releases keep their documented results.
+  package mutating func takeAttempts(from originals: Originals, raisedToLevel8: EventSequence?) {
+    let legs: [(position: Int, content: any OperationContent)] = foundLegs
+    guard !legs.isEmpty else { return }
+    let isGroup: Bool = operation.isGroup
+    let isLater: Bool = raisedToLevel8.map { sequence > $0 } ?? false
+    let counted = legs.filter { isLater || type(of: $0.content).kind == .adjustHold }
+    attempts = counted.flatMap { position, content in
+      originals.parties(of: content, within: operation).filter { $0.count == 2 }.map {
+        AttemptedPosting(member: isGroup ? position : nil, sender: $0[0], receiver: $0[1])
+      }
+    }
+    guard let rejection, let party = rejection.party, let last = legs.last,
+      last.position == rejection.member ?? 0
+    else { return }
+    // The refund of a whole group has several suspects if it was rejected below feature level 7.
+    let suspects: Set<AccountKey?> = Set(
+      originals.parties(
+        of: last.content, within: operation, originalMember: rejection.originalMember
+      ).map { party == .sender ? $0.first : $0.last })
+    if suspects.count == 1 { faultyAccount = suspects.first ?? nil }
+  }
+}

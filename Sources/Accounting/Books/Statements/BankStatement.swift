@@ -1,0 +1,145 @@
+import LedgerRecords
+import Bytes
+import PlainText
+
+/// A statement as ISO 20022 camt.053.001.08. The manual's page on statements has the mapping.
+struct BankStatement {
+  private let statement: Statement
+  private let zone: Zone
+
+  init(_ statement: Statement, _ zone: Zone) { (self.statement, self.zone) = (statement, zone) }
+
+  /// Elements inside each other, with markup in the last.
+  private func element(_ path: String, _ contents: String...) -> String {
+    path.split(separator: "/").reversed().reduce(contents.joined()) { "<\($1)>\($0)</\($1)>" }
+  }
+
+  /// A text that fits, or `~` and the beginning of its SHA-256.
+  private func fitted(_ text: String, _ length: Int) -> String {
+    guard text.unicodeScalars.count > length || text.utf8.first == UInt8(ascii: "~") else {
+      return Escaping.markup(text)
+    }
+    let bytes = Array(text.utf8)
+    return "~" + Digest256Hasher.digest(bytes.span.bytes).hexadecimal.prefix(32)
+  }
+
+  private func account(_ name: String) -> String {
+    let bytes = Array(name.utf8)
+    let isIBAN = IBAN(bytes).map { $0.isValid && $0.compact == bytes } ?? false
+    return isIBAN ? element("Id/IBAN", name) : element("Id/Othr/Id", fitted(name, 34))
+  }
+
+  private func amount(_ units: Int128) throws(StatementError) -> String {
+    let key = statement.account
+    guard units.magnitude < 1_000_000_000_000_000_000 else {
+      throw StatementError(
+        sentence: "\(key.money(units)) has more than the 18 digits of camt.053; use CSV or JSON")
+    }
+    return "<Amt Ccy=\"\(key.currency.code)\">\(key.money(abs(units)))</Amt>"
+      + element("CdtDbtInd", units < 0 ? "DBIT" : "CRDT")
+  }
+
+  private func balance(_ code: String, _ units: Int128, _ time: Int64) throws(StatementError)
+    -> String
+  {
+    element(
+      "Bal", element("Tp/CdOrPrtry/Cd", code), try amount(units),
+      element("Dt/Dt", zone.day(time))
+    ) + "\n"
+  }
+
+  /// `isFirst`: no earlier one is of its event.
+  private func entry(_ entry: BookEntry, isFirst: Bool, isUncertain: Bool) throws(StatementError)
+    -> String
+  {
+    let scalars = Array(entry.shownReference.unicodeScalars)
+    guard !(scalars + entry.other.unicodeScalars).contains(where: Self.isForbidden) else {
+      throw StatementError(
+        sentence: "entry \(entry.number) has a character that XML lacks; use CSV or JSON")
+    }
+    let lines = stride(from: 0, to: scalars.count, by: 140).map { start in
+      let part = String(String.UnicodeScalarView(scalars[start...].prefix(140)))
+      return element("Ustrd", Escaping.markup(part))
+    }
+    // Importers drop an entry whose reference they know.
+    let reference = element(
+      "AcctSvcrRef", entry.text(.sequence) + (isFirst ? "" : "-\(entry.number)"))
+    let given = entry.metadata(.endToEndID).flatMap {
+      $0.allSatisfy(\.isWhitespace) || $0.unicodeScalars.contains(where: Self.isForbidden)
+        ? nil : $0
+    }
+    let references = element(
+      "Refs", reference, element("EndToEndId", fitted(given ?? entry.id, 35)),
+      given == nil ? "" : element("TxId", fitted(entry.id, 35)))
+    let party = entry.change < 0 ? "Cdtr" : "Dbtr"
+    let day = entry.date?.description ?? zone.day(entry.time.corrected)
+    let details = element(
+      "NtryDtls/TxDtls", references,
+      element(
+        "RltdPties", element(party + "/Pty/Nm", Escaping.markup(entry.other)),
+        element(party + "Acct", account(entry.other))),
+      lines.isEmpty ? "" : element("RmtInf", lines.joined()),
+      element("RltdDts/AccptncDtTm", zone.text(entry.time.corrected, decimals: 6)),
+      isUncertain ? element("AddtlTxInf", Self.uncertain) : "")
+    return element(
+      "Ntry", element("NtryRef", "\(entry.number)"), try amount(entry.change),
+      element("Sts/Cd", "BOOK"), element("BookgDt/Dt", day),
+      element("ValDt/Dt", entry.valueDate?.description ?? day), reference,
+      element("BkTxCd/Prtry/Cd", entry.type), details,
+      element("AddtlNtryInf", Escaping.markup(entry.id + " " + entry.other))) + "\n"
+  }
+
+  private static let uncertain = "Its true time may lie outside this period."
+
+  private static func isForbidden(_ scalar: Unicode.Scalar) -> Bool {
+    scalar < " " || scalar == "\u{fffe}" || scalar == "\u{ffff}"
+  }
+
+  func xml(created: Int64) throws(StatementError) -> String {
+    let (key, period, closing) = (statement.account, statement.period, statement.closing)
+    guard Currency(code: key.currency.code.utf8, exponent: 0)?.isWide == false,
+      key.currency.exponent <= 5
+    else {
+      throw StatementError(
+        sentence:
+          "camt.053 cannot hold \(key.currency.code): it has codes of three letters, and up "
+          + "to 5 decimals; use CSV or JSON")
+    }
+    // Importers drop a statement whose id they know.
+    let sums = [statement.opening.balance, closing.balance, closing.heldOut]
+    let isUsual = statement.logEnd == nil && statement.byDate == nil
+    let state = isUsual ? "" : " \(statement.entries.count) \(sums)"
+    let id = fitted("~\(key.text) \(key.currency.code) \(period)\(state)", 0)
+    let creation = element("CreDtTm", zone.text(created, decimals: 0))
+    let (from, to) = (period.lowerBound, period.upperBound)
+    // Both ends belong to its period.
+    let known = statement.logEnd.map { max($0, statement.entries.last?.time.corrected ?? $0) }
+    let last = Int64(max(min(Int128(to) - 1000, Int128(known ?? .max)), Int128(from)))
+    var body =
+      element("Id", id) + creation
+      + element("FrToDt", element("FrDtTm", zone.text(from)), element("ToDtTm", zone.text(last)))
+      + element("Acct", account(key.text), element("Ccy", key.currency.code)) + "\n"
+    body += try balance("OPBD", statement.opening.balance, from)
+    body += try balance("CLBD", closing.balance, last)
+    if statement.byDate == nil {
+      body += try balance("CLAV", closing.balance - closing.heldOut, last)
+    }
+    let uncertain = Set(statement.uncertain.map(\.number))
+    var sequence: EventSequence?
+    for one in statement.entries where one.change != 0 {
+      let isFirst = exchange(&sequence, with: one.sequence) != one.sequence
+      body += try entry(one, isFirst: isFirst, isUncertain: uncertain.contains(one.number))
+    }
+    let message = element(
+      "BkToCstmrStmt",
+      element(
+        "GrpHdr", element("MsgId", id), creation,
+        known == nil ? "" : element("AddtlInf", Statement.interimNote)), "\n",
+      element("Stmt", body, element("AddtlStmtInf", Escaping.markup(key.text))))
+    return """
+      <?xml version="1.0" encoding="UTF-8"?>
+      <Document xmlns="urn:iso:std:iso:20022:tech:xsd:camt.053.001.08">\(message)</Document>
+
+      """
+  }
+}

@@ -1,0 +1,57 @@
+import LedgerRecords
+import PlainText
+
+/// A hold that still reserves money.
+package struct OpenHold: Sendable {
+  /// The entry that made it.
+  package let entry: BookEntry
+  /// What it still reserves, minor units: negative of the account's money, positive for it.
+  package let remaining: Int128
+
+  /// A hold from its entry, and the text of ``remaining``; nil if that is no amount.
+  package init?(_ entry: BookEntry, remaining text: String?) {
+    guard let remaining = AccountSums.units(text) else { return nil }
+    (self.entry, self.remaining) = (entry, remaining)
+  }
+
+  fileprivate init(_ entry: BookEntry, _ remaining: Int128) {
+    (self.entry, self.remaining) = (entry, remaining)
+  }
+
+  var json: JSONMembers { ["entry": entry, "remaining": entry.account.money(remaining)] }
+}
+
+/// Finds the open holds of an account from its entries up to some point, in either direction.
+package struct OpenHolds: Sendable {
+  private var sums: [StepName: (made: BookEntry?, remaining: Int128)] = [:]
+  /// The names of the open holds, which expiries do not state.
+  private var names: [StepID: StepName] = [:]
+  /// The sum of what the holds that were found reserve, either way.
+  package private(set) var reserved: Int128 = 0
+
+  /// Before any entry.
+  package init() {}
+
+  /// Takes an entry. An expiry that precedes its hold must name it.
+  package mutating func take(_ entry: BookEntry) {
+    guard let held = entry.held, let name = held.name ?? held.id.flatMap({ names[$0] }) else {
+      return
+    }
+    var (made, remaining) = sums[name] ?? (nil, 0)
+    if made != nil { reserved -= abs(remaining) }
+    remaining += held.change
+    if entry.type == StepType.hold.name, let id = held.id { (made, names[id]) = (entry, name) }
+    if made != nil { reserved += abs(remaining) }
+    sums[name] = (made, remaining)
+    // A balancing hold that reserves nothing may be raised later.
+    if remaining == 0, held.change != 0, let id = made?.held?.id {
+      (sums[name], names[id]) = (nil, nil)
+    }
+  }
+
+  /// The oldest first.
+  package var all: [OpenHold] {
+    sums.values.compactMap { made, remaining in made.map { OpenHold($0, remaining) } }
+      .filter { $0.remaining != 0 }.sorted { $0.entry.number < $1.entry.number }
+  }
+}

@@ -1,0 +1,66 @@
+package import LedgerRecords
+
+/// A row of the file that says what the balances of an imported history must be.
+package struct StatedBalance: Sendable {
+  package static let columns: [String] = ["date", "account", "currency", "balance"]
+  /// Most rows of a file.
+  package static let countMax: Int = 2_000_000
+
+  package let line: Int
+  /// The balance includes this day.
+  package let day: Day
+  package let account: AccountKey
+  /// A JSON number, which may have more decimals than the currency.
+  package let balance: String
+
+  /// Whether it has the same value as an amount in minor units.
+  package func equals(_ minorUnits: Int128) -> Bool {
+    let text: String = Amount.text(minorUnits: minorUnits, currency: account.currency)
+    if balance == text { return true }
+    let areZero: Bool = minorUnits == 0
+    return (areZero || (balance.first == "-") == (minorUnits < 0))
+      && Amount.areEqual(String(balance.trimmingPrefix("-")), String(text.trimmingPrefix("-")))
+  }
+
+  /// The rows of a CSV file. Of the options it uses the encoding, the mark and the currencies.
+  package static func all(in input: FileInput, _ options: ReadingOptions) throws(FileFault)
+    -> [StatedBalance]
+  {
+    var mark: DecimalMark? = options.decimalMark
+    var rows: NamedColumns = try NamedColumns(input, columns, encoding: options.encoding)
+    while mark == nil, let row = try rows.next() { mark = AmountText(row.cells[3])?.mark }
+    rows = try NamedColumns(input, columns, encoding: options.encoding)
+    var all: [StatedBalance] = []
+    while let (line, cells, isComplete) = try rows.next() {
+      guard all.count < countMax else { throw FileFault(line: line, "the file has too many rows.") }
+      guard isComplete else {
+        throw FileFault(line: line, "the row has more or fewer fields than there are columns.")
+      }
+      do { all.append(try StatedBalance(cells, line: line, mark: mark, options.currencies)) } catch
+      {
+        throw FileFault(line: line, error.message)
+      }
+    }
+    guard !all.isEmpty else { throw FileFault("the file has no balances.") }
+    return all
+  }
+
+  private init(_ cells: [[UInt8]], line: Int, mark: DecimalMark?, _ defined: CurrencyList)
+    throws(FileFault)
+  {
+    let texts: [[UInt8]] = cells.map { Cell(bytes: $0).trimmed }
+    let code: String = texts[2].text.uppercased()
+    guard let currency = defined[code: code.utf8] ?? (try? Currency(iso4217: code)) else {
+      throw FileFault("the ledger has no currency \(texts[2].shown).")
+    }
+    guard let name = try? NameText.accountName(texts[1]) else {
+      throw FileFault("\(texts[1].shown) is not the name of an account.")
+    }
+    guard let amount = AmountText(AmountText.text(texts[3], without: code)) else {
+      throw FileFault("the balance \(texts[3].shown) is not a number: write it like -1250.50.")
+    }
+    (self.line, account) = (line, AccountKey(name: name, currency: currency))
+    day = try WrittenDate.day(texts[0], today: nil)
+    balance = try amount.number(in: code, decimals: currency.exponent, mark: mark).text
+  }
+}

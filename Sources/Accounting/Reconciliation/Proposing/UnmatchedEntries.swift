@@ -1,0 +1,94 @@
+import LedgerRecords
+import PaymentFiles
+
+/// The ledger's entries that are neither matched, nor explained, nor known to be in the bank's
+/// opening balance. Those from proposals have the day that the bank gave them.
+struct UnmatchedEntries {
+  private struct Kind: Hashable {
+    let amount: Int128
+    let text: [UInt8]
+  }
+
+  /// They were proposed, and the statements should have them.
+  private(set) var strays: [Dated] = []
+  /// They were proposed, and may be in other statements.
+  private(set) var proposed: [Dated] = []
+  /// The open items, and what links leave over.
+  private(set) var open: [Dated] = []
+  /// Those before and after the period that may be open.
+  private(set) var unknown: [Dated] = []
+  /// How often an amount was proposed before the period: with a text, and with its letters alone.
+  private var counts: (exact: [Kind: Int], alike: [Kind: Int]) = ([:], [:])
+
+  init(_ result: Reconciliation) {
+    let (bank, ledger) = (result.bank, result.ledger)
+    let unexplained = result.items.filter { $0.status == .onlyInLedger && !$0.isExplained }
+    let listed: Set<Int> = Set(unexplained.flatMap(\.ledger))
+    let isSettled: Bool = result.unmatched.carried == 0
+    // Open items explain the opening balances, and none of them came from a proposal.
+    let isExplained: Bool =
+      result.earlierEntries != .unknown
+      && !result.unmatched.proposed.contains { listed.contains($0.entries[0]) }
+    for payment in result.unmatched.proposed {
+      let one: Dated = Dated(place: payment.entries[0], day: payment.day, amount: payment.amount)
+      let isEarlier: Bool = one.day < result.firstDay
+      if isEarlier ? listed.contains(one.place) : bank.hasWholeDay(one.day) {
+        strays.append(one)
+      } else if !isEarlier || !isSettled && !isExplained {
+        proposed.append(one)
+      }
+      guard isEarlier else { continue }
+      let kinds: (exact: Kind, alike: Kind) = Self.kinds(one.amount, ledger[one.place].reference)
+      counts.exact[kinds.exact, default: 0] += 1
+      counts.alike[kinds.alike, default: 0] += 1
+    }
+    for place in result.unmatched.entries {
+      let one: Dated = Dated(place: place, day: ledger[place].date, amount: ledger[place].amount)
+      if listed.contains(place) {
+        open.append(one)
+      } else if one.day > bank.days.upperBound
+        || one.day < result.firstDay && !isSettled && result.earlierEntries != .booked
+      {
+        unknown.append(one)
+      }
+    }
+    addLeftovers(of: result)
+  }
+
+  /// Adds what linked entries may still have: a difference, or entries that may really be
+  /// unmatched.
+  private mutating func addLeftovers(of result: Reconciliation) {
+    let proposed: DatedAmounts = DatedAmounts(proposed)
+    for item in result.items where !item.bank.isEmpty && !item.ledger.isEmpty {
+      let own: [Dated] = item.ledger.map {
+        Dated(place: $0, day: result.ledger[$0].date, amount: result.ledger[$0].amount)
+      }
+      let linked: BankItem = result.bank.items[item.bank[0]]
+      // Only the amount links them, and a proposal may have booked the bank's entry on another day.
+      let isRival: Bool =
+        item.why == MatchReason.amount.rawValue
+        && proposed.equal(
+          to: Dated(place: 0, day: linked.date, amount: linked.amount), within: 2 * result.window)
+          != nil
+      if isRival || item.status == .uncertain && item.ledger.count > item.bank.count {
+        open += own
+      } else if item.status == .different, !item.isExplained, item.lackingParts.isEmpty {
+        open.append(Dated(place: own[0].place, day: own[0].day, amount: item.difference))
+      }
+    }
+  }
+
+  private static func kinds(_ amount: Int128, _ text: String) -> (exact: Kind, alike: Kind) {
+    let plain: [UInt8] = MatchText.plain(text)
+    return (
+      Kind(amount: amount, text: plain), Kind(amount: amount, text: plain.filter { !$0.isDigit })
+    )
+  }
+
+  /// Whether the bank has charged the same again and again, so that this is no entry which it has
+  /// moved to another day.
+  func recurs(_ one: Dated, _ details: BankDetails) -> Bool {
+    let kinds: (exact: Kind, alike: Kind) = Self.kinds(one.amount, details.proposedReference)
+    return counts.exact[kinds.exact] ?? 0 >= 2 || counts.alike[kinds.alike] ?? 0 >= 5
+  }
+}

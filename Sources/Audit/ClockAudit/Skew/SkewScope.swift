@@ -1,0 +1,60 @@
+import LedgerRecords
+import Audit
+import Bytes
+import SegmentLog
+
+/// The part of a log that a skew report covers.
+struct SkewScope: Sendable {
+  /// How far beyond a period the journals are read, nanoseconds. Time servers' responses from then
+  /// still narrow its bounds.
+  private static let journalMargin: Int64 = 120_000_000_000
+
+  /// The corrected times of the events that count; nil for all.
+  let period: Range<Int64>?
+  /// The first and the last batch that may have such events. `last` is zero if there is none.
+  let first: LogIndex
+  let last: LogIndex
+  /// The voters before the first batch.
+  var voters: [NodeID] = []
+  /// The corrected times at which equal parts of its time begin; not empty. Earlier stamps belong
+  /// to the first part.
+  var partStarts: [Int64] = [0]
+
+  var journalPeriod: Range<Int64>? {
+    let margin: Int128 = Int128(Self.journalMargin)
+    return period.map {
+      Int64(
+        clamping: Int128($0.lowerBound) - margin)..<Int64(clamping: Int128($0.upperBound) + margin)
+    }
+  }
+
+  func contains(_ time: Int64) -> Bool { period?.contains(time) ?? true }
+
+  func overlaps(_ times: ClosedRange<Int64>) -> Bool { period?.overlaps(times) ?? true }
+}
+
+extension AgreedLog {
+  /// The batches up to `limit` that a report with these options reads.
+  func scope(of options: SkewOptions, through limit: LogIndex) throws(AuditError) -> SkewScope {
+    var (first, last) = (base.firstIndex, limit)
+    if let period = options.period {
+      let found: ClosedRange<LogIndex>? = batches(during: period, through: limit)
+      (first, last) = (found?.lowerBound ?? first, found?.upperBound ?? .zero)
+    }
+    var scope: SkewScope = SkewScope(period: options.period, first: first, last: last)
+    guard last >= first else { return scope }
+    if let index = lastMemberChange(before: first) {
+      scope.voters = try withBatch(index) { _, records in
+        MembershipChange(firstOf: records)?.voters ?? []
+      }
+    }
+    let earliest: Int64 = try withBatch(first) { header, _ in header.correctedMin }
+    let latest: Int64 = try withBatch(last) { header, _ in header.correctedMax }
+    let start: Int64 = max(earliest, options.period?.lowerBound ?? .min)
+    let end: Int64 = min(latest, options.period?.upperBound ?? .max)
+    let count: Int64 = Int64(max(1, options.bucketCount))
+    let width: Int64 = max(1, max(0, end &- start) / count + 1)
+    scope.partStarts = (0..<count).map { start &+ $0 &* width }
+    return scope
+  }
+}

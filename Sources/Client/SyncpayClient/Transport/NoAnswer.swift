@@ -1,0 +1,94 @@
+import AsyncHTTPClient
+import Glibc
+import NIOCore
+import NIOPosix
+import NIOSSL
+import PlainText
+
+/// A request that got no answer.
+package struct NoAnswer: Error, Equatable {
+  /// The causes that callers treat in their own ways.
+  package enum Cause: Sendable, Equatable {
+    /// The server's certificate is not trusted, or not valid for its address.
+    case untrustedCertificate
+    /// The TLS handshake has failed without an alert, as it does with a server that has no TLS.
+    case noTLS
+    /// The server has ended the TLS handshake with the alert of this name.
+    case tlsAlert(String)
+    case other
+  }
+
+  /// The reason, as text for people.
+  package let reason: String
+  /// Whether the node certainly did not receive the request.
+  package let isUnsent: Bool
+  /// Whether the node has answered, and refuses the client's credentials.
+  package let isDenial: Bool
+  package let cause: Cause
+
+  /// A failure from its parts.
+  package init(
+    reason: String, isUnsent: Bool = false, isDenial: Bool = false, cause: Cause = .other
+  ) {
+    (self.reason, self.isUnsent, self.isDenial, self.cause) = (reason, isUnsent, isDenial, cause)
+  }
+}
+
+extension NoAnswer {
+  private static let unknownHost: NoAnswer = NoAnswer(reason: "no such host", isUnsent: true)
+  private static let untrusted: NoAnswer = NoAnswer(
+    reason: "its certificate has expired, is not for this address, or is not of an authority"
+      + " that is trusted here: name the authority's file with --ca",
+    isUnsent: true, cause: .untrustedCertificate)
+
+  /// Classifies an error of the HTTP library. An error of an unknown type leaves doubt.
+  init(_ error: any Error) {
+    switch error {
+    case let error as HTTPClientError: self.init(ofClient: error)
+    case let error as NIOConnectionError:
+      let first: NoAnswer? = error.connectionErrors.first.map { NoAnswer($0.error) }
+      self = first.map { NoAnswer(reason: $0.reason, isUnsent: true) } ?? .unknownHost
+    case is SocketAddressError.UnknownHost: self = .unknownHost
+    case SocketAddressError.unixDomainSocketPathTooLong:
+      self.init(reason: "the path of the socket is too long", isUnsent: true)
+    case let error as IOError where error.errnoCode == ECONNREFUSED:
+      self.init(reason: "connection refused", isUnsent: true)
+    case let error as IOError where error.errnoCode == ECONNRESET:
+      self.init(reason: "connection reset")
+    // The library gives the name of the failed system call only as the start of this text.
+    case let error as IOError where error.description.hasPrefix("connect("):
+      let cause: String = String(cString: strerror(error.errnoCode))
+      self.init(reason: "cannot connect: " + cause, isUnsent: true)
+    case NIOSSLError.unableToValidateCertificate: self = .untrusted
+    case let error as NIOSSLExtraError where error == .failedToValidateHostname: self = .untrusted
+    case NIOSSLError.handshakeFailed(let failure): self.init(ofHandshake: failure)
+    default: self.init(reason: String(String(describing: error).prefix(120)).printable)
+    }
+  }
+
+  private init(ofClient error: HTTPClientError) {
+    switch error {
+    case .deadlineExceeded, .readTimeout, .writeTimeout: self.init(reason: "no answer in time")
+    case .connectTimeout: self.init(reason: "no connection in time", isUnsent: true)
+    case .remoteConnectionClosed: self.init(reason: "closed the connection")
+    default: self.init(reason: error.shortDescription)
+    }
+  }
+
+  /// BoringSSL shows its reason codes only by their symbolic names. No request was sent, whichever
+  /// it is.
+  private init(ofHandshake failure: BoringSSLError) {
+    let names: String = String(describing: failure)
+    if names.contains("CERTIFICATE_VERIFY_FAILED") {
+      self = .untrusted
+    } else if let start = names.firstRange(of: "ALERT_")?.upperBound {
+      let alert: String = names[start...].prefix { $0 != " " }.lowercased()
+      self.init(
+        reason: "the node ends the TLS handshake with the alert \(alert)", isUnsent: true,
+        cause: .tlsAlert(alert))
+    } else {
+      self.init(
+        reason: "the node does not use TLS here: write http://", isUnsent: true, cause: .noTLS)
+    }
+  }
+}

@@ -1,0 +1,104 @@
+import LedgerRecords
+import Audit
+import Bytes
+import HybridTime
+import Ledger
+import PlainText
+import SegmentLog
+
+/// What a backup has after the checkpoint at which a restore stops. The restored ledger knows none
+/// of it: these ids can be used again, and these periods are open.
+package struct LeftOut: Sendable {
+  /// An applied closing.
+  package struct Closing: Sendable {
+    package let id: String
+    /// The last day that it has closed.
+    package let through: String
+  }
+
+  /// The file in the data directory with a line of JSON for each operation.
+  package static let fileName = "left-out.jsonl"
+  private static let firstIDCountMax = 20
+
+  /// Number of operations, without repetitions of an id.
+  package private(set) var operationCount = 0
+  /// Number of those that were applied.
+  package private(set) var appliedCount = 0
+  /// The first of their ids.
+  package private(set) var firstIDs: [String] = []
+  package private(set) var closings: [Closing] = []
+  /// Why the list may lack the end of the backup; nil if it is complete.
+  package private(set) var unread: String?
+
+  /// Replays a log, and writes the operations after batch `last` to `path`. The log should reach
+  /// batch `end`.
+  init<Files: LogFileSystem>(
+    of log: AgreedLog<Files>, after last: LogIndex, end: LogIndex, unread: String?, to path: String
+  ) throws(BackupProblem) {
+    self.unread = unread
+    let file = try backing { () throws(FileError) in try log.files.open(path, .create) }
+    var (json, offset, failure) = (JSONWriter(), UInt64(0), FileError?.none)
+    do throws(AuditError) {
+      let replayed = try log.replay(through: end, listing: .none) {
+        header, records, outcomes, ledger in
+        guard header.index > last else { return .proceed }
+        var events = AppliedEvents(records, outcomes)
+        while let event = events.next(in: records, of: ledger) {
+          guard let operation = event.operation(in: records), event.outcome.code != .duplicate
+          else { continue }
+          take(operation, event, at: event.stamp(in: records).correctedNanoseconds, &json)
+        }
+        do throws(FileError) { try file.write(json.bytes.span.bytes, at: offset) } catch {
+          failure = error
+          return .stop
+        }
+        offset += UInt64(json.bytes.count)
+        json.removeAll()
+        return .proceed
+      }
+      if replayed.index < end { self.unread = unread ?? log.base.fault?.sentence ?? "It is cut." }
+    } catch {
+      self.unread = unread ?? error.description
+    }
+    if let failure { throw .audit(.file(failure)) }
+    try backing { () throws(FileError) in try file.sync() }
+  }
+
+  private mutating func take(
+    _ operation: ClientOperation, _ event: AppliedEvent, at time: Int64, _ json: inout JSONWriter
+  ) {
+    let isApplied = event.outcome.code == .applied
+    operationCount += 1
+    appliedCount += isApplied ? 1 : 0
+    if firstIDs.count < Self.firstIDCountMax { firstIDs.append(operation.id.text) }
+    if isApplied, let closing = operation.content.closing {
+      closings.append(Closing(id: operation.id.text, through: "\(closing.through)"))
+    }
+    json.beginObject()
+    json.key("sequence")
+    json.verbatim(String(event.sequence.rawValue).utf8)
+    json.key("time")
+    json.string { TimeText.append(nanoseconds: time, decimals: 9, to: &$0) }
+    json.key("transaction_id")
+    json.string(utf8: operation.id.bytes)
+    json.key("type")
+    json.string(operation.typeName)
+    json.key("status")
+    json.string(event.outcome.code.isRejection ? "rejected" : event.outcome.code.name)
+    json.key("request")
+    json.beginObject()
+    operation.content.write(to: &json, ShownFields(.text))
+    json.endObject()
+    json.endObject()
+    json.endLine()
+  }
+
+  /// Throws if a closing is left out, or may be.
+  func requireNoClosing() throws(BackupProblem) {
+    guard unread != nil || !closings.isEmpty else { return }
+    let named = closings.map { "through \($0.through) (\($0.id))" }.joined(separator: ", ")
+    let known = "it leaves out \(ReportText.count(closings.count, "closing")): \(named)."
+    let unknown = unread.map { "the rest of the backup cannot be read, and may have one. \($0)" }
+    throw .reopens(closings.isEmpty ? unknown ?? known : known)
+  }
+}

@@ -1,0 +1,97 @@
+import Audit
+package import Bytes
+package import Evidence
+import HybridTime
+import LedgerRecords
+import SegmentLog
+import Trust
+
+/// Where a restore is to end, before the end of its backup.
+package struct RestoreStop {
+  /// No event after it is restored.
+  package enum Limit: Sendable {
+    case sequence(EventSequence)
+    /// A corrected time, nanoseconds since 1970.
+    case time(Int64)
+  }
+
+  private let limit: Limit
+  private let search: ((LogIndex) throws -> SignedNote?)?
+  /// Whether closings may be left out.
+  let reopensPeriods: Bool
+  /// Why the newest part of the backup cannot be found; nil if it can.
+  let damage: String?
+
+  /// `search` finds the last signed checkpoint at or before a batch. Without it, the checkpoints
+  /// are those in the backup's directory.
+  package init(
+    _ limit: Limit, reopensPeriods: Bool, damage: String? = nil,
+    search: ((LogIndex) throws -> SignedNote?)? = nil
+  ) {
+    (self.limit, self.reopensPeriods, self.damage, self.search) = (
+      limit, reopensPeriods, damage, search
+    )
+  }
+
+  /// Whether a change of members is not after the limit.
+  func mayInclude(_ step: SuccessionStep) -> Bool {
+    switch limit {
+    case .sequence(let limit): step.members.sequence <= limit
+    case .time(let limit): step.change.stamp.reading.correctedNanoseconds <= limit
+    }
+  }
+
+  /// The checkpoint for the copy `log` of a backup that ends with `end`. `unread`: why the copy
+  /// lacks a part, if that is known.
+  func checkpoint<Files: LogFileSystem>(
+    in log: AgreedLog<Files>, of backup: String, end: FoundCheckpoint, unread: String?
+  ) throws(BackupProblem) -> SignedNote {
+    var (last, sequence) = (LogIndex.zero, EventSequence.zero)
+    var (isPassed, cause) = (false, unread ?? log.base.fault?.sentence)
+    do throws(AuditError) {
+      try log.forEachBatch(through: end.checkpoint.index) { header, _ in
+        isPassed =
+          switch limit {
+          case .sequence(let limit): header.lastSequence > limit
+          case .time(let limit): header.fields.correctedMax > limit
+          }
+        if !isPassed { (last, sequence) = (header.index, header.lastSequence) }
+        return isPassed ? .stop : .proceed
+      }
+    } catch {
+      cause = unread ?? error.description
+    }
+    if case .sequence(sequence) = limit { isPassed = true }
+    if !isPassed, last < end.checkpoint.index || damage != nil {
+      throw .notReached(
+        "the backup can be read only up to event \(sequence.rawValue), so try --until"
+          + " \(sequence.rawValue). \(damage ?? cause ?? "Its log is cut.")")
+    }
+    if !isPassed, case .sequence = limit {
+      throw .notReached(
+        "the backup ends with event \(sequence.rawValue). A time is written like"
+          + " 2026-01-02T03:04:05Z.")
+    }
+    if last == end.checkpoint.index { return end.note }
+    var note: SignedNote?
+    if let search {
+      do {
+        note = try search(last)
+        // A fork of the log may have written manifests here, before it noticed this one.
+        while let found = try note.map({ try LogCheckpoint($0) }), found.index > .zero,
+          log.hash(at: found.index) ?? found.hash != found.hash
+        {
+          note = try search(found.index.previous)
+        }
+      } catch { throw .notReached("\(error)") }
+    } else {
+      note = try EarlierBackup.checkpoints(of: backup, in: log.files)
+        .last { $0.checkpoint.index <= last }?.note
+    }
+    guard let note, (try? LogCheckpoint(note))?.index ?? last.next <= last else {
+      throw .notReached(
+        "the backup has no signed checkpoint that early: its first one is that of its first run.")
+    }
+    return note
+  }
+}

@@ -1,0 +1,225 @@
+import SyncpayClient
+import Glibc
+import HybridTime
+import PlainText
+import Synchronization
+
+/// Asks one bucket of a store with the interface of S3. Calls block their thread. It follows no
+/// redirect, and has no way to delete.
+package final class BucketClient: Sendable {
+  struct Answer: Sendable {
+    let status: Int
+    let fields: [String: String]
+    let body: [UInt8]
+  }
+
+  /// Codes with which a status below 500 asks for another try.
+  private static let passingCodes: Set = [
+    "RequestTimeout", "SlowDown", "ConditionalRequestConflict", "OperationAborted", "BadDigest",
+    "IncompleteBody", "XAmzContentSHA256Mismatch", "InternalError",
+  ]
+
+  /// How long a store that has served a request may then be away.
+  package static let usualPatience: Duration = .seconds(45)
+  /// After so many tries, a store that has never served is given up.
+  private static let shortAttemptCount: Int = 8
+
+  /// What the store has been able to read.
+  private struct Reads {
+    var lastKey: String?
+    var lost: [String: (error: BucketError, until: ContinuousClock.Instant)] = [:]
+  }
+
+  let bucket: String
+  /// The header fields with which objects are created.
+  let creationFields: [String: String]
+  private let settings: BucketSettings
+  private let http: NodeClient
+  /// For long bodies. While buffers on the way drain into a slow link, the store seems silent.
+  private let uploads: NodeClient
+  private let patience: Duration
+  private let credentials: CredentialSource
+  private let hasServed: Atomic<Bool> = Atomic(false)
+  private let reads: Mutex<Reads> = Mutex(Reads())
+  /// The store's clock minus this host's, seconds. S3 refuses a difference of 15 minutes.
+  private let clockOffset = Atomic<Int64>(0)
+  private let sentCount = Atomic(0)
+  /// Whether the store has refused `If-None-Match`.
+  let lacksConditions = Atomic(false)
+
+  /// A client for the URL's bucket, by the variables of this process. `patience`: how long a
+  /// request is tried again after its first failure.
+  package init(
+    for url: BucketURL, patience: Duration = usualPatience, encryption: ServerEncryption? = nil
+  ) throws(BucketError) {
+    let variable: BucketSettings.Variables = { name in
+      getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
+    }
+    if case let probe = StoreDocument(Array("<a/>".utf8)), probe.root.isEmpty {
+      throw .settings("a store answers in XML, which needs the library Expat: install libexpat1.")
+    }
+    (bucket, self.patience) = (url.bucket, patience)
+    settings = try BucketSettings(bucket: bucket, variable)
+    (credentials, creationFields) = (CredentialSource(settings), encryption?.fields ?? [:])
+    do { _ = try credentials.current(at: Int64(time(nil))) } catch {
+      guard case .unreachable = error else { throw error }
+    }
+    http = try settings.client(for: settings.server, silence: min(patience, .seconds(10)))
+    uploads = try settings.client(for: settings.server, silence: nil)
+  }
+
+  deinit { for client in [http, uploads] { client.closeBlocking() } }
+
+  /// The store's time, seconds since 1970.
+  private var now: Int64 { Int64(time(nil)) + clockOffset.load(ordering: .relaxed) }
+
+  /// Number of requests so far, with the repeated ones.
+  package var requestCount: Int { sentCount.load(ordering: .relaxed) }
+
+  func url(of key: String) -> String { "s3://\(bucket)/\(key)" }
+
+  /// Sends a request until it succeeds, is refused, or has had all its tries.
+  func send(_ request: StoreRequest) throws(BucketError) -> Answer {
+    if request.isObjectRead, let error = loss(of: request.key) { throw error }
+    // One more try is for a clock or for credentials that have been corrected.
+    var (attempt, mayCorrect, end) = (0, true, ContinuousClock.Instant?.none)
+    while true {
+      var pause: Duration = .milliseconds(100 << min(attempt, 5))
+      do throws(BucketError) {
+        let signer: Credentials = try credentials.current(at: now)
+        let answer: Answer = try sendOnce(request, signer, attempt: attempt)
+        guard let failure = failure(in: answer, to: request, signer) else { return answer }
+        if [400, 401, 403].contains(answer.status), exchange(&mayCorrect, with: false) {
+          if adoptClock(of: answer) { continue }
+          if try credentials.current(at: now, replacing: signer) != signer { continue }
+        }
+        if let seconds = answer.fields["retry-after"].flatMap({ UInt16($0) }) {
+          pause = max(pause, .seconds(min(seconds, 10)))
+        }
+        throw failure
+      } catch {
+        attempt += 1
+        end = end ?? .now + patience
+        let isLast: Bool = !mayRetry(error, request, after: attempt, until: end ?? .now)
+        if error.outage != .throttled, isLast || .now + patience / 2 > end ?? .now {
+          if let answer = try retryIfOthersAreRead(request, after: error) { return answer }
+        }
+        if isLast { throw error }
+      }
+      usleep(UInt32(pause / .microseconds(1) * Double.random(in: 0.5...1)))
+    }
+  }
+
+  private func mayRetry(
+    _ error: BucketError, _ request: StoreRequest, after count: Int,
+    until end: ContinuousClock.Instant
+  ) -> Bool {
+    guard let outage = error.outage, outage != .untrustedCertificate else { return false }
+    let usual: Int = hasServed.load(ordering: .relaxed) ? .max : Self.shortAttemptCount
+    return count < settings.attemptCountMax ?? usual && (.now < end || request.isLong && count < 4)
+  }
+
+  /// Tells one unreadable object from an outage, and throws damage for it.
+  private func retryIfOthersAreRead(_ request: StoreRequest, after error: BucketError)
+    throws(BucketError) -> Answer?
+  {
+    let known: String? = reads.withLock { $0.lastKey == request.key ? nil : $0.lastKey }
+    if case .refused(_, let code) = error {
+      guard code == "InvalidObjectState" || code == "AccessDenied" && known != nil else {
+        return nil
+      }
+    }
+    guard request.isObjectRead, let signer = try? credentials.current(at: now) else { return nil }
+    let probe: StoreRequest = StoreRequest(
+      key: known ?? request.key + ".absent", fields: ["range": "bytes=0-0"])
+    guard let other = try? sendOnce(probe, signer),
+      failure(in: other, to: probe, signer)?.has(code: "NoSuchKey") != false
+    else { return nil }
+    if let again = try? sendOnce(request, signer), failure(in: again, to: request, signer) == nil {
+      return again
+    }
+    let damage: BucketError = .damaged(
+      url: url(of: request.key),
+      reason: "the store cannot read this object: "
+        + error.description.replacing(" " + url(of: request.key), with: "").dropLast())
+    reads.withLock { $0.lost[request.key] = (damage, .now + .seconds(30)) }
+    throw damage
+  }
+
+  /// Why the store could not read an object a moment ago.
+  func loss(of key: String) -> BucketError? {
+    reads.withLock { $0.lost[key].flatMap { .now < $0.until ? $0.error : nil } }
+  }
+
+  private func sendOnce(_ request: StoreRequest, _ signer: Credentials, attempt: Int = 0)
+    throws(BucketError) -> Answer
+  {
+    // An upload has time for 50 kB a second, and each further try twice as much. A download ends
+    // when it stalls. A store may take long to join parts.
+    let seconds: Int =
+      ((request.body?.count ?? 0) << min(attempt, 3)) / 50_000 + request.answerByteCountMax / 1000
+    let limit: Duration = .seconds((request.method == "POST" ? 120 : 10) + seconds)
+    sentCount.add(1, ordering: .relaxed)
+    do throws(NoAnswer) {
+      let (status, fields, body) = try (request.isLong ? uploads : http).sendBlocking(
+        request.signed(by: signer, settings, at: now), to: settings.server, within: limit,
+        byteCountMax: max(request.answerByteCountMax, 64 << 10))
+      return Answer(status: status, fields: fields, body: body)
+    } catch {
+      throw BucketError(error, subject: settings.server.url)
+    }
+  }
+
+  /// Whether the store's clock is far from the time that was signed. Later requests then use it.
+  private func adoptClock(of answer: Answer) -> Bool {
+    guard let theirs = answer.fields["date"].flatMap(HTTPDate.unixSeconds),
+      (0..<8_000_000_000).contains(theirs)
+    else { return false }
+    let offset = theirs - Int64(time(nil))
+    guard abs(offset - clockOffset.load(ordering: .relaxed)) > 240 else { return false }
+    clockOffset.store(offset, ordering: .relaxed)
+    return true
+  }
+
+  /// Nil for a success. Of an error it shows only code and message: the rest may repeat the token.
+  private func failure(in answer: Answer, to request: StoreRequest, _ signer: Credentials)
+    -> BucketError?
+  {
+    let isSuccess = answer.status / 100 == 2
+    if isSuccess, request.isSatisfied(by: answer) {
+      hasServed.store(true, ordering: .relaxed)
+      if request.isObjectRead { reads.withLock { $0.lastKey = request.key } }
+      return nil
+    }
+    let document = StoreDocument(answer.body)
+    let byStatus = [412: "PreconditionFailed", 416: "InvalidRange", 501: "NotImplemented"]
+    let code = byStatus[answer.status] ?? document["Code"].first ?? ""
+    var said = ([code] + document["Message"].prefix(1)).filter { !$0.isEmpty }.joined(
+      separator: ": ")
+    for secret in [signer.secret, signer.token].compactMap(\.self) where !secret.isEmpty {
+      said = said.replacing(secret, with: "…").replacing(secret.queryEncoded, with: "…")
+    }
+    var sentence =
+      "\(settings.server.url) answered \(answer.status) to \(request.method)"
+      + " \(url(of: request.query["prefix"] ?? request.key))"
+      + (said.isEmpty ? "." : " (\(String(said.prefix(300)).printable)).")
+    if let region = answer.fields["x-amz-bucket-region"] ?? document["Region"].first,
+      !region.isEmpty, region != settings.region
+    {
+      sentence += " Set AWS_REGION=\(String(region.prefix(40)).printable)."
+    } else if isSuccess, code.isEmpty {
+      sentence += " That is no whole answer of S3: check AWS_ENDPOINT_URL."
+    } else if answer.status / 100 == 3 {
+      sentence += " Redirects are not followed: check AWS_ENDPOINT_URL."
+    }
+    let isPassing =
+      isSuccess && ["", "ServiceUnavailable"].contains(code)
+      || answer.status >= 500 && answer.status != 501
+      || [408, 429].contains(answer.status)
+      || Self.passingCodes.contains(code) || code.contains("Throttl")
+    let isThrottled: Bool = answer.status == 429 || code == "SlowDown"
+    return isPassing
+      ? .unreachable(sentence, cause: isThrottled ? .throttled : .other)
+      : .refused(sentence, code: code)
+  }
+}

@@ -1,0 +1,13 @@
+package import SyncpayClient
+package import TerminalKit
+
+extension CommandFailure {
+  /// The failure of a command whose client has given up.
+  package init(_ error: ClientError) {
+    switch error {
+    case .invalidOptions: self.init(.usage, error.description)
+    case .rejected, .refused: self.init(.refused, error.description)
+    case .inDoubt, .unavailable: self.init(.unreachable, error.description)
+    }
+  }
+}

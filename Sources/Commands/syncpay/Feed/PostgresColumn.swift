@@ -1,0 +1,66 @@
+import Books
+
+/// A column that the relay fills, and adds to a table that lacks it.
+struct PostgresColumn: Hashable {
+  let table: String
+  let name: String
+  /// Its type with its constraints.
+  let type: String
+  /// What the user lacks without it, as a clause.
+  let loss: String
+
+  static let details: PostgresColumn = PostgresColumn(
+    table: "position", name: "details", type: "jsonb",
+    loss: "a restore between two starts goes unnoticed")
+  static let valueDate: PostgresColumn = PostgresColumn(
+    table: "operations", name: "value_date", type: "date",
+    loss: "value dates are only in operations.document")
+  static let ofEntries: [PostgresColumn] = EntryLayout.postgres.columns.map(PostgresColumn.init)
+  static let all: [PostgresColumn] = [details, valueDate] + ofEntries
+
+  private static let flagType: String = "boolean NOT NULL DEFAULT false"
+
+  var definition: String { "\(name) \(type)" }
+
+  /// Its value, from a row that was read from the JSON of an entry. The JSON omits a false flag.
+  var value: String { type == Self.flagType ? "coalesce(\(name), false)" : name }
+
+  /// Whether a column of this type can take its values.
+  func fits(_ present: Substring) -> Bool { type != Self.flagType || present == "boolean" }
+
+  /// The statement that adds it to its table.
+  func addition(in schema: String) -> String {
+    "ALTER TABLE \(schema).\(table) ADD COLUMN IF NOT EXISTS \(definition);"
+  }
+
+  /// The statement that gives it its values in the rows that an earlier release has written. Nil if
+  /// such a release cannot have read an event with this field.
+  func filling(in schema: String) -> String? {
+    guard table == "entries", name == EntryField.force.name else { return nil }
+    return "UPDATE \(schema).entries e SET force = true FROM \(schema).operations o"
+      + " WHERE o.sequence = e.sequence AND e.force IS NOT TRUE"
+      + #" AND (o.document @> '{"force": true}'"#
+      + #" OR o.document @> '{"operations": [{"force": true}]}')"#
+      + #" AND coalesce(o.document->'operations'->e.member, o.document) @> '{"force": true}';"#
+  }
+}
+
+extension PostgresColumn {
+  fileprivate init(_ column: EntryLayout.Column) {
+    let field: EntryField = column.field
+    let bare: String =
+      switch field.definition.type {
+      // Accounts are ordered by their bytes, as in the API.
+      case .text: field == .account ? #"text COLLATE "C""# : "text"
+      case .integer: field == .member ? "integer" : "bigint"
+      case .amount: "numeric"
+      case .time: "timestamptz"
+      case .day: "date"
+      case .flag: Self.flagType
+      case .object: "jsonb"
+      }
+    self.init(
+      table: "entries", name: field.name, type: bare + (column.isAlways ? " NOT NULL" : ""),
+      loss: "the table entries has no column \(field.name)")
+  }
+}

@@ -1,0 +1,110 @@
+import ArgumentParser
+import CommandKit
+import Glibc
+import HybridTime
+import LedgerRecords
+import PaymentFiles
+
+/// The options of `syncpay pay --file` and `syncpay import` that say how a file is read.
+struct PaymentFileOptions: ParsableArguments {
+  @Option(help: ArgumentHelp("Pay nothing unless the file has so many rows.", valueName: "count"))
+  var expectCount: Int?
+
+  @Option(
+    help: ArgumentHelp(
+      "Pay nothing unless this is the sum: 1330.50, or EUR=1330.50 for each currency.",
+      valueName: "sum"))
+  var expectTotal: [String] = []
+
+  @Option(help: "The file's encoding, if it is neither UTF-8 nor UTF-16: windows-1252.")
+  var encoding: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "Read a field from the column with this name or number: sender=nameOrig. Repeatable.",
+      valueName: "field=column"))
+  var column: [String] = []
+
+  @Option(help: ArgumentHelp("Do not read this column. Repeatable.", valueName: "column"))
+  var ignoreColumn: [String] = []
+
+  @Flag(help: "An apostrophe before = + - or @ is a part of the text.")
+  var rawText = false
+
+  @Flag(help: "An apostrophe before = + - or @ guards a formula, as in an export.")
+  var guardedText = false
+
+  @Flag(help: "Names that look alike are meant to be different accounts.")
+  var allowSimilarNames = false
+
+  @Flag(
+    name: .customLong("allow-spreadsheet-ids"),
+    help: "Ids that look like dates, and ids and names like 2.02E+18, are meant.")
+  var allowSpreadsheetIDs = false
+
+  @Flag(
+    name: .customLong("compact-ibans"), help: "Read IBANs without their spaces, and in capitals.")
+  var compactIBANs = false
+
+  /// The name of an option that was given.
+  var given: String? {
+    let options: [(String, Bool)] = [
+      ("--expect-count", expectCount != nil),
+      ("--expect-total", !expectTotal.isEmpty), ("--encoding", encoding != nil),
+      ("--column", !column.isEmpty), ("--ignore-column", !ignoreColumn.isEmpty),
+      ("--raw-text", rawText), ("--guarded-text", guardedText),
+      ("--allow-similar-names", allowSimilarNames),
+      ("--allow-spreadsheet-ids", allowSpreadsheetIDs), ("--compact-ibans", compactIBANs),
+    ]
+    return options.first { $0.1 }?.0
+  }
+
+  func validate() throws {
+    guard !rawText || !guardedText else {
+      throw ValidationError("say either --raw-text or --guarded-text.")
+    }
+    _ = try reading(idPrefix: nil)
+  }
+
+  /// How the file is read. `idPrefix`: the value of `--ids`.
+  func reading(idPrefix: String?) throws -> ReadingOptions {
+    if let idPrefix, (try? TransactionID(validating: "\(idPrefix)-2")) == nil {
+      throw ValidationError(
+        "--ids '\(idPrefix)' gives no valid ids. \(PaymentProblem.transactionIDInvalid.sentence).")
+    }
+    var options = ReadingOptions()
+    for text in column {
+      let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
+      if parts.count == 2, parts[0] == PaymentFile.dateField, options.dateColumn == nil {
+        options.dateColumn = parts[1]
+        continue
+      }
+      guard parts.count == 2, let field = PaymentField(loosely: parts[0]),
+        options.columns.updateValue(parts[1], forKey: field) == nil
+      else {
+        throw ValidationError(
+          "--column '\(text)' must be FIELD=COLUMN, once for each of: "
+            + (PaymentFile.columns + [PaymentFile.dateField]).joined(separator: ", ") + ".")
+      }
+    }
+    (options.encoding, options.idPrefix, options.ignoredColumns) = (
+      encoding, idPrefix, ignoreColumn
+    )
+    tzset()
+    let now = Int64(time(nil)) * 1_000_000_000
+    let offset = Int64(ZoneOption.offset(now)) * 1_000_000_000
+    options.today = String(TimeText.text(nanoseconds: now + offset).prefix(10))
+    (options.now, options.compactsIBANs) = ((now, offset), compactIBANs)
+    options.isTextGuarded = rawText ? false : guardedText ? true : nil
+    options.allowsSimilarNames = allowSimilarNames
+    options.allowsSpreadsheetIDs = allowSpreadsheetIDs
+    return options
+  }
+}
+
+extension DecimalMark: ExpressibleByArgument {
+  /// The mark by its name, or itself.
+  package init?(argument: String) {
+    self.init(rawValue: [".": "point", "dot": "point", ",": "comma"][argument] ?? argument)
+  }
+}

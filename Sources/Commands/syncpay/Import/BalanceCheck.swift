@@ -1,0 +1,132 @@
+import TerminalKit
+import SyncpayClient
+import Books
+import Bytes
+import LedgerRecords
+import PaymentFiles
+import PlainText
+
+/// Compares the balances that the old ledger states with those that this one has, or will have.
+struct BalanceCheck {
+  struct Difference {
+    let stated: StatedBalance
+    let minorUnits: Int128
+
+    var text: String { Amount.text(minorUnits: minorUnits, currency: stated.account.currency) }
+  }
+
+  /// A day with more stated balances is read as a trial balance.
+  private static let singleCountMax: Int = 100
+
+  /// By day.
+  let stated: [StatedBalance]
+  private let today: Day
+  /// For each account its positions in `stated`, ascending.
+  private var places: [AccountKey: [Int]] = [:]
+  /// What the added rows change at each position since the account's previous one.
+  private var changes: [Int128]
+
+  init(_ all: [StatedBalance], today: Day) {
+    (stated, self.today) = (all.sorted { ($0.day, $0.line) < ($1.day, $1.line) }, today)
+    changes = all.map { _ in 0 }
+    for (place, one) in stated.enumerated() { places[one.account, default: []].append(place) }
+  }
+
+  var accounts: Set<AccountKey> { Set(places.keys) }
+
+  /// Counts a payment that the ledger does not have yet. Without a day it is booked today.
+  mutating func add(_ payment: PaymentOperation, on given: Day?) {
+    let day: Day = given ?? today
+    for (account, change) in [
+      (payment.sender, -payment.minorUnits), (payment.receiver, payment.minorUnits),
+    ] {
+      guard let own = places[account] else { continue }
+      let first: Int = partition(own.count) { stated[own[$0]].day < day }
+      if first < own.count { changes[own[first]] += change }
+    }
+  }
+
+  /// The balances that differ from the ledger's with the added rows, by day. `missing`: accounts
+  /// that are known not to exist.
+  func differences(asking reader: Reader, missing: Set<AccountKey> = []) async throws
+    -> [Difference]
+  {
+    var balances: [Int128] = changes
+    for own in places.values {
+      for (before, place) in zip(own, own.dropFirst()) { balances[place] += balances[before] }
+    }
+    try await reader.waitForIndex()
+    let byDay: [Day: [Int]] = Dictionary(
+      grouping: stated.indices.filter { !missing.contains(stated[$0].account) },
+      by: { stated[$0].day })
+    let singles: [Int] = byDay.values.filter { $0.count <= Self.singleCountMax }.flatMap(\.self)
+    let requests = singles.lazy.map { stated[$0] }.map {
+      NodeRequest.get(
+        $0.account.path, [("currency", $0.account.currency.code), ("on", "\($0.day)")])
+    }
+    try await reader.forEachAnswer(to: requests, or: [404]) { number, answer in
+      guard answer.isSuccess else { return }
+      balances[singles[number]] += try units(answer.body?["balance"], at: singles[number])
+    }
+    for (day, own) in byDay where own.count > Self.singleCountMax {
+      let wanted: [[UInt8]: [Int]] = Dictionary(grouping: own) { stated[$0].account.name }
+      let query: [(String, String?)] = [("through", "\(day)"), ("limit", "10000")]
+      try await reader.forEachPage(of: "rows", at: "/v1/trial-balance", query) { rows in
+        for row in rows {
+          for place in wanted[Array((row["name"]?.text ?? "").utf8)] ?? []
+          where stated[place].account.currency.code == row["currency"]?.text {
+            balances[place] += try units(row["closing"], at: place)
+          }
+        }
+        return true
+      }
+    }
+    return zip(stated, balances).filter { !$0.equals($1) }.map {
+      Difference(stated: $0, minorUnits: $1)
+    }
+  }
+
+  private func units(_ value: JSONDocument?, at place: Int) throws(CommandFailure) -> Int128 {
+    let decimals: Int = stated[place].account.currency.exponent
+    guard let units = value?.text.flatMap({ Amount.units(of: $0, decimals: decimals) }) else {
+      throw CommandFailure(.refused, "the node's response has no balance.")
+    }
+    return units
+  }
+}
+
+extension [BalanceCheck.Difference] {
+  /// For people. `isForecast`: the rows were not sent yet.
+  func lines(of count: Int, isForecast: Bool) -> [String] {
+    let subject: String = isForecast ? "the ledger after the import" : "the ledger"
+    guard !isEmpty else {
+      return ["Balances that agree with \(subject): all \(ReportText.grouped(count))."]
+    }
+    let listed: [String] = prefix(100).map { one in
+      "  line \(one.stated.line): \(one.stated.account.text) on \(one.stated.day)"
+        + " \(isForecast ? "would have" : "has") \(one.text) \(one.stated.account.currency.code),"
+        + " not \(one.stated.balance)"
+    }
+    let isReversed: Bool = allSatisfy { $0.stated.equals(-$0.minorUnits) }
+    return [
+      "Balances that differ from \(subject): \(ReportText.grouped(self.count)) of"
+        + " \(ReportText.grouped(count))."
+    ]
+      + listed + (self.count > listed.count ? ["  …"] : [])
+      + (isReversed
+        ? ["They differ only in their signs. A balance is what was received less what was sent."]
+        : [])
+  }
+
+  var json: JSONDocument {
+    .array(
+      map {
+        [
+          "line": .number("\($0.stated.line)"), "date": .string("\($0.stated.day)"),
+          "account": .string($0.stated.account.text),
+          "currency": .string($0.stated.account.currency.code),
+          "stated": .string($0.stated.balance), "balance": .string($0.text),
+        ]
+      })
+  }
+}

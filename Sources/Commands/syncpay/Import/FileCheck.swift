@@ -1,0 +1,226 @@
+import TerminalKit
+import SyncpayClient
+import LedgerRecords
+import Books
+import Ledger
+import PaymentFiles
+import PlainText
+
+/// Checks a whole file against the ledger's present state, and changes nothing.
+///
+/// Dry runs decide what does not depend on earlier rows: ids, permissions, closed days and a node's
+/// limits. A dry run forgets the parts before it, so a `PaymentForecast` decides the rest.
+final class FileCheck {
+  enum Purpose: Equatable {
+    /// The other rows are paid, so a rejected one moves nothing.
+    case payment
+    /// Nothing is sent until all rows pass, so each is checked as if the earlier ones had.
+    case history(opensAccounts: Bool, mayForce: Bool)
+  }
+
+  /// What a dry run says of a row.
+  fileprivate enum Verdict: Sendable {
+    case new, made
+    /// The accounts in their present state would reject it.
+    case stoppedByAccount(OutcomeCode)
+    case problem(code: String, reason: String)
+  }
+
+  private(set) var findings: LedgerFindings = LedgerFindings()
+  let accounts: LedgerAccounts
+  /// The stated balances, with the rows that the ledger lacks.
+  private(set) var balances: BalanceCheck?
+  private let purpose: Purpose
+  private let opensAccounts: Bool
+  private var forecast: PaymentForecast
+
+  /// Afterwards the file is at its end.
+  init(
+    _ file: inout PaymentFile, _ sender: FileSender, purpose: Purpose, balances: BalanceCheck? = nil
+  ) async throws {
+    let (keys, first) = try Self.accounts(in: &file)
+    var rules: (opensAccounts: Bool, allowsOverdrafts: Bool) = (true, true)
+    if let first { rules = try await LedgerAccounts.rules(sender: first, asking: sender.reader) }
+    accounts = try await LedgerAccounts(keys.union(balances?.accounts ?? []), asking: sender.reader)
+    (self.purpose, self.balances, opensAccounts) = (purpose, balances, rules.opensAccounts)
+    forecast = PaymentForecast(
+      opensAccounts: opensAccounts || purpose != .payment, allowsOverdrafts: rules.allowsOverdrafts,
+      seed: .random(in: 0 ... .max))
+    if purpose != .payment, let key = accounts.hidden.min() {
+      throw CommandFailure(
+        .refused,
+        "the file cannot be checked, because this client lacks read:balance for '\(key.text)'.")
+    }
+    var unlimited: AccountTerms = AccountTerms()
+    unlimited.floor = .unlimited
+    for key in accounts.hidden { forecast.add(key, AccountSums(), unlimited) }
+    for (key, account) in accounts.existing { forecast.add(key, account.sums, account.terms) }
+    findings.uncheckedCount = accounts.hidden.count
+    if !lacksAccounts { findings.opened = accounts.missing.intersection(keys).sorted() }
+    try await read(&file, sender)
+  }
+
+  /// Whether accounts that do not exist are a problem.
+  private var lacksAccounts: Bool {
+    if case .history(opensAccounts: true, _) = purpose { false } else { !opensAccounts }
+  }
+
+  /// The accounts that must be opened before the first row is sent.
+  var accountsToOpen: [AccountKey] { opensAccounts ? [] : findings.opened }
+
+  /// All accounts of a file, and its first sender.
+  private static func accounts(in file: inout PaymentFile) throws(FileFault)
+    -> (Set<AccountKey>, first: AccountKey?)
+  {
+    var (keys, first): (Set<AccountKey>, AccountKey?) = ([], nil)
+    try file.rewind()
+    while case let part = try file.next(countMax: 1024), !part.isEmpty {
+      for draft in part.compactMap({ try? $0.draft() }) {
+        let payment: PaymentOperation = PaymentOperation(draft)
+        keys.insert(payment.sender)
+        keys.insert(payment.receiver)
+        first = first ?? payment.sender
+      }
+    }
+    return (keys, first)
+  }
+
+  private func read(_ file: inout PaymentFile, _ sender: FileSender) async throws {
+    let (survey, progress) = (file.survey, FileProgress("rows checked"))
+    let isHistory: Bool = purpose != .payment
+    var rows: FileRows = try FileRows(&file) { !survey.repeated.contains($0) }
+    var part: FileRows.Part = try rows.next(2000, from: &file)
+    while !part.rows.isEmpty {
+      let asked: FileRows.Part = part
+      async let verdicts: [Verdict] = Self.verdicts(on: asked, sender, triesForce: isHistory)
+      part = try rows.next(2000, from: &file)
+      for (place, verdict) in try await verdicts.enumerated() {
+        take(asked.payments[place], row: asked.rows[place], verdict)
+      }
+      progress.show(rows.readCount, done: rows.readCount, of: survey.rowCount)
+    }
+    Terminal.endProgress()
+  }
+
+  // MARK: - Dry runs
+
+  /// `triesForce`: an earlier run may have sent rows with `force`, which is part of their contents.
+  private static func verdicts(on part: FileRows.Part, _ sender: FileSender, triesForce: Bool)
+    async throws -> [Verdict]
+  {
+    let trial: IDDryRun = IDDryRun(reader: sender.reader)
+    var payments: [ReadPayment] = part.payments
+    func ask(_ places: some Collection<Int>) async throws -> [Verdict] {
+      let bodies: [[UInt8]] = places.map {
+        payments[$0].operation(hasMetadata: sender.sendsOperations)
+      }
+      return try await trial.items(bodies, isBrief: true).map(verdict)
+    }
+    var verdicts: [Verdict] = try await ask(payments.indices)
+    var reused: [Int] { verdicts.indices.filter { verdicts[$0].code == OutcomeCode.idReused.name } }
+    if ExportCheck.concerns(payments) {
+      let made: [Int] = try await ExportCheck(reader: sender.reader).made(
+        among: reused, in: payments)
+      for place in made { verdicts[place] = .made }
+    }
+    if triesForce, case let places = reused, !places.isEmpty {
+      for place in places { payments[place].isForced = true }
+      for (place, verdict) in zip(places, try await ask(places))
+      where verdict.code == nil || verdict.code == LedgerFindings.usedUpCode {
+        verdicts[place] = verdict
+      }
+    }
+    for (place, outcome) in try await sender.decided(in: part.payments, rows: part.rows) {
+      switch outcome {
+      case .made: verdicts[place] = .made
+      case .refused(let reason, _), .rejected(let reason), .undecided(let reason, _):
+        verdicts[place] = .problem(code: "refused", reason: reason)
+      }
+    }
+    return verdicts
+  }
+
+  private static func verdict(_ item: JSONDocument?) -> Verdict {
+    guard let item, let code = item["code"]?.text else {
+      return .problem(code: "unchecked", reason: "the node cannot make a dry run of this row")
+    }
+    if item["duplicate"]?.bool == true {
+      return code == OutcomeCode.applied.name
+        ? .made
+        : .problem(
+          code: LedgerFindings.usedUpCode,
+          reason: "an earlier rejection has used up the id, so give the row a new id")
+    }
+    guard let known = OutcomeCode(name: code) else {
+      return .problem(code: code, reason: item["error"]?.text ?? code)
+    }
+    switch known {
+    case .applied: return .new
+    case .unknownAccount, .accountFrozen, .accountClosed, .insufficientFunds, .aboveCeiling:
+      return .stoppedByAccount(known)
+    case .idReused: return .problem(code: code, reason: "the ledger has the id with other contents")
+    case .periodClosed: return .problem(code: code, reason: "the day is closed")
+    default: return .problem(code: code, reason: item["error"]?.text ?? Rejection(known).reason)
+    }
+  }
+
+  // MARK: - The forecast
+
+  private func take(_ read: ReadPayment, row: Int, _ verdict: Verdict) {
+    if case .made = verdict { return findings.made.insert(row) }
+    let payment: PaymentOperation
+    do { payment = PaymentOperation(try read.draft()) } catch {
+      guard error == .currencyUnknown else {
+        return findings.add(read, row: row, code: error.code, reason: error.sentence)
+      }
+      return findings.add(
+        read, row: row, code: error.code, currency: read[.currency],
+        reason: "the ledger has no currency \(read[.currency]); see 'syncpay currencies define'")
+    }
+    switch verdict {
+    case .problem(let code, let reason):
+      findings.add(read, row: row, code: code, reason: reason)
+      guard purpose != .payment, code != OutcomeCode.idReused.name else { return }
+    case .stoppedByAccount(let code)
+    where !accounts.hidden.isDisjoint(with: payment.accounts) && code != .insufficientFunds
+      && code != .aboveCeiling:
+      return findings.add(read, row: row, code: code.name, reason: Rejection(code).reason)
+    case .new, .made, .stoppedByAccount: break
+    }
+    balances?.add(payment, on: read.day)
+    apply(payment, read, row: row)
+  }
+
+  private func apply(_ given: PaymentOperation, _ read: ReadPayment, row: Int) {
+    var payment: PaymentOperation = given
+    guard case .history(_, let mayForce) = purpose else {
+      if let rejection = forecast.pay(payment) { add(rejection, of: payment, read, row: row) }
+      return
+    }
+    for key in lacksAccounts ? payment.accounts : [] where accounts.missing.contains(key) {
+      let missing: Rejection = Rejection(.unknownAccount)
+      findings.add(
+        read, row: row, code: missing.code.name, account: key, reason: missing.reason(naming: key))
+    }
+    guard let rejection = forecast.pay(payment) else { return }
+    payment.isForced = true
+    let despiteForce: Rejection? = forecast.pay(payment)
+    if mayForce, despiteForce == nil { return findings.forced.insert(row) }
+    add(despiteForce ?? rejection, of: payment, read, row: row)
+  }
+
+  private func add(
+    _ rejection: Rejection, of payment: PaymentOperation, _ read: ReadPayment, row: Int
+  ) {
+    let account: AccountKey? = rejection.party.map {
+      $0 == .sender ? payment.sender : payment.receiver
+    }
+    findings.add(
+      read, row: row, code: rejection.code.name, account: account,
+      reason: rejection.reason(naming: account))
+  }
+}
+
+extension FileCheck.Verdict {
+  fileprivate var code: String? { if case .problem(let code, _) = self { code } else { nil } }
+}

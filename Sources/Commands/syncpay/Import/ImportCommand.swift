@@ -1,0 +1,209 @@
+import TerminalKit
+import SyncpayClient
+import ArgumentParser
+import Books
+import HostFiles
+import LedgerRecords
+import PaymentFiles
+import PlainText
+import SegmentLog
+
+/// `syncpay import`.
+struct ImportCommand: OperatorCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    commandName: "import", abstract: "Import the history of another ledger.",
+    discussion: """
+      Reads the same files as 'syncpay pay --file'. A column value_date or date gives the day of \
+      each row, and a time with an offset is converted to the zone of the books. Columns named \
+      metadata.KEY become metadata.
+
+      Nothing is sent until the whole file has been checked against the ledger. After an \
+      interruption, run the same command again: it continues, and books nothing twice. --timeout \
+      is the limit for each request.
+
+      Exit codes: 0 the ledger has all rows, and the balances agree; 1 rows would be or were \
+      rejected, or balances differ; 2 no definite response in time; 64 the command line is \
+      invalid, or a file is ambiguous or cannot be read.
+
+      Example: syncpay import history.csv --balances month-ends.csv --open-accounts --dry-run
+      """)
+
+  @Argument(help: "The payments, oldest first; - is standard input.")
+  var file: String
+
+  @Flag(help: "Stop after the checks.")
+  var dryRun: Bool = false
+
+  @Flag(help: "Open the accounts that do not exist, with the default limits.")
+  var openAccounts: Bool = false
+
+  @Flag(help: "Also post the rows that violate today's limits. This needs the role force.")
+  var force: Bool = false
+
+  @Option(
+    help: ArgumentHelp(
+      "CSV with the balances that must result: date, account, currency, balance.", valueName: "file"
+    ))
+  var balances: String?
+
+  @Option(name: .customLong("from"), help: "The account that pays where the file names none.")
+  var sender: String?
+
+  @Option(
+    help: "The currency where the file names none.",
+    transform: { NameText.trimmed($0).uppercased() })
+  var currency: String?
+
+  @Option(
+    name: .customLong("ids"),
+    help: "Give the rows without an id one of this text and their position.")
+  var idPrefix: String?
+
+  @Option(help: "The decimal mark of amounts, if one like 1.250 is ambiguous.")
+  var decimalMark: DecimalMark?
+
+  @OptionGroup(title: "How the file is read") var fileOptions: PaymentFileOptions
+  @OptionGroup var nodes: NodeOptions
+
+  func validate() throws {
+    guard file != "-" || balances != "-" else {
+      throw ValidationError("only one of the files can be standard input.")
+    }
+    _ = try fileOptions.reading(idPrefix: idPrefix)
+  }
+
+  func perform() async throws {
+    do {
+      let input: HostInput = try HostInput(file)
+      try await nodes.withClient { client in
+        let view: ClusterView = try await nodes.reachOne(client)
+        guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
+        try await run(
+          input,
+          Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration, isPatient: true)
+        )
+      }
+    } catch let fault as FileFault {
+      throw CommandFailure(.usage, fault.message + " No row was sent.")
+    }
+  }
+
+  private func run(_ input: HostInput, _ reader: Reader) async throws {
+    let (options, today) = try await readingOptions(reader)
+    let stated: BalanceCheck? = try balances.map { path in
+      let all: [StatedBalance] = try HostInput.reading(path) { input throws(FileFault) in
+        try StatedBalance.all(in: input, options)
+      }
+      return BalanceCheck(all, today: today)
+    }
+    Terminal.progress("reading \(file) …")
+    var history: PaymentFile = try PaymentFile(onHost: try input.whole(), options)
+    try describe(&history, today: today)
+    var sender: FileSender = FileSender(reader, hasDates: true)
+    if history.isCreditTransfer { try await sender.check(transfers: &history) }
+    if force { try await requireForce(&history, reader) }
+    var report: ImportReport = ImportReport(
+      history.survey, nodes.format, balanceCount: stated?.stated.count)
+    defer { report.finish() }
+    let (findings, missing, differences) = try await check(&history, sender, stated)
+    report.show(findings, differences)
+    guard findings.rejected.count == 0, differences.isEmpty else {
+      throw CommandFailure(.refused, "no row was sent." + advice(on: findings))
+    }
+    var importer: ImportSender = ImportSender(sender)
+    try await importer.open(missing, isDry: true)
+    guard !dryRun else { return Terminal.note("No row was sent.") }
+    try await importer.open(missing, isDry: false)
+    await importer.send(&history, findings)
+    try report.conclude(importer, madeBefore: findings.made.count)
+    guard let found = try await stated?.differences(asking: reader) else { return }
+    report.show(afterwards: found)
+    guard found.isEmpty else {
+      throw CommandFailure(.refused, "all rows are booked, but the balances differ.")
+    }
+  }
+
+  private func readingOptions(_ reader: Reader) async throws -> (ReadingOptions, today: Day) {
+    try await reader.waitForIndex()
+    let periods: JSONDocument = try await reader.get("/v1/periods")
+    guard let zone = periods["zone"]?.text,
+      let today = periods["today"]?.text.flatMap({ Day(text: $0.utf8) })
+    else { throw CommandFailure(.refused, "the node does not report the zone of the books.") }
+    var options: ReadingOptions = try fileOptions.reading(idPrefix: idPrefix)
+    (options.sender, options.currency, options.decimalMark) = (sender, currency, decimalMark)
+    (options.isHistory, options.today) = (true, today.description)
+    options.currencies = CurrencyList(defined: try await reader.get("/v1/currencies"))
+    options.zone = ZoneFile.zone(named: zone, directory: NodeOptions.environment("TZDIR")) {
+      try? PosixFileSystem().content($0)
+    }
+    return (options, today)
+  }
+
+  /// Prints how the file is read. Throws if it is not the expected one.
+  private func describe(_ history: inout PaymentFile, today: Day) throws(FileFault) {
+    let survey: FileSurvey = history.survey
+    survey.warn()
+    if survey.undatedCount > 0 {
+      Terminal.complain(
+        "warning: rows without a date are booked today, on \(today). The file has"
+          + " \(ReportText.grouped(survey.undatedCount)).")
+    }
+    if nodes.format == .table {
+      if dryRun { try history.showDryRun(.table) } else { Terminal.line(survey.sentence) }
+    }
+    try survey.require(fileOptions, mark: decimalMark)
+  }
+
+  private func requireForce(_ history: inout PaymentFile, _ reader: Reader) async throws {
+    try history.rewind()
+    guard var payment = try history.next(countMax: 1000).first(where: { (try? $0.draft()) != nil })
+    else { return }
+    payment.isForced = true
+    payment = payment.with(id: TransactionID.random().bytes)
+    let item: JSONDocument? = try await IDDryRun(reader: reader).items([
+      payment.operation(hasMetadata: false)
+    ])[0]
+    guard let item, item["http_status"]?.integer == 403 else { return }
+    throw CommandFailure(
+      .refused, "line \(payment.line) cannot be sent with --force: \(item.reason). No row was sent."
+    )
+  }
+
+  /// Returns the findings, the accounts that must be opened, and the balances that would differ.
+  private func check(_ history: inout PaymentFile, _ sender: FileSender, _ stated: BalanceCheck?)
+    async throws -> (LedgerFindings, [AccountKey], [BalanceCheck.Difference])
+  {
+    var attempt: Int = 1
+    while true {
+      let check: FileCheck = try await FileCheck(
+        &history, sender, purpose: .history(opensAccounts: openAccounts, mayForce: force),
+        balances: stated)
+      let (findings, accounts) = (check.findings, check.accounts)
+      let differences: [BalanceCheck.Difference] =
+        try await check.balances?.differences(asking: sender.reader, missing: accounts.missing)
+        ?? []
+      // The last batch of an interrupted run may have been applied during the check.
+      if attempt < 3, findings.rejected.count + findings.forced.count + differences.count > 0,
+        try await LedgerAccounts(
+          accounts.missing.union(accounts.existing.keys), asking: sender.reader
+        ).existing
+          != accounts.existing
+      {
+        attempt += 1
+        continue
+      }
+      return (findings, check.accountsToOpen, differences)
+    }
+  }
+
+  private func advice(on findings: LedgerFindings) -> String {
+    let breaksLimits: Bool = [.insufficientFunds, .aboveCeiling, .accountFrozen].contains(
+      where: findings.has)
+    return (findings.has(.unknownAccount) ? " --open-accounts opens the missing accounts." : "")
+      + (breaksLimits
+        ? " Check the order of the rows, and give accounts such as a bank's their limits first, as"
+          + " in 'syncpay accounts open bank --floor unlimited'. --force posts the rows despite"
+          + " limits."
+        : "")
+  }
+}

@@ -1,0 +1,43 @@
+package import LedgerRecords
+import Bytes
+
+/// Decides payments by the ledger's rules against a copy of some accounts.
+///
+/// Unlike a ``DryRunLedger`` it remembers neither ids nor entries, so its memory does not grow with
+/// the number of payments. It knows nothing of closed days.
+package struct PaymentForecast: ~Copyable {
+  private var ledger: LedgerState
+  private var overlay: Overlay = Overlay()
+
+  /// A forecast without accounts, under the rules `accounts.open` and `accounts.overdraft`.
+  package init(opensAccounts: Bool, allowsOverdrafts: Bool, seed: UInt64) {
+    ledger = LedgerState(seed: seed)
+    ledger.cluster.setPolicy(.accountsOpen, to: opensAccounts ? 1 : 0, at: .zero)
+    ledger.cluster.setPolicy(.overdraft, to: allowsOverdrafts ? 1 : 0, at: .zero)
+  }
+
+  /// Adds an account. Precondition: it was not added before.
+  package mutating func add(_ key: AccountKey, _ sums: AccountSums, _ terms: AccountTerms) {
+    precondition(ledger.accounts.find(key.name, key.currency) == nil, "the account is new")
+    // The table keeps held sums only for an account that has open holds.
+    let holdCount: UInt32 = sums.heldIn == 0 && sums.heldOut == 0 ? 0 : 1
+    ledger.accounts.set(
+      AccountState(sums: sums, terms: terms, openHoldCount: holdCount),
+      of: ledger.accounts.open(key))
+  }
+
+  /// Applies a payment, or returns why the ledger would reject it.
+  package mutating func pay(_ payment: PaymentOperation) -> Rejection? {
+    var step: OperationStep = OperationStep(.pay)
+    (step.minorUnits, step.isForced) = (payment.minorUnits, payment.isForced)
+    overlay.reset(for: .zero)
+    let parties: Overlay.Pair = (
+      overlay.slot(payment.sender, over: ledger), overlay.slot(payment.receiver, over: ledger)
+    )
+    do { try overlay.move(step.minorUnits, of: step, between: parties, over: ledger) } catch {
+      return error
+    }
+    ledger.commit(overlay)
+    return nil
+  }
+}

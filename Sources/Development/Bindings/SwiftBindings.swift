@@ -1,0 +1,63 @@
+/// Gives the Swift client's responses a property for each field that they do not store.
+enum SwiftBindings {
+  /// `own`: the fields that the type declares itself.
+  private static var types: [(name: String, fields: [ResponseField], own: String)] {
+    let sums: String = ResponseField.sums.joined(separator: " ")
+    return [
+      (
+        "LedgerAccount", ResponseField.account,
+        "account currency state version metadata entry_count \(sums)"
+      ),
+      (
+        "LedgerEntry", ResponseField.entry,
+        "account currency number type other_account amount transaction_id reference"
+          + " original_reference time value_date \(sums)"
+      ),
+      (
+        "LedgerEvent", ResponseField.operation,
+        "transaction_id type code duplicate force error amount"
+      ),
+      (
+        "LedgerHold", ResponseField.hold,
+        "transaction_id member state sender receiver currency amount captured remaining expires"
+      ),
+      (
+        "LedgerStatement.Line", ResponseField.statementLine,
+        "number transaction_id type other_account amount balance reference time date"
+      ),
+      (
+        "LedgerMovements.Movement", ResponseField.movement,
+        "number transaction_id date other_account amount reference end_to_end_id"
+          + " payment_information_id"
+      ),
+    ]
+  }
+
+  static var text: String {
+    let extensions: [String] = types.map { name, fields, own in
+      let declared: [Substring] = own.split(separator: " ")
+      let properties: [String] = fields.filter { !declared.contains($0.name[...]) }.map(property)
+      return "\nextension \(name) {\n\(properties.joined())}\n"
+    }
+    return "// \(Bindings.notice)\n" + extensions.joined()
+  }
+
+  private static func property(_ field: ResponseField) -> String {
+    let words: String = field.name.capitalizedWords
+    var name: String = words.prefix(1).lowercased() + words.dropFirst()
+    let (type, read): (String, String)
+    switch field.kind {
+    case .text, .time, .day: (type, read) = ("String?", "text")
+    case .integer: (type, read) = ("Int?", "integer")
+    case .amount: (type, read) = ("ExactAmount?", "amount")
+    case .metadata: (type, read) = ("[String: String]?", "pairs")
+    case .texts: (type, read) = ("[String]?", #"all(\.text)"#)
+    case .flag:
+      (name, type, read) = (words == "Force" ? "isForced" : "is" + words, "Bool", "bool == true")
+    // The property `json` has these.
+    case .entries, .object, .objects: return ""
+    }
+    return "The field `\(field.name)`. \(field.text)".wrapped(prefix: "  /// ")
+      + "  public var \(name): \(type) { source[\(field.name.quoted)]?.\(read) }\n"
+  }
+}

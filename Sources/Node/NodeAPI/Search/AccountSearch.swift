@@ -1,0 +1,98 @@
+import SQLiteIndex
+import LedgerRecords
+import Books
+import Ledger
+
+/// A request to `GET /v1/accounts`.
+struct AccountSearch: Sendable {
+  typealias Page = (accounts: [(key: AccountKey, state: AccountState)], next: AccountKey?)
+
+  static let parameters = [
+    "prefix", "containing", "currency", QueryText.pairParameter, "limit", "cursor",
+  ]
+  /// After so many candidates from the index, the page ends early.
+  private static let candidateCountMax = 4096
+  private static let roundCount = 128
+
+  private let prefixes: [[UInt8]]
+  private let filter: AccountFilter
+  private let pairs: [SearchTerm]
+  private let limit: Int
+  private var cursor: AccountKey?
+
+  init(_ request: EndpointRequest, _ node: NodeResources) async throws(HTTPProblem) {
+    let query = request.query
+    limit = try query.limit(default: 100, max: 1000)
+    filter = AccountFilter(
+      currency: query["currency"] == nil ? nil : try await node.currency(query),
+      containing: query["containing"] ?? [])
+    prefixes = request.party.prefixes(within: query["prefix"] ?? [])
+    pairs = try query.metadata(among: node.books?.terms ?? IndexedTerms(metadataKeys: nil))
+    guard let text = query["cursor"] else { return }
+    guard let key = CursorText.accountKey(text) else { throw .badCursor }
+    cursor = key
+  }
+
+  /// Responds with the accounts. `text` writes them, each with its metadata.
+  func answer(
+    _ node: NodeResources, _ text: @escaping @Sendable (Page, [Metadata]) -> [UInt8]
+  ) async throws(HTTPProblem) -> HTTPAnswer {
+    func written(_ found: (Page, [Metadata])) -> PageText { { text(found.0, found.1) } }
+    guard pairs.isEmpty else {
+      return try await node.indexedPage { store async throws(HTTPProblem) in
+        written(try await labelled(node, store))
+      }
+    }
+    return try await node.page { () async throws(HTTPProblem) in written(try await named(node)) }
+  }
+
+  private func named(_ node: NodeResources) async throws(HTTPProblem) -> (Page, [Metadata]) {
+    do { try await node.accounts.arrangeAccounts() } catch { throw HTTPProblem(error) }
+    let page = try await node.withLedger(isLong: true) { ledger in
+      ledger.accounts(prefixes: prefixes, filter: filter, after: cursor, limit: limit)
+    }
+    return (page, try await node.metadata(of: page.accounts, isLong: true))
+  }
+
+  /// The index has the accounts that ever had a pair. Their present metadata decides.
+  private func labelled(_ node: NodeResources, _ store: StoreSnapshot) async throws(HTTPProblem)
+    -> (Page, [Metadata])
+  {
+    var (page, shown) = (Page([], nil), [Metadata]())
+    var (rest, last, candidateCount) = (prefixes[...], cursor, 0)
+    while let prefix = rest.first {
+      guard candidateCount < Self.candidateCountMax else { return ((page.accounts, last), shown) }
+      let keys = try await node.index.read(store) { [last] in
+        try candidates(in: store, prefix, after: last)
+      }
+      let accounts = try await node.withLedger { ledger in
+        keys.filter { filter.passes($0.name, $0.currency) }.compactMap { key in
+          ledger.state(of: key).map { (key: key, state: $0) }
+        }
+      }
+      for (account, metadata) in zip(accounts, try await node.metadata(of: accounts, isLong: true))
+      where pairs.allSatisfy({ pair in
+        metadata.pairs.contains { ($0.key, $0.value) == (pair.key, pair.value) }
+      }) {
+        guard shown.count < limit else { return ((page.accounts, page.accounts.last?.key), shown) }
+        page.accounts.append(account)
+        shown.append(metadata)
+      }
+      (last, candidateCount) = (keys.last ?? last, candidateCount + keys.count)
+      if keys.count < Self.roundCount { rest = rest.dropFirst() }
+    }
+    return (page, shown)
+  }
+
+  /// Those of the pair whose accounts reach furthest: it is the rarest one here.
+  private func candidates(in store: StoreSnapshot, _ prefix: [UInt8], after last: AccountKey?)
+    throws
+    -> [AccountKey]
+  {
+    let lists = try pairs.map {
+      try store.accounts(with: $0, prefix: prefix, after: last, countMax: Self.roundCount)
+    }
+    return lists.first { $0.count < Self.roundCount }
+      ?? lists.max { $0[Self.roundCount - 1] < $1[Self.roundCount - 1] } ?? []
+  }
+}

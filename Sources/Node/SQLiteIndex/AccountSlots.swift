@@ -1,0 +1,56 @@
+import LedgerRecords
+import Books
+import Glibc
+
+/// Gives the accounts that the index has met lately small numbers, so that a step needs no name.
+struct AccountSlots {
+  /// By slot.
+  private(set) var keys: [AccountKey] = []
+  /// By slot: the hashes of the account's terms.
+  private(set) var terms: [(name: UInt64, currency: UInt64)] = []
+  /// By the hash of the name. An account whose hash is taken has the next free one.
+  private var byHash: [UInt64: Int] = [:]
+  /// By the ledger's number of the account.
+  private var byNumber: [Int: Int] = [:]
+  private let seed: UInt64 = .random(in: 0 ... .max)
+
+  /// The slot of the account whose name is at a range of bytes. A new account gets the next one.
+  mutating func slot(_ name: Range<Int>, in bytes: [UInt8], _ currency: Currency) -> Int {
+    let mark: UInt64 =
+      currency.isWide ? UInt64(truncatingIfNeeded: currency.hashValue) : UInt64(currency.packed)
+    var hash: UInt64 = HashMixer.hash(name, in: bytes.span.bytes, seed: seed &* (mark << 1 | 1))
+    while let slot = byHash[hash] {
+      let key: AccountKey = keys[slot]
+      if key.currency == currency, key.name.count == name.count,
+        bytes.withUnsafeBytes({ all in
+          all.baseAddress.map { memcmp($0 + name.lowerBound, key.name, name.count) } == 0
+        })
+      {
+        return slot
+      }
+      hash &+= 1
+    }
+    let key: AccountKey = AccountKey(name: Array(bytes[name]), currency: currency)
+    byHash[hash] = keys.count
+    keys.append(key)
+    terms.append(
+      (SearchTerm(.account, key.name).hash, SearchTerm(.currency, currency.code.utf8).hash))
+    return keys.count - 1
+  }
+
+  /// The slots of a step's sender and receiver; nil until ``add(_:)`` has named both.
+  func slots(of entry: Entry) -> (Int, Int)? {
+    guard let step = entry.step, let sender = byNumber[step.sender],
+      let receiver = byNumber[step.receiver]
+    else { return nil }
+    return (sender, receiver)
+  }
+
+  mutating func add(_ named: NamedEntry) {
+    guard let step = named.entry.step else { return }
+    for (number, key) in [(step.sender, named.sender), (step.receiver, named.receiver)]
+    where byNumber[number] == nil {
+      byNumber[number] = slot(key.name.indices, in: key.name, key.currency)
+    }
+  }
+}

@@ -1,0 +1,211 @@
+package import LedgerRecords
+package import Books
+package import Bytes
+import HybridTime
+import Ledger
+import SegmentLog
+
+/// What the index needs of a range of the log. The records are read in place, and an operation that
+/// moves money becomes a few values of a fixed size.
+package struct IndexWindow: Sendable {
+  /// A window also ends, even within a batch, when its operations can have made so many steps.
+  private static let stepCountMax: Int = 65_536
+
+  enum Outcome: Sendable { case retry, applied, rejected }
+
+  /// The record of a client.
+  struct Operation: Sendable {
+    let sequence: EventSequence
+    /// Its corrected time, in nanoseconds since 1970.
+    let time: Int64
+    let valueDate: Day?
+    /// Its place in ``IndexWindow/batches``.
+    let batch: Int
+    /// Its parts of ``IndexWindow/hashes``, ``IndexWindow/legs`` and ``IndexWindow/steps``.
+    var terms: Range<Int> = 0..<0
+    var legs: Range<Int> = 0..<0
+    var steps: Range<Int> = 0..<0
+    /// The hashes of a group's own texts.
+    var groupTexts: Range<Int> = 0..<0
+    /// The results have no step for a plain payment, so this is taken from its record.
+    var plain: (sender: RecordRange, receiver: RecordRange, currency: Currency, units: Int64)?
+    var outcome: Outcome = .retry
+  }
+
+  /// A leg that gives its texts to later ones, or takes those of an earlier one.
+  struct Leg: Sendable {
+    enum Role: Sendable {
+      case hold(texts: Range<Int>)
+      case reference(endsHold: Bool)
+    }
+
+    /// The name of the hold itself, or of the referenced hold or payment.
+    let name: StepName
+    let role: Role
+
+    var isReference: Bool { if case .reference = role { true } else { false } }
+  }
+
+  /// The records of each batch.
+  private(set) var batches: [[UInt8]] = []
+  private(set) var operations: [Operation] = []
+  private(set) var legs: [Leg] = []
+  /// The credit of each step that the ledger made.
+  private(set) var steps: [Entry] = []
+  /// The operations that have a leg without entries, by their places in ``operations``.
+  private(set) var decoded: [(place: Int, operation: ClientOperation)] = []
+  /// The accounts of rejected captures, voids, adjustments and refunds, by their events.
+  package var attempts: [EventSequence: [AttemptedPosting]] = [:]
+  /// The zone that its last event sets. A window ends at each event that may change the calendar.
+  package private(set) var zone: BookZone?
+  package private(set) var end: EventSequence
+  /// The ``EventPosition/mark`` of ``end``.
+  package var mark: UInt64 = 0
+  private var hasher: TermHasher
+  private var stepCount: Int = 0
+
+  /// The hashes of the terms that the records themselves state.
+  var hashes: [UInt64] { hasher.hashes }
+
+  package init(after sequence: EventSequence, terms: IndexedTerms) {
+    (end, hasher) = (sequence, TermHasher(terms))
+  }
+
+  /// The event of its first operation.
+  package var firstOperation: EventSequence? { operations.first?.sequence }
+
+  /// The events of its plain payments.
+  package var plainPayments: [EventSequence] {
+    operations.compactMap { $0.plain == nil ? nil : $0.sequence }
+  }
+
+  /// The events whose ``attempts`` it needs.
+  package var rejectedReferences: [EventSequence] {
+    operations.filter { $0.outcome == .rejected && $0.legs.contains { legs[$0].isReference } }
+      .map(\.sequence)
+  }
+
+  /// Whether it adds anything to the store.
+  package var hasChanges: Bool { zone != nil || operations.contains { $0.outcome != .retry } }
+
+  /// The name of the hold or the payment that a leg refers to.
+  package func name(ofLeg place: Int) -> StepName { legs[place].name }
+
+  /// Applies its change of the zone or its closing, if it ends with one.
+  package func update(_ calendar: inout BookCalendar) {
+    if let zone { calendar.zone = zone }
+    if let (place, last) = decoded.last, operations[place].outcome == .applied {
+      calendar.take(last, at: end, time: operations[place].time)
+    }
+  }
+
+  /// Gives each operation its outcome and its steps. A retry has left nothing in the results.
+  /// `paid`: whether each of the ``plainPayments`` was applied.
+  package mutating func decide(
+    paid: [Bool], steps: [Entry], _ outcomes: [(EventSequence, isApplied: Bool)]
+  ) {
+    self.steps = steps
+    var (step, next, paid) = (0, 0, paid.makeIterator())
+    for place in operations.indices {
+      let sequence: EventSequence = operations[place].sequence
+      while step < steps.count, steps[step].sequence < sequence { step += 1 }
+      let start: Int = step
+      while step < steps.count, steps[step].sequence == sequence { step += 1 }
+      while next < outcomes.count, outcomes[next].0 < sequence { next += 1 }
+      operations[place].steps = start..<step
+      if operations[place].plain == nil ? step > start : paid.next() == true {
+        operations[place].outcome = .applied
+      } else if next < outcomes.count, outcomes[next].0 == sequence {
+        operations[place].outcome = outcomes[next].isApplied ? .applied : .rejected
+      }
+    }
+  }
+
+  /// Adds the records of a batch that follow ``end``. Returns whether the window takes more.
+  package mutating func add(_ records: [UInt8], from first: EventSequence) throws -> Bool {
+    batches.append(records)
+    let bytes: RawSpan = records.span.bytes
+    var (cursor, sequence) = (RecordCursor(bytes), first)
+    while let record = try cursor.next(in: bytes) {
+      defer { sequence = sequence.next }
+      guard sequence > end else { continue }
+      end = sequence
+      guard let kind = record.kind else { continue }
+      if kind == .payment {
+        add(try TransferView(record, in: bytes), in: bytes)
+      } else if kind.isFromClient {
+        try add(kind, body: record.body, in: bytes)
+      } else if kind == .zone {
+        zone = try ZoneChange(record.body, in: bytes).zone
+      }
+      guard kind != .zone, kind != .closePeriod, stepCount < Self.stepCountMax else { return false }
+    }
+    return true
+  }
+
+  private mutating func add(_ payment: TransferView, in bytes: borrowing RawSpan) {
+    let (sender, receiver) = (RecordRange(payment.sender), RecordRange(payment.receiver))
+    let start: Int = hasher.count
+    hasher.addType(.detailedPayment)
+    hasher.addAccounts(sender, receiver, payment.currency, in: bytes)
+    _ = hasher.addTexts(RecordRange(payment.reference), RecordRange(), in: bytes)
+    operations.append(
+      Operation(
+        sequence: end, time: payment.stamp.correctedNanoseconds, valueDate: nil,
+        batch: batches.count - 1, terms: start..<hasher.count,
+        plain: (sender, receiver, payment.currency, payment.amountMinorUnits)))
+    stepCount += 1
+  }
+
+  private mutating func add(_ kind: EventKind, body: Range<Int>, in bytes: borrowing RawSpan) throws
+  {
+    let (firstTerm, firstLeg) = (hasher.count, legs.count)
+    var (holds, isDecoded) = ([(member: UInt8?, texts: Range<Int>)](), false)
+    let view: OperationView = try OperationView(kind, body: body, in: bytes) { step in
+      stepCount += step.countMax
+      guard let type = step.action.moneyKind else { return isDecoded = true }
+      if step.isForced { hasher.addForce() }
+      if kind == .group { hasher.addType(type, isLeg: true) }
+      let texts: Range<Int> = hasher.addTexts(step.reference, step.metadata, in: bytes)
+      if step.original.isEmpty {
+        hasher.addAccounts(step.sender, step.receiver, step.currency, in: bytes)
+        if type == .hold { holds.append((step.member, texts)) }
+      } else {
+        hasher.addOriginal(step.original, in: bytes)
+        legs.append(Leg(name: StepName(step, in: bytes), role: .reference(endsHold: step.isFinal)))
+      }
+    }
+    for (member, texts) in holds {
+      let name: StepName = StepName(view.id(in: bytes), member: member.map { Int($0) })
+      legs.insert(Leg(name: name, role: .hold(texts: texts)), at: firstLeg)
+    }
+    let texts = hasher.addTexts(view.groupTexts.reference, view.groupTexts.metadata, in: bytes)
+    hasher.addType(kind)
+    if let day = view.valueDate { hasher.add(day) }
+    if isDecoded {
+      let operation: ClientOperation = ClientOperation(view, in: bytes)
+      decoded.append((operations.count, operation))
+      hasher.add(operation)
+    }
+    operations.append(
+      Operation(
+        sequence: end, time: view.stamp.correctedNanoseconds, valueDate: view.valueDate,
+        batch: batches.count - 1, terms: firstTerm..<hasher.count, legs: firstLeg..<legs.count,
+        groupTexts: texts))
+  }
+}
+
+extension OperationStep.Action {
+  /// The type of a leg that makes entries; nil for the others.
+  fileprivate var moneyKind: EventKind? {
+    switch self {
+    case .pay: .detailedPayment
+    case .hold: .hold
+    case .capture: .capture
+    case .adjustHold: .adjustHold
+    case .void: .void
+    case .refund: .refund
+    case .openAccount, .changeAccount, .defineCurrency, .check, .closePeriod: nil
+    }
+  }
+}

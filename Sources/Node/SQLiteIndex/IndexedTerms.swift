@@ -1,0 +1,86 @@
+import LedgerRecords
+package import Books
+import Bytes
+
+/// Which terms the store has, and how it writes them (Ledger's decision 0007).
+package struct IndexedTerms: Sendable {
+  /// The events whose numbers agree above so many bits are a span, with words of its own. That
+  /// bounds the work of a search for two common terms that seldom meet.
+  static let spanShift: UInt64 = 21
+  /// The kinds that version 2 of the store does not have.
+  static let laterKinds: [SearchTerm.Kind] = [.memberType, .valueDate]
+
+  /// Nil for no terms at all, and empty for all keys.
+  private let metadataKeys: Set<[UInt8]>?
+
+  package init(metadataKeys: [String]?) {
+    self.metadataKeys = metadataKeys.map { Set($0.map { Array($0.utf8) }) }
+  }
+
+  package var isOn: Bool { metadataKeys != nil }
+
+  /// Nearly all operations are applied, so that term would find nothing sooner.
+  package func has(_ term: SearchTerm) -> Bool {
+    isOn && term != .applied && (term.kind != .metadata || has(key: term.key))
+  }
+
+  /// Whether it has the metadata with a key.
+  func has(key: @autoclosure () -> [UInt8]) -> Bool {
+    metadataKeys.map { $0.isEmpty || $0.contains(key()) } ?? false
+  }
+
+  /// A store with another one has other terms.
+  var mark: UInt64 {
+    metadataKeys?.reduce(1) { $0 &+ SearchTerm(.metadata, key: $1, []).hash } ?? 0
+  }
+}
+
+extension SearchTerm {
+  /// Anybody can make two terms with one hash. That costs a look at a record, and gives no hit.
+  package var hash: UInt64 { HashMixer.hash(0..<value.count, in: value.span.bytes, seed: seed) }
+
+  /// The seed with which its value is hashed.
+  var seed: UInt64 { Self.seed(kind, key: 0..<key.count, in: key.span.bytes) }
+
+  static func seed(_ kind: Kind, key: Range<Int>, in bytes: borrowing RawSpan) -> UInt64 {
+    HashMixer.hash(key, in: bytes, seed: UInt64(kind.rawValue) + 1)
+  }
+
+  /// 49 bits of a term's hash and a space, as eight bytes. Bytes above 127 are letters for SQLite.
+  static func word(_ hash: UInt64, at sequence: UInt64) -> UInt64 {
+    let bits: UInt64 = hash &+ (sequence >> IndexedTerms.spanShift) &* 0x9e37_79b9_7f4a_7c15
+    var word: UInt64 = 0x2080_8080_8080_8080
+    for place in 0..<UInt64(7) { word |= (bits >> (7 * place) & 127) << (8 * place) }
+    return word.littleEndian
+  }
+}
+
+/// The words of some operations, for ``StoreWriter``.
+struct TermRows {
+  /// A repeated word only wastes time, so it is looked for among so many of the last ones.
+  private static let lookBackCount: Int = 16
+
+  private(set) var words: [UInt64] = []
+  private var starts: [(sequence: Int, word: Int)] = []
+
+  /// Each operation's sequence, and the range of bytes of its words.
+  var rows: [(number: Int, blob: Range<Int>)] {
+    starts.indices.map { place in
+      let end: Int = place + 1 < starts.count ? starts[place + 1].word : words.count
+      return (starts[place].sequence, 8 * starts[place].word..<8 * end)
+    }
+  }
+
+  /// Precondition: events ascend, and each gets a term.
+  mutating func begin(_ sequence: EventSequence) {
+    starts.append((Int(sequence.rawValue), words.count))
+  }
+
+  mutating func add(_ hash: UInt64) {
+    let (sequence, start) = starts[starts.count - 1]
+    let word: UInt64 = SearchTerm.word(hash, at: UInt64(sequence))
+    for place in max(start, words.count - Self.lookBackCount)..<words.count
+    where words[place] == word { return }
+    words.append(word)
+  }
+}

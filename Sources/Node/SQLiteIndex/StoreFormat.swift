@@ -1,0 +1,151 @@
+import LedgerRecords
+package import Books
+package import Bytes
+import HostLibraries
+
+/// The store is damaged, or of another version, history or setting. It must be made again.
+package struct StoreDamage: Error, Sendable {
+  package init() {}
+
+  /// Whether an error of the store only says that the disk has no room.
+  package static func isFullDisk(_ error: any Error) -> Bool {
+    (error as? SQLiteError)?.isFull == true
+  }
+
+  /// Whether an error of the store says so.
+  package static func isShown(by error: any Error) -> Bool {
+    error is StoreDamage || error is DecodeError || (error as? SQLiteError)?.isDamage == true
+  }
+}
+
+/// How far the store has followed the log. Its sums are those under this calendar.
+package struct StoreState: Sendable {
+  package var sequence = EventSequence.zero
+  /// The ``EventPosition/mark`` of that event.
+  package var mark: UInt64 = 0
+  /// The last event at which earlier ones may have moved to other days.
+  package var redated = EventSequence.zero
+  /// See ``IndexedTerms/mark``.
+  var termsMark: UInt64 = 0
+  package var calendar = BookCalendar()
+
+  init() {}
+
+  init(in database: Database) throws {
+    var found: [UInt8] = []
+    try database.run("SELECT bytes FROM state") { row in
+      found = row.blob(0)
+      return false
+    }
+    let bytes = found.span.bytes
+    var reader = ByteReader(bytes)
+    sequence = EventSequence(try reader.varint(in: bytes))
+    mark = try reader.varint(in: bytes)
+    redated = EventSequence(try reader.varint(in: bytes))
+    termsMark = try reader.varint(in: bytes)
+    calendar = try BookCalendar(from: &reader, in: bytes)
+  }
+
+  func write(to database: Database) throws {
+    var writer = ByteWriter()
+    for number in [sequence.rawValue, mark, redated.rawValue, termsMark] { writer.varint(number) }
+    calendar.encode(into: &writer)
+    try database.run(
+      "REPLACE INTO state VALUES (1, ?)", [.blob(writer.bytes)])
+  }
+}
+
+/// The tables (Ledger's decisions 0006 and 0007). SQLite has no integers of 128 bits, so sums are
+/// in blobs.
+enum StoreFormat {
+  static let version = 3
+  /// Converts version 2, which lacks the ``IndexedTerms/laterKinds``. The new table has the last
+  /// event that was indexed without them.
+  static func conversion(at sequence: EventSequence) -> [String] {
+    [
+      "CREATE TABLE converted AS SELECT \(sequence.rawValue) AS sequence",
+      "PRAGMA user_version = \(version)",
+    ]
+  }
+  /// Releases before 1.5.0 do not index the accounts of rejected captures, voids, adjustments and
+  /// refunds. The table `attempts` has the range of events that were indexed with them. It starts
+  /// anew if such a release has added events, which it can do because the version is the same.
+  static func beginningAttempts(after sequence: EventSequence) -> [String] {
+    let last: UInt64 = sequence.rawValue
+    return [
+      "CREATE TABLE IF NOT EXISTS attempts (id INTEGER PRIMARY KEY, start INTEGER, last INTEGER)",
+      "DELETE FROM attempts WHERE last != \(last)",
+      "INSERT OR IGNORE INTO attempts VALUES (1, \(last), \(last))",
+    ]
+  }
+  /// A row of `sums` has the days of one account whose numbers agree above so many bits.
+  static let blockShift = 5
+
+  static let tables = [
+    "CREATE TABLE state (id INTEGER PRIMARY KEY, bytes BLOB)",
+    // For each day with money: u8 its place in the block, and varints received and sent.
+    """
+    CREATE TABLE sums (name BLOB, decimals INTEGER, code BLOB, block INTEGER, bytes BLOB,
+    PRIMARY KEY (name, code, decimals, block)) WITHOUT ROWID
+    """,
+    // The events whose times lie outside ``usualTimes(of:)``: varints of their distances. A day may
+    // have several rows, which the hashes of their values tell apart.
+    """
+    CREATE TABLE displaced (name BLOB, decimals INTEGER, code BLOB, day INTEGER, hash INTEGER,
+      bytes BLOB,
+    PRIMARY KEY (name, code, decimals, day, hash)) WITHOUT ROWID
+    """,
+  ]
+
+  /// Only with ``IndexedTerms/isOn``.
+  static let searchTables = [
+    // Each operation under its sequence, with the words of its terms. Only their index is kept.
+    """
+    CREATE VIRTUAL TABLE terms
+    USING fts5(words, content='', detail=none, columnsize=0, tokenize=ascii)
+    """,
+    // More terms in memory mean fewer merges. The default is 1 MiB.
+    "INSERT INTO terms (terms, rank) VALUES ('hashsize', 8388608)",
+    // The accounts that have ever had a pair of metadata, by its hash.
+    """
+    CREATE TABLE labels (pair INTEGER, name BLOB, decimals INTEGER, code BLOB,
+    PRIMARY KEY (pair, name, code, decimals)) WITHOUT ROWID
+    """,
+  ]
+
+  /// Opens the database.
+  static func open(_ path: String, mayCreate: Bool) throws -> Database {
+    let database = try Database(path, mayCreate: mayCreate, checksPages: true)
+    try database.run("PRAGMA page_size = \(Database.pageByteCount)")
+    try database.run("PRAGMA busy_timeout = 2000")
+    return database
+  }
+
+  /// The values of the columns `name`, `decimals` and `code`.
+  static func key(_ account: AccountKey) -> [Database.Value] {
+    [
+      .blob(account.name), .integer(account.currency.exponent),
+      .blob(Array(account.currency.code.utf8)),
+    ]
+  }
+
+  /// Reads them from a row that begins with them.
+  static func key(in row: Database.Row) throws(StoreDamage) -> AccountKey {
+    guard let currency = Currency(code: row.blob(2), exponent: row.integer(1)) else {
+      throw StoreDamage()
+    }
+    return AccountKey(name: row.blob(0), currency: currency)
+  }
+
+  /// Calls `take` with each day of a row of `sums`, and with what the account received and sent.
+  static func days(
+    of blob: [UInt8], block: Int, _ take: (Day, Int128, Int128) -> Void
+  ) throws {
+    let bytes = blob.span.bytes
+    var reader = ByteReader(bytes)
+    while !reader.isAtEnd {
+      let day = Day(block << blockShift + Int(try reader.integer(UInt8.self, in: bytes)))
+      take(day, try reader.varint128(in: bytes), try reader.varint128(in: bytes))
+    }
+  }
+}

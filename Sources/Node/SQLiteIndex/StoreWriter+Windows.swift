@@ -1,0 +1,79 @@
+package import LedgerRecords
+package import Books
+import Bytes
+import Ledger
+
+/// Adds windows of the log to the store.
+extension StoreWriter {
+  private static let rejected: UInt64 = SearchTerm.rejected.hash
+
+  /// The steps whose accounts the ledger must name for ``addSums(of:named:from:)``.
+  package func unnamedSteps(of window: IndexWindow) throws -> [Entry] {
+    try makeRoom()
+    return window.steps.filter { accounts.slots(of: $0) == nil }
+  }
+
+  /// With `old`, it moves the operations from their days in that calendar.
+  package func addSums(of window: IndexWindow, named: [NamedEntry], from old: BookCalendar?) throws
+  {
+    for step in named { accounts.add(step) }
+    let calendar: BookCalendar = state.calendar
+    for one in window.operations where one.outcome == .applied {
+      let day: Day = calendar.day(of: one.sequence, time: one.time, valueDate: one.valueDate)
+      let oldDay: Day? = old?.day(of: one.sequence, time: one.time, valueDate: one.valueDate)
+      guard day != oldDay else { continue }
+      let displaced: EventSequence? =
+        usualTimes(of: day..<day + 1).contains(one.time) ? nil : one.sequence
+      func add(_ units: Int128, _ slots: (Int, Int)) {
+        // Readers check the day of an event, so it may stay listed under an earlier one.
+        if let oldDay { self.add(-units, between: slots, on: oldDay, displaced: nil) }
+        self.add(units, between: slots, on: day, displaced: displaced)
+      }
+      if let plain = one.plain {
+        let records: [UInt8] = window.batches[one.batch]
+        let sender: Int = accounts.slot(plain.sender.range, in: records, plain.currency)
+        let receiver: Int = accounts.slot(plain.receiver.range, in: records, plain.currency)
+        add(Int128(plain.units), (sender, receiver))
+      }
+      for place in one.steps where window.steps[place].type.movesMoney {
+        guard let slots = accounts.slots(of: window.steps[place]) else {
+          throw DerivedFileProblem.damaged
+        }
+        add(window.steps[place].minorUnits, slots)
+      }
+    }
+  }
+
+  /// `inherited`: for each leg, the hashes of the texts that it takes from another operation.
+  /// Precondition: the window's sums were added last.
+  package func addTerms(of window: IndexWindow, inherited: [[UInt64]?]) throws {
+    var rows: TermRows = TermRows()
+    let hashes: [UInt64] = window.hashes
+    for one in window.operations where one.outcome != .retry {
+      rows.begin(one.sequence)
+      for place in one.terms { rows.add(hashes[place]) }
+      if one.outcome == .rejected {
+        rows.add(Self.rejected)
+        for attempt in window.attempts[one.sequence] ?? [] {
+          for account in [attempt.sender, attempt.receiver] {
+            for term in SearchTerm.of(account) { rows.add(term.hash) }
+          }
+        }
+      }
+      for leg in one.legs { for hash in inherited[leg] ?? [] { rows.add(hash) } }
+      // The records of captures, voids and refunds do not name their accounts.
+      for place in one.steps where ![.payment, .hold].contains(window.steps[place].type) {
+        guard let (sender, receiver) = accounts.slots(of: window.steps[place]) else {
+          throw DerivedFileProblem.damaged
+        }
+        rows.add(accounts.terms[sender].name)
+        rows.add(accounts.terms[receiver].name)
+        rows.add(accounts.terms[sender].currency)
+      }
+    }
+    try self.add(rows)
+    for (place, operation) in window.decoded where window.operations[place].outcome == .applied {
+      try addLabels(of: operation)
+    }
+  }
+}

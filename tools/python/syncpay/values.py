@@ -1,0 +1,23 @@
+"""Reads the values of JSON fields."""
+
+import re
+from collections.abc import Callable
+from decimal import Decimal
+from typing import Any, TypeVar
+
+Fields = dict[str, Any]
+Value = TypeVar("Value")
+# What the `read` methods raise for an answer that has another form.
+UNREADABLE = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError)
+_AMOUNT = re.compile(r"-?[0-9]+(\.[0-9]+)?")
+
+
+def exact(text: str) -> Decimal:
+    """An amount. Decimal itself would also take NaN."""
+    if not _AMOUNT.fullmatch(text):
+        raise ValueError(f"{text!r} is not an amount")
+    return Decimal(text)
+
+
+def optional(given: Fields, name: str, read: Callable[[Any], Value]) -> Value | None:
+    return None if given.get(name) is None else read(given[name])
