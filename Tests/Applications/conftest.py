@@ -119,6 +119,21 @@ def certificate(directory):
     return files
 
 
+class PatientClient(httpx.Client):
+    """Repeats a read while the node's index catches up, as the client libraries do.
+
+    The index has a low priority, and a node waits only three seconds for it. On a busy host that is
+    too short, above all after a restore.
+    """
+
+    def get(self, *arguments, **options):
+        def response():
+            found = httpx.Client.get(self, *arguments, **options)
+            return (found.status_code != 503 or '"index_building"' not in found.text) and found
+
+        return eventually(response, seconds=120)
+
+
 class Cluster:
     def __init__(self, directory, count, settings, ca):
         self.directory, self.count, self.settings, self.ca = directory, count, settings, ca
@@ -139,7 +154,7 @@ class Cluster:
 
     def http(self, n=0, key=None):
         headers = {"Authorization": f"Bearer {key}"} if key else {}
-        return httpx.Client(base_url=self.urls[n], headers=headers, trust_env=False, timeout=300)
+        return PatientClient(base_url=self.urls[n], headers=headers, trust_env=False, timeout=300)
 
     def kill(self, n):
         self.processes[n].end()

@@ -29,13 +29,7 @@ def cli(cluster, *words, **options):
 
 
 def read(http, path, **query):
-    """The answer, once the index has all events."""
-
-    def answer():
-        found = http.get(path, params=query)
-        return (found.status_code != 503 or found.json()["code"] != "index_building") and found
-
-    found = eventually(answer)
+    found = http.get(path, params=query)
     assert found.status_code == 200, found.text
     return found.json()
 

@@ -133,7 +133,7 @@ def test_below_the_reserve_it_serves_what_it_has_and_does_not_grow(start):
     books.check()
     shutil.rmtree(books.folder)
     eventually(lambda: "disk is full" in cluster.said())
-    assert cluster.ask("/v1/periods").json()["code"] == "index_building"
+    assert cluster.http().request("GET", "/v1/periods").json()["code"] == "index_building"
     assert sum(path.stat().st_size for path in books.folder.iterdir()) == 0
 
 

@@ -245,7 +245,9 @@ class Model:
 
     def compare(self, http, lost, rng):
         def read(path):
-            return http.get(path).raise_for_status().json()
+            response = http.get(path)
+            assert response.is_success, response.text
+            return response.json()
 
         def balances(query):
             rows = read(f"/v1/trial-balance?{query}")["rows"]
