@@ -5,14 +5,19 @@ import SegmentLog
 
 /// Resource usage of this process, from the kernel.
 enum ProcessFacts {
-  /// Time from the host's boot to the start of the process, seconds: field 22 of its `stat`, which
-  /// follows the name in parentheses (proc_pid_stat(5)). Without `/proc`, to the first use.
-  private static let bootToStartSeconds: Double = {
+  /// A numeric field of this process's `stat`, by its number in proc_pid_stat(5). The third one
+  /// follows the name in parentheses.
+  static func statField(_ number: Int) -> Int? {
     let bytes = try? PosixFileSystem().open("/proc/self/stat", .read).read(at: 0, count: 1024)
     let fields = bytes?.split(separator: UInt8(ascii: ")")).last?.split(separator: 0x20) ?? []
-    let ticks = fields.dropFirst(19).first.flatMap { Double(String(decoding: $0, as: UTF8.self)) }
-    return ticks.map { $0 / Double(sysconf(Int32(_SC_CLK_TCK))) } ?? seconds(of: CLOCK_BOOTTIME)
-  }()
+    return fields.dropFirst(number - 3).first.flatMap { Int(String(decoding: $0, as: UTF8.self)) }
+  }
+
+  /// Time from the host's boot to the start of the process, seconds. Without `/proc`, to the first
+  /// use.
+  private static let bootToStartSeconds: Double =
+    statField(22).map { Double($0) / Double(sysconf(Int32(_SC_CLK_TCK))) }
+    ?? seconds(of: CLOCK_BOOTTIME)
 
   /// Time since the process started, seconds.
   static var uptimeSeconds: Double {
